@@ -58,7 +58,7 @@ class Redis(Process):
             executable, "--port", self.port, "--bind", host, "--save", "", "--dir", self.directory,
             "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0",
             "--repl-diskless-load", "disabled", "--hz", "50", *arguments)
-        eventually(lambda: not self("PING").startswith(b"-LOADING"), "redis answers")
+        eventually(lambda: not self("PING").startswith(b"-LOADING"), "Redis has loaded its data")
 
     def __call__(self, *words):
         with RawClient(self.port, host=self.host) as client:
@@ -102,11 +102,11 @@ class Sentinel(Redis):
         eventually(lambda: self("SENTINEL", "FAILOVER", "main") == b"+OK\r\n", "a failover starts")
 
 
-def names(*servers):
+def address_list(*servers):
     return ",".join(f"{server.host}:{server.port}" for server in servers)
 
 
-def once(proxy, *words):
+def run_once(proxy, *words):
     """Runs one command on a new connection."""
     with RawClient(proxy.port) as raw:
         return raw(*words)
@@ -166,14 +166,14 @@ class Proxy(Process):
             return next(int(line.split()[1]) for line in status if line.startswith(what))
 
     def metrics(self):
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.monitor}/metrics") as answer:
-            lines = answer.read().decode().splitlines()
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.monitor}/metrics") as response:
+            lines = response.read().decode().splitlines()
         return {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1])
                 for line in lines if not line.startswith("#")}
 
 
 class RawClient:
-    """A connection that sends bytes and hands each reply back as the bytes that it is."""
+    """A connection that sends bytes and returns each reply as raw bytes."""
 
     def __init__(self, port, host="127.0.0.1"):
         self.socket = socket.create_connection((host, port), TIMEOUT)

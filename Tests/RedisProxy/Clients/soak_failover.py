@@ -12,7 +12,7 @@ import redis
 import redis.backoff
 import redis.retry
 
-from servers import Proxy, Sentinel, Stack, names
+from servers import Proxy, Sentinel, Stack, address_list
 from testbed import eventually
 
 NO_RETRY = redis.retry.Retry(redis.backoff.NoBackoff(), 0)
@@ -42,9 +42,9 @@ class Failover(unittest.TestCase):
                    "the sentinels know each other")
         discovery = redis.Sentinel([(s.host, s.port) for s in sentinels])
         proxies = {
-            "proxy with addresses": stack.start(Proxy(names(old, *replicas))),
+            "proxy with addresses": stack.start(Proxy(address_list(old, *replicas))),
             "proxy with sentinels": stack.start(
-                Proxy(None, "--sentinel-address", names(*sentinels), "--sentinel-master-name", "main")),
+                Proxy(None, "--sentinel-address", address_list(*sentinels), "--sentinel-master-name", "main")),
         }
         clients = {}
         for reconnects in (False, True):

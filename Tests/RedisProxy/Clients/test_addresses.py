@@ -2,7 +2,7 @@
 
 import unittest
 
-from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, names
+from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, address_list
 from testbed import eventually
 
 
@@ -26,22 +26,22 @@ class Addresses(unittest.TestCase):
     def test_reads_are_spread_over_the_replicas_that_live(self):
         primary = self.stack.start(Redis())
         replicas = self.pair(primary)
-        proxy = self.stack.start(Proxy(primary, reader=names(*replicas)))
+        proxy = self.stack.start(Proxy(primary, reader=address_list(*replicas)))
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 2)
-        def asked():
+        def both_serve_reads():
             for _ in range(10):
                 with RawClient(proxy.port) as raw:
                     self.assertEqual(raw("STRLEN", "a"), b":0\r\n")
             return all(reads(replica) >= 20 for replica in replicas)
-        eventually(asked, "both are asked")
+        eventually(both_serve_reads, "both replicas serve reads")
         replicas[0].stop()
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
         before = reads(replicas[1])
-        def asked_again():
+        def the_other_serves_reads():
             with RawClient(proxy.port) as raw:
                 self.assertEqual(raw("STRLEN", "a"), b":0\r\n")
             return reads(replicas[1]) > before + 20
-        eventually(asked_again, "the other answers")
+        eventually(the_other_serves_reads, "the other replica serves reads")
         if not proxy.has_abandoned_a_stalled_server():
             self.assertEqual(reads(primary), 0)
         again = self.stack.start(
@@ -51,14 +51,14 @@ class Addresses(unittest.TestCase):
             with RawClient(proxy.port) as raw:
                 raw("STRLEN", "a")
             return reads(again) > 0
-        eventually(returned, "the one that came back is asked")
+        eventually(returned, "the restarted replica serves reads")
 
     def test_near_replicas_are_preferred(self):
         primary = self.stack.start(Redis())
         replicas = self.pair(primary)
         proxy = self.stack.start(Proxy(
             primary, "--topology-aware-routing", "--topologies", "here=127.0.0.2/32,here=10.0.0.0/8",
-            "--own-ip", "10.1.2.3", reader=names(*replicas)))
+            "--own-ip", "10.1.2.3", reader=address_list(*replicas)))
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
         for _ in range(30):
             with RawClient(proxy.port) as raw:

@@ -254,7 +254,7 @@ class Run:
         data = b"".join(c if isinstance(c, bytes) else RawClient.encode(*c) for c in commands)
         raw.socket.sendall(data + RawClient.encode("PING", mark))
         replies = []
-        while not replies or not is_mark(replies[-1], mark):
+        while not replies or not is_marker(replies[-1], mark):
             replies.append(raw.reply())
             if is_inside and len(replies) == len(commands) + 1:
                 break
@@ -277,7 +277,7 @@ class Run:
             *old.arguments, port=old.port, directory=old.directory, executable=self.executable))
 
 
-def is_mark(reply, mark):
+def is_marker(reply, mark):
     return mark in reply and not reply.startswith(b"-") and len(reply) < 80
 
 
@@ -338,8 +338,8 @@ class Differential(unittest.TestCase):
                          protocol=protocol, split=True)
 
     def test_order_across_primary_and_replicas(self):
-        """Reads of what nobody changes, among writes, from many clients at once: every reply is
-        known, and both replicas and the primary have answered."""
+        """Many clients mix writes with reads of constant keys. Every reply is
+        known, and both replicas and the primary have served commands."""
         with Stack() as stack:
             primary, replicas = stack.replicated()
             for number in range(50):
@@ -394,7 +394,7 @@ class Differential(unittest.TestCase):
                         if got != reply:
                             failures.append((number, reply[:60], got[:60]))
                             return
-        except Exception as error:  # The thread's end is not the test's.
+        except Exception as error:  # An exception in a thread would not fail the test.
             failures.append((number, repr(error)))
 
 

@@ -10,7 +10,7 @@ import threading
 import time
 import unittest
 
-from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, names, once
+from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, address_list, run_once
 from testbed import TIMEOUT, eventually, free_port, size
 
 
@@ -160,16 +160,16 @@ class Faults(unittest.TestCase):
     def test_the_primary_is_unavailable_for_too_long(self):
         redis = self.stack.start(Redis())
         proxy = self.stack.start(Proxy(redis, "--connect-timeout", "1s"))
-        eventually(lambda: once(proxy, "PING") == b"+PONG\r\n", "the proxy has connected")
+        eventually(lambda: run_once(proxy, "PING") == b"+PONG\r\n", "the proxy has connected")
         redis.stop()
-        self.assertRaises(ConnectionError, once, proxy, "SET", "a", 1)
+        self.assertRaises(ConnectionError, run_once, proxy, "SET", "a", 1)
         self.assertFalse(proxy.is_ready())
         self.stack.start(Redis(port=redis.port))
-        eventually(lambda: once(proxy, "GET", "a") == b"$-1\r\n", "it responds again")
+        eventually(lambda: run_once(proxy, "GET", "a") == b"$-1\r\n", "it responds again")
 
     def test_blocking_and_transactions_follow_a_failover(self):
         first, (second,) = self.stack.replicated(1)
-        proxy = self.stack.start(Proxy(names(first, second)))
+        proxy = self.stack.start(Proxy(address_list(first, second)))
         raw, other = RawClient(proxy.port), RawClient(proxy.port)
         self.assertEqual(raw("BLPOP", "none", "0.01"), b"*-1\r\n")
         other("MULTI")
@@ -218,9 +218,9 @@ class Faults(unittest.TestCase):
         self.assertRaises(ConnectionError, raw, "SET", "a", 2)
         # Not at once, as it would be if the connection had been closed.
         self.assertGreater(time.monotonic() - begin, 5)
-        self.assertEqual(once(proxy, "GET", "a"), b"$1\r\n1\r\n")
+        self.assertEqual(run_once(proxy, "GET", "a"), b"$1\r\n1\r\n")
         self.assertTrue(blocked.is_closed())
-        self.assertEqual(once(proxy, "BLPOP", "none", "0.01"), b"*-1\r\n")
+        self.assertEqual(run_once(proxy, "BLPOP", "none", "0.01"), b"*-1\r\n")
 
     def test_cut_connections(self):
         redis = self.stack.start(Redis())

@@ -121,7 +121,7 @@ class Leaks(unittest.TestCase):
         self.die(alice)
         self.die(bob)
         self.others()
-        # A password that has changed is asked for again.
+        # The old password is refused after a change.
         self.redis("ACL", "SETUSER", "alice", "resetpass", ">new")
         self.assertIn(b"WRONGPASS", self.connect()("AUTH", "alice", "secret"))
 

@@ -6,7 +6,7 @@ import redis
 import redis.backoff
 import redis.retry
 
-from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, names, once
+from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, address_list, run_once
 from testbed import TIMEOUT, eventually
 
 OK = b"+OK\r\n"
@@ -44,7 +44,7 @@ class Reads(unittest.TestCase):
         for count in (1, 2):
             with self.subTest(replicas=count):
                 primary, replicas = self.start_servers(count)
-                proxy = self.stack.start(Proxy(primary, reader=names(*replicas)))
+                proxy = self.stack.start(Proxy(primary, reader=address_list(*replicas)))
                 proxy.wait_for_metric(REPLICA_CONNECTIONS, count)
                 replicas[0].pause()
                 pipeline = [("SET", "a", 1), *(("GET", key) for key in range(20)), ("PING",)]
@@ -91,7 +91,7 @@ class Reads(unittest.TestCase):
                 primary, replica = self.start_with_user()
                 def start():
                     return self.stack.start(
-                        Proxy(primary, reader=replica) if splits else Proxy(names(primary, replica)))
+                        Proxy(primary, reader=replica) if splits else Proxy(address_list(primary, replica)))
                 proxy = start()
                 reader, writer = (self.stack.enter_context(RawClient(proxy.port)) for _ in range(2))
                 self.assertEqual(reader("SELECT", 1), OK)
@@ -110,7 +110,7 @@ class Reads(unittest.TestCase):
     def test_new_clients_read_while_the_primary_is_frozen(self):
         primary, replica = self.start_with_user()
         proxy = self.stack.start(Proxy(primary, reader=replica))
-        self.assertEqual(once(proxy, "SET", "b", 1), OK)
+        self.assertEqual(run_once(proxy, "SET", "b", 1), OK)
         primary.pause()
         proxy.wait_for_log("The primary is unavailable")
         self.assert_new_clients_read(proxy)
@@ -123,5 +123,5 @@ class Reads(unittest.TestCase):
         replica = self.stack.start(Redis("--replicaof", "127.0.0.1", primary.port))
         proxy = self.stack.start(Proxy(primary, "--connect-timeout", "1s", reader=replica))
         proxy.wait_for_log("has not synchronized")
-        self.assertRaises(ConnectionError, once, proxy, "GET", "a")
+        self.assertRaises(ConnectionError, run_once, proxy, "GET", "a")
         self.assertFalse(proxy.is_ready())

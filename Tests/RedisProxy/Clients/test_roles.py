@@ -4,7 +4,7 @@ import pathlib
 import tempfile
 import unittest
 
-from servers import REDIS, VALKEY, Proxy, RawClient, Redis, Stack, names, once
+from servers import REDIS, VALKEY, Proxy, RawClient, Redis, Stack, address_list, run_once
 from testbed import eventually
 
 OK = b"+OK\r\n"
@@ -39,7 +39,7 @@ class Roles(unittest.TestCase):
                 password = pathlib.Path(tempfile.mktemp())
                 password.write_text("pw")
                 proxy = self.stack.start(Proxy(
-                    names(*replicas, primary), "--remote-username", "app",
+                    address_list(*replicas, primary), "--remote-username", "app",
                     "--remote-password-file", password))
                 self.assert_writes_reach(primary, proxy)
                 proxy.wait_for_log("may not run INFO")
@@ -54,7 +54,7 @@ class Roles(unittest.TestCase):
         admins = [self.stack.enter_context(RawClient(server.port)) for server in (primary, replica)]
         for admin in admins:
             admin("CONFIG", "SET", "requirepass", "pw")
-        proxy = self.stack.start(Proxy(names(replica, primary)))
+        proxy = self.stack.start(Proxy(address_list(replica, primary)))
         self.assert_writes_reach(admins[0], proxy, login=["pw"])
         proxy.wait_for_log("Found the primary")
         admins[1]("REPLICAOF", "NO", "ONE")
@@ -65,7 +65,7 @@ class Roles(unittest.TestCase):
         for executable in (REDIS, VALKEY):
             with self.subTest(executable):
                 old, (new, other) = self.stack.replicated(2, executable)
-                proxy = self.stack.start(Proxy(names(old, new, other)))
+                proxy = self.stack.start(Proxy(address_list(old, new, other)))
                 idle, blocked = (self.stack.enter_context(RawClient(proxy.port)) for _ in range(2))
                 self.assertEqual(idle("SET", "a", "before"), OK)
                 blocked.send("BLPOP", "q", 0)
@@ -76,20 +76,20 @@ class Roles(unittest.TestCase):
                 self.assertEqual(new("GET", "a"), b"$5\r\nafter\r\n")
                 self.assert_writes_reach(new, proxy)
                 # A proxy that starts now has not seen the promotion.
-                self.assert_writes_reach(new, self.stack.start(Proxy(names(old, new, other))))
+                self.assert_writes_reach(new, self.stack.start(Proxy(address_list(old, new, other))))
                 self.assertEqual(old("EXISTS", "count"), b":0\r\n")
 
     def test_a_replica_that_restarts_as_a_primary_gets_no_commands(self):
         primary, replicas = self.stack.replicated(2)
-        addresses = names(*replicas, primary)
+        addresses = address_list(*replicas, primary)
         proxy = self.stack.start(Proxy(addresses, reader=addresses))
-        self.assertEqual(once(proxy, "SET", "a", "old"), OK)
+        self.assertEqual(run_once(proxy, "SET", "a", "old"), OK)
         primary.wait_for_replicas(2)
         # One comes back from a snapshot, with the primary's replication ID; the other one empty.
         replicas[0]("SAVE")
         for replica in replicas:
             replica.stop()
-        self.assertEqual(once(proxy, "SET", "a", "new"), OK)
+        self.assertEqual(run_once(proxy, "SET", "a", "new"), OK)
         restarted = [self.stack.start(Redis(port=replicas[0].port, directory=replicas[0].directory)),
                      self.stack.start(Redis(port=replicas[1].port))]
         self.assertEqual(restarted[0]("GET", "a"), b"$3\r\nold\r\n")
@@ -99,13 +99,13 @@ class Roles(unittest.TestCase):
                        if "Several servers" in line)
         eventually(ignores_both, "the proxy has seen both")
         self.assert_writes_reach(primary, proxy)
-        eventually(lambda: all(once(proxy, "GET", "a") == b"$3\r\nnew\r\n" for _ in range(6)),
+        eventually(lambda: all(run_once(proxy, "GET", "a") == b"$3\r\nnew\r\n" for _ in range(6)),
                    "reads come from the primary")
         self.assertEqual(proxy.metrics()[CHANGES], 0)
 
     def test_a_frozen_primary_is_left_for_its_successor(self):
         old, (new,) = self.stack.replicated(1)
-        proxy = self.stack.start(Proxy(names(old, new)))
+        proxy = self.stack.start(Proxy(address_list(old, new)))
         with RawClient(proxy.port) as raw:
             self.assertEqual(raw("SET", "a", 1), OK)
             old.pause()

@@ -8,12 +8,12 @@ import subprocess
 import tempfile
 import unittest
 
-from servers import Proxy, RawClient, Redis, Sentinel, Stack, once
+from servers import Proxy, RawClient, Redis, Sentinel, Stack, run_once
 from testbed import eventually, free_port
 
 
 def make_certificates(directory):
-    """A certificate for 127.0.0.1 that is its own authority."""
+    """Creates a self-signed certificate for 127.0.0.1."""
     subprocess.run(
         ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
          "-nodes", "-days", "2", "-subj", "/CN=localhost", "-addext",
@@ -113,12 +113,12 @@ class Security(unittest.TestCase):
         redis, proxy, _, password = self.start_with_account()
         redis("ACL", "SETUSER", "app", "resetpass", ">second-secret")
         replace(password, "second-secret\n")
-        self.assertEqual(once(proxy, "BLPOP", "q", "0.01"), b"*-1\r\n")
+        self.assertEqual(run_once(proxy, "BLPOP", "q", "0.01"), b"*-1\r\n")
         self.assertTrue(proxy.is_ready())
         # A file that is being rewritten does not replace the password.
         replace(password, "")
         proxy.wait_for_log("it is empty")
-        self.assertEqual(once(proxy, "SELECT", 1), b"+OK\r\n")
+        self.assertEqual(run_once(proxy, "SELECT", 1), b"+OK\r\n")
         self.assertNotIn("secret", pathlib.Path(proxy.path).read_text())
 
     def test_the_proxy_is_not_ready_while_its_password_is_refused(self):
@@ -126,16 +126,16 @@ class Security(unittest.TestCase):
         # The file changes first. No client is needed to notice it.
         replace(password, "second-secret\n")
         eventually(lambda: not proxy.is_ready(), "the proxy is not ready")
-        self.assertEqual(once(proxy, "GET", "a"), b"$-1\r\n")
+        self.assertEqual(run_once(proxy, "GET", "a"), b"$-1\r\n")
         redis("ACL", "SETUSER", "app", "resetpass", ">second-secret")
         eventually(proxy.is_ready, "the proxy is ready")
         # The server changes first.
         redis("ACL", "SETUSER", "app", "resetpass", ">third-secret")
-        self.assertIn(b"WRONGPASS", once(proxy, "BLPOP", "q", "0.01"))
+        self.assertIn(b"WRONGPASS", run_once(proxy, "BLPOP", "q", "0.01"))
         self.assertFalse(proxy.is_ready())
         replace(password, "third-secret\n")
         eventually(proxy.is_ready, "the proxy is ready again")
-        self.assertEqual(once(proxy, "BLPOP", "q", "0.01"), b"*-1\r\n")
+        self.assertEqual(run_once(proxy, "BLPOP", "q", "0.01"), b"*-1\r\n")
 
     def test_open_clients_move_to_a_changed_user(self):
         redis, proxy, username, _ = self.start_with_account()
@@ -162,7 +162,7 @@ class Security(unittest.TestCase):
         proxy.wait_for_log("WRONGPASS")
         self.assertFalse(proxy.is_ready())
         replace(password, "right-secret")
-        self.assertEqual(once(proxy, "SET", "a", 1), b"+OK\r\n")
+        self.assertEqual(run_once(proxy, "SET", "a", 1), b"+OK\r\n")
         self.assertEqual(redis("GET", "a"), b"$1\r\n1\r\n")
         self.assertNotIn("secret", pathlib.Path(proxy.path).read_text())
 

@@ -3,8 +3,8 @@
 import time
 import unittest
 
-from servers import (REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Sentinel, Stack, names,
-                     once)
+from servers import (REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Sentinel, Stack, address_list,
+                     run_once)
 from testbed import eventually
 
 OK = b"+OK\r\n"
@@ -23,7 +23,7 @@ class Discovery(unittest.TestCase):
 
     def start_proxy(self, sentinels, *arguments, name="main"):
         return self.stack.start(Proxy(
-            None, "--sentinel-address", names(*sentinels), "--sentinel-master-name", name, *arguments))
+            None, "--sentinel-address", address_list(*sentinels), "--sentinel-master-name", name, *arguments))
 
     def test_all_connections_leave_the_old_primary_after_a_failover(self):
         for executable in (REDIS, VALKEY):
@@ -43,7 +43,7 @@ class Discovery(unittest.TestCase):
                     self.assertTrue(client.is_closed())
                 proxy.wait_for_metric(CHANGES, 2)
                 self.assertEqual(idle("SET", "a", 1), OK)
-                self.assertEqual(once(proxy, "SET", "b", 1), OK)
+                self.assertEqual(run_once(proxy, "SET", "b", 1), OK)
                 self.assertEqual([new("GET", key) for key in "ab"], [ONE, ONE])
 
     def test_writes_wait_while_a_replica_is_being_promoted(self):
@@ -77,12 +77,12 @@ class Discovery(unittest.TestCase):
         proxy.wait_for_log("The primary is unavailable")
         with RawClient(proxy.port) as writer:
             writer.send("SET", "b", 1)
-            self.assertEqual(once(proxy, "GET", "a"), ONE)
+            self.assertEqual(run_once(proxy, "GET", "a"), ONE)
             self.assertTrue(proxy.is_ready())
             sentinel.fail_over()
             self.assertEqual(writer.reply(), OK)
         eventually(lambda: all(replica("GET", "b") == ONE for replica in replicas), "both have it")
-        self.assertEqual(once(proxy, "GET", "a"), ONE)
+        self.assertEqual(run_once(proxy, "GET", "a"), ONE)
 
     def test_stale_frozen_and_lost_sentinels_do_not_move_writes(self):
         old, new, newest = (self.stack.start(Redis()) for _ in range(3))
@@ -90,20 +90,20 @@ class Discovery(unittest.TestCase):
         current = self.stack.start(Sentinel(new, *epoch(2)))
         frozen.pause()
         proxy = self.start_proxy([stale, frozen, current])
-        self.assertEqual(once(proxy, "INCR", "count"), b":1\r\n")
+        self.assertEqual(run_once(proxy, "INCR", "count"), b":1\r\n")
         current.stop()
         proxy.wait_for_log(f'127.0.0.1:{current.port}')
-        self.assertEqual(once(proxy, "INCR", "count"), b":2\r\n")
+        self.assertEqual(run_once(proxy, "INCR", "count"), b":2\r\n")
         stale.stop()
         proxy.wait_for_log(f'127.0.0.1:{stale.port}')
         # This needs a new connection to the server.
-        self.assertEqual(once(proxy, "BLPOP", "q", "0.01"), b"*-1\r\n")
+        self.assertEqual(run_once(proxy, "BLPOP", "q", "0.01"), b"*-1\r\n")
         self.assertTrue(proxy.is_ready())
         self.assertEqual((old("EXISTS", "count"), new("GET", "count")), (b":0\r\n", b"$1\r\n2\r\n"))
         # A sentinel returns, with news of a failover that the proxy has missed.
         self.stack.start(Sentinel(newest, *epoch(3), port=stale.port))
         proxy.wait_for_metric(CHANGES, 1)
-        self.assertEqual(once(proxy, "SET", "a", 1), OK)
+        self.assertEqual(run_once(proxy, "SET", "a", 1), OK)
         self.assertEqual(newest("GET", "a"), ONE)
 
     def test_polling_follows_a_sentinel_that_announces_host_names_and_allows_no_events(self):
@@ -112,17 +112,17 @@ class Discovery(unittest.TestCase):
             old, "sentinel announce-hostnames yes", "user default on nopass +@all -subscribe",
             host="localhost"))
         proxy = self.start_proxy([sentinel])
-        self.assertEqual(once(proxy, "SET", "a", 0), OK)
+        self.assertEqual(run_once(proxy, "SET", "a", 0), OK)
         proxy.wait_for_log(f"localhost:{old.port}")
         proxy.wait_for_log("may not run SUBSCRIBE")
         sentinel.fail_over()
         proxy.wait_for_metric(CHANGES, 1)
-        self.assertEqual(once(proxy, "SET", "a", 1), OK)
+        self.assertEqual(run_once(proxy, "SET", "a", 1), OK)
         self.assertEqual(new("GET", "a"), ONE)
 
     def test_an_unknown_master_name_is_reported(self):
         sentinel = self.stack.start(Sentinel(self.stack.start(Redis())))
         proxy = self.start_proxy([sentinel], "--connect-timeout", "1s", name="other")
         proxy.wait_for_log("check --sentinel-master-name")
-        self.assertRaises(ConnectionError, once, proxy, "GET", "a")
+        self.assertRaises(ConnectionError, run_once, proxy, "GET", "a")
         self.assertFalse(proxy.is_ready())

@@ -9,8 +9,8 @@ import Testing
   private func drain(_ input: inout CommandBuffer, into out: inout ByteBuffer) throws {
     while input.count > 0 {
       if input.isStreaming {
-        guard var piece = try input.takeChunk() else { return }
-        out.writeBuffer(&piece)
+        guard var chunk = try input.takeChunk() else { return }
+        out.writeBuffer(&chunk)
         if input.isStreaming { return }
         continue
       }
@@ -74,10 +74,10 @@ import Testing
     var peak = 0
     for _ in 0..<(size < 100 ? 1 : 20) {
       var rest = bytes
-      while let piece = rest.readSlice(length: min(65_536, rest.readableBytes)),
-        piece.readableBytes > 0
+      while let chunk = rest.readSlice(length: min(65_536, rest.readableBytes)),
+        chunk.readableBytes > 0
       {
-        input.append(ByteBuffer(bytes: piece.readableBytesView))
+        input.append(ByteBuffer(bytes: chunk.readableBytesView))
         while case .complete(let proof) = try input.peek() { _ = input.take(proof) }
         peak = max(peak, input.capacity)
       }

@@ -20,7 +20,7 @@ import Testing
     #expect(Set(firsts.map(\.description)).count == 3)
   }
 
-  @Test func anAddressThatFailedComesLastForAWhile() throws {
+  @Test func aFailedAddressIsTriedLast() throws {
     var servers = EndpointSet([RedisAddress(host: "redis")], near: [])
     let all = try (1...3).map { try address($0) }
     servers.update([all], at: start)
@@ -68,7 +68,7 @@ import Testing
     }
   }
 
-  @Test func timesFallIntoBucketsThatDouble() {
+  @Test func latencyBucketsAreExponential() {
     var histogram = LatencyHistogram()
     histogram.record(.microseconds(15))
     histogram.record(.microseconds(17))

@@ -25,9 +25,9 @@ import Testing
     var received = ByteBuffer()
     for round in 0..<60 {
       let length = [0, 5, 65_536, 150_000][random.below(4)]
-      let piece = ByteBuffer(repeating: UInt8(round), count: length)
-      sent.writeImmutableBuffer(piece)
-      backlog.append(piece)
+      let chunk = ByteBuffer(repeating: UInt8(round), count: length)
+      sent.writeImmutableBuffer(chunk)
+      backlog.append(chunk)
       if random.below(2) == 0, let chunk = backlog.next() { received.writeImmutableBuffer(chunk) }
       #expect(backlog.count == sent.readableBytes - received.readableBytes)
     }

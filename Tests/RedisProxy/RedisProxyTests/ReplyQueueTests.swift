@@ -15,8 +15,8 @@ import Testing
 
   @Test func commandsInARowOnOneConnectionAreOneRun() {
     var order = ReplyQueue<Int>()
-    let continues = [1, 1, 2, 1].map { order.append($0) }
-    #expect(continues == [false, true, false, false])
+    let continuesRun = [1, 1, 2, 1].map { order.append($0) }
+    #expect(continuesRun == [false, true, false, false])
     #expect(order.outstanding == 4)
   }
 

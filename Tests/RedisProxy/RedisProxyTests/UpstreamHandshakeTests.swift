@@ -17,7 +17,7 @@ import Testing
   @Test func theHandshakeRunsAllStepsInOrder() {
     var setup = UpstreamHandshake(
       version: .three, database: 2,
-      credentials: RedisCredentials(username: "u", password: "p"), wantsTable: true)
+      credentials: RedisCredentials(username: "u", password: "p"), loadsCommandTable: true)
     #expect(sent(setup.begin()) == "AUTH u p")
     #expect(sent(setup.receive(.simpleString("OK"))) == "HELLO 3")
     #expect(sent(setup.receive(.map([]))) == "SELECT 2")
@@ -35,7 +35,8 @@ import Testing
   }
 
   @Test func theRoleInHelloIsEnough() {
-    var setup = UpstreamHandshake(version: .two, database: 0, credentials: nil, wantsTable: false)
+    var setup = UpstreamHandshake(
+      version: .two, database: 0, credentials: nil, loadsCommandTable: false)
     _ = setup.begin()
     guard case .ready(let serverInfo) = setup.receive(["role", "replica"]) else {
       Issue.record("not ready")
@@ -45,14 +46,16 @@ import Testing
   }
 
   @Test func aMissingLoginFailsOnlyForRESP3() {
-    var setup = UpstreamHandshake(version: .two, database: 0, credentials: nil, wantsTable: false)
+    var setup = UpstreamHandshake(
+      version: .two, database: 0, credentials: nil, loadsCommandTable: false)
     #expect(sent(setup.begin()) == "HELLO 2")
     guard case .ready(let serverInfo) = setup.receive(.simpleError("NOAUTH HELLO must be")) else {
       Issue.record("not ready")
       return
     }
     #expect(serverInfo.hello == nil)
-    var other = UpstreamHandshake(version: .three, database: 0, credentials: nil, wantsTable: false)
+    var other = UpstreamHandshake(
+      version: .three, database: 0, credentials: nil, loadsCommandTable: false)
     _ = other.begin()
     guard case .refused("NOAUTH x") = other.receive(.simpleError("NOAUTH x")) else {
       Issue.record("not refused")
@@ -61,7 +64,8 @@ import Testing
   }
 
   @Test func aFullServerFailsTheHandshake() {
-    var setup = UpstreamHandshake(version: .two, database: 0, credentials: nil, wantsTable: false)
+    var setup = UpstreamHandshake(
+      version: .two, database: 0, credentials: nil, loadsCommandTable: false)
     _ = setup.begin()
     let error = "ERR max number of clients reached"
     guard case .refused(error) = setup.receive(.simpleError(error)) else {
@@ -72,7 +76,8 @@ import Testing
 
   @Test func aWrongPasswordReturnsTheServersError() {
     var setup = UpstreamHandshake(
-      version: .two, database: 0, credentials: RedisCredentials(password: "p"), wantsTable: false)
+      version: .two, database: 0, credentials: RedisCredentials(password: "p"),
+      loadsCommandTable: false)
     #expect(sent(setup.begin()) == "AUTH p")
     guard case .refused("WRONGPASS x") = setup.receive(.simpleError("WRONGPASS x")) else {
       Issue.record("not refused")

@@ -11,7 +11,7 @@ struct ClientAdminCommand {
   let upstream: UpstreamConnection
   let arguments: CommandArguments
   /// Called once with the reply, or with nil if the connection was lost.
-  let done: (RESPValue?) -> Void
+  let completion: (RESPValue?) -> Void
 
   func run() {
     switch arguments[1]?.uppercased() ?? "" {
@@ -36,19 +36,19 @@ struct ClientAdminCommand {
   private func withEntries(_ body: @escaping ([ClientListEntry]) -> Void) {
     let address = upstream.address
     registry.collect(
-      on: caller.worker.eventLoop, { ClientListEntry.all(of: $0, at: address) }, done: body)
+      on: caller.worker.eventLoop, { ClientListEntry.all(of: $0, at: address) }, completion: body)
   }
 
   /// Sends a command that returns records. Any other reply goes to the caller.
   private func withRecords(_ command: RESPCommand, _ body: @escaping ([ClientRecord]) -> Void) {
     upstream.request(command) { reply in
-      guard let text = reply?.string else { return done(reply) }
+      guard let text = reply?.string else { return completion(reply) }
       body(ClientRecord.parse(text))
     }
   }
 
   private func reply(_ records: [ClientRecord]) {
-    done(RESPValue.verbatim(.text, ByteBuffer(string: records.map(\.line).joined())))
+    completion(RESPValue.verbatim(.text, ByteBuffer(string: records.map(\.line).joined())))
   }
 
   private func describeCaller() {
@@ -95,14 +95,16 @@ struct ClientAdminCommand {
       // The caller's connection has to deliver the reply.
       if filter.skipsCaller == false { command.append(contentsOf: ["SKIPME", "yes"]) }
       upstream.request(command) { reply in
-        let isOldForm = arguments.count == 3
+        // `CLIENT KILL ip:port` replies with OK instead of a count.
+        let isAddressForm = arguments.count == 3
         guard let reply, reply.error == nil || reply.error == "ERR No such client" else {
-          return done(reply)
+          return completion(reply)
         }
-        let (targets, correction) = select(entries, skipsCaller: filter.skipsCaller ?? !isOldForm)
+        let (targets, correction) = select(
+          entries, skipsCaller: filter.skipsCaller ?? !isAddressForm)
         let count = max(Int64(targets.count), (reply.integer ?? 0) + Int64(correction))
-        let oldReply: RESPValue = targets.isEmpty ? reply : .simpleString("OK")
-        close(targets, thenReply: isOldForm ? oldReply : .integer(count))
+        let addressFormReply: RESPValue = targets.isEmpty ? reply : .simpleString("OK")
+        close(targets, thenReply: isAddressForm ? addressFormReply : .integer(count))
       }
     }
   }
@@ -138,7 +140,7 @@ struct ClientAdminCommand {
       return []
     }
     registry.collect(on: caller.worker.eventLoop, closeOthers) { _ in
-      done(reply)
+      completion(reply)
       if targets.contains(caller.id) { caller.discardInput() }
     }
   }
@@ -158,7 +160,7 @@ struct ClientAdminCommand {
     registry.collect(on: caller.worker.eventLoop, findConnection) { ids in
       var words = arguments.words.dropFirst().map { RESPArgument.bytes($0) }
       if let id = ids.first { words[1] = .string(id) }
-      upstream.request(RESPCommand("CLIENT", arguments: words), done)
+      upstream.request(RESPCommand("CLIENT", arguments: words), completion)
     }
   }
 }

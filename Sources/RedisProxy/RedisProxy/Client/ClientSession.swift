@@ -179,7 +179,7 @@ struct ClientSession {
     case "MAINT_NOTIFICATIONS", "CAPA", "IMPORT-SOURCE":
       return .error("ERR unknown subcommand '\(arguments[1] ?? "")'. Try CLIENT HELP.")
     case let subcommand:
-      return .error("ERR redis-proxy: CLIENT \(subcommand) does not go through the proxy like this")
+      return .error("ERR redis-proxy: this form of CLIENT \(subcommand) is not supported")
     }
   }
 

@@ -30,32 +30,32 @@ struct CommandBuffer {
 
   private var bytes = ByteBuffer()
   /// An inline command that was removed from `bytes` and converted to a RESP array.
-  private var line: ByteBuffer?
+  private var inlineCommand: ByteBuffer?
   private var scanner = RESPCommandScanner()
   /// Whether no slice shares the storage of `bytes`, so that appending does not copy it.
   private var isExclusive = false
   /// Whether part of the next command has already been forwarded.
   private(set) var isStreaming = false
 
-  var count: Int { bytes.readableBytes + (line?.readableBytes ?? 0) }
+  var count: Int { bytes.readableBytes + (inlineCommand?.readableBytes ?? 0) }
   var isFull: Bool { count >= Self.limit }
 
-  mutating func append(_ piece: ByteBuffer) {
+  mutating func append(_ chunk: ByteBuffer) {
     guard bytes.readableBytes > 0 else {
-      bytes = piece
+      bytes = chunk
       isExclusive = false
       return
     }
     if !isExclusive {
       var copy = ByteBuffer()
-      copy.reserveCapacity(bytes.readableBytes + piece.readableBytes)
+      copy.reserveCapacity(bytes.readableBytes + chunk.readableBytes)
       copy.writeImmutableBuffer(bytes)
       bytes = copy
       isExclusive = true
     } else if bytes.readerIndex > max(4096, bytes.readableBytes) {
       bytes.discardReadBytes()
     }
-    bytes.writeImmutableBuffer(piece)
+    bytes.writeImmutableBuffer(chunk)
   }
 
   mutating func clear() { self = CommandBuffer() }
@@ -81,8 +81,8 @@ struct CommandBuffer {
     while true {
       switch step {
       case .command: return .complete(Complete(name: scanner.name, length: scanner.length))
-      case .inline: try rewriteLine()
-      case .nothing:
+      case .inline: try convertInlineCommand()
+      case .empty:
         bytes.moveReaderIndex(forwardBy: scanner.length)
         scanner.reset()
       case .incomplete:
@@ -99,7 +99,11 @@ struct CommandBuffer {
 
   @inline(__always)
   private mutating func scan() throws(RESPScanError) -> RESPCommandScanner.Step {
-    if let line { try Self.scan(&scanner, line) } else { try Self.scan(&scanner, bytes) }
+    if let inlineCommand {
+      try Self.scan(&scanner, inlineCommand)
+    } else {
+      try Self.scan(&scanner, bytes)
+    }
   }
 
   @inline(__always)
@@ -109,23 +113,23 @@ struct CommandBuffer {
     try scanner.scan(bytes.readableBytesUInt8Span)
   }
 
-  private mutating func rewriteLine() throws(RESPScanError) {
+  private mutating func convertInlineCommand() throws(RESPScanError) {
     var length = scanner.length
     scanner.reset()
-    guard let whole = bytes.readSlice(length: length) else { return }
+    guard let line = bytes.readSlice(length: length) else { return }
     length -= 1
-    if length > 0, whole.getInteger(at: whole.readerIndex + length - 1, as: UInt8.self) == 0x0D {
+    if length > 0, line.getInteger(at: line.readerIndex + length - 1, as: UInt8.self) == 0x0D {
       length -= 1
     }
-    guard let text = whole.getSlice(at: whole.readerIndex, length: length) else { return }
+    guard let text = line.getSlice(at: line.readerIndex, length: length) else { return }
     let words = try InlineCommand.words(text.readableBytesUInt8Span)
-    if !words.isEmpty { line = InlineCommand.encode(words) }
+    if !words.isEmpty { inlineCommand = InlineCommand.encode(words) }
   }
 
   /// Returns the index of a command's entry in `table`.
   @inline(__always)
   func index(in table: CommandTable, _ name: Range<Int>) -> Int {
-    if let line { return table.index(line.readableBytesUInt8Span, name) }
+    if let inlineCommand { return table.index(inlineCommand.readableBytesUInt8Span, name) }
     return table.index(bytes.readableBytesUInt8Span, name)
   }
 
@@ -136,15 +140,15 @@ struct CommandBuffer {
   func words(of command: Complete?) -> CommandArguments {
     let length = command?.length ?? bytes.readableBytes
     return CommandArguments(
-      line ?? bytes.getSlice(at: bytes.readerIndex, length: length) ?? ByteBuffer())
+      inlineCommand ?? bytes.getSlice(at: bytes.readerIndex, length: length) ?? ByteBuffer())
   }
 
   /// Removes and returns the next command.
   mutating func take(_ command: Complete) -> ByteBuffer {
     scanner.reset()
-    if let line {
-      self.line = nil
-      return line
+    if let inlineCommand {
+      self.inlineCommand = nil
+      return inlineCommand
     }
     guard let slice = bytes.readSlice(length: command.length) else {
       preconditionFailure("a command token was used twice")

@@ -139,7 +139,7 @@ final class CommandRouter {
       perform(session.handle(sessionCommand, arguments, needsLogin: needsLogin))
       return .done
     case .refuseReplication:
-      reply(.simpleError("ERR redis-proxy: replication does not go through the proxy"))
+      reply(.simpleError("ERR redis-proxy: replication commands are not supported"))
       // The rest of an incomplete command cannot be skipped.
       guard let command else { return discardInput() }
       _ = input.take(command)
@@ -259,7 +259,7 @@ final class CommandRouter {
     // created before the check, because it would keep reconnecting with rejected settings.
     if !change.hasCredentials,
       let pool = worker.pools[worker.loginKey(for: change.key)],
-      let upstream = pool.shared.all.first(where: \.isSharable)
+      let upstream = pool.shared.connections.first(where: \.isSharable)
     {
       return apply(change, upstream.serverInfo)
     }
@@ -314,8 +314,8 @@ final class CommandRouter {
     }
     guard checkWritable(upstream) else { return .blocked }
     worker.metrics.count(index, upstream.key.role)
-    let isSilent = session.suppressesNextReply()
-    let continues = writer.expectReply(from: upstream)
+    let dropsReply = session.suppressesNextReply()
+    let continuesRun = writer.expectReply(from: upstream)
     if !entry.isRead, worker.tracksWrites, role == .primary {
       route.readYourWrites.wrote(writer.queue.expected)
     }
@@ -325,7 +325,7 @@ final class CommandRouter {
     }
     if entry.runsScript, upstream.key.role == .primary { upstream.isRunningScript = true }
     upstream.send(
-      input.take(command), of: client, continues: continues, isSilent: isSilent,
+      input.take(command), of: client, continuesRun: continuesRun, dropsReply: dropsReply,
       now: worker.cachedNow)
     return .done
   }
@@ -441,7 +441,7 @@ final class CommandRouter {
       return .done
     }
     var substitute: RESPCommand?
-    if let request = uncoveredWait(command, kind, on: upstream) {
+    if let request = waitNeedingBarrier(command, kind, on: upstream) {
       if !pinning.isQueueing, writer.queue.outstanding > 0 { return .blocked }
       guard pinning.isQueueing || pinning.transaction.isOpen else {
         sendBarrier(request.scope, on: upstream)
@@ -453,24 +453,27 @@ final class CommandRouter {
     worker.metrics.count(index, .primary)
     var transaction: TransactionCommand?
     if case .transaction(let command) = kind { transaction = command }
-    let isSilent = session.suppressesNextReply()
+    let dropsReply = session.suppressesNextReply()
     // While the command blocks, CLIENT LIST shows the name to clients of other proxies too.
-    let showsName =
+    let setsClientName =
       pinning.pin == .once && command != nil && session.name.readableBytes > 0
       && pinning.wouldBlock(kind, blocks: blocks)
-    if showsName { upstream.sendInternal(RESPCommand("CLIENT", "SETNAME", .bytes(session.name))) }
+    if setsClientName {
+      upstream.sendInternal(RESPCommand("CLIENT", "SETNAME", .bytes(session.name)))
+    }
     pinning.sent(kind, blocks: blocks)
-    let continues = writer.expectReply(from: upstream)
+    let continuesRun = writer.expectReply(from: upstream)
     if !entry.isRead, worker.tracksWrites { route.readYourWrites.wrote(writer.queue.expected) }
     if entry.mayWrite { recordWrite(command, keyIndex: entry.keyIndex, on: upstream) }
     let bytes = command.map { input.take($0) } ?? ByteBuffer()
     upstream.send(
-      substitute?.encoded ?? bytes, of: client, continues: continues, transaction: transaction,
-      isSilent: isSilent, now: worker.cachedNow)
-    if showsName {
+      substitute?.encoded ?? bytes, of: client, continuesRun: continuesRun,
+      transaction: transaction,
+      dropsReply: dropsReply, now: worker.cachedNow)
+    if setsClientName {
       upstream.send(
         RESPCommand("CLIENT", "SETNAME", "").encoded, of: client,
-        continues: writer.expectReply(from: upstream), isSilent: true, now: worker.cachedNow)
+        continuesRun: writer.expectReply(from: upstream), dropsReply: true, now: worker.cachedNow)
     }
     if command == nil { input.beginStreaming() }
     return .done
@@ -508,7 +511,7 @@ final class CommandRouter {
   }
 
   /// Returns the command if it is a `WAIT` or `WAITAOF` that would miss earlier writes.
-  private func uncoveredWait(
+  private func waitNeedingBarrier(
     _ command: CommandBuffer.Complete?, _ kind: CommandKind, on upstream: UpstreamConnection
   ) -> WaitCommand? {
     guard kind == .waitForReplicas, let request = WaitCommand(input.words(of: command)) else {
@@ -580,7 +583,7 @@ final class CommandRouter {
         wait = .internalRequest
         upstream.expectReset()
       }
-      let isUnsupported = uncoveredWait(command, entry.kind, on: upstream) != nil
+      let isUnsupported = waitNeedingBarrier(command, entry.kind, on: upstream) != nil
       let bytes = input.take(command)
       upstream.sendRaw(isUnsupported ? WaitCommand.unsupported.encoded : bytes)
     }

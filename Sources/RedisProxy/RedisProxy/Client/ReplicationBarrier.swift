@@ -26,12 +26,12 @@ struct ReplicationBarrier {
   /// The start of the temporary key, so that the key matches the user's ACL patterns.
   let keyPrefix: ByteBuffer?
 
-  /// Sends the barrier and calls `done` once.
-  func send(_ scope: WriteHistory.Scope, _ done: @escaping (Outcome) -> Void) {
-    guard scope == .replicas else { return writeKey(done) }
+  /// Sends the barrier and calls `completion` once.
+  func send(_ scope: WriteHistory.Scope, _ completion: @escaping (Outcome) -> Void) {
+    guard scope == .replicas else { return writeKey(completion) }
     upstream.request(Self.publish) { reply in
-      guard let reply else { return done(.connectionLost) }
-      if reply.error == nil { done(.passed(.replicas)) } else { writeKey(done) }
+      guard let reply else { return completion(.connectionLost) }
+      if reply.error == nil { completion(.passed(.replicas)) } else { writeKey(completion) }
     }
   }
 
@@ -42,14 +42,14 @@ struct ReplicationBarrier {
     return .bytes(name)
   }
 
-  private func writeKey(_ done: @escaping (Outcome) -> Void) {
+  private func writeKey(_ completion: @escaping (Outcome) -> Void) {
     let key = Self.unusedKey(prefix: keyPrefix)
     // The expiry removes the key if DEL is forbidden or never arrives.
     upstream.request(RESPCommand("SET", key, "", "PX", 1000)) { reply in
-      guard let reply else { return done(.connectionLost) }
-      if let error = reply.error { return done(.refused(error)) }
+      guard let reply else { return completion(.connectionLost) }
+      if let error = reply.error { return completion(.refused(error)) }
       upstream.sendInternal(RESPCommand("DEL", key))
-      done(.passed(.appendOnlyFile))
+      completion(.passed(.appendOnlyFile))
     }
   }
 }

@@ -6,6 +6,7 @@ import NIOCore
 /// counter. Replies that arrive early are buffered. One delivery must never span two runs;
 /// ``append(_:)`` reports whether a run continues.
 struct ReplyQueue<Source: Equatable> {
+  /// Consecutive replies from one connection, or one reply that the proxy generated.
   private enum Run {
     case replies(from: Source, count: Int)
     case local(ByteBuffer)
@@ -13,7 +14,7 @@ struct ReplyQueue<Source: Equatable> {
 
   private struct Buffered {
     var source: Source
-    var pieces: [ByteBuffer]
+    var chunks: [ByteBuffer]
     var replies: Int
   }
 
@@ -98,16 +99,16 @@ struct ReplyQueue<Source: Equatable> {
   }
 
   /// Buffers bytes that arrived early. `replies` is the number of replies that end in them.
-  mutating func buffer(_ piece: ByteBuffer, replies: Int, from source: Source) {
-    bufferedBytes += piece.readableBytes
+  mutating func buffer(_ chunk: ByteBuffer, replies: Int, from source: Source) {
+    bufferedBytes += chunk.readableBytes
     if let last = buffered.indices.last(where: { buffered[$0].source == source }),
       buffered[last].replies == 0
     {
       // This continues a partly buffered reply.
-      buffered[last].pieces.append(piece)
+      buffered[last].chunks.append(chunk)
       buffered[last].replies = replies
     } else {
-      buffered.append(Buffered(source: source, pieces: [piece], replies: replies))
+      buffered.append(Buffered(source: source, chunks: [chunk], replies: replies))
     }
   }
 
@@ -121,9 +122,9 @@ struct ReplyQueue<Source: Equatable> {
       case .replies(let source, let count):
         guard let index = buffered.firstIndex(where: { $0.source == source }) else { return ready }
         let next = buffered.remove(at: index)
-        for piece in next.pieces {
-          bufferedBytes -= piece.readableBytes
-          ready.append(piece)
+        for chunk in next.chunks {
+          bufferedBytes -= chunk.readableBytes
+          ready.append(chunk)
         }
         outstanding -= next.replies
         if next.replies < count {

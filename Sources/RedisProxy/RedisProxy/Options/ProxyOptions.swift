@@ -54,7 +54,7 @@ package struct ProxyOptions: ParsableArguments {
   @Option(
     name: .customLong("remote-tls-ca-file"), help: "The CA bundle (PEM) that verifies the servers.",
     completion: .file())
-  package var remoteTLSAuthorityFile: String?
+  package var remoteTLSCAFile: String?
   @Option(
     name: .customLong("remote-tls-cert-file"), help: "The proxy's client certificate (PEM).",
     completion: .file())
@@ -93,7 +93,7 @@ package struct ProxyOptions: ParsableArguments {
     name: .customLong("local-tls-client-ca-file"),
     help: "The CA bundle (PEM) that verifies client certificates.",
     completion: .file())
-  package var localTLSAuthorityFile: String?
+  package var localTLSCAFile: String?
   @Option(help: "How long clients may take to finish during shutdown (default: 10s).")
   package var terminationGracePeriod: String?
   @Option(help: "How long new clients are still accepted during shutdown (default: 1s).")
@@ -108,7 +108,7 @@ package struct ProxyOptions: ParsableArguments {
   /// Builds the configuration. Invalid values are recorded in `reader`.
   package func resolve(_ reader: inout OptionReader) -> ProxyConfiguration {
     let localhost = RedisAddress(host: "127.0.0.1")
-    let primary = remote("remote-address", remoteAddress, &reader)
+    let primary = resolveAddresses("remote-address", remoteAddress, &reader)
     let sentinel = resolveSentinel(&reader)
     if primary != nil, sentinel != nil {
       reader.reject(
@@ -120,8 +120,9 @@ package struct ProxyOptions: ParsableArguments {
       "local-address", flag: localAddress, default: configuration.localAddress)
     configuration.splitsReads = reader.bool(
       "reader-routing", flag: readerRouting ? true : nil, default: false)
-    configuration.reader = remote("reader-remote-address", readerRemoteAddress, &reader) ?? []
-    configuration.connectTimeout = time(
+    configuration.reader =
+      resolveAddresses("reader-remote-address", readerRemoteAddress, &reader) ?? []
+    configuration.connectTimeout = resolveDuration(
       "connect-timeout", connectTimeout, default: .seconds(10),
       in: .milliseconds(10)...(.seconds(3600)), &reader)
     configuration.maximumConnections = reader.integer(
@@ -133,14 +134,14 @@ package struct ProxyOptions: ParsableArguments {
       "max-idle-connections", flag: maxIdleConnections, default: 64, in: 0...65_535)
     configuration.minimumIdleConnections = reader.integer(
       "min-idle-connections", flag: minIdleConnections, default: 0, in: 0...65_535)
-    configuration.maximumIdleTime = time(
+    configuration.maximumIdleTime = resolveDuration(
       "max-idle-time", maxIdleTime, default: .seconds(300), &reader)
-    let lifetime = time("max-lifetime", maxLifetime, default: .zero, &reader)
+    let lifetime = resolveDuration("max-lifetime", maxLifetime, default: .zero, &reader)
     configuration.maximumLifetime = lifetime > .zero ? lifetime : nil
     configuration.jitter = reader.value(
       "jitter-percentage", flag: jitterPercentage, default: 0.1, allowed: "a number from 0 to 1"
     ) { Double($0).flatMap { (0...1).contains($0) ? $0 : nil } }
-    configuration.readYourWrites = time(
+    configuration.readYourWrites = resolveDuration(
       "read-your-writes", readYourWrites, default: .zero, &reader)
     configuration.eventLoops = reader.integer("threads", flag: threads, default: 1, in: 1...64)
     resolveTopologies(&reader, &configuration)
@@ -151,7 +152,7 @@ package struct ProxyOptions: ParsableArguments {
   private func resolveTopologies(
     _ reader: inout OptionReader, _ configuration: inout ProxyConfiguration
   ) {
-    let isAware = reader.bool(
+    let isEnabled = reader.bool(
       "topology-aware-routing", flag: topologyAwareRouting ? true : nil, default: false)
     let topologies = reader.list(
       "topologies", flag: topologies, default: [], of: "name=CIDR pairs"
@@ -163,7 +164,7 @@ package struct ProxyOptions: ParsableArguments {
     let address = reader.value("own-ip", flag: ownIp, allowed: "an IP address") {
       try? SocketAddress(ipAddress: $0, port: 0)
     }
-    guard isAware else { return }
+    guard isEnabled else { return }
     if topologies.isEmpty {
       reader.reject(
         "topologies", value: nil, allowed: "name=CIDR pairs, for topology-aware routing")
@@ -178,7 +179,7 @@ package struct ProxyOptions: ParsableArguments {
   private func resolveSentinel(_ reader: inout OptionReader) -> SentinelConfiguration? {
     let name = reader.string("sentinel-master-name", flag: sentinelMasterName) ?? ""
     let usesTLS = reader.bool("sentinel-tls", flag: sentinelTLS ? true : nil, default: false)
-    let (credentials, files) = account(
+    let (credentials, files) = resolveCredentials(
       "sentinel", username: sentinelUsername, usernameFile: sentinelUsernameFile,
       passwordFile: sentinelPasswordFile, &reader)
     guard let text = reader.string("sentinel-address", flag: sentinelAddress) else {
@@ -193,12 +194,14 @@ package struct ProxyOptions: ParsableArguments {
         "sentinel-master-name", value: nil, allowed: "the name in the sentinels' `sentinel monitor`"
       )
     }
-    var addresses = remote("sentinel-address", text, &reader) ?? []
-    let namesServerPort = text.split(separator: ":").dropFirst().contains { $0.hasPrefix("6379") }
+    var addresses = resolveAddresses("sentinel-address", text, &reader) ?? []
+    let hasExplicitServerPort = text.split(separator: ":").dropFirst().contains {
+      $0.hasPrefix("6379")
+    }
     for index in addresses.indices {
       if usesTLS { addresses[index].usesTLS = true }
       // The parser defaults to the server port, not the Sentinel port.
-      if addresses[index].port == RedisAddress.defaultPort, !namesServerPort {
+      if addresses[index].port == RedisAddress.defaultPort, !hasExplicitServerPort {
         addresses[index].port = 26379
       }
     }
@@ -207,7 +210,7 @@ package struct ProxyOptions: ParsableArguments {
   }
 
   /// Reads the user name and password options that start with `prefix`.
-  private func account(
+  private func resolveCredentials(
     _ prefix: String, username flag: String?, usernameFile: String?, passwordFile: String?,
     _ reader: inout OptionReader
   ) -> (RedisCredentials?, CredentialFiles) {
@@ -237,12 +240,12 @@ package struct ProxyOptions: ParsableArguments {
   private func resolveSecurity(
     _ reader: inout OptionReader, _ configuration: inout ProxyConfiguration
   ) {
-    let (credentials, files) = account(
+    let (credentials, files) = resolveCredentials(
       "remote", username: remoteUsername, usernameFile: remoteUsernameFile,
       passwordFile: remotePasswordFile, &reader)
     configuration.credentials = credentials
     configuration.credentialFiles = files
-    let authorities = reader.string("remote-tls-ca-file", flag: remoteTLSAuthorityFile)
+    let caFile = reader.string("remote-tls-ca-file", flag: remoteTLSCAFile)
     let certificate = reader.string("remote-tls-cert-file", flag: remoteTLSCertificateFile)
     let key = reader.string("remote-tls-key-file", flag: remoteTLSKeyFile)
     let name = reader.string("remote-tls-server-name", flag: remoteTLSServerName)
@@ -252,33 +255,34 @@ package struct ProxyOptions: ParsableArguments {
         allowed: "a certificate together with --remote-tls-key-file, or neither")
     }
     let tls = RedisTLS(
-      authorityFile: authorities, certificateFile: certificate, keyFile: key, serverName: name)
+      authorityFile: caFile, certificateFile: certificate, keyFile: key, serverName: name)
     configuration.sentinel?.tls = tls
     let sentinelsUseTLS = configuration.sentinel?.addresses.contains(where: \.usesTLS) ?? false
     if reader.bool("remote-tls", flag: remoteTLS ? true : nil, default: false) {
       configuration.remoteTLS = tls
     } else if tls != RedisTLS(), !sentinelsUseTLS {
-      reader.reject("remote-tls", value: nil, allowed: "--remote-tls where its files are given")
+      reader.reject("remote-tls", value: nil, allowed: "true if other --remote-tls options are set")
     }
     configuration.certificateDirectory = reader.string(
       "local-tls-cert-dir", flag: localTLSDirectory)
     configuration.clientCAFile = reader.string(
-      "local-tls-client-ca-file", flag: localTLSAuthorityFile)
+      "local-tls-client-ca-file", flag: localTLSCAFile)
     if configuration.clientCAFile != nil, configuration.certificateDirectory == nil {
       reader.reject(
-        "local-tls-client-ca-file", value: nil, allowed: "--local-tls-cert-dir together with it")
+        "local-tls-client-ca-file", value: nil,
+        allowed: "a file only if --local-tls-cert-dir is set")
     }
   }
 
   /// Parses an option that lists server addresses.
-  private func remote(
+  private func resolveAddresses(
     _ name: String, _ flag: String?, _ reader: inout OptionReader
   ) -> [RedisAddress]? {
     guard let text = reader.string(name, flag: flag) else { return nil }
     do {
       let addresses = try RedisAddress.list(parsing: text)
       guard addresses.allSatisfy({ $0.database == 0 }) else {
-        reader.reject(name, value: nil, allowed: "an address without a database: clients select it")
+        reader.reject(name, value: nil, allowed: "an address without a database number")
         return nil
       }
       return addresses
@@ -290,7 +294,7 @@ package struct ProxyOptions: ParsableArguments {
     }
   }
 
-  private func time(
+  private func resolveDuration(
     _ name: String, _ flag: String?, default fallback: Duration,
     in range: ClosedRange<Duration> = .zero...(.seconds(31_536_000)), _ reader: inout OptionReader
   ) -> TimeAmount {

@@ -37,10 +37,10 @@ final class ClientRegistry: Sendable {
     workers.withLock { $0.append(bound) }
   }
 
-  /// Runs `body` on every worker, then calls `done` on `eventLoop` with all results.
+  /// Runs `body` on every worker, then calls `completion` on `eventLoop` with all results.
   func collect<Element: Sendable>(
     on eventLoop: any EventLoop, _ body: @escaping @Sendable (ProxyWorker) -> [Element],
-    done: @escaping ([Element]) -> Void
+    completion: @escaping ([Element]) -> Void
   ) {
     let all = workers.withLock { $0 }
     let futures: [EventLoopFuture<[Element]>] = all.map { worker in
@@ -49,7 +49,7 @@ final class ClientRegistry: Sendable {
     EventLoopFuture<[Element]>.whenAllSucceed(futures, on: eventLoop).assumeIsolated()
       .whenComplete { result in
         let parts: [[Element]] = (try? result.get()) ?? []
-        done(parts.flatMap { $0 })
+        completion(parts.flatMap { $0 })
       }
   }
 }

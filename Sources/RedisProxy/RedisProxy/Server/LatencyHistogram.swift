@@ -6,15 +6,15 @@ struct LatencyHistogram: Sendable {
   static let bounds: [Double] = (0..<20).map { Double(16 << $0) / 1e6 }
 
   private(set) var counts = [UInt64](repeating: 0, count: LatencyHistogram.bounds.count + 1)
-  private(set) var sum: Int64 = 0
+  private(set) var sumNanoseconds: Int64 = 0
 
   /// The sum of all latencies in seconds.
-  var total: Double { Double(sum) / 1e9 }
+  var sumSeconds: Double { Double(sumNanoseconds) / 1e9 }
 
   @inline(__always)
   mutating func record(_ duration: TimeAmount) {
     let nanoseconds = max(0, duration.nanoseconds)
-    sum &+= nanoseconds
+    sumNanoseconds &+= nanoseconds
     // The bucket is the bit length of the latency in units of 16 µs.
     let bucket = UInt64(bitPattern: nanoseconds) / 16_000
     let index = 64 - bucket.leadingZeroBitCount
@@ -23,6 +23,6 @@ struct LatencyHistogram: Sendable {
 
   mutating func add(_ other: LatencyHistogram) {
     for index in counts.indices { counts[index] += other.counts[index] }
-    sum &+= other.sum
+    sumNanoseconds &+= other.sumNanoseconds
   }
 }

@@ -117,7 +117,7 @@ struct MetricsReport {
       }
       family.appendHistogram(
         labels: [MetricLabel(sanitizing: "upstream", role.name)], bounds: LatencyHistogram.bounds,
-        counts: histogram.counts, sum: histogram.total)
+        counts: histogram.counts, sum: histogram.sumSeconds)
     }
     return family
   }

@@ -54,7 +54,7 @@ final class ProxyServer: Service, CustomStringConvertible {
       do {
         tls = try NIOSSLContext(configuration: server)
       } catch {
-        throw FatalError("TLS for clients cannot be set up", code: .certificates, cause: error)
+        throw FatalError("cannot configure TLS for clients", code: .certificates, cause: error)
       }
     }
     var bootstrap = Self.bootstrap(group, workers, registry, tls)

@@ -205,7 +205,7 @@ final class ProxyWorker {
   }
 
   func sharedConnections(_ role: UpstreamRole) -> [UpstreamConnection] {
-    pools(for: role).flatMap(\.shared.all)
+    pools(for: role).flatMap(\.shared.connections)
   }
 
   /// Returns the key of the connections that can verify a login: a replica's if the primary is down.
@@ -214,7 +214,7 @@ final class ProxyWorker {
   /// Returns whether the server is known to require a login that a client with `key` has not made.
   func requiresLogin(_ key: UpstreamKey) -> Bool {
     guard key.identity == .proxy, key.version == .two,
-      let info = pools[UpstreamKey(role: .primary)]?.shared.all.last?.serverInfo
+      let info = pools[UpstreamKey(role: .primary)]?.shared.connections.last?.serverInfo
     else { return false }
     return info.hello == nil && info.status == nil
   }
@@ -275,7 +275,7 @@ final class ProxyWorker {
   /// Loads the server's command table over a separate connection, because the reply is large.
   func refreshTable(_ key: UpstreamKey) {
     guard tableLoadedAt + .seconds(5) < now else { return }
-    connector.open(key, wantsTable: true) { try? $0.get().close() }
+    connector.open(key, loadsCommandTable: true) { try? $0.get().close() }
   }
 
   // MARK: Maintenance
@@ -319,7 +319,9 @@ final class ProxyWorker {
         let wanted = role == .primary ? 1 : servers.readerConnectionCount(at: now)
         let isInUse =
           pool.lastUse + configuration.maximumIdleTime > now || pool.key == .init(role: role)
-        if isInUse, pool.shared.all.count(where: \.isSharable) < wanted { pool.shared.connect() }
+        if isInUse, pool.shared.connections.count(where: \.isSharable) < wanted {
+          pool.shared.connect()
+        }
       }
     }
   }

@@ -17,10 +17,10 @@ enum RefusalReason: String, CaseIterable, Sendable {
       return
     }
     // Before Redis 6 a wrong password had no code of its own.
-    let isAboutCredentials = ["WRONGPASS", "NOAUTH", "NOPERM", "ERR invalid password"].contains {
+    let isLoginError = ["WRONGPASS", "NOAUTH", "NOPERM", "ERR invalid password"].contains {
       text.hasPrefix($0)
     }
     self =
-      text.hasPrefix("ERR max number") ? .serverFull : isAboutCredentials ? .credentials : .server
+      text.hasPrefix("ERR max number") ? .serverFull : isLoginError ? .credentials : .server
   }
 }

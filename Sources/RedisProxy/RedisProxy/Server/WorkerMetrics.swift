@@ -22,7 +22,9 @@ struct WorkerMetrics: Sendable {
   var readerLatency = LatencyHistogram()
   var connects = 0
   var connectFailures = 0
+  /// Times a client got a dedicated connection.
   var pins = 0
+  /// Times a client waited for a shared connection.
   var waits = 0
   /// Commands for which no connection could be opened.
   var refusedCommands: [RefusalReason: Int] = [:]

@@ -27,7 +27,7 @@ struct WorkerSnapshot: Sendable {
       connections[key.role, default: 0] +=
         pool.connections.count
       idleConnections[key.role, default: 0] += pool.dedicated.idle.count
-      pending[key.role, default: 0] += pool.shared.all.reduce(0) { $0 + $1.pendingReplies }
+      pending[key.role, default: 0] += pool.shared.connections.reduce(0) { $0 + $1.pendingReplies }
     }
   }
 }

@@ -16,16 +16,16 @@ final class RoleChecker {
   ///
   /// A script can return any error, so the server is queried before shared connections are retired.
   func inspect(error: Span<UInt8>, from upstream: UpstreamConnection) {
-    let isAboutWrites = error.starts(with: "-READONLY ")
+    let isReadOnlyError = error.starts(with: "-READONLY ")
     let isUnavailable = error.starts(with: "-LOADING ") || error.starts(with: "-MASTERDOWN ")
-    guard isUnavailable || (isAboutWrites && upstream.key.role == .primary) else { return }
+    guard isUnavailable || (isReadOnlyError && upstream.key.role == .primary) else { return }
     guard lastRefresh + Self.refreshInterval <= worker.now else {
       // Connections opened since the last refresh already reflect it.
       if upstream.openedAt <= lastRefresh { upstream.retire() }
       return
     }
     guard let peer = peer(of: upstream) else { return refreshRoles(because: upstream) }
-    if isAboutWrites {
+    if isReadOnlyError {
       queryStatus(of: peer) { [self] status in
         if status.role == .replica { refreshRoles(because: upstream) }
       }

@@ -37,12 +37,14 @@ final class EndpointResolver {
 
   init(_ worker: ProxyWorker) { self.worker = worker }
 
-  /// Calls `done` once the addresses are fresh or the wait has timed out.
-  func refresh(_ role: UpstreamRole, until deadline: NIODeadline, _ done: @escaping () -> Void) {
+  /// Calls `completion` once the addresses are fresh or the wait has timed out.
+  func refresh(
+    _ role: UpstreamRole, until deadline: NIODeadline, _ completion: @escaping () -> Void
+  ) {
     guard let servers = worker.endpoints[role], !servers.isFresh(at: worker.now) else {
-      return done()
+      return completion()
     }
-    let waiter = Waiter(done)
+    let waiter = Waiter(completion)
     let limit =
       servers.addresses.isEmpty ? deadline : min(deadline, worker.now + Self.staleWaitLimit)
     waiter.timer = worker.eventLoop.assumeIsolated().scheduleTask(deadline: limit) { waiter.run() }

@@ -19,22 +19,22 @@ struct EndpointSet {
   private(set) var resolvedAt = NIODeadline.distantPast
   private var failedAt: [SocketAddress: NIODeadline] = [:]
   /// The addresses of each name, indexed like `names`.
-  private var found: [[SocketAddress]]
+  private var resolved: [[SocketAddress]]
   private var rotation = 0
 
   init(_ names: [RedisAddress], near: [AddressRange]) {
     self.names = names
     self.near = near
-    found = names.map { name in
+    resolved = names.map { name in
       (try? SocketAddress(ipAddress: name.host, port: name.port)).map { [$0] } ?? []
     }
-    addresses = Self.unique(found)
-    if !found.contains(where: \.isEmpty) { resolvedAt = .distantFuture }
+    addresses = Self.unique(resolved)
+    if !resolved.contains(where: \.isEmpty) { resolvedAt = .distantFuture }
   }
 
-  private static func unique(_ found: [[SocketAddress]]) -> [SocketAddress] {
+  private static func unique(_ resolved: [[SocketAddress]]) -> [SocketAddress] {
     var all: [SocketAddress] = []
-    for address in found.joined() where !all.contains(address) { all.append(address) }
+    for address in resolved.joined() where !all.contains(address) { all.append(address) }
     return all
   }
 
@@ -49,16 +49,16 @@ struct EndpointSet {
   /// Stores one DNS result per name. An empty result keeps that name's previous addresses.
   mutating func update(_ results: [[SocketAddress]], at now: NIODeadline) {
     if resolvedAt != .distantFuture { resolvedAt = now }
-    for (index, result) in results.enumerated() where index < found.count && !result.isEmpty {
-      found[index] = result
+    for (index, result) in results.enumerated() where index < resolved.count && !result.isEmpty {
+      resolved[index] = result
     }
-    addresses = Self.unique(found)
+    addresses = Self.unique(resolved)
     failedAt = failedAt.filter { [addresses] in addresses.contains($0.key) }
   }
 
   /// Returns the configured name that resolves to `address`, or else the first name.
   func name(of address: SocketAddress) -> RedisAddress? {
-    zip(names, found).first { $0.1.contains(address) }?.0 ?? names.first
+    zip(names, resolved).first { $0.1.contains(address) }?.0 ?? names.first
   }
 
   /// Invalidates the DNS results, so that the next connection attempt resolves the names again.
@@ -104,7 +104,7 @@ struct EndpointSet {
     var list: UnsafeMutablePointer<addrinfo>?
     guard getaddrinfo(host, port.description, &hints, &list) == 0 else { return [] }
     defer { freeaddrinfo(list) }
-    var found: [SocketAddress] = []
+    var resolved: [SocketAddress] = []
     var next = list
     while let entry = next?.pointee {
       next = entry.ai_next
@@ -121,9 +121,9 @@ struct EndpointSet {
           }
         default: nil
         }
-      if let address, !found.contains(address) { found.append(address) }
+      if let address, !resolved.contains(address) { resolved.append(address) }
     }
-    return found
+    return resolved
   }
 }
 

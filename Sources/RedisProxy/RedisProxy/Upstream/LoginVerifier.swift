@@ -16,7 +16,7 @@ final class LoginVerifier {
   private struct Login {
     let key: UpstreamKey
     let deadline: NIODeadline
-    let done: Completion
+    let completion: Completion
   }
 
   private unowned let worker: ProxyWorker
@@ -27,10 +27,10 @@ final class LoginVerifier {
 
   init(_ worker: ProxyWorker) { self.worker = worker }
 
-  /// Calls `done` once. An unreachable server is retried until the connect timeout.
-  func check(_ key: UpstreamKey, _ done: @escaping Completion) {
-    guard nextCheckWaiters[key] != nil else { return start(key, for: [done]) }
-    nextCheckWaiters[key]?.append(done)
+  /// Calls `completion` once. An unreachable server is retried until the connect timeout.
+  func check(_ key: UpstreamKey, _ completion: @escaping Completion) {
+    guard nextCheckWaiters[key] != nil else { return start(key, for: [completion]) }
+    nextCheckWaiters[key]?.append(completion)
   }
 
   private func start(_ key: UpstreamKey, for callers: [Completion]) {
@@ -38,9 +38,9 @@ final class LoginVerifier {
     let deadline = worker.now + worker.configuration.connectTimeout
     let login = Login(key: key, deadline: deadline) { [self] result in
       let next = nextCheckWaiters.removeValue(forKey: key) ?? []
-      for done in callers { done(result) }
+      for completion in callers { completion(result) }
       if case .failure(.unreachable) = result {
-        for done in next { done(result) }
+        for completion in next { completion(result) }
       } else if !next.isEmpty {
         start(key, for: next)
       }
@@ -57,8 +57,8 @@ final class LoginVerifier {
       timeout.cancel()
       connections.release(upstream, isReusable: reply != nil)
       guard let reply else { return enqueue(login) }
-      if let error = reply.error { return login.done(.failure(.refused(error))) }
-      login.done(.success(upstream.serverInfo))
+      if let error = reply.error { return login.completion(.failure(.refused(error))) }
+      login.completion(.success(upstream.serverInfo))
     }
   }
 
@@ -77,7 +77,7 @@ final class LoginVerifier {
   private func openMore() {
     while opening < Self.limit, let login = waiting.popFirst() {
       guard worker.now < login.deadline else {
-        login.done(.failure(.unreachable("the login timed out in the queue")))
+        login.completion(.failure(.unreachable("the login timed out in the queue")))
         continue
       }
       opening += 1
@@ -93,7 +93,7 @@ final class LoginVerifier {
         }
         opening -= 1
         if case .success(let upstream) = result { addToPool(upstream) }
-        login.done(result.map { $0.serverInfo })
+        login.completion(result.map { $0.serverInfo })
         openMore()
       }
     }

@@ -14,7 +14,7 @@ final class ReadRetry {
   private let lost: UpstreamConnection
   private var runs: [Run] = []
 
-  /// - Parameter isHalfway: Part of the first reply has already been passed on.
+  /// - Parameter isMidReply: Whether part of the first reply has already been passed on.
   init(
     lost: UpstreamConnection, expected: CircularBuffer<ExpectedReply>, reads: InFlightReads,
     isMidReply: Bool
@@ -63,7 +63,7 @@ final class ReadRetry {
       run.client.writer.moveReplies(from: lost, to: upstream)
       for (index, command) in run.commands.enumerated() {
         upstream.send(
-          command, of: run.client, continues: index > 0, isSilent: run.entry.isSilent,
+          command, of: run.client, continuesRun: index > 0, dropsReply: run.entry.dropsReply,
           now: run.entry.sentAt)
       }
       worker.metrics.retriedReads += run.commands.count

@@ -12,7 +12,7 @@ final class SharedConnectionPool {
   private unowned let worker: ProxyWorker
 
   /// All open connections, including retiring ones.
-  private(set) var all: [UpstreamConnection] = []
+  private(set) var connections: [UpstreamConnection] = []
   private(set) var lastUse: NIODeadline
   private var waiters: [ClientHandler] = []
   private var isConnecting = false
@@ -28,13 +28,13 @@ final class SharedConnectionPool {
     lastUse = worker.now
   }
 
-  var isUnused: Bool { all.isEmpty && waiters.isEmpty && !isConnecting }
-  var hasSharable: Bool { all.contains(where: \.isSharable) }
+  var isUnused: Bool { connections.isEmpty && waiters.isEmpty && !isConnecting }
+  var hasSharable: Bool { connections.contains(where: \.isSharable) }
 
   /// Selects a connection round-robin. Returns nil if one has to be opened.
   func select() -> UpstreamConnection? {
     lastUse = worker.now
-    let available = all.filter(\.isAvailable)
+    let available = connections.filter(\.isAvailable)
     guard !available.isEmpty else { return leastDelayed() }
     rotation = (rotation + 1) % available.count
     return available[rotation]
@@ -45,7 +45,7 @@ final class SharedConnectionPool {
   /// A command behind a long script would get no `BUSY` reply, because the server does not read
   /// from the script's connection.
   private func leastDelayed() -> UpstreamConnection? {
-    let sharable = all.filter(\.isSharable)
+    let sharable = connections.filter(\.isSharable)
     guard sharable.count >= Self.connectionLimit || worker.now < extraConnectionRetryAt else {
       return nil
     }
@@ -77,7 +77,7 @@ final class SharedConnectionPool {
 
   /// Wakes the waiting clients if `upstream`, which was paused, is in this pool.
   func resumed(_ upstream: UpstreamConnection) {
-    if all.contains(where: { $0 === upstream }) { wake() }
+    if connections.contains(where: { $0 === upstream }) { wake() }
   }
 
   /// Wakes the clients whose next command can run on a replica.
@@ -89,9 +89,9 @@ final class SharedConnectionPool {
 
   private func failExpired(_ failure: UpstreamFailure) {
     let now = worker.now
-    let late = waiters.filter { $0.router.route.waitDeadline <= now || $0.isClosed }
-    waiters.removeAll { client in late.contains { $0 === client } }
-    for client in late { client.router.sharedWaitEnded(key.role, failure) }
+    let expired = waiters.filter { $0.router.route.waitDeadline <= now || $0.isClosed }
+    waiters.removeAll { client in expired.contains { $0 === client } }
+    for client in expired { client.router.sharedWaitEnded(key.role, failure) }
   }
 
   // MARK: Connecting
@@ -112,11 +112,11 @@ final class SharedConnectionPool {
   private func attempt() {
     guard !worker.isClosed else { return }
     // A login check may have added a connection in the meantime.
-    if key.role == .primary, all.contains(where: \.isAvailable) {
+    if key.role == .primary, connections.contains(where: \.isAvailable) {
       isConnecting = false
       return wake()
     }
-    let used = all.filter(\.isAvailable).map(\.address)
+    let used = connections.filter(\.isAvailable).map(\.address)
     worker.connector.open(key, avoiding: used) { [weak self] result in
       guard let self else {
         try? result.get().close()
@@ -137,9 +137,9 @@ final class SharedConnectionPool {
   /// Adds an open connection and wakes the queued clients.
   func add(_ upstream: UpstreamConnection) {
     lastUse = worker.now
-    all.append(upstream)
+    connections.append(upstream)
     if key.role == .reader, worker.isPrimaryDown { worker.monitor.wakeReads() }
-    if key.role == .primary, all.count == 1 { worker.refreshTable(key) }
+    if key.role == .primary, connections.count == 1 { worker.refreshTable(key) }
     wake()
   }
 
@@ -177,10 +177,10 @@ final class SharedConnectionPool {
   // MARK: Maintenance
 
   /// Removes a connection that has closed.
-  func remove(_ upstream: UpstreamConnection) { all.removeAll { $0 === upstream } }
+  func remove(_ upstream: UpstreamConnection) { connections.removeAll { $0 === upstream } }
 
   func retire(where isOutdated: (UpstreamConnection) -> Bool) {
-    for upstream in all where isOutdated(upstream) { upstream.retire() }
+    for upstream in connections where isOutdated(upstream) { upstream.retire() }
   }
 
   /// Enforces the lifetime, the idle timeout and wait deadlines, and closes clients that stall
@@ -188,17 +188,17 @@ final class SharedConnectionPool {
   func performMaintenance(now: NIODeadline) {
     let configuration = worker.configuration
     // Clients cache their connection, so `select()` does not see all use.
-    for upstream in all where upstream.wasUsed {
+    for upstream in connections where upstream.wasUsed {
       upstream.wasUsed = false
       lastUse = now
     }
     retire { $0.retireAt <= now }
-    for upstream in all { upstream.closeIfRetired() }
+    for upstream in connections { upstream.closeIfRetired() }
     // Connections of the proxy's own user to database 0 stay open for new clients.
     if key.identity != .proxy || key.database != 0, lastUse + configuration.maximumIdleTime <= now {
       retire(where: \.isIdle)
     }
-    for upstream in all {
+    for upstream in connections {
       guard let client = upstream.pausedBy, upstream.hasClients(besides: client),
         upstream.pausedSince + ReplyWriter.slowClientTimeout <= now
       else { continue }

@@ -39,6 +39,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
   var owner: ClientHandler?
   /// Whether a client has sent a command since the pool last cleared this flag.
   var wasUsed = false
+  /// When a dedicated connection was last returned to its pool.
   var idleSince = NIODeadline.distantPast
   /// Whether a script was sent since the connection last had no commands in flight.
   var isRunningScript = false
@@ -194,12 +195,12 @@ final class UpstreamConnection: ChannelDuplexHandler {
   ///   - continues: Whether the client's previous command also went to this connection.
   ///   - isSilent: Whether to drop the reply.
   func send(
-    _ command: ByteBuffer, of client: ClientHandler, continues: Bool,
-    transaction: TransactionCommand? = nil, isSilent: Bool = false, now: NIODeadline
+    _ command: ByteBuffer, of client: ClientHandler, continuesRun: Bool,
+    transaction: TransactionCommand? = nil, dropsReply: Bool = false, now: NIODeadline
   ) {
     wasUsed = true
     if retriesReads { reads.append(command) }
-    expect(client, continues: continues, transaction, isSilent: isSilent, now: now)
+    expect(client, continuesRun: continuesRun, transaction, dropsReply: dropsReply, now: now)
     sendRaw(command)
   }
 
@@ -218,7 +219,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
   /// Sends a command of the proxy itself. The reply is dropped unless there is a `completion`.
   func sendInternal(_ command: RESPCommand, completion: ((RESPValue?) -> Void)? = nil) {
     if let completion { internalRequest = InternalRequest(completion: completion) }
-    expect(nil, continues: false, nil, isSilent: true, isParsed: completion != nil, now: worker.now)
+    expect(
+      nil, continuesRun: false, nil, dropsReply: true, isParsed: completion != nil, now: worker.now)
     command.write(into: &outbound)
     scheduleFlush()
   }
@@ -255,21 +257,21 @@ final class UpstreamConnection: ChannelDuplexHandler {
   }
 
   private func expect(
-    _ client: ClientHandler?, continues: Bool, _ transaction: TransactionCommand?,
-    isSilent: Bool, isParsed: Bool = false, now: NIODeadline
+    _ client: ClientHandler?, continuesRun: Bool, _ transaction: TransactionCommand?,
+    dropsReply: Bool, isParsed: Bool = false, now: NIODeadline
   ) {
     guard !isTunnel else { return }
-    if continues, transaction == nil, !expected.isEmpty {
+    if continuesRun, transaction == nil, !expected.isEmpty {
       let last = expected.index(before: expected.endIndex)
       let entry = expected[last]
-      if entry.client === client, entry.transaction == nil, entry.isSilent == isSilent {
+      if entry.client === client, entry.transaction == nil, entry.dropsReply == dropsReply {
         expected[last].count += 1
         return
       }
     }
     expected.append(
       ExpectedReply(
-        client: client, count: 1, transaction: transaction, isSilent: isSilent,
+        client: client, count: 1, transaction: transaction, dropsReply: dropsReply,
         isParsed: isParsed, sentAt: now))
   }
 
@@ -360,7 +362,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
       return request.completion(try? request.parser.next())
     }
     guard let client = entry.client else { return }
-    let bytes = entry.isSilent ? ByteBuffer() : buffer.slice(offsets: range)
+    let bytes = entry.dropsReply ? ByteBuffer() : buffer.slice(offsets: range)
     client.deliver(bytes, replies: replies, from: self)
   }
 
@@ -496,7 +498,7 @@ struct ExpectedReply {
   /// Set if the reply changes the transaction state. `count` is then 1.
   let transaction: TransactionCommand?
   /// Whether the reply is withheld from the client.
-  let isSilent: Bool
+  let dropsReply: Bool
   /// Whether the proxy itself parses the reply.
   let isParsed: Bool
   let sentAt: NIODeadline

@@ -6,9 +6,9 @@ import Redis
 final class UpstreamConnector {
   private struct Attempt {
     let key: UpstreamKey
-    let wantsTable: Bool
+    let loadsCommandTable: Bool
     let deadline: NIODeadline
-    let done: (UpstreamResult) -> Void
+    let completion: (UpstreamResult) -> Void
     var failure = UpstreamFailure.unreachable("the connect timeout has passed")
   }
 
@@ -17,25 +17,28 @@ final class UpstreamConnector {
 
   init(_ worker: ProxyWorker) { self.worker = worker }
 
-  /// Tries the addresses of the key's role in turn, and calls `done` once.
+  /// Tries the addresses of the key's role in turn, and calls `completion` once.
   ///
   /// - Parameters:
   ///   - excluded: Addresses to skip, for example because they already have a connection.
   ///   - wantsTable: Whether to load the server's command table.
   ///   - deadline: Includes name resolution. The default is the connect timeout from now.
   func open(
-    _ key: UpstreamKey, avoiding excluded: [SocketAddress] = [], wantsTable: Bool = false,
-    until deadline: NIODeadline? = nil, _ done: @escaping (UpstreamResult) -> Void
+    _ key: UpstreamKey, avoiding excluded: [SocketAddress] = [], loadsCommandTable: Bool = false,
+    until deadline: NIODeadline? = nil, _ completion: @escaping (UpstreamResult) -> Void
   ) {
     let deadline = deadline ?? worker.now + worker.configuration.connectTimeout
     worker.resolver.refresh(key.role, until: deadline) { [self, worker] in
       let restart: () -> Void = { [self] in
-        open(key, avoiding: excluded, wantsTable: wantsTable, until: deadline, done)
+        open(
+          key, avoiding: excluded, loadsCommandTable: loadsCommandTable, until: deadline, completion
+        )
       }
       let monitor = worker.monitor
       if monitor.postpone(key.role, until: deadline, resume: restart) { return }
       let generation = monitor.generation
-      let attempt = Attempt(key: key, wantsTable: wantsTable, deadline: deadline) { result in
+      let attempt = Attempt(key: key, loadsCommandTable: loadsCommandTable, deadline: deadline) {
+        result in
         if key.role == .primary, generation != monitor.generation {
           // The primary has changed in the meantime.
           try? result.get().close()
@@ -43,10 +46,12 @@ final class UpstreamConnector {
         }
         monitor.record(result, for: key.role)
         worker.credentialsMonitor.record(result, for: key)
-        done(result)
+        completion(result)
       }
       let addresses = monitor.candidates(for: key.role).filter { !excluded.contains($0) }
-      guard !addresses.isEmpty else { return attempt.done(.failure(noAddress(for: key.role))) }
+      guard !addresses.isEmpty else {
+        return attempt.completion(.failure(noAddress(for: key.role)))
+      }
       tryNext(attempt, addresses[...])
     }
   }
@@ -106,7 +111,7 @@ final class UpstreamConnector {
   private func tryNext(_ attempt: Attempt, _ addresses: ArraySlice<SocketAddress>) {
     guard let address = addresses.first, worker.now < attempt.deadline, !worker.isClosed else {
       worker.metrics.connectFailures += 1
-      return attempt.done(.failure(attempt.failure))
+      return attempt.completion(.failure(attempt.failure))
     }
     let role = attempt.key.role
     let share = (attempt.deadline - worker.now).nanoseconds / Int64(addresses.count)
@@ -120,12 +125,12 @@ final class UpstreamConnector {
         else {
           worker.endpoints[role]?.succeeded(address)
           worker.connectionOpened(upstream)
-          return attempt.done(result)
+          return attempt.completion(result)
         }
         upstream.close()
         reason = rejection
       case .failure(.refused(let error)) where !error.hasPrefix("LOADING"):
-        return attempt.done(result)
+        return attempt.completion(result)
       case .failure(let failure):
         reason = failure.reason
       }
@@ -138,24 +143,27 @@ final class UpstreamConnector {
 
   private func connect(
     _ attempt: Attempt, to address: SocketAddress, timeout: TimeAmount,
-    _ done: @escaping (UpstreamResult) -> Void
+    _ completion: @escaping (UpstreamResult) -> Void
   ) {
     let (key, eventLoop) = (attempt.key, worker.eventLoop.assumeIsolated())
+    let name = worker.endpoints[key.role]?.name(of: address)
+    // Loading the system's CAs is slow, so it happens before the timeout starts.
+    let settings = Result { try tls(for: name) }
     var isDone = false
     let timer = eventLoop.scheduleTask(in: timeout) {
       guard !exchange(&isDone, with: true) else { return }
-      done(.failure(.unreachable("no response within \(timeout.nanoseconds / 1_000_000) ms")))
+      completion(.failure(.unreachable("no response within \(timeout.nanoseconds / 1_000_000) ms")))
     }
     let finish: (UpstreamResult) -> Void = { result in
       timer.cancel()
-      if exchange(&isDone, with: true) { try? result.get().close() } else { done(result) }
+      if exchange(&isDone, with: true) { try? result.get().close() } else { completion(result) }
     }
-    let name = worker.endpoints[key.role]?.name(of: address)
-    openChannel(to: address, tls: { try tls(for: name) }, timeout: timeout) { [self] channel in
+    openChannel(to: address, tls: { try settings.get() }, timeout: timeout) { [self] channel in
       let handshake = UpstreamHandshake(
         version: key.version, database: key.database,
-        credentials: credentials(of: key.identity, at: name), wantsTable: attempt.wantsTable,
-        checksLink: key.role == .reader)
+        credentials: credentials(of: key.identity, at: name),
+        loadsCommandTable: attempt.loadsCommandTable,
+        checksReplicationLink: key.role == .reader)
       let upstream = UpstreamConnection(
         key: key, worker: worker, address: address, retireAt: retirementTime(),
         handshake: handshake, onReady: finish)

@@ -10,6 +10,7 @@ struct ServerInfo: Sendable {
   var statusQuery = StatusQuery.info
   /// The names of the commands that were forbidden or disabled.
   var refusedCommands: [String] = []
+  /// Nil unless it was requested and the server allows `COMMAND`.
   var table: CommandTable?
 }
 
@@ -29,22 +30,22 @@ struct UpstreamHandshake {
   private let version: RESPVersion
   private let database: Int
   private let credentials: RedisCredentials?
-  private let wantsTable: Bool
-  private let checksLink: Bool
+  private let loadsCommandTable: Bool
+  private let checksReplicationLink: Bool
   private var step = Step.auth
   private var needsLogin = false
   private var serverInfo = ServerInfo()
 
   /// - Parameter checksLink: Whether to ask a replica about its link, which `HELLO` does not report.
   init(
-    version: RESPVersion, database: Int, credentials: RedisCredentials?, wantsTable: Bool,
-    checksLink: Bool = false
+    version: RESPVersion, database: Int, credentials: RedisCredentials?, loadsCommandTable: Bool,
+    checksReplicationLink: Bool = false
   ) {
-    self.checksLink = checksLink
+    self.checksReplicationLink = checksReplicationLink
     self.version = version
     self.database = database
     self.credentials = credentials
-    self.wantsTable = wantsTable
+    self.loadsCommandTable = loadsCommandTable
   }
 
   mutating func begin() -> Action {
@@ -91,7 +92,7 @@ struct UpstreamHandshake {
   /// Redacts an "unknown command" error, which quotes the arguments.
   private func withoutPassword(_ error: String) -> String {
     guard error.hasPrefix("ERR unknown command") else { return error }
-    return "ERR the server does not know AUTH"
+    return "ERR the server does not support AUTH"
   }
 
   private mutating func sendHello() -> Action {
@@ -108,14 +109,14 @@ struct UpstreamHandshake {
   private mutating func queryRole() -> Action {
     guard !needsLogin else { return finish() }
     let role = serverInfo.status?.role
-    let needsMore = role == nil || (checksLink && role == .replica)
+    let needsMore = role == nil || (checksReplicationLink && role == .replica)
     guard needsMore, serverInfo.statusQuery != .hello else { return queryCommands() }
     step = .role
     return .send(serverInfo.statusQuery.command)
   }
 
   private mutating func queryCommands() -> Action {
-    guard wantsTable else { return finish() }
+    guard loadsCommandTable else { return finish() }
     step = .commands
     return .send(RESPCommand("COMMAND"))
   }

@@ -13,7 +13,9 @@ final class UpstreamPool {
   }
 
   var isUnused: Bool { shared.isUnused && dedicated.isUnused }
-  var connections: [UpstreamConnection] { shared.all + dedicated.idle + dedicated.leased.values }
+  var connections: [UpstreamConnection] {
+    shared.connections + dedicated.idle + dedicated.leased.values
+  }
   var lastUse: NIODeadline { max(shared.lastUse, dedicated.lastUse) }
 
   /// Adds a connection that was opened for a check: as the shared one if needed, else as an idle
@@ -47,7 +49,7 @@ final class UpstreamPool {
   }
 
   func closeAll() {
-    for upstream in shared.all { upstream.close() }
+    for upstream in shared.connections { upstream.close() }
     dedicated.closeAll()
   }
 }

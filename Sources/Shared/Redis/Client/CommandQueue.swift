@@ -59,8 +59,8 @@ struct CommandQueue {
     guard count < maximumCount, length + command.pending.length <= maximumLength else {
       return .refused(
         .tooManyPending,
-        "not sent, \(count) commands of \(length) bytes wait for replies, and at most "
-          + "\(maximumCount) of \(maximumLength) may",
+        "not sent, \(count) commands of \(length) bytes are pending; the limits are "
+          + "\(maximumCount) commands and \(maximumLength) bytes",
         cause: nil)
     }
     count += 1

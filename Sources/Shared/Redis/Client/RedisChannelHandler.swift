@@ -88,7 +88,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
       deliverReplies()
     } catch {
       deliverReplies()
-      fail(RedisError(.protocolViolation, address: address, "unreadable reply", cause: error))
+      fail(RedisError(.protocolViolation, address: address, "invalid reply", cause: error))
     }
   }
 
@@ -108,7 +108,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
     case .ready:
       guard let pending = inFlight.removeFirst() else {
         fail(
-          RedisError(.protocolViolation, address: address, "a reply that no command waits for"))
+          RedisError(.protocolViolation, address: address, "received a reply without a command"))
         return
       }
       replies.append((pending, value))
@@ -123,11 +123,11 @@ final class RedisChannelHandler: ChannelInboundHandler {
     replyCount += replies.count
     dispatcher.release(count: replies.count, length: replies.reduce(0) { $0 + $1.0.length })
     // `checkResponsive()` can write, and a failed write re-enters this method.
-    var due = exchange(&replies, with: [])
+    var completed = exchange(&replies, with: [])
     checkResponsive()
-    for (pending, value) in due { pending.succeed(value) }
-    due.removeAll(keepingCapacity: due.count <= 1024)
-    if replies.isEmpty { replies = due }
+    for (pending, value) in completed { pending.succeed(value) }
+    completed.removeAll(keepingCapacity: completed.count <= 1024)
+    if replies.isEmpty { replies = completed }
   }
 
   private func becomeReady(_ version: RESPVersion, _ context: ChannelHandlerContext) {

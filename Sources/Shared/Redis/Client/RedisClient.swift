@@ -189,7 +189,7 @@ package final class RedisClient: Service, Sendable {
   }
 
   /// The timeout of one `BLPOP`, in seconds.
-  private static let blockingTime = 3
+  private static let popTimeout = 3
 
   /// Pops the elements of a list and calls `body` for each, until the task is cancelled.
   ///
@@ -205,12 +205,12 @@ package final class RedisClient: Service, Sendable {
       while !Task.isCancelled {
         do throws(RedisError) {
           let reply = try await listener.send(
-            RESPCommand("BLPOP", .string(list), .integer(Int64(Self.blockingTime))),
-            timeout: .seconds(2 * Self.blockingTime))
+            RESPCommand("BLPOP", .string(list), .integer(Int64(Self.popTimeout))),
+            timeout: .seconds(2 * Self.popTimeout))
           if reply.array != nil { body() }
         } catch {
           let isRefused = if case .server = error.kind { true } else { false }
-          try? await Task.sleep(for: isRefused ? .seconds(Self.blockingTime) : .milliseconds(200))
+          try? await Task.sleep(for: isRefused ? .seconds(Self.popTimeout) : .milliseconds(200))
         }
       }
       group.cancelAll()

@@ -42,11 +42,11 @@ package struct RedisError: Error, Sendable, CustomStringConvertible {
 
   /// One line: the server, what happened, and the chain of causes.
   package var description: String {
-    let position = address.isEmpty ? "Redis" : "Redis \(address)"
-    guard let cause else { return "\(position): \(message)" }
+    let prefix = address.isEmpty ? "Redis" : "Redis \(address)"
+    guard let cause else { return "\(prefix): \(message)" }
     if let cause = cause as? RedisError, cause.address == address {
-      return "\(position): \(message): \(cause.message)"
+      return "\(prefix): \(message): \(cause.message)"
     }
-    return "\(position): \(message): \(cause)"
+    return "\(prefix): \(message): \(cause)"
   }
 }

@@ -52,7 +52,7 @@ package struct RedisTLS: Sendable, Hashable {
     } catch {
       throw RedisError(
         .configuration, address: address.description,
-        "TLS cannot be set up (do the client certificate and key belong together?)", cause: error)
+        "cannot configure TLS; check that the client certificate matches its key", cause: error)
     }
   }
 

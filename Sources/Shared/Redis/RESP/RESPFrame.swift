@@ -61,7 +61,7 @@ struct RESPFrame: Sendable {
   static var streamedString: RESPFrame { RESPFrame(kind: .streamedString) }
 
   /// The step right after the header: complete only if the aggregate is empty.
-  var whenEmpty: Step { remaining == 0 ? finished : .pending }
+  var initialStep: Step { remaining == 0 ? finished : .pending }
 
   mutating func append(_ value: RESPValue, attach: Bool) -> Step {
     count += 1

@@ -101,7 +101,7 @@ extension RESPHeader {
 
 extension RESPError {
   fileprivate static func unknownType(_ byte: UInt8, at offset: Int64) -> RESPError {
-    RESPError(.unknownType, at: offset, "no type starts with byte 0x\(String(byte, radix: 16))")
+    RESPError(.unknownType, at: offset, "unknown type byte 0x\(String(byte, radix: 16))")
   }
 }
 extension RESPValue {

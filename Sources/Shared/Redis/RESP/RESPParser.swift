@@ -151,7 +151,7 @@ package struct RESPParser: Sendable {
       try self.count(elements: values ?? 0, of: values ?? 0, at: start)
     }
     let frame = RESPFrame(kind, values: values)
-    guard case .pending = frame.whenEmpty else { return frame.whenEmpty }
+    guard case .pending = frame.initialStep else { return frame.initialStep }
     try push(frame, at: start)
     return .pending
   }

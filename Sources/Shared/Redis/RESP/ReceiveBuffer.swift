@@ -16,23 +16,23 @@ struct ReceiveBuffer {
 
   var count: Int { bytes.readableBytes }
 
-  mutating func append(_ piece: ByteBuffer) {
-    guard piece.readableBytes > 0 else { return }
+  mutating func append(_ chunk: ByteBuffer) {
+    guard chunk.readableBytes > 0 else { return }
     if bytes.readableBytes == 0 {
-      bytes = piece
+      bytes = chunk
       isExclusive = false
       return
     }
     if !isExclusive {
       var copy = ByteBuffer()
-      copy.reserveCapacity(bytes.readableBytes + piece.readableBytes)
+      copy.reserveCapacity(bytes.readableBytes + chunk.readableBytes)
       copy.writeImmutableBuffer(bytes)
       bytes = copy
       isExclusive = true
     } else if bytes.readerIndex > max(4096, bytes.readableBytes) {
       bytes.discardReadBytes()
     }
-    bytes.writeImmutableBuffer(piece)
+    bytes.writeImmutableBuffer(chunk)
   }
 
   /// Reads the first line of a value, or returns nil if it is incomplete.

@@ -12,7 +12,7 @@ import Testing
     let client = try proxy.connect()
     try client.send("BLPOP q 1")
     let dedicated = try #require(proxy.connections(to: 1).last)
-    try dedicated.answer("*-1\r\n")
+    try dedicated.reply("*-1\r\n")
     #expect(try client.received() == "*-1\r\n")
     return (client, dedicated)
   }
@@ -43,7 +43,7 @@ import Testing
     let clients = try (0..<4).map { _ in try proxy.connect() }
     for client in clients { try client.send("BLPOP q 1") }
     for server in proxy.connections(to: 1) where !server.received.isEmpty {
-      try server.answer("*-1\r\n")
+      try server.reply("*-1\r\n")
     }
     proxy.run()
     #expect(proxy.worker.pool(UpstreamKey(role: .primary)).dedicated.idle.count == 4)
@@ -61,7 +61,7 @@ import Testing
     let dedicated = try #require(proxy.connections(to: 1).last)
     proxy.advance(by: .seconds(7))
     #expect(dedicated.isOpen)
-    try dedicated.answer("*-1\r\n")
+    try dedicated.reply("*-1\r\n")
     proxy.run()
     #expect(!dedicated.isOpen)
   }
@@ -76,7 +76,7 @@ import Testing
     let dedicated = try #require(proxy.connections(to: 1).last)
     proxy.setReplica(1, true)
     proxy.setReplica(4, false)
-    try dedicated.answer("-READONLY You can't write against a read only replica.\r\n")
+    try dedicated.reply("-READONLY You can't write against a read only replica.\r\n")
     #expect(try client.received().hasPrefix("-READONLY"))
     #expect(!dedicated.isOpen)
     try client.send("BLPOP q 1")
@@ -90,18 +90,18 @@ import Testing
     try slow.send("MULTI")
     let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     for reply in ["+OK\r\n", "+QUEUED\r\n"] {
-      try dedicated.answer(reply)
+      try dedicated.reply(reply)
       if reply == "+OK\r\n" { try slow.send("GET big") }
     }
     try slow.send("EXEC")
-    slow.reads(false)
-    try dedicated.answer("*1\r\n$3\r\nbig\r\n")
+    slow.setReading(false)
+    try dedicated.reply("*1\r\n$3\r\nbig\r\n")
     proxy.run()
     #expect(!dedicated.isOpen)
     let other = try proxy.connect()
     try other.send("BLPOP q 1")
     let next = try proxy.server(InMemoryProxy.primary, at: 1)
-    try next.answer("*-1\r\n")
+    try next.reply("*-1\r\n")
     #expect(try other.received() == "*-1\r\n")
   }
 
@@ -111,13 +111,13 @@ import Testing
     try client.send("WAIT 1 0")
     let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     #expect(dedicated.received == ["WAIT 1 0"])
-    try dedicated.answer(":1\r\n")
+    try dedicated.reply(":1\r\n")
     try client.send("SET a 1", "WAIT 1 0", "WAIT 2 0")
-    try proxy.shared.answer("+OK\r\n")
+    try proxy.shared.reply("+OK\r\n")
     proxy.run()
     #expect(dedicated.received == ["SPUBLISH redis-proxy-barrier "])
     for (reply, next) in [(":0\r\n", "WAIT 1 0"), (":1\r\n", "WAIT 2 0")] {
-      try dedicated.answer(reply)
+      try dedicated.reply(reply)
       proxy.run()
       #expect(dedicated.received == [next])
     }

@@ -68,7 +68,7 @@ final class InMemoryProxy {
   }
 
   /// Sets whether a replica reports its link to the primary as up.
-  func isLinked(_ port: Int, _ isLinked: Bool) {
+  func setLinked(_ port: Int, _ isLinked: Bool) {
     if isLinked { network.unlinked.remove(port) } else { network.unlinked.insert(port) }
   }
 
@@ -187,9 +187,9 @@ final class InMemoryServer {
   var partial: Int { bytes.readableBytes }
   var isOpen: Bool { channel.isActive }
 
-  func answer(_ reply: String) throws {
+  func reply(_ text: String) throws {
     if !received.isEmpty { received.removeFirst() }
-    try send(reply)
+    try send(text)
   }
 
   /// Sends bytes without consuming a command.
@@ -197,8 +197,8 @@ final class InMemoryServer {
 
   fileprivate func receive(role: String) -> Bool {
     var hasRead = false
-    while let piece = (try? channel.readOutbound(as: ByteBuffer.self)) ?? nil {
-      bytes.writeImmutableBuffer(piece)
+    while let chunk = (try? channel.readOutbound(as: ByteBuffer.self)) ?? nil {
+      bytes.writeImmutableBuffer(chunk)
       hasRead = true
     }
     var scanner = RESPCommandScanner()
@@ -218,8 +218,8 @@ final class InMemoryServer {
       case "DBSIZE": try? send(":0\r\n")
       case "AUTH": try? send("+OK\r\n")
       case "SELECT":
-        let isThere = words.last.flatMap { Int($0) }.map { $0 < 16 } ?? false
-        try? send(isThere ? "+OK\r\n" : "-ERR DB index is out of range\r\n")
+        let exists = words.last.flatMap { Int($0) }.map { $0 < 16 } ?? false
+        try? send(exists ? "+OK\r\n" : "-ERR DB index is out of range\r\n")
       case "COMMAND": try? send("-ERR not here\r\n")
       default: received.append(String(words.joined(separator: " ").prefix(40)))
       }
@@ -257,10 +257,10 @@ final class InMemoryClient {
   /// Sends bytes in chunks of the size of a socket read.
   func write(_ text: String) throws {
     var rest = ByteBuffer(string: text)
-    while let piece = rest.readSlice(length: min(64 << 10, rest.readableBytes)),
-      piece.readableBytes > 0
+    while let chunk = rest.readSlice(length: min(64 << 10, rest.readableBytes)),
+      chunk.readableBytes > 0
     {
-      try channel.writeInbound(ByteBuffer(bytes: piece.readableBytesView))
+      try channel.writeInbound(ByteBuffer(bytes: chunk.readableBytesView))
       channel.pipeline.fireChannelReadComplete()
       proxy.run()
     }
@@ -273,8 +273,8 @@ final class InMemoryClient {
   }
 
   /// Stops or resumes reading replies.
-  func reads(_ reads: Bool) {
-    channel.isWritable = reads
+  func setReading(_ isReading: Bool) {
+    channel.isWritable = isReading
     channel.pipeline.fireChannelWritabilityChanged()
     proxy.run()
   }
@@ -283,8 +283,8 @@ final class InMemoryClient {
   func received() throws -> String {
     proxy.run()
     var text = ""
-    while let piece = try channel.readOutbound(as: ByteBuffer.self) {
-      text += String(buffer: piece)
+    while let chunk = try channel.readOutbound(as: ByteBuffer.self) {
+      text += String(buffer: chunk)
     }
     return text
   }

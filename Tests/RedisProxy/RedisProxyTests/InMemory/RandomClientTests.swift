@@ -109,11 +109,11 @@ import Testing
       switch random.below(8) {
       case 0:
         let size = random.below(3) == 0 ? 1 + random.below(60_000) : 1 + random.below(60)
-        let piece = left[index].readString(length: min(size, left[index].readableBytes)) ?? ""
-        if !piece.isEmpty { try clients[index].write(piece) }
+        let chunk = left[index].readString(length: min(size, left[index].readableBytes)) ?? ""
+        if !chunk.isEmpty { try clients[index].write(chunk) }
         // Only clients without blocking commands half-close, because the proxy would drop those.
         if left[index].readableBytes == 0, index >= 3 { clients[index].closeInput() }
-      case 1: clients[index].reads(random.below(3) > 0)
+      case 1: clients[index].setReading(random.below(3) > 0)
       default:
         let waiting = (1...3).flatMap { proxy.connections(to: $0) }.filter { !$0.received.isEmpty }
         guard !waiting.isEmpty else { break }
@@ -124,7 +124,7 @@ import Testing
         if cut > 0 {
           try server.send(String(decoding: Array(reply.utf8).prefix(cut), as: UTF8.self))
         }
-        try server.answer(String(decoding: Array(reply.utf8).dropFirst(cut), as: UTF8.self))
+        try server.reply(String(decoding: Array(reply.utf8).dropFirst(cut), as: UTF8.self))
       }
       received[index] += try clients[index].received()
     }

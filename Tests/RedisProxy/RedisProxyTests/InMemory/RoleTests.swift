@@ -23,7 +23,7 @@ import Testing
     proxy.setReplica(1, true)
     proxy.setReplica(4, false)
     let former = try #require(proxy.connections(to: 1).first { $0.received == ["SET a 1"] })
-    try former.answer(Self.readOnly)
+    try former.reply(Self.readOnly)
     #expect(try client.received() == Self.readOnly)
     try client.send("SET a 1")
     proxy.advance(by: .seconds(1))
@@ -34,13 +34,13 @@ import Testing
   @Test func aReplicaServesReadsButNoWritesUntilThePrimaryIsBack() throws {
     let proxy = try pair()
     proxy.stopServer(1)
-    proxy.isLinked(4, false)
+    proxy.setLinked(4, false)
     proxy.advance(by: .seconds(3))
     let client = try proxy.connect()
     try client.send("GET a", "SET a 1")
     let replica = try proxy.server(4)
     #expect(replica.received == ["GET a"])
-    try replica.answer("$-1\r\n")
+    try replica.reply("$-1\r\n")
     #expect(try client.received() == "$-1\r\n")
     #expect(proxy.worker.health == .healthy)
     proxy.startServer(1)
@@ -85,7 +85,7 @@ import Testing
     for reply in [Self.readOnly, "-LOADING x\r\n", "-MASTERDOWN x\r\n"] {
       try client.send("EVAL return redis.error_reply(x) 0")
       let primary = try #require(proxy.connections(to: 1).first { !$0.received.isEmpty })
-      try primary.answer(reply)
+      try primary.reply(reply)
       #expect(try client.received() == reply)
       #expect(primary.isOpen)
     }
@@ -99,14 +99,14 @@ import Testing
     proxy.advance(by: .seconds(2))
     #expect(proxy.connections(to: 2).count == 1)
     #expect(proxy.connections(to: 3).count == 1)
-    proxy.isLinked(2, false)
+    proxy.setLinked(2, false)
     proxy.advance(by: .seconds(2))
     #expect(proxy.connections(to: 2).isEmpty)
     let client = try proxy.connect()
     try client.send("GET a", "GET b")
     #expect(try proxy.server(3).received == ["GET a", "GET b"])
-    for _ in 0..<2 { try proxy.server(3).answer("$-1\r\n") }
-    proxy.isLinked(2, true)
+    for _ in 0..<2 { try proxy.server(3).reply("$-1\r\n") }
+    proxy.setLinked(2, true)
     for _ in 0..<10 { proxy.advance(by: .seconds(1)) }
     #expect(proxy.connections(to: 2).count == 1)
   }
@@ -120,7 +120,7 @@ import Testing
     try client.send("GET a")
     proxy.advance(by: .seconds(1))
     #expect(try proxy.shared.received == ["GET a"])
-    try proxy.shared.answer("$-1\r\n")
+    try proxy.shared.reply("$-1\r\n")
     #expect(try client.received() == "$-1\r\n")
     proxy.setFrozen(2, false)
     proxy.advance(by: .seconds(4))

@@ -32,7 +32,7 @@ import Testing
     let client = try proxy.connect()
     try client.write(text)
     let shared = try proxy.shared
-    while !shared.received.isEmpty { try shared.answer("-ERR wrong number of arguments\r\n") }
+    while !shared.received.isEmpty { try shared.reply("-ERR wrong number of arguments\r\n") }
     _ = try client.received()
     #expect(!client.isOpen)
     #expect(shared.isOpen)
@@ -44,7 +44,7 @@ import Testing
     try proxy.connect().send("GET a")
     let second = try proxy.server(InMemoryProxy.primary, at: 1)
     #expect(second.received == ["GET a"])
-    try second.answer("$-1\r\n")
+    try second.reply("$-1\r\n")
     for _ in 0..<20 { try proxy.connect().send("EVAL short 0") }
     let connections = proxy.connections(to: 1)
     #expect(connections.count == 4)
@@ -63,7 +63,7 @@ import Testing
     let proxy = try InMemoryProxy()
     let (slow, other) = (try proxy.connect(), try proxy.connect())
     try slow.send("GET big")
-    slow.reads(false)
+    slow.setReading(false)
     let shared = try proxy.shared
     try shared.send("$10\r\nbig")
     proxy.run()
@@ -78,13 +78,13 @@ import Testing
     let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(5) }
     let (slow, other) = (try proxy.connect(), try proxy.connect())
     try slow.send("GET big")
-    slow.reads(false)
+    slow.setReading(false)
     let shared = try proxy.shared
     try shared.send("$10\r\nbig")
     proxy.refuse(1)
     try other.send("GET a")
     #expect(shared.received == ["GET big"])
-    slow.reads(true)
+    slow.setReading(true)
     #expect(shared.received == ["GET big", "GET a"])
   }
 
@@ -109,12 +109,12 @@ import Testing
     try client.send("AUTH app secret", "GET a")
     let used = try #require(proxy.connections(to: 1).first { $0.received == ["GET a"] })
     for _ in 0..<8 {
-      try used.answer("$-1\r\n")
+      try used.reply("$-1\r\n")
       proxy.advance(by: .seconds(1))
       try client.send("GET a")
       #expect(used.received == ["GET a"])
     }
-    try used.answer("$-1\r\n")
+    try used.reply("$-1\r\n")
     proxy.advance(by: .seconds(8))
     #expect(!used.isOpen)
   }

@@ -11,10 +11,10 @@ import Testing
     try client.send("INCR a", "SELECT 0", "INCR a")
     client.closeInput()
     let shared = try proxy.shared
-    try shared.answer(":1\r\n")
+    try shared.reply(":1\r\n")
     #expect(try client.received() == ":1\r\n+OK\r\n")
     #expect(shared.received == ["INCR a"])
-    try shared.answer(":2\r\n")
+    try shared.reply(":2\r\n")
     #expect(try client.received() == ":2\r\n")
     #expect(!client.isOpen)
   }
@@ -28,7 +28,7 @@ import Testing
     let shared = try proxy.shared
     var replies = 0
     while client.isOpen, !shared.received.isEmpty {
-      for _ in shared.received { try shared.answer(":1\r\n") }
+      for _ in shared.received { try shared.reply(":1\r\n") }
       replies += try client.received().split(separator: "\r\n").count
     }
     #expect(replies == 4000)
@@ -45,7 +45,7 @@ import Testing
     if !hasCommandBefore { proxy.startServer(1) }
     proxy.advance(by: .seconds(3))
     if hasCommandBefore {
-      try proxy.shared.answer(":1\r\n")
+      try proxy.shared.reply(":1\r\n")
       #expect(try client.received() == ":1\r\n")
     }
     #expect(!client.isOpen)
@@ -69,7 +69,7 @@ import Testing
     let client = try proxy.connect()
     try client.send("WATCH k")
     let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
-    try dedicated.answer("+OK\r\n")
+    try dedicated.reply("+OK\r\n")
     try client.send("BLPOP q 0")
     client.closeInput()
     #expect(!client.isOpen)
@@ -82,7 +82,7 @@ import Testing
     try client.send("MULTI", "BLPOP q 0", "EXEC")
     let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     client.closeInput()
-    for reply in ["+OK\r\n", "+QUEUED\r\n", "*1\r\n*-1\r\n"] { try dedicated.answer(reply) }
+    for reply in ["+OK\r\n", "+QUEUED\r\n", "*1\r\n*-1\r\n"] { try dedicated.reply(reply) }
     #expect(try client.received() == "+OK\r\n+QUEUED\r\n*1\r\n*-1\r\n")
     #expect(!client.isOpen)
   }
@@ -96,7 +96,7 @@ import Testing
     let client = try proxy.connect()
     try client.send("MULTI")
     let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
-    try dedicated.answer("+OK\r\n")
+    try dedicated.reply("+OK\r\n")
     try client.write(half)
     client.closeInput()
     #expect(!client.isOpen)
@@ -112,9 +112,9 @@ import Testing
         + InMemoryClient.encode(["INCR", "n"]))
     let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     client.closeInput()
-    try dedicated.answer("+OK\r\n")
+    try dedicated.reply("+OK\r\n")
     #expect(try client.received() == "+OK\r\n")
-    try proxy.shared.answer(":1\r\n")
+    try proxy.shared.reply(":1\r\n")
     #expect(try client.received() == ":1\r\n")
     #expect(!client.isOpen)
   }
@@ -127,7 +127,7 @@ import Testing
     proxy.worker.drain()
     #expect(client.isOpen)
     try client.write(String(large.dropFirst(100_000)))
-    try proxy.server(InMemoryProxy.primary, at: 1).answer("+OK\r\n")
+    try proxy.server(InMemoryProxy.primary, at: 1).reply("+OK\r\n")
     #expect(try client.received() == "+OK\r\n")
     #expect(!client.isOpen)
   }
@@ -140,7 +140,7 @@ import Testing
     let late = try proxy.connect()
     #expect(!late.isOpen)
     #expect(proxy.worker.registry.clientCount == 1)
-    try proxy.shared.answer(":1\r\n")
+    try proxy.shared.reply(":1\r\n")
     #expect(try client.received() == ":1\r\n")
     #expect(proxy.worker.registry.clientCount == 0)
   }
@@ -151,7 +151,7 @@ import Testing
     try client.send("INCR a", "QUIT", "INCR a")
     try client.send("INCR a")
     #expect(try proxy.shared.received == ["INCR a"])
-    try proxy.shared.answer(":1\r\n")
+    try proxy.shared.reply(":1\r\n")
     #expect(try client.received() == ":1\r\n+OK\r\n")
     #expect(!client.isOpen)
   }

@@ -11,7 +11,7 @@ import Testing
     let client = try proxy.connect()
     try client.send("SUBSCRIBE c")
     let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
-    try dedicated.answer(Self.subscribed)
+    try dedicated.reply(Self.subscribed)
     #expect(try client.received() == Self.subscribed)
     return (client, dedicated)
   }
@@ -40,7 +40,7 @@ import Testing
     let (client, dedicated) = try subscribe(proxy)
     try client.send("PING", "RESET", "GET a")
     #expect(dedicated.received == ["PING", "RESET"])
-    try dedicated.answer("*2\r\n$4\r\npong\r\n$0\r\n\r\n")
+    try dedicated.reply("*2\r\n$4\r\npong\r\n$0\r\n\r\n")
     #expect(dedicated.isOpen)
     #expect(try proxy.shared.received == [])
     let reply = "+RESET\r\n"
@@ -49,7 +49,7 @@ import Testing
     #expect(try client.received() == "*2\r\n$4\r\npong\r\n$0\r\n\r\n+RESET\r\n")
     #expect(!dedicated.isOpen)
     try #require(proxy.shared.received == ["GET a"])
-    try proxy.shared.answer("$-1\r\n")
+    try proxy.shared.reply("$-1\r\n")
     #expect(try client.received() == "$-1\r\n")
   }
 
@@ -60,7 +60,7 @@ import Testing
     try client.send("GET a")
     #expect(dedicated.received == ["RESET"])
     let error = "-NOPERM User app has no permissions to run the 'reset' command\r\n"
-    try dedicated.answer(error)
+    try dedicated.reply(error)
     proxy.run()
     #expect(dedicated.received == ["GET a"])
     #expect(try client.received() == error)
@@ -74,10 +74,10 @@ import Testing
     let (client, dedicated) = try subscribe(proxy)
     try client.send("GET x", "RESET", "GET a")
     #expect(dedicated.received == ["GET x", "RESET"])
-    try dedicated.answer("-ERR Can't execute 'get': only (P|S)SUBSCRIBE / PING / QUIT\r\n")
+    try dedicated.reply("-ERR Can't execute 'get': only (P|S)SUBSCRIBE / PING / QUIT\r\n")
     #expect(dedicated.isOpen)
     #expect(dedicated.received == ["RESET"])
-    try dedicated.answer("+RESET\r\n")
+    try dedicated.reply("+RESET\r\n")
     proxy.run()
     #expect(!dedicated.isOpen)
     #expect(try proxy.shared.received == ["GET a"])

@@ -43,7 +43,7 @@ import Testing
     #expect(name(byCount.admit(command("A"))) != "tooManyPending")
   }
 
-  @Test func refusesUntilAConnectionIsThere() {
+  @Test func refusesUntilConnected() {
     var queue = CommandQueue(maximumCount: 10, maximumLength: 1000)
     _ = queue.admit(command("A"))
     #expect(queue.refuse(failure).map(\.name) == ["A"])
@@ -66,7 +66,7 @@ import Testing
     #expect(queue.count == 1)
   }
 
-  @Test func staysEnded() {
+  @Test func neverReopensAfterTheEnd() {
     var queue = CommandQueue(maximumCount: 10, maximumLength: 1000)
     _ = queue.admit(command("A"))
     #expect(queue.end(failure).count == 1)

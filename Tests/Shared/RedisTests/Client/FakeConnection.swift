@@ -52,11 +52,11 @@ final class FakeConnection: Sendable {
     }
     while dispatcher.pendingCount == before { await Task.yield() }
     // The command is counted before the wakeup is scheduled, so run until that has happened.
-    repeat { await settle() } while dispatcher.isWakeupPending
+    repeat { await runPendingTasks() } while dispatcher.isWakeupPending
   }
 
   /// Runs the event loop's pending tasks.
-  func settle() async {
+  func runPendingTasks() async {
     await channel.testingEventLoop.run()
   }
 

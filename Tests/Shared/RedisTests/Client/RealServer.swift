@@ -31,7 +31,7 @@ func withServer<Result: Sendable>(
   _ body: (RedisServer, RedisClient) async throws -> Result
 ) async throws -> Result {
   try await withRedisServers(count: 1, settings: settings) { servers in
-    var configuration = RedisConfiguration.patient(servers[0])
+    var configuration = RedisConfiguration.withLongTimeouts(servers[0])
     configure(&configuration)
     return try await withClient(configuration) { try await body(servers[0], $0) }
   }
@@ -39,7 +39,7 @@ func withServer<Result: Sendable>(
 
 extension RedisConfiguration {
   /// A configuration whose timeouts are too long to fire.
-  static func patient(_ server: RedisServer) -> RedisConfiguration {
+  static func withLongTimeouts(_ server: RedisServer) -> RedisConfiguration {
     var configuration = RedisConfiguration(
       address: RedisAddress(host: "127.0.0.1", port: server.port))
     configuration.connectTimeout = .seconds(120)
@@ -55,7 +55,7 @@ extension RedisClient {
   }
 
   /// Returns once commands are answered.
-  func waitUntilAnswered() async throws {
+  func waitUntilResponsive() async throws {
     try await waitUntil("commands are answered") {
       (try? await self.send(RESPCommand("PING"))) != nil
     }

@@ -44,7 +44,7 @@ import Testing
     #expect(error.message.contains(reason), "\(error)")
   }
 
-  @Test func neverRepeatsWhatMayBeAPassword() throws {
+  @Test func errorsNeverQuoteAPassword() throws {
     for text in [
       "redis://u:se/cret@host", "redis://:secret,a@host:x", "u:secret@h", "redis://u:secret@:1",
       "redis://:secret", "redis://:a,secret:b",

@@ -7,70 +7,71 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct RedisChannelHandlerTests {
   @Test func repliesGoToTheirCommandsInOrder() async throws {
     let connection = try await FakeConnection.connected()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       for name in ["A", "B", "C"] {
-        await connection.start(RESPCommand(name), in: &group, outcomes.note(name))
+        await connection.start(RESPCommand(name), in: &group, recorder.completion(name))
       }
       #expect(try await connection.writtenSoFar() == wire("A", "B", "C"))
       try await connection.reply("+1\r\n+2")
-      await outcomes.wait(for: 1)
+      await recorder.wait(for: 1)
       try await connection.reply("\r\n$1\r\n3\r\n")
-      await outcomes.wait(for: 3)
-      #expect(Set(outcomes.all) == ["A = 1", "B = 2", "C = 3"])
+      await recorder.wait(for: 3)
+      #expect(Set(recorder.all) == ["A = 1", "B = 2", "C = 3"])
       #expect(connection.dispatcher.pendingCount == 0)
     }
   }
 
   @Test func commandsWaitForTheHandshakeAndAreBatched() async throws {
     let connection = try await FakeConnection()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       #expect(try await connection.nextWrite().hasPrefix("*4\r\n$5\r\nHELLO"))
-      await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
-      await connection.start(RESPCommand("B"), in: &group, outcomes.note("B"))
+      await connection.start(RESPCommand("A"), in: &group, recorder.completion("A"))
+      await connection.start(RESPCommand("B"), in: &group, recorder.completion("B"))
       #expect(try await connection.writtenSoFar() == "")
       try await connection.reply("%0\r\n")
       #expect(try await connection.nextWrite() == wire("A", "B"))
       try await connection.reply("+1\r\n+2\r\n")
-      await outcomes.wait(for: 2)
-      #expect(Set(outcomes.all) == ["A = 1", "B = 2"])
+      await recorder.wait(for: 2)
+      #expect(Set(recorder.all) == ["A = 1", "B = 2"])
     }
   }
 
   @Test func aCommandThatExpiresUnsentIsNeverSent() async throws {
     let connection = try await FakeConnection()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       _ = try await connection.nextWrite()
       await connection.start(
-        RESPCommand("A"), timeout: .milliseconds(100), in: &group, outcomes.note("A"))
+        RESPCommand("A"), timeout: .milliseconds(100), in: &group, recorder.completion("A"))
       await connection.advance(.milliseconds(90))
-      #expect(outcomes.all.isEmpty)
+      #expect(recorder.all.isEmpty)
       await connection.advance(.milliseconds(20))
-      await outcomes.wait(for: 1)
-      #expect(outcomes.all == ["A: timedOut"])
+      await recorder.wait(for: 1)
+      #expect(recorder.all == ["A: timedOut"])
       #expect(connection.dispatcher.pendingCount == 0)
       try await connection.reply("%0\r\n")
-      await connection.settle()
+      await connection.runPendingTasks()
       #expect(try await connection.writtenSoFar() == "")
     }
   }
 
   @Test func aLateReplyIsDiscarded() async throws {
     let connection = try await FakeConnection.connected()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
-        RESPCommand("ACQUIRE"), timeout: .milliseconds(50), in: &group, outcomes.note("ACQUIRE"))
+        RESPCommand("ACQUIRE"), timeout: .milliseconds(50), in: &group,
+        recorder.completion("ACQUIRE"))
       await connection.advance(.milliseconds(70))
-      await outcomes.wait(for: 1)
-      await connection.start(RESPCommand("RELEASE"), in: &group, outcomes.note("RELEASE"))
+      await recorder.wait(for: 1)
+      await connection.start(RESPCommand("RELEASE"), in: &group, recorder.completion("RELEASE"))
       #expect(try await connection.writtenSoFar() == wire("ACQUIRE", "RELEASE"))
       #expect(connection.dispatcher.pendingCount == 2)
       try await connection.reply("+acquired\r\n+released\r\n")
-      await outcomes.wait(for: 2)
-      #expect(Set(outcomes.all) == ["ACQUIRE: timedOut, sent", "RELEASE = released"])
+      await recorder.wait(for: 2)
+      #expect(Set(recorder.all) == ["ACQUIRE: timedOut, sent", "RELEASE = released"])
       #expect(connection.channel.isActive)
       #expect(connection.dispatcher.pendingCount == 0)
     }
@@ -78,109 +79,109 @@ import Testing
 
   @Test func aCancelledCommandKeepsItsPlaceOnceSent() async throws {
     let connection = try await FakeConnection.connected()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { outer in
       await withThrowingTaskGroup(of: Void.self) { group in
-        await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
+        await connection.start(RESPCommand("A"), in: &group, recorder.completion("A"))
         group.cancelAll()
       }
-      #expect(outcomes.all == ["A: cancelled, sent"])
-      await connection.start(RESPCommand("B"), in: &outer, outcomes.note("B"))
+      #expect(recorder.all == ["A: cancelled, sent"])
+      await connection.start(RESPCommand("B"), in: &outer, recorder.completion("B"))
       try await connection.reply("+1\r\n+2\r\n")
-      await outcomes.wait(for: 2)
-      #expect(outcomes.all.last == "B = 2")
+      await recorder.wait(for: 2)
+      #expect(recorder.all.last == "B = 2")
     }
   }
 
   @Test func aCommandCancelledUnsentIsNeverSent() async throws {
     let connection = try await FakeConnection()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     _ = try await connection.nextWrite()
     await withThrowingTaskGroup(of: Void.self) { group in
-      await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
+      await connection.start(RESPCommand("A"), in: &group, recorder.completion("A"))
       group.cancelAll()
     }
-    #expect(outcomes.all == ["A: cancelled"])
+    #expect(recorder.all == ["A: cancelled"])
     try await connection.reply("%0\r\n")
-    await connection.settle()
+    await connection.runPendingTasks()
     #expect(try await connection.writtenSoFar() == "")
     #expect(connection.dispatcher.pendingCount == 0)
   }
 
   @Test func aFullSocketKeepsCommandsInTheQueueWhereTheyCanExpire() async throws {
     let connection = try await FakeConnection.connected()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       try await connection.setWritable(false)
       await connection.start(
-        RESPCommand("A"), timeout: .milliseconds(50), in: &group, outcomes.note("A"))
-      await connection.start(RESPCommand("B"), in: &group, outcomes.note("B"))
+        RESPCommand("A"), timeout: .milliseconds(50), in: &group, recorder.completion("A"))
+      await connection.start(RESPCommand("B"), in: &group, recorder.completion("B"))
       #expect(try await connection.writtenSoFar() == "")
       await connection.advance(.milliseconds(70))
-      await outcomes.wait(for: 1)
-      #expect(outcomes.all == ["A: timedOut"])
+      await recorder.wait(for: 1)
+      #expect(recorder.all == ["A: timedOut"])
       try await connection.setWritable(true)
       #expect(try await connection.nextWrite() == wire("B"))
       try await connection.reply("+1\r\n")
-      await outcomes.wait(for: 2)
+      await recorder.wait(for: 2)
     }
   }
 
   @Test func aWritabilityChangeDuringAWriteIsHandled() async throws {
     let connection = try await FakeConnection.connected()
     try await connection.addFirst { WritabilityEcho() }
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       try await connection.setWritable(false)
       // This is more than one write batch.
       let long = RESPArgument.bytes(ByteBuffer(repeating: 0x61, count: 70_000))
       for name in ["A", "B"] {
-        await connection.start(RESPCommand(name, long), in: &group, outcomes.note(name))
+        await connection.start(RESPCommand(name, long), in: &group, recorder.completion(name))
       }
       try await connection.setWritable(true)
       for name in ["A", "B"] {
         #expect(try await connection.nextWrite().hasPrefix("*2\r\n$1\r\n\(name)\r\n$70000\r\n"))
       }
       try await connection.reply("+1\r\n+2\r\n")
-      await outcomes.wait(for: 2)
-      #expect(Set(outcomes.all) == ["A = 1", "B = 2"])
+      await recorder.wait(for: 2)
+      #expect(Set(recorder.all) == ["A = 1", "B = 2"])
     }
   }
 
   @Test func aConnectionThatEndsDuringAWriteLosesOnlyThatWrite() async throws {
     let connection = try await FakeConnection.connected()
     try await connection.addFirst { CloseOnFlush() }
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       try await connection.setWritable(false)
       let long = RESPArgument.bytes(ByteBuffer(repeating: 0x61, count: 70_000))
-      await connection.start(RESPCommand("A", long), in: &group, outcomes.note("A"))
+      await connection.start(RESPCommand("A", long), in: &group, recorder.completion("A"))
       await connection.start(
-        RESPCommand("B"), timeout: .milliseconds(50), in: &group, outcomes.note("B"))
+        RESPCommand("B"), timeout: .milliseconds(50), in: &group, recorder.completion("B"))
       try await connection.setWritable(true)
-      await outcomes.wait(for: 1)
-      #expect(outcomes.all == ["A: connectionClosed, sent"])
+      await recorder.wait(for: 1)
+      #expect(recorder.all == ["A: connectionClosed, sent"])
       // The other command waits for the next connection, which never comes.
       await connection.advance(.milliseconds(70))
-      await outcomes.wait(for: 2)
-      #expect(outcomes.all.last == "B: timedOut")
+      await recorder.wait(for: 2)
+      #expect(recorder.all.last == "B: timedOut")
       #expect(connection.dispatcher.pendingCount == 0)
     }
   }
 
   @Test func aConnectionThatStallsIsClosed() async throws {
     let connection = try await FakeConnection.connected { $0.stallLimit = .seconds(10) }
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
-        RESPCommand("A"), timeout: .seconds(1), in: &group, outcomes.note("A"))
+        RESPCommand("A"), timeout: .seconds(1), in: &group, recorder.completion("A"))
       await connection.start(
-        RESPCommand("B"), timeout: .seconds(60), in: &group, outcomes.note("B"))
+        RESPCommand("B"), timeout: .seconds(60), in: &group, recorder.completion("B"))
       await connection.advance(.milliseconds(9_990))
       #expect(connection.channel.isActive)
       await connection.advance(.milliseconds(50))
-      await outcomes.wait(for: 2)
-      #expect(Set(outcomes.all) == ["A: timedOut, sent", "B: connectionClosed, sent"])
+      await recorder.wait(for: 2)
+      #expect(Set(recorder.all) == ["A: timedOut, sent", "B: connectionClosed, sent"])
       #expect(!connection.channel.isActive)
       #expect(connection.dispatcher.pendingCount == 0)
     }
@@ -188,26 +189,26 @@ import Testing
 
   @Test func newCommandsFailFastWhileAReplyIsOverdue() async throws {
     let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
-        RESPCommand("A"), timeout: .milliseconds(50), in: &group, outcomes.note("A"))
+        RESPCommand("A"), timeout: .milliseconds(50), in: &group, recorder.completion("A"))
       await connection.advance(.milliseconds(60))
-      await outcomes.wait(for: 1)
+      await recorder.wait(for: 1)
       await connection.start(
-        RESPCommand("B"), timeout: .seconds(60), in: &group, outcomes.note("B"))
+        RESPCommand("B"), timeout: .seconds(60), in: &group, recorder.completion("B"))
       await connection.advance(.milliseconds(60))
       for name in ["C", "D"] {
-        outcomes.note(name)(
+        recorder.completion(name)(
           await connection.dispatcher.perform(RESPCommand(name), deadline: .distantFuture))
       }
-      #expect(outcomes.all == ["A: timedOut, sent", "C: notConnected", "D: notConnected"])
+      #expect(recorder.all == ["A: timedOut, sent", "C: notConnected", "D: notConnected"])
       // A's late reply shows that the server responds, and B is not overdue.
       try await connection.reply("+1\r\n")
-      await connection.start(RESPCommand("E"), in: &group, outcomes.note("E"))
+      await connection.start(RESPCommand("E"), in: &group, recorder.completion("E"))
       try await connection.reply("+2\r\n+5\r\n")
-      await outcomes.wait(for: 5)
-      #expect(Set(outcomes.all.suffix(2)) == ["B = 2", "E = 5"])
+      await recorder.wait(for: 5)
+      #expect(Set(recorder.all.suffix(2)) == ["B = 2", "E = 5"])
       #expect(try await connection.writtenSoFar() == wire("A", "B", "E"))
       #expect(connection.dispatcher.pendingCount == 0)
     }
@@ -215,22 +216,22 @@ import Testing
 
   @Test func theServerStaysUnresponsiveWhileAnyReplyIsOverdue() async throws {
     let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       for name in ["A", "B"] {
         await connection.start(
-          RESPCommand(name), timeout: .seconds(60), in: &group, outcomes.note(name))
+          RESPCommand(name), timeout: .seconds(60), in: &group, recorder.completion(name))
       }
       await connection.advance(.milliseconds(120))
       try await connection.reply("+1\r\n")
-      await outcomes.wait(for: 1)
-      outcomes.note("C")(
+      await recorder.wait(for: 1)
+      recorder.completion("C")(
         await connection.dispatcher.perform(RESPCommand("C"), deadline: .distantFuture))
-      #expect(outcomes.all == ["A = 1", "C: notConnected"])
+      #expect(recorder.all == ["A = 1", "C: notConnected"])
       try await connection.reply("+2\r\n")
-      await connection.start(RESPCommand("D"), in: &group, outcomes.note("D"))
+      await connection.start(RESPCommand("D"), in: &group, recorder.completion("D"))
       try await connection.reply("+4\r\n")
-      await outcomes.wait(for: 4)
+      await recorder.wait(for: 4)
     }
   }
 
@@ -239,27 +240,27 @@ import Testing
       $0.silenceLimit = .milliseconds(100)
       $0.stallLimit = .seconds(1)
     }
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     await withThrowingTaskGroup(of: Void.self) { group in
-      await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
+      await connection.start(RESPCommand("A"), in: &group, recorder.completion("A"))
       await connection.advance(.milliseconds(1_050))
-      await outcomes.wait(for: 1)
+      await recorder.wait(for: 1)
       #expect(!connection.channel.isActive)
       // The command fails instead of waiting for the next connection.
-      outcomes.note("B")(
+      recorder.completion("B")(
         await connection.dispatcher.perform(RESPCommand("B"), deadline: .distantFuture))
-      #expect(outcomes.all == ["A: connectionClosed, sent", "B: notConnected"])
+      #expect(recorder.all == ["A: connectionClosed, sent", "B: notConnected"])
     }
   }
 
   @Test func pushMessagesAreNotReplies() async throws {
     let connection = try await FakeConnection.connected()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
-      await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
+      await connection.start(RESPCommand("A"), in: &group, recorder.completion("A"))
       try await connection.reply(">2\r\n+invalidate\r\n*0\r\n+1\r\n>1\r\n+x\r\n")
-      await outcomes.wait(for: 1)
-      #expect(outcomes.all == ["A = 1"])
+      await recorder.wait(for: 1)
+      #expect(recorder.all == ["A = 1"])
       #expect(connection.channel.isActive)
     }
   }
@@ -267,13 +268,13 @@ import Testing
   @Test(arguments: ["HTTP/1.1 400 Bad Request\r\n", "+1\r\n+nobody asked\r\n"])
   func anInvalidReplyClosesTheConnection(reply: String) async throws {
     let connection = try await FakeConnection.connected()
-    let outcomes = ReplyRecorder()
+    let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
-      await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
+      await connection.start(RESPCommand("A"), in: &group, recorder.completion("A"))
       try await connection.reply(reply)
-      await outcomes.wait(for: 1)
-      await connection.settle()
-      #expect(outcomes.all == [reply.hasPrefix("+") ? "A = 1" : "A: protocolViolation, sent"])
+      await recorder.wait(for: 1)
+      await connection.runPendingTasks()
+      #expect(recorder.all == [reply.hasPrefix("+") ? "A = 1" : "A: protocolViolation, sent"])
       #expect(!connection.channel.isActive)
     }
   }

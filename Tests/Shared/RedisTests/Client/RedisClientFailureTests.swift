@@ -21,14 +21,14 @@ import Testing
         error?.description == "Redis \(server.address): PING: not sent, there is no connection: "
           + "connection refused")
       try await server.restart()
-      try await client.waitUntilAnswered()
+      try await client.waitUntilResponsive()
     }
   }
 
   @Test func aCommandInFlightWhenTheServerDiesMayHaveRun() async throws {
     try await withServer { server, client in
       async let reply = client.send(RESPCommand("BLPOP", "empty", 0))
-      try await withClient(.patient(server)) { observer in
+      try await withClient(.withLongTimeouts(server)) { observer in
         try await waitUntil("the server has received the command") {
           let info = try await observer.send(RESPCommand("INFO", "clients"))
           return info.string?.contains("blocked_clients:1") == true
@@ -112,7 +112,7 @@ import Testing
 
   @Test func aStalledConnectionIsReplaced() async throws {
     try await withServer(configure: { $0.stallLimit = .milliseconds(300) }) { server, client in
-      try await client.waitUntilAnswered()
+      try await client.waitUntilResponsive()
       try await server.pause()
       let error = await #expect(throws: RedisError.self) {
         try await client.send(RESPCommand("PING"))
@@ -120,7 +120,7 @@ import Testing
       #expect(error?.kind == .connectionClosed)
       #expect(error?.description.contains("no reply for 0.3 seconds") == true)
       server.resume()
-      try await client.waitUntilAnswered()
+      try await client.waitUntilResponsive()
     }
   }
 
@@ -152,7 +152,7 @@ import Testing
             + "no reply for 0.1 seconds")
       }
       server.resume()
-      try await client.waitUntilAnswered()
+      try await client.waitUntilResponsive()
       #expect(try await client.send(RESPCommand("GET", "counter")).string == "\(1 + waited)")
     }
   }
@@ -163,7 +163,7 @@ import Testing
       $0.stallLimit = .milliseconds(300)
       $0.connectTimeout = .milliseconds(300)
     }) { server, client in
-      try await client.waitUntilAnswered()
+      try await client.waitUntilResponsive()
       try await server.pause()
       _ = try? await client.send(RESPCommand("PING"))
       // The connection is closed and reconnecting fails. Commands do not wait for those attempts.
@@ -175,7 +175,7 @@ import Testing
         try await Task.sleep(for: .milliseconds(20))
       }
       server.resume()
-      try await client.waitUntilAnswered()
+      try await client.waitUntilResponsive()
     }
   }
 
@@ -192,7 +192,7 @@ import Testing
     }
   }
 
-  @Test func aNameThatDoesNotExist() async throws {
+  @Test func anUnresolvableNameIsReported() async throws {
     var configuration = RedisConfiguration(address: RedisAddress(host: "no-such-host.invalid"))
     configuration.connectTimeout = .seconds(100)
     try await withClient(configuration) { client in
@@ -224,7 +224,7 @@ import Testing
   @Test func aGracefulShutdownEndsTheClient() async throws {
     try await withRedisServers(count: 1) { servers in
       let client = RedisClient(
-        configuration: .patient(servers[0]),
+        configuration: .withLongTimeouts(servers[0]),
         eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .unresponsive)
       let services = ServiceGroup(services: [client], logger: .unresponsive)
       try await withThrowingTaskGroup(of: Void.self) { group in

@@ -6,7 +6,7 @@ import Testing
   @Test(arguments: ["127.0.0.1", "localhost"])
   func namesAndAddressesAreVerified(host: String) async throws {
     try await withTLSServer { server, certificates in
-      var configuration = RedisConfiguration.patient(server)
+      var configuration = RedisConfiguration.withLongTimeouts(server)
       configuration.address.host = host
       configuration.tls = RedisTLS(authorityFile: certificates.authorityPath)
       try await withClient(configuration) { client in
@@ -18,7 +18,7 @@ import Testing
 
   @Test func anUntrustedCertificateIsRefused() async throws {
     try await withTLSServer { server, _ in
-      var configuration = RedisConfiguration.patient(server)
+      var configuration = RedisConfiguration.withLongTimeouts(server)
       configuration.address.usesTLS = true
       try await expectFailure(configuration, "CERTIFICATE_VERIFY_FAILED")
     }
@@ -40,7 +40,7 @@ import Testing
       #expect(try await openssl.waitForExit() == .exited(0))
       let server = try await RedisServer.start(
         RedisServer.Settings(certificates: certificates), in: processes)
-      var configuration = RedisConfiguration.patient(server)
+      var configuration = RedisConfiguration.withLongTimeouts(server)
       configuration.tls = RedisTLS(authorityFile: certificates.certificatePath)
       try await expectFailure(configuration, "failedToValidateHostname")
       configuration.tls?.serverName = "other.example"
@@ -56,9 +56,9 @@ import Testing
     }
   }
 
-  @Test func aServerMayAskForTheClientsCertificate() async throws {
+  @Test func mutualTLSSendsTheClientCertificate() async throws {
     try await withTLSServer(["--tls-auth-clients", "yes"]) { server, certificates in
-      var configuration = RedisConfiguration.patient(server)
+      var configuration = RedisConfiguration.withLongTimeouts(server)
       configuration.tls = RedisTLS(authorityFile: certificates.authorityPath)
       try await withClient(configuration) { client in
         let error = await #expect(throws: RedisError.self) {
@@ -77,7 +77,7 @@ import Testing
 
   @Test func errorsNameTheInvalidFile() async throws {
     try await withTLSServer { server, certificates in
-      var configuration = RedisConfiguration.patient(server)
+      var configuration = RedisConfiguration.withLongTimeouts(server)
       configuration.tls = RedisTLS(authorityFile: "/no/such/ca.crt")
       try await expectFailure(configuration, "certificate authorities from /no/such/ca.crt")
       configuration.tls = RedisTLS(
@@ -90,7 +90,7 @@ import Testing
 
   @Test func plainTextToATLSServerFails() async throws {
     try await withTLSServer { server, _ in
-      try await expectFailure(.patient(server), "TLS on one side only")
+      try await expectFailure(.withLongTimeouts(server), "TLS on one side only")
     }
   }
 

@@ -26,7 +26,7 @@ import Testing
   @Test func commandsBeforeTheFirstConnectionWaitForIt() async throws {
     try await withRedisServers(count: 1) { servers in
       let client = RedisClient(
-        configuration: .patient(servers[0]),
+        configuration: .withLongTimeouts(servers[0]),
         eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .unresponsive)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
@@ -65,7 +65,7 @@ import Testing
     }
   }
 
-  @Test func aScriptIsSentAgainToAServerThatForgotIt() async throws {
+  @Test func aScriptIsResentAfterNoScript() async throws {
     let script = RedisScript(
       name: "add", source: "return redis.call('INCRBY', KEYS[1], ARGV[1]) + ARGV[2]")
     try await withServer { _, client in
@@ -84,7 +84,7 @@ import Testing
     }
   }
 
-  @Test func anErrorInAScriptIsNotTriedAgain() async throws {
+  @Test func aScriptErrorIsNotRetried() async throws {
     let script = RedisScript(name: "broken", source: "return redis.call('NO SUCH COMMAND')")
     try await withServer { _, client in
       let error = await #expect(throws: RedisError.self) {
@@ -94,14 +94,14 @@ import Testing
     }
   }
 
-  @Test func aDatabaseOtherThanTheFirst() async throws {
+  @Test func selectsTheConfiguredDatabase() async throws {
     try await withRedisServers(count: 1) { servers in
-      var configuration = RedisConfiguration.patient(servers[0])
+      var configuration = RedisConfiguration.withLongTimeouts(servers[0])
       configuration.address.database = 3
       try await withClient(configuration) { third in
         _ = try await third.send(RESPCommand("SET", "key", "third"))
       }
-      try await withClient(.patient(servers[0])) { first in
+      try await withClient(.withLongTimeouts(servers[0])) { first in
         #expect(try await first.send(RESPCommand("EXISTS", "key")).integer == 0)
         _ = try await first.send(RESPCommand("SELECT", 3))
         #expect(try await first.send(RESPCommand("GET", "key")).string == "third")
@@ -109,7 +109,7 @@ import Testing
     }
   }
 
-  @Test func theServerKnowsTheClientsName() async throws {
+  @Test func setsTheClientName() async throws {
     try await withServer(configure: { $0.clientName = "a b c" }) { _, client in
       let name = try await client.send(RESPCommand("CLIENT", "GETNAME"))
       #expect(name.string == "abc")

@@ -65,7 +65,7 @@ import Testing
     #expect(error.message.contains(refusal))
   }
 
-  @Test func neverRepeatsAPasswordThatTheServerRepeats() {
+  @Test func redactsAPasswordThatTheServerEchoes() {
     var handshake = handshake("redis://alice:secret@host")
     _ = handshake.begin()
     _ = handshake.receive(.simpleError("ERR unknown command 'HELLO'"))

@@ -8,8 +8,8 @@ final class ReplyRecorder: Sendable {
 
   var all: [String] { lines.withLock { $0 } }
 
-  /// A completion that notes the reply, or the kind of error and whether the command may have run.
-  func note(_ name: String) -> @Sendable (PendingCommand.Reply) -> Void {
+  /// Returns a completion that records the reply, or the error kind and `mayHaveRun`.
+  func completion(_ name: String) -> @Sendable (PendingCommand.Reply) -> Void {
     { reply in
       let line =
         switch reply {

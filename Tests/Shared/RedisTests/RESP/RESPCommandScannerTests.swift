@@ -49,7 +49,7 @@ import Testing
   @Test(arguments: ["*0\r\n", "*-1\r\n", "\r\n", "\n"])
   func emptyCommandsAreSkipped(text: String) throws {
     var scanner = RESPCommandScanner()
-    #expect(try scan(&scanner, text) == .nothing)
+    #expect(try scan(&scanner, text) == .empty)
     #expect(scanner.length == text.utf8.count)
   }
 

@@ -20,7 +20,7 @@ import Testing
       (.bulkError(ByteBuffer(string: "ERR a\r\nb")), "-ERR a  b\r\n"),
       (.attributed([RESPMapEntry(key: "a", value: 1)], 2), ":2\r\n"),
     ] as [(RESPValue, String)])
-  func version2HasASpellingForEveryType(value: RESPValue, wire: String) {
+  func encodesEveryTypeInRESP2(value: RESPValue, wire: String) {
     var buffer = ByteBuffer()
     buffer.writeRESP(value, version: .two)
     #expect(String(buffer: buffer) == wire)

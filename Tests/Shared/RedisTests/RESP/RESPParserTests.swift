@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  @Test func attachesAttributesWhenAskedTo() throws {
+  @Test func attachesAttributesIfConfigured() throws {
     let wire = "*2\r\n|1\r\n+ttl\r\n:3600\r\n:1\r\n:2\r\n"
     let ttl = RESPMapEntry(key: .simpleString("ttl"), value: 3600)
     let values = try parseAll(ByteBuffer(string: wire), attributes: .attach)

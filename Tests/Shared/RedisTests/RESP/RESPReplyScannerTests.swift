@@ -11,7 +11,7 @@ import Testing
   ]
 
   @Test(arguments: replies)
-  func aReplyEndsWhereTheParserSays(reply: String) throws {
+  func replyBoundariesMatchTheParser(reply: String) throws {
     let bytes = Array((reply + "+next\r\n").utf8)
     var scanner = RESPReplyScanner()
     let (position, isComplete) = try scanner.scan(bytes.span, from: 0)
@@ -21,7 +21,7 @@ import Testing
   }
 
   @Test(arguments: replies)
-  func repliesInPiecesOfAnySizeComeOutWhole(reply: String) throws {
+  func repliesAreFramedAtAnyChunkSize(reply: String) throws {
     let bytes = Array(reply.utf8)
     for size in 1...bytes.count {
       var scanner = RESPReplyScanner()
@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  @Test func aLongPayloadIsPassedOnAsItComes() throws {
+  @Test func aLongPayloadIsStreamed() throws {
     var scanner = RESPReplyScanner()
     let head = Array("$1000000\r\nabc".utf8)
     #expect(try scanner.scan(head.span, from: 0) == (13, false))
@@ -55,7 +55,7 @@ import Testing
     #expect(try scanner.scan(rest.span, from: 0) == (999_999, true))
   }
 
-  @Test func aLongLineIsPassedOnAsItComes() throws {
+  @Test func aLongLineIsStreamed() throws {
     var scanner = RESPReplyScanner()
     let line = Array(("-ERR " + String(repeating: "x", count: 1000)).utf8)
     #expect(try scanner.scan(line.span, from: 0) == (1005, false))

@@ -5,7 +5,7 @@ import Testing
 
 /// These tests would take minutes if parsing were quadratic.
 @Suite struct RESPScalingTests {
-  @Test func aBigBulkInSmallPieces() throws {
+  @Test func parsesALargeBulkStringInSmallChunks() throws {
     let length = 8 << 20
     var wire = ByteBuffer()
     wire.writeRESPBulk(ByteBuffer(repeating: 0x61, count: length))
@@ -23,7 +23,7 @@ import Testing
     #expect(parser.isBetweenValues)
   }
 
-  @Test func anArrayOfManyElementsInSmallPieces() throws {
+  @Test func parsesALargeArrayInSmallChunks() throws {
     let count = Soak.size(50_000, soaking: 200_000)
     var wire = ByteBuffer()
     wire.writeRESPHeader(UInt8(ascii: "*"), Int64(count))
@@ -38,7 +38,7 @@ import Testing
     #expect(reply?.array?.last?.integer == Int64(count - 1))
   }
 
-  @Test func aLongLineByteByByte() throws {
+  @Test func parsesALongLineByteByByte() throws {
     var parser = RESPParser()
     parser.append(ByteBuffer(string: "+"))
     for _ in 0..<60_000 {

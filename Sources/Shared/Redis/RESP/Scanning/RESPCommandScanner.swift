@@ -13,7 +13,7 @@ package struct RESPCommandScanner: Sendable, Hashable {
     /// ``length`` bytes are an inline command, including the line terminator.
     case inline
     /// ``length`` bytes can be skipped: an empty line, `*0` or `*-1`.
-    case nothing
+    case empty
   }
 
   /// The maximum number of arguments.
@@ -65,7 +65,7 @@ package struct RESPCommandScanner: Sendable, Hashable {
       length = end
       argumentsLeft = max(0, count)
       argumentCount = argumentsLeft
-      if argumentsLeft == 0 { return .nothing }
+      if argumentsLeft == 0 { return .empty }
     }
     return try scanArguments(bytes) ? .command : .incomplete
   }
@@ -99,7 +99,7 @@ package struct RESPCommandScanner: Sendable, Hashable {
       if bytes[index] == 0x0A {
         length = index + 1
         let text = index > 0 && bytes[index - 1] == 0x0D ? index - 1 : index
-        return text == 0 ? .nothing : .inline
+        return text == 0 ? .empty : .inline
       }
       index += 1
     }

@@ -26,8 +26,8 @@ package enum RESPScanError: Error, Sendable, Hashable {
       "expected '$', got '\((0x20..<0x7F).contains(byte) ? String(UnicodeScalar(byte)) : " ")'"
     case .inlineTooLong: "too big inline request"
     case .unbalancedQuotes: "unbalanced quotes in request"
-    case .replyType(let byte): "no reply starts with byte 0x\(String(byte, radix: 16))"
-    case .replyLength: "a length in a reply is not a number"
+    case .replyType(let byte): "unknown reply type byte 0x\(String(byte, radix: 16))"
+    case .replyLength: "invalid length in a reply"
     }
   }
 }
