@@ -255,7 +255,7 @@ package struct ProxyOptions: ParsableArguments {
         allowed: "a certificate together with --remote-tls-key-file, or neither")
     }
     let tls = RedisTLS(
-      authorityFile: caFile, certificateFile: certificate, keyFile: key, serverName: name)
+      caFile: caFile, certificateFile: certificate, keyFile: key, serverName: name)
     configuration.sentinel?.tls = tls
     let sentinelsUseTLS = configuration.sentinel?.addresses.contains(where: \.usesTLS) ?? false
     if reader.bool("remote-tls", flag: remoteTLS ? true : nil, default: false) {

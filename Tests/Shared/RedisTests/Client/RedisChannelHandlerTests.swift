@@ -170,7 +170,7 @@ import Testing
   }
 
   @Test func aConnectionThatStallsIsClosed() async throws {
-    let connection = try await FakeConnection.connected { $0.stallLimit = .seconds(10) }
+    let connection = try await FakeConnection.connected { $0.stallTimeout = .seconds(10) }
     let recorder = ReplyRecorder()
     await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
@@ -188,7 +188,9 @@ import Testing
   }
 
   @Test func newCommandsFailFastWhileAReplyIsOverdue() async throws {
-    let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
+    let connection = try await FakeConnection.connected {
+      $0.unresponsiveTimeout = .milliseconds(100)
+    }
     let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
@@ -215,7 +217,9 @@ import Testing
   }
 
   @Test func theServerStaysUnresponsiveWhileAnyReplyIsOverdue() async throws {
-    let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
+    let connection = try await FakeConnection.connected {
+      $0.unresponsiveTimeout = .milliseconds(100)
+    }
     let recorder = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       for name in ["A", "B"] {
@@ -237,8 +241,8 @@ import Testing
 
   @Test func theUnresponsiveStateOutlivesTheConnection() async throws {
     let connection = try await FakeConnection.connected {
-      $0.silenceLimit = .milliseconds(100)
-      $0.stallLimit = .seconds(1)
+      $0.unresponsiveTimeout = .milliseconds(100)
+      $0.stallTimeout = .seconds(1)
     }
     let recorder = ReplyRecorder()
     await withThrowingTaskGroup(of: Void.self) { group in
