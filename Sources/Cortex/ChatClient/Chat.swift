@@ -90,13 +90,13 @@ package struct Chat {
       if error.kind == .cancelled { throw CancellationError() }
       return .disconnected(error)
     }
-    guard response.status == 200 else { return try await refused(response) }
+    guard response.status == 200 else { return try await handleErrorStatus(response) }
     guard response.header("content-type")?.lowercased().hasPrefix("text/event-stream") == true
     else { throw ChatError(.interrupted, "The server did not stream its response.") }
     return try await stream(response, &output)
   }
 
-  private mutating func refused(_ response: HTTPUpstreamResponse) async throws -> Outcome {
+  private mutating func handleErrorStatus(_ response: HTTPUpstreamResponse) async throws -> Outcome {
     // A proxy returns these while the server restarts.
     if lastID != nil, [502, 503, 504].contains(response.status) { return .disconnected(nil) }
     let body = (try? await response.collect(upTo: Self.maximumErrorBodyBytes)) ?? ByteBuffer()
@@ -160,7 +160,7 @@ package struct Chat {
     return false
   }
 
-  // MARK: Words
+  // MARK: Errors
 
   private static func failure(_ error: HTTPUpstreamError?) -> ChatError {
     guard let error else {

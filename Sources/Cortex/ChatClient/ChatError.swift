@@ -35,8 +35,8 @@ package struct ChatError: Error, Hashable, Sendable, CustomStringConvertible {
     case 410:
       self.init(.interrupted, "The response has expired and cannot be resumed (410)\(detail)")
     case 429:
-      let wait = retryAfter.map { " Try again in \($0) s." } ?? ""
-      self.init(.rateLimited, "The rate limit is exceeded (429)\(detail)\(wait)")
+      let retryHint = retryAfter.map { " Try again in \($0) s." } ?? ""
+      self.init(.rateLimited, "The rate limit is exceeded (429)\(detail)\(retryHint)")
     case 400..<500: self.init(.refused, "The server rejected the request (\(status))\(detail)")
     default: self.init(.failed, "The server failed (\(status))\(detail)")
     }

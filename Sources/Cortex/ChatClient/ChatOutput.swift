@@ -22,7 +22,7 @@ package struct TerminalOutput: ChatOutput {
   private let isOutputTerminal: Bool
   private let isErrorsTerminal: Bool
   /// Whether the last output lacked a trailing newline.
-  private var isInLine = false
+  private var needsNewline = false
 
   package init(
     output: Int32 = STDOUT_FILENO, errors: Int32 = STDERR_FILENO,
@@ -38,7 +38,7 @@ package struct TerminalOutput: ChatOutput {
   package mutating func write(_ text: String) throws(ChatError) {
     let text = isOutputTerminal ? TerminalText.sanitized(text) : text
     guard let last = text.unicodeScalars.last else { return }
-    isInLine = last != "\n"
+    needsNewline = last != "\n"
     guard Self.write(text, to: output) else {
       throw ChatError(.outputFailed, "Cannot write the response.")
     }
@@ -59,8 +59,8 @@ package struct TerminalOutput: ChatOutput {
   package mutating func finish() { endLine() }
 
   private mutating func endLine() {
-    guard isInLine else { return }
-    isInLine = false
+    guard needsNewline else { return }
+    needsNewline = false
     // This newline is the only change to a response that goes to a file or pipe.
     _ = Self.write("\n", to: output)
   }

@@ -72,7 +72,7 @@ package struct EntryPage: Sendable {
     /// The writer is alive. Read again within `pollInterval`.
     case running(pollInterval: Duration)
     /// The writer's lease has expired.
-    case silent
+    case leaseExpired
     /// No entry will follow the last one stored.
     case ended
   }

@@ -37,7 +37,7 @@ package final class ResumableStreams: Service {
     after id: String, owner: String
   ) async throws(ResumeError) -> ResumedEvents {
     guard let id = EventID(id) else { throw .invalidID }
-    // Nothing can follow it.
+    // No event can have a higher number.
     guard id.number < .max else { throw .gone }
     let cipher = StreamCipher(id.secret)
     var cursor = StreamCursor(

@@ -29,8 +29,8 @@ package final class StreamWriter: Sendable {
   /// The ID that resumes the stream from its first event.
   package var startID: String { cipher.id(0) }
 
-  /// The time since a resumed client last read on any replica, or since the stream began. May be 10
-  /// s stale. The original client and stalled clients do not count.
+  /// The time since a resumed client last read on any replica, or since the stream began. It may be
+  /// stale by ten seconds. The original client and stalled clients do not count.
   package var timeSinceReader: Duration { sink.timeSinceReader }
 
   /// Returns how many events the latest resumed reader has not received, or all if there was none.
@@ -46,7 +46,8 @@ package final class StreamWriter: Sendable {
     store.pin(in: cipher.name, after: state.withLock { $0.last })
   }
 
-  /// How many bytes such a client may lag behind. Backpressure beyond that prevents event loss.
+  /// How many bytes a pinned client may lag behind. Apply backpressure beyond that to prevent event
+  /// loss.
   package var availableBytes: Int { store.availableBytes }
 
   /// Appends an event and returns the ID to send with it.

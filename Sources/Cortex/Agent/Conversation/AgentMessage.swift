@@ -40,9 +40,9 @@ struct AgentMessage: Sendable {
   }
 
   /// Creates the assistant message of a round. `ids` replace the IDs of its tool calls.
-  init(_ answer: AccumulatedChoice, ids: [String]) throws {
+  init(_ response: AccumulatedChoice, ids: [String]) throws {
     var writer = JSONWriter()
-    answer.writeMessage(to: &writer)
+    response.writeMessage(to: &writer)
     var message = try JSONValue(parsing: writer.bytes)
     // Ignore calls without a name.
     let calls = (message["tool_calls"]?.array ?? []).filter { $0["function"]?["name"] != nil }

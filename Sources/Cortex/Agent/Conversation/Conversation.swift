@@ -29,14 +29,14 @@ struct Conversation: Sendable {
   /// every round.
   mutating func dropImages(keepingLast kept: Int) {
     let indices = messages.indices.filter { messages[$0].hasImages }
-    for key in indices.dropLast(kept) { messages[key].dropImages() }
+    for index in indices.dropLast(kept) { messages[index].dropImages() }
   }
 
   /// Drops all images after the model rejected them. Returns false if there were none.
   mutating func dropRejectedImages() -> Bool {
     let indices = messages.indices.filter { messages[$0].hasImages }
-    for key in indices {
-      messages[key].dropImages(placeholder: "(The model does not accept this image.)")
+    for index in indices {
+      messages[index].dropImages(placeholder: "(The model does not accept this image.)")
     }
     return !indices.isEmpty
   }

@@ -73,7 +73,7 @@ struct SuspendedTurn: Sendable {
     self.delimiters = Set(delimiters.elements.compactMap(\.string))
   }
 
-  // MARK: Keeping
+  // MARK: Storage
 
   /// Returns the turn's key in the store.
   static func key(_ secret: String, of owner: String) -> String { "turn:\(secret):\(owner)" }

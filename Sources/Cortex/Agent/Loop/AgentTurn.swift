@@ -30,9 +30,9 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     self.spent = spent
     clientTools = Set(
       (request.tools?.elements ?? []).compactMap { $0.member("function")?.member("name")?.string })
-    let others = agent.tools.without(clientTools)
-    tools = others.first(agent.limits.tools - clientTools.count)
-    if let name = others.names.dropFirst(tools.names.count).first {
+    let serverTools = agent.tools.without(clientTools)
+    tools = serverTools.first(agent.limits.tools - clientTools.count)
+    if let name = serverTools.names.dropFirst(tools.names.count).first {
       agent.logger.notice(
         "Some tools are not offered: the limit is \(agent.limits.tools)",
         metadata: ["first_left_out": "\(name)"])
@@ -61,7 +61,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
       let response = try await requestRound(isFirst: round == 1, canCall: canCall, &output)
       let calls = canCall ? response.toolCalls : []
       if calls.isEmpty { return try await end(response.finishReason, &output) }
-      if try await !handleToolCalls(on: response, calls, &output) { return }
+      if try await !handleToolCalls(of: response, calls, &output) { return }
       round += 1
     }
   }
@@ -77,14 +77,14 @@ struct AgentTurn<Model: AgentModel>: Sendable {
 
   /// Runs the server's tools. Returns false if the turn ended with calls for the client to run.
   private mutating func handleToolCalls(
-    on response: AccumulatedChoice, _ calls: [AccumulatedChoice.ToolCall],
+    of response: AccumulatedChoice, _ calls: [AccumulatedChoice.ToolCall],
     _ output: inout some AgentAudience
   ) async throws -> Bool {
     let secret = SuspendedTurn.newSecret()
     // Messages that the client does not see must be stored until it returns.
     let hasServerHistory =
       !conversation.turn.isEmpty || calls.contains { !clientTools.contains($0.name) }
-    let named = calls.enumerated().map { index, call in
+    let identifiedCalls = calls.enumerated().map { index, call in
       // Some providers omit the IDs.
       let needsGeneratedID =
         call.id.isEmpty || (hasServerHistory && clientTools.contains(call.name))
@@ -92,19 +92,19 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         id: needsGeneratedID ? SuspendedTurn.id(secret, call: index) : call.id,
         name: call.name, arguments: call.arguments)
     }
-    conversation.append(try AgentMessage(response, ids: named.map(\.id)))
-    let clients = named.filter { clientTools.contains($0.name) }
-    try await run(named.filter { !clientTools.contains($0.name) }, &output)
-    if clients.isEmpty { return true }
+    conversation.append(try AgentMessage(response, ids: identifiedCalls.map(\.id)))
+    let clientCalls = identifiedCalls.filter { clientTools.contains($0.name) }
+    try await run(identifiedCalls.filter { !clientTools.contains($0.name) }, &output)
+    if clientCalls.isEmpty { return true }
     if hasServerHistory, let store = agent.store {
-      var hidden = SuspendedTurn(
+      var suspended = SuspendedTurn(
         messages: Array(conversation.turn), delimiters: conversation.delimiters)
-      hidden.dropImages(toFit: store.largest)
+      suspended.dropImages(toFit: store.largest)
       await store.write(
-        hidden.encoded, under: SuspendedTurn.key(secret, of: owner),
+        suspended.encoded, under: SuspendedTurn.key(secret, of: owner),
         for: agent.limits.suspendedTurnTTL)
     }
-    try await output.send(writer.calls(clients))
+    try await output.send(writer.calls(clientCalls))
     // Tell the client if the calls were truncated.
     let reason = response.finishReason == "length" ? "length" : "tool_calls"
     for data in writer.end(reason, usage: spent.reading.usage) {

@@ -25,7 +25,7 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
       conversation.replace(index..<index + 1, with: [short])
     }
     while conversation.tokens > tokens, let range = rangeToSummarize(conversation) {
-      let text = try await summarize(range, of: conversation, remaining: tokens)
+      let text = try await summarize(range, of: conversation, tokenLimit: tokens)
       conversation.replace(
         range,
         with: [
@@ -33,10 +33,10 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
           AgentMessage(role: "assistant", text: text),
         ])
     }
-    if conversation.tokens > tokens { cutLastRound(of: &conversation, to: tokens) }
+    if conversation.tokens > tokens { truncateLastRound(of: &conversation, to: tokens) }
   }
 
-  private func cutLastRound(of conversation: inout Conversation, to tokens: Int) {
+  private func truncateLastRound(of conversation: inout Conversation, to tokens: Int) {
     let messages = conversation.messages
     let lastRound = messages.lastIndex { $0.role == "assistant" } ?? messages.endIndex
     let results = messages.indices[lastRound...].filter { messages[$0].role == "tool" }
@@ -64,9 +64,9 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
   }
 
   private func summarize(
-    _ range: Range<Int>, of conversation: Conversation, remaining: Int
+    _ range: Range<Int>, of conversation: Conversation, tokenLimit: Int
   ) async throws -> String {
-    let limit = remaining * 2
+    let limit = tokenLimit * 2
     let text = ResultMessages.truncated(
       conversation.messages[range].map { $0.plainText(upTo: limit / 4) }
         .joined(separator: "\n\n"), to: limit)

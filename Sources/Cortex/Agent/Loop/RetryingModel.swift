@@ -15,10 +15,10 @@ struct RetryingModel<Model: AgentModel>: AgentModel {
       do {
         return try await model.ask(body)
       } catch let error as APIError {
-        guard let pause = error.retryAfter, let deadline, .now + pause < deadline else {
+        guard let delay = error.retryAfter, let deadline, .now + delay < deadline else {
           throw error
         }
-        try await Task.sleep(for: pause)
+        try await Task.sleep(for: delay)
       }
     }
     return try await model.ask(body)

@@ -18,6 +18,7 @@ package struct ToolResult: Sendable, Hashable {
     self.images = images
   }
 
+  /// An encoded image for the model.
   package struct Image: Sendable, Hashable {
     /// `image/png`, `image/jpeg`, `image/webp` or `image/gif`.
     package var mediaType: String

@@ -74,8 +74,8 @@ struct ToolRunner: Sendable {
     var indices: [String: Int] = [:]
     for call in calls {
       let name = call.element.name
-      if let key = indices[name] {
-        sequences[key].append(call)
+      if let index = indices[name] {
+        sequences[index].append(call)
         continue
       }
       if tools[name]?.definition.isSequential == true { indices[name] = sequences.count }

@@ -4,7 +4,7 @@ package import JSON
 /// (https://platform.openai.com/docs/api-reference/realtime-server-events).
 package enum RealtimeEvent {
   /// The event types that report usage.
-  private static let counted = [
+  private static let usageEventTypes = [
     "response.done", "conversation.item.input_audio_transcription.completed",
   ]
 
@@ -12,9 +12,9 @@ package enum RealtimeEvent {
   package static func usage(
     in event: [UInt8], limits: JSONDocument.Limits = .init(bytes: 16 << 20)
   ) -> TokenUsage? {
-    guard counted.contains(where: { event.contains(text: $0) }),
+    guard usageEventTypes.contains(where: { event.contains(text: $0) }),
       let root = try? JSONDocument(parsing: event, limits: limits).root,
-      let type = root.member("type")?.string, counted.contains(type)
+      let type = root.member("type")?.string, usageEventTypes.contains(type)
     else { return nil }
     let usage = root.member("response")?.member("usage") ?? root.member("usage")
     return usage.flatMap(TokenUsage.init)

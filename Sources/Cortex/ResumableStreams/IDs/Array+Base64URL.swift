@@ -8,18 +8,18 @@ extension [UInt8] {
 
   /// Decodes base64url strictly: only whole groups of four characters of the URL alphabet.
   init?(base64URL text: String) {
-    let standard = Data(
-      text.utf8.map { byte -> UInt8 in
-        switch byte {
-        case UInt8(ascii: "-"): UInt8(ascii: "+")
-        case UInt8(ascii: "_"): UInt8(ascii: "/")
-        default: byte
-        }
-      })
-    guard text.utf8.count.isMultiple(of: 4), let data = Data(base64Encoded: standard)
+    // Check the alphabet first, because Foundation also accepts padding, `+` and `/`.
+    var standard = Data()
+    for byte in text.utf8 {
+      switch Unicode.Scalar(byte) {
+      case "A"..."Z", "a"..."z", "0"..."9": standard.append(byte)
+      case "-": standard.append(UInt8(ascii: "+"))
+      case "_": standard.append(UInt8(ascii: "/"))
+      default: return nil
+      }
+    }
+    guard standard.count.isMultiple(of: 4), let data = Data(base64Encoded: standard)
     else { return nil }
     self.init(data)
-    // Foundation also accepts padding, `+` and `/`. The round trip rejects them.
-    guard base64URL.utf8.elementsEqual(text.utf8) else { return nil }
   }
 }

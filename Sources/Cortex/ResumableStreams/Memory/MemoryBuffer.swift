@@ -6,7 +6,7 @@ struct MemoryBuffer {
   private var streams: [StreamName: MemoryStream] = [:]
   /// Finished streams, in the order they ended.
   private var finished = CircularBuffer<StreamName>()
-  private var lastReader: UInt64 = 0
+  private var lastReaderID: UInt64 = 0
   private(set) var cost = 0
   /// The size of the entries that connected readers have not received yet.
   private(set) var pinnedBytes = 0
@@ -35,7 +35,7 @@ struct MemoryBuffer {
   }
 
   mutating func append(_ entry: SealedEntry, to name: StreamName) {
-    change(name) { [limits] in $0.append(entry, limits) }
+    update(name) { [limits] in $0.append(entry, limits) }
     evictIfNeeded(for: name)
   }
 
@@ -47,7 +47,7 @@ struct MemoryBuffer {
   }
 
   /// Mutates a stream and updates the totals.
-  private mutating func change(_ name: StreamName, _ body: (inout MemoryStream) -> Void) {
+  private mutating func update(_ name: StreamName, _ body: (inout MemoryStream) -> Void) {
     guard let index = streams.index(forKey: name) else { return }
     func count(_ sign: Int) {
       cost += sign * streams.values[index].cost
@@ -68,12 +68,12 @@ struct MemoryBuffer {
       if let index = finished.firstIndex(where: { streams[$0]?.hasReaders != true }) {
         remove(finished.remove(at: index))
       } else if streams[name].map({ $0.unpinnedBytes > 0 }) == true {
-        change(name) { $0.evictUnpinned(excess) }
+        update(name) { $0.evictUnpinned(excess) }
       } else if let (other, unpinnedBytes) = largest(\.unpinnedBytes) {
         // Evict at least half, to amortize the linear search.
-        change(other) { $0.evictUnpinned(max(excess, unpinnedBytes / 2)) }
+        update(other) { $0.evictUnpinned(max(excess, unpinnedBytes / 2)) }
       } else if let (other, _) = largest(\.pinnedBytes) {
-        change(other) { $0.evictFirst() }
+        update(other) { $0.evictFirst() }
       } else {
         return
       }
@@ -115,14 +115,14 @@ struct MemoryBuffer {
 
   /// Registers a reader at `position` and returns its ID.
   mutating func addReader(_ name: StreamName, after position: UInt32) -> UInt64 {
-    lastReader += 1
-    move(lastReader, in: name, to: position)
-    return lastReader
+    lastReaderID += 1
+    move(lastReaderID, in: name, to: position)
+    return lastReaderID
   }
 
   /// Updates a reader's position, or removes the reader if `position` is nil.
   mutating func move(_ reader: UInt64, in name: StreamName, to position: UInt32?) {
-    change(name) { $0.move(reader, to: position) }
+    update(name) { $0.move(reader, to: position) }
   }
 
   mutating func read(

@@ -56,22 +56,22 @@ final class EntryWaiters: Sendable {
         if !isWaiting {
           continuation.resume()
         } else if isReady() {
-          end(name) { other, _ in other == id }
+          resumeWaiters(name) { other, _ in other == id }
         }
       }
     } onCancel: {
-      end(name) { other, _ in other == id }
+      resumeWaiters(name) { other, _ in other == id }
     }
     if Task.isCancelled { throw .cancelled }
   }
 
   /// Wakes the readers whose position is before `number`.
   func wake(_ name: StreamName, upTo number: UInt32) {
-    end(name) { _, waiter in waiter.position < number }
+    resumeWaiters(name) { _, waiter in waiter.position < number }
   }
 
   /// Wakes all readers of a stream.
-  func wake(_ name: StreamName) { end(name) { _, _ in true } }
+  func wake(_ name: StreamName) { resumeWaiters(name) { _, _ in true } }
 
   /// Wakes the readers whose deadline has passed.
   func expire(at now: Duration) {
@@ -92,7 +92,7 @@ final class EntryWaiters: Sendable {
     }
   }
 
-  private func end(_ name: StreamName, where matches: (UInt64, Waiter) -> Bool) {
+  private func resumeWaiters(_ name: StreamName, where matches: (UInt64, Waiter) -> Bool) {
     let ended = state.withLock { $0.remove(name, where: matches) }
     for waiter in ended { waiter.continuation.resume() }
   }

@@ -31,7 +31,7 @@ struct StreamCursor: Sendable {
 
   /// Fetches the first page, and throws if the stream cannot be resumed.
   mutating func begin() async throws(ResumeError) {
-    while try await fill(retryTimeout: Self.initialRetryTimeout) == .silent {
+    while try await fill(retryTimeout: Self.initialRetryTimeout) == .leaseExpired {
       try await store.wait(for: cipher.name, after: position, until: now + Self.leaseGracePeriod)
     }
     // Fail now rather than after the response has started.
@@ -72,14 +72,14 @@ struct StreamCursor: Sendable {
     }
   }
 
-  /// Returns once there is a page.
+  /// Waits until the next page has been fetched.
   private mutating func fetch() async throws(ResumeError) {
     while true {
       let limit: Duration
       switch try await fill(retryTimeout: Self.retryTimeout) {
       case .filled: return
-      case .silent: limit = Self.leaseGracePeriod
-      case .nothing(let pollInterval): limit = pollInterval
+      case .leaseExpired: limit = Self.leaseGracePeriod
+      case .caughtUp(let pollInterval): limit = pollInterval
       }
       // No overall timeout: a dead writer leaves an end marker, or its lease expires.
       try await store.wait(for: cipher.name, after: position, until: now + limit)
@@ -88,8 +88,8 @@ struct StreamCursor: Sendable {
 
   private enum FillResult: Equatable {
     case filled
-    case nothing(pollInterval: Duration)
-    case silent
+    case caughtUp(pollInterval: Duration)
+    case leaseExpired
   }
 
   private mutating func fill(retryTimeout: Duration) async throws(ResumeError) -> FillResult {
@@ -103,12 +103,12 @@ struct StreamCursor: Sendable {
     switch found.writer {
     case .running(let pollInterval):
       leaseExpiredAt = nil
-      return .nothing(pollInterval: pollInterval)
-    case .silent:
+      return .caughtUp(pollInterval: pollInterval)
+    case .leaseExpired:
       let since = leaseExpiredAt ?? now
       guard now - since < Self.leaseGracePeriod else { throw .gone }
       leaseExpiredAt = since
-      return .silent
+      return .leaseExpired
     // The end marker is missing, or the position is past it.
     case .ended: throw .gone
     }

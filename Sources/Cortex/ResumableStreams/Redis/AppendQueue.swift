@@ -24,6 +24,7 @@ struct AppendQueue {
     var retryTimeout: Duration
   }
 
+  /// Consecutive entries that are sent in one command.
   struct Batch: Sendable {
     /// The number of the first entry, or of the next one if there is none.
     let first: UInt32
@@ -43,13 +44,14 @@ struct AppendQueue {
   private var entries = CircularBuffer<SealedEntry>()
   private(set) var bytes = 0
   private(set) var lostEvents = 0
-  /// The last entry that the store has.
+  /// The number of the last entry that Redis has confirmed.
   private(set) var stored: UInt32 = 0
   private(set) var isDone = false
   private var next: UInt32 = 1
   private var finishedAt: Duration?
   private var isSending = false
-  private var hasBegun = false
+  /// Whether Redis has confirmed a first batch, which creates the stream.
+  private var isCreated = false
   private var waitingSince: Duration?
   private var retryAt: Duration?
   private var backoff = Backoff(.milliseconds(100) ... .milliseconds(1600))
@@ -114,7 +116,7 @@ struct AppendQueue {
   var due: Duration? {
     if isDone || isSending { return nil }
     if let retryAt { return retryAt }
-    if !hasBegun || finishedAt != nil || bytes >= configuration.batchBytes { return .zero }
+    if !isCreated || finishedAt != nil || bytes >= configuration.batchBytes { return .zero }
     if let waitingSince {
       return hasActiveReader
         ? sentAt + configuration.activeReaderDelay : waitingSince + configuration.delay
@@ -126,7 +128,7 @@ struct AppendQueue {
   mutating func take(at now: Duration, canSend: Bool = true) -> Decision {
     guard let due else { return .nothing }
     guard due <= now else {
-      let isIdle = hasBegun && retryAt == nil && entries.isEmpty && finishedAt == nil
+      let isIdle = isCreated && retryAt == nil && entries.isEmpty && finishedAt == nil
       return isIdle ? .nothing : .later
     }
     return canSend ? .send(nextBatch(at: now)) : .later
@@ -156,7 +158,7 @@ struct AppendQueue {
   /// - Parameter readerIdleTime: The time since the last read; nil if there was none.
   mutating func confirm(_ batch: Batch, readerIdleTime: Duration?, at now: Duration) {
     isSending = false
-    hasBegun = true
+    isCreated = true
     backoff.reset()
     retryAt = nil
     hasActiveReader = readerIdleTime.map { $0 < configuration.readerTimeout } ?? false

@@ -24,11 +24,11 @@ import Synchronization
 package final class RedisEntryStore: EntryStore {
   package struct Configuration: Sendable {
     package var keyPrefix = "cortex:"
-    /// How long the server may take for one command.
+    /// The timeout of one Redis command.
     package var commandTimeout = Duration.seconds(2)
     /// How long a writer counts as alive without a heartbeat.
     package var lease = Duration.seconds(15)
-    /// How long a graceful shutdown waits until Redis has everything.
+    /// How long a graceful shutdown waits for queued entries to be stored.
     package var flushTimeout = Duration.seconds(2)
     /// The maximum number of streams per `XREAD`. Beyond it, each call watches a random sample.
     package var watchedStreams = 1000
@@ -232,7 +232,7 @@ package final class RedisEntryStore: EntryStore {
       if ended == 1 {
         .ended
       } else if lease <= 0 {
-        .silent
+        .leaseExpired
       } else {
         // Poll at least twice per lease, so that the writer sees the reader as active.
         .running(pollInterval: min(.milliseconds(lease + 100), configuration.lease / 2))
@@ -308,7 +308,7 @@ package final class RedisEntryStore: EntryStore {
     while outbox.isBusy, clock.now < deadline, !Task.isCancelled { await pause(Self.tick) }
   }
 
-  /// Ends early only by cancellation.
+  /// Sleeps, and returns early if the task is cancelled.
   private func pause(_ duration: Duration) async {
     try? await clock.sleep(until: clock.now + duration)
   }

@@ -50,14 +50,14 @@ final class RedisOutbox: Sendable {
   /// Returns the batches that are due, and whether any sink remains scheduled.
   func take(at now: Duration) -> (batches: [(RedisSink, AppendQueue.Batch)], hasMore: Bool) {
     // Clear the set first, so that sinks scheduled concurrently are not lost.
-    let (sinks, availableBytes) = state.withLock { state in
+    let (sinks, freeSlots) = state.withLock { state in
       defer { state.scheduled = [:] }
       return (state.scheduled, maximumBatches - state.batchesInFlight)
     }
     var batches: [(RedisSink, AppendQueue.Batch)] = []
     var later: [ObjectIdentifier: RedisSink] = [:]
     for (id, sink) in sinks {
-      switch sink.take(at: now, canSend: batches.count < availableBytes) {
+      switch sink.take(at: now, canSend: batches.count < freeSlots) {
       case .send(let batch): batches.append((sink, batch))
       case .later: later[id] = sink
       case .nothing: break

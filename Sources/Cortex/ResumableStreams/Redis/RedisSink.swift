@@ -25,18 +25,18 @@ final class RedisSink: EntrySink {
   }
 
   func append(_ entry: SealedEntry) {
-    change { [clock] in $0.append(entry, at: clock.now) }
-    if outbox.isOverLimit { change { $0.dropAll() } }
+    update { [clock] in $0.append(entry, at: clock.now) }
+    if outbox.isOverLimit { update { $0.dropAll() } }
     outbox.schedule(self)
   }
 
   func finish() {
-    change { [clock] in $0.finish(at: clock.now) }
+    update { [clock] in $0.finish(at: clock.now) }
     outbox.schedule(self)
   }
 
   func waitUntilStored() async {
-    // Fails by cancellation only.
+    // Throws only on cancellation.
     _ = try? await isSettled.first { $0 ? true : nil }
   }
 
@@ -52,14 +52,14 @@ final class RedisSink: EntrySink {
     readerPosition.store(position, ordering: .relaxed)
   }
 
-  /// The last entry that Redis has.
+  /// The number of the last entry that Redis has confirmed.
   var stored: UInt32 { queue.withLock { $0.stored } }
 
   var isDone: Bool { queue.withLock { $0.isDone } }
 
   var lag: Duration { queue.withLock { $0.lag(at: clock.now) } }
 
-  // MARK: For the outbox
+  // MARK: Sending
 
   func take(at now: Duration, canSend: Bool) -> AppendQueue.Decision {
     queue.withLock { $0.take(at: now, canSend: canSend) }
@@ -71,13 +71,13 @@ final class RedisSink: EntrySink {
   }
 
   func confirm(_ batch: AppendQueue.Batch, readerIdleTime: Duration?) {
-    change { [clock] in $0.confirm(batch, readerIdleTime: readerIdleTime, at: clock.now) }
+    update { [clock] in $0.confirm(batch, readerIdleTime: readerIdleTime, at: clock.now) }
   }
 
-  func fail() { change { [clock] in $0.fail(at: clock.now) } }
+  func fail() { update { [clock] in $0.fail(at: clock.now) } }
 
   /// Mutates the queue and updates the outbox's totals.
-  private func change(_ body: @Sendable (inout AppendQueue) -> Void) {
+  private func update(_ body: @Sendable (inout AppendQueue) -> Void) {
     let (bytes, lost, isSettled) = queue.withLock { queue -> (Int, Int, Bool?) in
       let before = (queue.bytes, queue.lostEvents, queue.isSettled)
       body(&queue)

@@ -9,14 +9,14 @@ import Redis
 /// | --- | --- |
 /// | `owner` | keyed hash of the user |
 /// | `first`, `last` | numbers of the oldest entry kept and of the last one ever stored |
-/// | `bytes` | what the entries cost |
+/// | `bytes` | the size of the entries, including overhead |
 /// | `lease` | when the writer's lease expires, Unix time in ms |
 /// | `ended` | 1 once the stream has ended |
 /// | `read` | the time of the last read, Unix time in ms |
 /// | `position` | the position of that read |
 enum RedisStreamScripts {
   private static let prelude = """
-    local entries, about = KEYS[1], KEYS[2]
+    local entries, metadata = KEYS[1], KEYS[2]
     local time = redis.call('TIME')
     local now = time[1] * 1000 + math.floor(time[2] / 1000)
 
@@ -32,26 +32,26 @@ enum RedisStreamScripts {
   static let append = RedisScript(
     name: "append",
     source: prelude + """
-      local known = redis.call('HMGET', about, 'first', 'last', 'bytes', 'ended', 'read', 'position')
-      local first, last, bytes = tonumber(known[1]), tonumber(known[2]), tonumber(known[3])
-      local position, silence = tonumber(known[6]) or 0, -1
-      if known[5] then silence = math.max(0, now - known[5]) end
-      if known[4] == '1' then return {position, silence} end
+      local fields = redis.call('HMGET', metadata, 'first', 'last', 'bytes', 'ended', 'read', 'position')
+      local first, last, bytes = tonumber(fields[1]), tonumber(fields[2]), tonumber(fields[3])
+      local position, idle = tonumber(fields[6]) or 0, -1
+      if fields[5] then idle = math.max(0, now - fields[5]) end
+      if fields[4] == '1' then return {position, idle} end
       local start = tonumber(ARGV[7])
       if not last or start > last + 1 then
         redis.call('DEL', entries)
         first, last, bytes = start, start - 1, 0
       end
-      for place = 8, #ARGV do
-        local number = start + place - 8
+      for index = 8, #ARGV do
+        local number = start + index - 8
         if number > last then
-          redis.call('XADD', entries, string.format('%.0f-0', number), 'e', ARGV[place])
+          redis.call('XADD', entries, string.format('%.0f-0', number), 'e', ARGV[index])
           last = number
-          bytes = bytes + #ARGV[place] + \(SealedEntry.overhead)
+          bytes = bytes + #ARGV[index] + \(SealedEntry.overhead)
         end
       end
-      local most, count = tonumber(ARGV[4]), tonumber(ARGV[5])
-      while first <= last and (bytes > most or last - first + 1 > count) do
+      local maxBytes, maxCount = tonumber(ARGV[4]), tonumber(ARGV[5])
+      while first <= last and (bytes > maxBytes or last - first + 1 > maxCount) do
         local oldest = redis.call('XRANGE', entries, '-', '+', 'COUNT', 1)[1]
         if not oldest then break end
         redis.call('XDEL', entries, oldest[1])
@@ -60,11 +60,11 @@ enum RedisStreamScripts {
       end
       local lease = 0
       if ARGV[6] ~= '1' then lease = now + ARGV[3] end
-      redis.call('HSET', about, 'owner', ARGV[1], 'first', first, 'last', last, 'bytes', bytes,
+      redis.call('HSET', metadata, 'owner', ARGV[1], 'first', first, 'last', last, 'bytes', bytes,
         'ended', ARGV[6], 'lease', lease)
-      redis.call('PEXPIRE', about, ARGV[2])
+      redis.call('PEXPIRE', metadata, ARGV[2])
       redis.call('PEXPIRE', entries, ARGV[2])
-      return {position, silence}
+      return {position, idle}
       """)
 
   /// Reads a page and records reader activity. ARGV: owner, position, byte limit, entry limit.
@@ -74,13 +74,13 @@ enum RedisStreamScripts {
   static let read = RedisScript(
     name: "read",
     source: prelude + """
-      local known = redis.call('HMGET', about, 'owner', 'first', 'last', 'lease', 'ended')
-      if not known[1] then return {'unknown'} end
-      if known[1] ~= ARGV[1] then return {'foreign'} end
+      local fields = redis.call('HMGET', metadata, 'owner', 'first', 'last', 'lease', 'ended')
+      if not fields[1] then return {'unknown'} end
+      if fields[1] ~= ARGV[1] then return {'foreign'} end
       local position = tonumber(ARGV[2])
-      if position + 1 < tonumber(known[2]) then return {'gone'} end
-      redis.call('HSET', about, 'read', now, 'position', ARGV[2])
-      local page = {'open', tonumber(known[5]), tonumber(known[4]) - now}
+      if position + 1 < tonumber(fields[2]) then return {'gone'} end
+      redis.call('HSET', metadata, 'read', now, 'position', ARGV[2])
+      local page = {'open', tonumber(fields[5]), tonumber(fields[4]) - now}
       local found = redis.call(
         'XRANGE', entries, string.format('%.0f-0', position + 1), '+', 'COUNT', ARGV[4])
       local bytes = 0
@@ -90,7 +90,7 @@ enum RedisStreamScripts {
         page[#page + 1] = entry[1]
         page[#page + 1] = entry[2][2]
       end
-      if #found == 0 and position < tonumber(known[3]) then return {'gone'} end
+      if #found == 0 and position < tonumber(fields[3]) then return {'gone'} end
       return page
       """)
 

@@ -88,15 +88,15 @@ final class RedisStreamWatcher: Sendable {
   private func watchStreams() async {
     var lastWakeupID = "0-0"
     for await _ in arrivals {
-      while !Task.isCancelled, let streams = begin() {
+      while !Task.isCancelled, let streams = beginRead() {
         do throws(RedisError) {
           let reply = try await client.send(
             command(for: streams, lastWakeupID: lastWakeupID), timeout: Self.block + .seconds(3))
-          end()
+          endRead()
           lastWakeupID = wakeReaders(reply, of: streams) ?? lastWakeupID
           await pause(Self.pausePerStream * streams.count)
         } catch {
-          end()
+          endRead()
           // Readers poll every few seconds and see the error themselves.
           await pause(.milliseconds(200))
         }
@@ -104,13 +104,13 @@ final class RedisStreamWatcher: Sendable {
     }
   }
 
-  /// Ends early only by cancellation, which the loop checks.
+  /// Sleeps, and returns early if the task is cancelled.
   private func pause(_ duration: Duration) async {
     try? await clock.sleep(until: clock.now + duration)
   }
 
   /// Selects the streams for the next `XREAD`. Returns nil if no reader is waiting.
-  private func begin() -> [StreamName: UInt32]? {
+  private func beginRead() -> [StreamName: UInt32]? {
     state.withLock { state in
       var streams = waiters.remotePositions()
       if streams.isEmpty { return nil }
@@ -123,7 +123,7 @@ final class RedisStreamWatcher: Sendable {
     }
   }
 
-  private func end() {
+  private func endRead() {
     state.withLock { state in
       state.watched = nil
       state.isWakeupPending = false

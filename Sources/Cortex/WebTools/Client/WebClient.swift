@@ -9,6 +9,7 @@ package protocol WebClient: Sendable {
   func send(_ request: WebRequest) async throws(WebError) -> WebResponse
 }
 
+/// A request to an untrusted URL, with its limits.
 package struct WebRequest: Sendable {
   package var method: HTTPMethod
   package var address: WebAddress
@@ -40,6 +41,7 @@ package struct WebRequest: Sendable {
   }
 }
 
+/// A response whose body has been read and decompressed.
 package struct WebResponse: Sendable {
   package var status: Int
   package var headers: HTTPHeaders

@@ -221,12 +221,12 @@ package final class MCPClient: Sendable {
   /// Returns the server's tools. The list is cached until it expires or the server reports a
   /// change.
   package func tools() async throws(MCPError) -> MCPToolList {
-    let (known, generation) = toolCache.withLock {
+    let (cached, generation) = toolCache.withLock {
       ($0.current(lifetime: server.listLifetime), $0.generation)
     }
-    if let known { return known }
+    if let cached { return cached }
     let list = try await readTools()
-    toolCache.withLock { $0.keep(list, generation: generation) }
+    toolCache.withLock { $0.store(list, generation: generation) }
     return list
   }
 
@@ -273,7 +273,7 @@ private struct ToolListCache: Sendable {
   mutating func invalidate() { generation += 1 }
 
   /// Pass the `generation` from before the fetch, so that a concurrent change invalidates the list.
-  mutating func keep(_ tools: MCPToolList, generation: Int) { list = (tools, .now(), generation) }
+  mutating func store(_ tools: MCPToolList, generation: Int) { list = (tools, .now(), generation) }
 
   func current(lifetime: Duration) -> MCPToolList? {
     guard let list, list.generation == generation, .now() - list.readAt < TimeAmount(lifetime)

@@ -7,7 +7,7 @@ enum ContentKind: Hashable {
   case other
 
   private static let sniffedBytes = 1024
-  private static let texts: Set<String> = [
+  private static let textSubtypes: Set<String> = [
     "json", "xml", "javascript", "ecmascript", "x-javascript", "yaml", "x-yaml", "toml", "sql",
     "x-sh", "csv", "x-ndjson", "jsonl", "graphql", "x-www-form-urlencoded", "rtf", "x-tex",
   ]
@@ -28,7 +28,7 @@ enum ContentKind: Hashable {
       let subtype = type.drop { $0 != "/" }.dropFirst()
       let isText =
         type.hasPrefix("text/") || subtype.hasSuffix("+json") || subtype.hasSuffix("+xml")
-        || Self.texts.contains(String(subtype))
+        || Self.textSubtypes.contains(String(subtype))
       self = isText ? .text : .other
     }
   }

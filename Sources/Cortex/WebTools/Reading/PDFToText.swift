@@ -10,38 +10,38 @@ package struct PDFToText: Sendable {
   /// The timeout per document.
   package var timeout = Duration.seconds(30)
   /// The address space limit in KiB. A small document can demand any amount of memory.
-  private static let memory = 1 << 20
+  private static let memoryLimitKiB = 1 << 20
 
   package init() {}
 
   /// Returns the program's output, which may exceed `limit` by one buffer.
   func run(_ document: [UInt8], limit: Int) async throws(ExtractionError) -> [UInt8] {
     _ = Self.ignoreBrokenPipes
-    let end: End
+    let outcome: Outcome
     do {
-      end = try await withDeadline(.now + timeout) { try await read(document, limit: limit) }
+      outcome = try await withDeadline(.now + timeout) { try await read(document, limit: limit) }
     } catch is DeadlinePassed {
-      end = .timedOut
+      outcome = .timedOut
     } catch let error as SubprocessError where error.code == .executableNotFound {
-      end = .missing
+      outcome = .missing
     } catch {
       throw Task.isCancelled
         ? ExtractionError(.cancelled, "Reading the PDF was cancelled.")
         : ExtractionError(.unreadable, "The PDF could not be read: \(error)")
     }
     if Task.isCancelled { throw ExtractionError(.cancelled, "Reading the PDF was cancelled.") }
-    return try text(of: end)
+    return try text(of: outcome)
   }
 
-  private enum End {
+  private enum Outcome {
     case text([UInt8])
     case missing
     case timedOut
     case failed(TerminationStatus)
   }
 
-  private func text(of end: End) throws(ExtractionError) -> [UInt8] {
-    switch end {
+  private func text(of outcome: Outcome) throws(ExtractionError) -> [UInt8] {
+    switch outcome {
     case .text(let text): return text
     case .missing:
       throw ExtractionError(
@@ -57,7 +57,7 @@ package struct PDFToText: Sendable {
     }
   }
 
-  private func read(_ document: [UInt8], limit: Int) async throws -> End {
+  private func read(_ document: [UInt8], limit: Int) async throws -> Outcome {
     let result = try await Subprocess.run(
       configuration, input: .inputWriter, output: .sequence, error: .discarded
     ) { execution in
@@ -95,7 +95,7 @@ package struct PDFToText: Sendable {
     return Configuration(
       executable: .path("/bin/sh"),
       arguments: [
-        "-c", "ulimit -v \(Self.memory); exec \"$0\" \"$@\"", executable, "-q", "-enc", "UTF-8",
+        "-c", "ulimit -v \(Self.memoryLimitKiB); exec \"$0\" \"$@\"", executable, "-q", "-enc", "UTF-8",
         "-",
         "-",
       ],

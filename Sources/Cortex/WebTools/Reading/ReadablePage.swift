@@ -42,7 +42,7 @@ package struct ReadablePage: Sendable, Hashable {
       let isMarkup = response.mediaType.hasSuffix("xml")
       let decoding = TextDecoding(response.body, contentType: contentType, isMarkup: isMarkup)
       title = ""
-      (text, notes) = Self.cut(try decoding.decode(response.body), to: options.maximumBytes)
+      (text, notes) = Self.truncate(try decoding.decode(response.body), to: options.maximumBytes)
     case .pdf:
       title = ""
       let output = try await pdf.run(response.body, limit: options.maximumBytes)
@@ -64,7 +64,7 @@ package struct ReadablePage: Sendable, Hashable {
     self.notes = notes
   }
 
-  private static func cut(_ text: [UInt8], to limit: Int) -> (String, [String]) {
+  private static func truncate(_ text: [UInt8], to limit: Int) -> (String, [String]) {
     // A UTF-8 sequence has at most four bytes.
     let start = String(decoding: text.prefix(limit + 4), as: UTF8.self).prefix(bytes: limit)
     let rest = text.count - start.utf8.count

@@ -127,7 +127,7 @@ import Testing
   @Test func aGracefulShutdownLosesNothing() async throws {
     try await withReplicas(1) { server, replicas in
       let other = Replica(of: server)
-      let services = ServiceGroup(services: [other.client, other.store], logger: .silent)
+      let services = ServiceGroup(services: [other.client, other.store], logger: .leaseExpired)
       let ids = try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
         let done = try await other.begin(owner: "ann")

@@ -5,7 +5,7 @@ import Testing
 @testable import ResumableStreams
 
 extension Logger {
-  static var silent: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
+  static var leaseExpired: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
 }
 
 extension ResumedEvents {

@@ -16,12 +16,12 @@ struct Replica: Sendable {
 
   init(
     of server: RedisServer, limits: BufferLimits = BufferLimits(),
-    configuration: RedisEntryStore.Configuration = .patient, logger: Logger = .silent
+    configuration: RedisEntryStore.Configuration = .patient, logger: Logger = .leaseExpired
   ) {
     let connection = RedisConfiguration.quick(server)
     client = RedisClient(
       configuration: connection, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-      logger: .silent)
+      logger: .leaseExpired)
     store = RedisEntryStore(
       client: client, connection: connection, limits: limits, configuration: configuration,
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger)
@@ -61,7 +61,7 @@ struct Replica: Sendable {
 func withReplicas<Result: Sendable>(
   _ count: Int = 2, settings: RedisServer.Settings = RedisServer.Settings(),
   limits: BufferLimits = BufferLimits(),
-  configuration: RedisEntryStore.Configuration = .patient, logger: Logger = .silent,
+  configuration: RedisEntryStore.Configuration = .patient, logger: Logger = .leaseExpired,
   _ body: (RedisServer, [Replica]) async throws -> Result
 ) async throws -> Result {
   try await withRedisServers(count: 1, settings: settings) { servers in

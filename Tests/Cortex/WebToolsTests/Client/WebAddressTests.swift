@@ -11,6 +11,7 @@ struct WebAddressTests {
     ("HTTP://[::1]:80/%2e%2E/é", "http://[::1]/%2e%2E/%C3%A9"),
     ("https://example.org?a=b", "https://example.org/?a=b"),
     ("https://example.org/../../a", "https://example.org/a"),
+    ("https://example.org\\@other.test/", "https://example.org/%5C@other.test/"),
     ("http://2130706433/", "http://2130706433/"),
   ])
   func normalizesURLs(_ text: String, _ address: String) {
@@ -22,6 +23,9 @@ struct WebAddressTests {
     "https://user@example.org", "https://user:password@example.org/", "https://", "https:///a",
     "https://exa mple.org", "http://example.org:0/", "http://example.org:99999/", "http:/a",
     "http://éxample.org", "gopher://127.0.0.1:6379/_SET", "http://[::1/",
+    "https://@example.org", "https://example.org:", "https://example.org:+80",
+    "http://[example.org]/", "http://[127.0.0.1]/", "http://[::1]x/", "http://[::1\0]/",
+    "http://%31%32%37.0.0.1/", "http://example.org\r\nx/",
   ])
   func rejectsUnsupportedURLs(_ text: String) {
     #expect(WebAddress(text) == nil)

@@ -57,6 +57,8 @@ struct HTMLStructureTests {
     ("<ol start=3><li>a<li value=7>b<li>c</ol>", "3. a\n7. b\n8. c"),
     ("<ul><li><p>a<p>b<li><ul><li>c</ul></ul>", "- a\n  b\n- - c"),
     ("<pre>\ta\n  b <b>c</b>\n\n\n\nd\n</pre>", "    a\n  b c\n\nd"),
+    ("x<listing>a\n  b</listing>y", "x\na\n  b\ny"),
+    ("a <style>x</styles></stylesheetforprint></STYLE > b", "a b"),
     (
       "<iframe title=Map src=/m></iframe><iframe src=/ad></iframe>",
       "[frame \"Map\"](https://example.test/m)"

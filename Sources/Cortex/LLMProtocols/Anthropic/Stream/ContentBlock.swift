@@ -14,7 +14,7 @@ struct ContentBlock: Sendable {
   var id = RawText()
   var name = RawText()
   /// The content buffered while the block is queued.
-  private(set) var waiting = RawText()
+  private(set) var buffered = RawText()
   private(set) var arguments = JSONObjectScanner()
 
   init(_ kind: Kind) { self.kind = kind }
@@ -43,11 +43,11 @@ struct ContentBlock: Sendable {
     return !text.isEmpty && !arguments.isBlank
   }
 
-  mutating func hold(_ fragment: JSONNode) { waiting.append(fragment) }
+  mutating func buffer(_ fragment: JSONNode) { buffered.append(fragment) }
 
-  mutating func takeWaiting() -> RawText {
-    defer { waiting = RawText() }
-    return waiting
+  mutating func takeBuffered() -> RawText {
+    defer { buffered = RawText() }
+    return buffered
   }
 
   func start(

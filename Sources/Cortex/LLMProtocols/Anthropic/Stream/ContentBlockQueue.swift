@@ -11,12 +11,12 @@ struct ContentBlockQueue: Sendable {
   /// An exceeded limit.
   enum Overflow: Error, CustomStringConvertible {
     case tooManyBlocks(limit: Int)
-    case tooMuchWaiting(limit: Int)
+    case bufferFull(limit: Int)
 
     var description: String {
       switch self {
       case .tooManyBlocks(let limit): "it has more than \(limit) content blocks"
-      case .tooMuchWaiting(let limit): "more than \(limit) bytes of interleaved tool calls wait"
+      case .bufferFull(let limit): "more than \(limit) bytes of interleaved tool calls wait"
       }
     }
   }
@@ -54,13 +54,13 @@ struct ContentBlockQueue: Sendable {
     guard !fragment.rawContents.isEmpty else { return }
     if let last = waiting.last {
       if last.kind != kind { try append(ContentBlock(kind)) }
-      try hold(fragment, at: waiting.count - 1)
+      try buffer(fragment, at: waiting.count - 1)
     } else {
       if open?.kind != kind { try append(ContentBlock(kind)) }
       if waiting.isEmpty {
         emit(fragment.rawContents)
       } else {
-        try hold(fragment, at: waiting.count - 1)
+        try buffer(fragment, at: waiting.count - 1)
       }
     }
     advance()
@@ -90,7 +90,7 @@ struct ContentBlockQueue: Sendable {
         waiting[position].name.append(name)
       }
       if let arguments, waiting[position].note(arguments: arguments) {
-        try hold(arguments, at: position)
+        try buffer(arguments, at: position)
       }
     }
     advance()
@@ -114,15 +114,15 @@ struct ContentBlockQueue: Sendable {
     advance()
   }
 
-  private mutating func hold(_ fragment: JSONNode, at position: Int) throws(Overflow) {
+  private mutating func buffer(_ fragment: JSONNode, at position: Int) throws(Overflow) {
     try count(fragment)
-    waiting[position].hold(fragment)
+    waiting[position].buffer(fragment)
   }
 
   private mutating func count(_ text: JSONNode) throws(Overflow) {
     waitingBytes += text.rawContents.count
     guard waitingBytes <= limits.waitingBytes else {
-      throw .tooMuchWaiting(limit: limits.waitingBytes)
+      throw .bufferFull(limit: limits.waitingBytes)
     }
   }
 
@@ -136,12 +136,12 @@ struct ContentBlockQueue: Sendable {
   private mutating func openNext() {
     var block = waiting.removeFirst()
     if case .tool = block.kind { hasTools = true }
-    let held = block.takeWaiting()
-    waitingBytes -= held.bytes.count + block.id.bytes.count + block.name.bytes.count
+    let buffered = block.takeBuffered()
+    waitingBytes -= buffered.bytes.count + block.id.bytes.count + block.name.bytes.count
     events.append(block.start(index: opened, for: context))
     opened += 1
     open = block
-    if !held.isEmpty { emit(held.bytes) }
+    if !buffered.isEmpty { emit(buffered.bytes) }
   }
 
   private mutating func closeOpen() {

@@ -2,6 +2,7 @@ package import JSON
 
 /// A non-streaming response of `/v1/chat/completions`, parsed in place.
 package struct ChatCompletion: Sendable {
+  /// One of the `n` alternative responses.
   package struct Choice: Sendable {
     package let index: Int
     package let message: JSONNode?

@@ -14,7 +14,7 @@ enum DeltaValue: Sendable {
   case list([DeltaValue])
 
   /// For these members the first value wins, because some providers repeat them in every delta.
-  private static let names: Set<String> = ["id", "type", "role", "name", "object"]
+  private static let identifierKeys: Set<String> = ["id", "type", "role", "name", "object"]
 
   mutating func merge(
     _ delta: JSONNode, key: String = "", limits: CompletionAccumulator.Limits
@@ -42,7 +42,7 @@ enum DeltaValue: Sendable {
       self = .text(text)
       return
     }
-    if Self.names.contains(key), !text.isEmpty { return }
+    if Self.identifierKeys.contains(key), !text.isEmpty { return }
     self = .null
     text.append(delta)
     self = .text(text)
@@ -99,7 +99,7 @@ enum DeltaValue: Sendable {
       return elements.firstIndex { $0["id"]?.text?.decoded == id } ?? elements.count
     }
     if let position = elements.lastIndex(where: { $0["index"]?.integer == index }) {
-      return begins(delta, id: id, after: elements[position]) ? elements.count : position
+      return startsNewCall(delta, id: id, after: elements[position]) ? elements.count : position
     }
     guard index >= 0 else { return .max }
     let isTaken = index < elements.count && elements[index]["index"] != nil
@@ -108,7 +108,7 @@ enum DeltaValue: Sendable {
 
   /// Whether a delta starts a new call although its index is taken, because some providers use one
   /// index for all calls. A new ID alone is not enough: others send one with every delta.
-  private static func begins(_ delta: JSONNode, id: String, after call: DeltaValue) -> Bool {
+  private static func startsNewCall(_ delta: JSONNode, id: String, after call: DeltaValue) -> Bool {
     guard !id.isEmpty, let old = call["id"]?.text?.decoded, !old.isEmpty, old != id else {
       return false
     }

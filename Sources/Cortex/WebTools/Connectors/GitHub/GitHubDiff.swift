@@ -4,12 +4,12 @@ import JSON
 /// Formats the files changed by a commit or pull request.
 enum GitHubDiff {
   /// Size limits in bytes, for one patch and for all patches.
-  private static let maximumPatch = 16 << 10
-  private static let maximumText = 128 << 10
+  private static let maximumPatchBytes = 16 << 10
+  private static let maximumTextBytes = 128 << 10
 
   /// `count` is the total number of changed files, if known.
   static func text(_ files: [JSONValue], count: Int?) -> String {
-    var budget = TextBudget(maximumText)
+    var budget = TextBudget(maximumTextBytes)
     var parts = ["## Changed files (\(count ?? files.count))"]
     for file in files {
       let name = (file["filename"]?.string ?? "?").oneLine()
@@ -20,7 +20,7 @@ enum GitHubDiff {
       }
       title += ")"
       if let patch = file["patch"]?.string {
-        let shown = budget.take(patch, atMost: maximumPatch)
+        let shown = budget.take(patch, atMost: maximumPatchBytes)
         title += "\n\n" + (shown?.fenced("diff") ?? "[cut]")
       }
       parts.append(title)

@@ -29,11 +29,11 @@ package struct GitHubOpener: Opener {
   package func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
-    guard let page = GitHubResource(link.address, site: site) else {
+    guard let resource = GitHubResource(link.address, site: site) else {
       throw ToolError("This is not a supported GitHub URL.")
     }
     let source = link.address.description
-    switch page {
+    switch resource {
     case .repository(let repository):
       progress("reading \(repository) on GitHub")
       return ToolResult(try await read(repository), source: source)
@@ -83,15 +83,15 @@ package struct GitHubOpener: Opener {
     _ location: [String], of repository: GitHubRepository, isFile: Bool, lines: LineRange?
   ) async throws -> ToolResult {
     // A ref may also be written as refs/heads/BRANCH or refs/tags/TAG.
-    let isFull =
+    let isQualifiedRef =
       location.count > 2 && location[0] == "refs" && ["heads", "tags"].contains(location[1])
-    let shortest = isFull ? 3 : 1
+    let shortest = isQualifiedRef ? 3 : 1
     if let result = try await read(
       Self.content(repository, location, refLength: shortest), isFile: isFile, lines: lines)
     {
       return result
     }
-    for namespace in isFull ? [""] : ["refs/heads/", "refs/tags/"] {
+    for namespace in isQualifiedRef ? [""] : ["refs/heads/", "refs/tags/"] {
       guard
         let end = try await refLength(
           in: location, of: repository, namespace: namespace, atLeast: shortest + 1),
@@ -196,16 +196,16 @@ package struct GitHubOpener: Opener {
       guard let entries = try api.service.json(response).array else {
         throw api.service.unexpectedResponse
       }
-      lines.append(try await text(of: entries, in: root, isPart: true))
+      lines.append(try await text(of: entries, in: root, omitsTitle: true))
     } else {
       lines.append("It is empty.")
     }
     return lines.joined(separator: "\n\n")
   }
 
-  /// Formats a directory listing. `isPart` means that the surrounding text already has a title.
+  /// Formats a directory listing. `omitsTitle` means that the surrounding text already has a title.
   private func text(
-    of entries: [JSONValue], in content: ContentLocation, isPart: Bool = false
+    of entries: [JSONValue], in content: ContentLocation, omitsTitle: Bool = false
   ) async throws -> String {
     // GitHub's limit.
     let maximum = 1000
@@ -225,7 +225,7 @@ package struct GitHubOpener: Opener {
         files.append("- \(name.oneLine()) (\(entry["type"]?.string?.oneLine(to: 20) ?? "?"))")
       }
     }
-    var text = isPart ? "## Files" : "# \(content.description)"
+    var text = omitsTitle ? "## Files" : "# \(content.description)"
     text += "\n\n" + (directories + files).joined(separator: "\n")
     if entries.count >= maximum { text += "\n[cut: GitHub lists only the first \(maximum)]" }
     if let readme {
@@ -245,7 +245,7 @@ package struct GitHubOpener: Opener {
   // MARK: Issues
 
   /// The size limit of a comment or description, in bytes.
-  private static let maximumComment = 32 << 10
+  private static let maximumCommentBytes = 32 << 10
 
   /// Reads an issue or pull request. `fragment` may name a comment: `issuecomment-1`.
   private func readDiscussion(
@@ -276,7 +276,7 @@ package struct GitHubOpener: Opener {
     let body = issue["body"]?.string ?? ""
     let parts = [
       "# \(title.oneLine())", head + pull,
-      body.isEmpty ? "No description." : body.truncated(to: Self.maximumComment),
+      body.isEmpty ? "No description." : body.truncated(to: Self.maximumCommentBytes),
       try await text(of: comments, in: repository, linked: fragment), reviews, files,
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "\n\n")
@@ -359,7 +359,7 @@ package struct GitHubOpener: Opener {
   }
 
   private static func body(_ value: JSONValue) -> String {
-    (value["body"]?.string ?? "").truncated(to: maximumComment)
+    (value["body"]?.string ?? "").truncated(to: maximumCommentBytes)
   }
 
   // MARK: Commits, releases and gists
@@ -425,7 +425,7 @@ package struct GitHubOpener: Opener {
   private func readGist(_ id: String) async throws -> String {
     let gist = try await api.get("/gists/\(id)", [], "The gist \(id)")
     guard let files = gist["files"]?.object?.members else { throw api.service.unexpectedResponse }
-    var budget = TextBudget(FileContents.maximumText)
+    var budget = TextBudget(FileContents.maximumTextBytes)
     let owner = (gist["owner"]?["login"]?.string ?? "unknown").oneLine()
     var parts = ["# A gist of \(owner), \(formatTime(gist["updated_at"]?.string))"]
     if let text = gist["description"]?.string, !text.isEmpty {

@@ -4,8 +4,7 @@ import JSON
 import NIOHTTP1
 
 /// A client for the Drive API (https://developers.google.com/workspace/drive/api/reference/rest/v3)
-/// and the Sheets API
-/// (https://developers.google.com/workspace/sheets/api/reference/rest).
+/// and the Sheets API (https://developers.google.com/workspace/sheets/api/reference/rest).
 struct GoogleAPI: Sendable {
   let drive: ServiceAPI
   let sheets: ServiceAPI
@@ -15,21 +14,21 @@ struct GoogleAPI: Sendable {
 
   /// Returns the response, whatever its status.
   func send(
-    _ address: WebAddress, for page: DriveFile, limit: Int = ServiceAPI.maximumResponseBytes
+    _ address: WebAddress, for file: DriveFile, limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse {
-    var response = try await sendOnce(address, for: page, limit: limit)
+    var response = try await sendOnce(address, for: file, limit: limit)
     // The token may have been revoked, so retry with a new one.
-    if response.status == 401 { response = try await sendOnce(address, for: page, limit: limit) }
+    if response.status == 401 { response = try await sendOnce(address, for: file, limit: limit) }
     return response
   }
 
   private func sendOnce(
-    _ address: WebAddress, for page: DriveFile, limit: Int
+    _ address: WebAddress, for file: DriveFile, limit: Int
   ) async throws -> WebResponse {
     let token = try await tokens.token()
     var headers: HTTPHeaders = [:]
-    if let key = page.resourceKey {
-      headers.add(name: "x-goog-drive-resource-keys", value: "\(page.id)/\(key)")
+    if let key = file.resourceKey {
+      headers.add(name: "x-goog-drive-resource-keys", value: "\(file.id)/\(key)")
     }
     let response = try await drive.send(
       WebRequest(
@@ -41,12 +40,12 @@ struct GoogleAPI: Sendable {
 
   /// `method` is appended to the file's path, as in `/export`.
   func get(
-    _ method: String = "", of page: DriveFile, _ query: [(String, String)],
+    _ method: String = "", of file: DriveFile, _ query: [(String, String)],
     limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse {
     let address = drive.address(
-      "/files/\(page.id)\(method)", query + [("supportsAllDrives", "true")])
-    let response = try await send(address, for: page, limit: limit)
+      "/files/\(file.id)\(method)", query + [("supportsAllDrives", "true")])
+    let response = try await send(address, for: file, limit: limit)
     guard response.status == 200 else { throw failure(response) }
     return response
   }

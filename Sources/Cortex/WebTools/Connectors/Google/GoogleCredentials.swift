@@ -84,14 +84,14 @@ struct GoogleSigningKey: Sendable {
 
   /// Signs a JSON header and claims, and returns the compact JWT (RFC 7515, section 7.1).
   func token(header: [UInt8], claims: [UInt8]) throws -> String {
-    let signed = "\(Self.text(header)).\(Self.text(claims))"
+    let signed = "\(Self.base64URL(header)).\(Self.base64URL(claims))"
     let signature = try key.signature(
       for: SHA256.hash(data: Array(signed.utf8)), padding: .insecurePKCS1v1_5)
-    return "\(signed).\(Self.text(signature.rawRepresentation))"
+    return "\(signed).\(Self.base64URL(signature.rawRepresentation))"
   }
 
   /// Encodes base64url without padding (RFC 7515, section 2).
-  private static func text(_ bytes: some Sequence<UInt8>) -> String {
+  private static func base64URL(_ bytes: some Sequence<UInt8>) -> String {
     Data(bytes).base64EncodedString(options: [.base64URLAlphabet, .omitPaddingCharacter])
   }
 }

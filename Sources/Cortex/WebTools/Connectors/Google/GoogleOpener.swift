@@ -7,9 +7,9 @@ import JSON
 ///
 /// Every user of the agent can read whatever the credentials can.
 package struct GoogleOpener: Opener {
-  private static let googleType = "application/vnd.google-apps."
+  private static let nativeTypePrefix = "application/vnd.google-apps."
   /// Google's export limit, in bytes. Embedded images follow the text and count towards it.
-  private static let maximumExport = 10 << 20
+  private static let maximumExportBytes = 10 << 20
 
   private let api: GoogleAPI
 
@@ -41,26 +41,26 @@ package struct GoogleOpener: Opener {
   package func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
-    guard var page = DriveFile(link.address) else {
+    guard var item = DriveFile(link.address) else {
       throw ToolError("This is not a Google Drive URL.")
     }
     progress("reading a file on Google Drive")
-    var file = try await metadata(page)
-    if file["mimeType"]?.string == Self.googleType + "shortcut" {
+    var file = try await metadata(item)
+    if file["mimeType"]?.string == Self.nativeTypePrefix + "shortcut" {
       let target = file["shortcutDetails"]
       guard let id = target?["targetId"]?.string, DriveFile.isID(id) else {
         throw api.drive.unexpectedResponse
       }
       let key = target?["targetResourceKey"]?.string
-      page = DriveFile(id: id, resourceKey: key.flatMap { DriveFile.isID($0) ? $0 : nil })
-      file = try await metadata(page)
+      item = DriveFile(id: id, resourceKey: key.flatMap { DriveFile.isID($0) ? $0 : nil })
+      file = try await metadata(item)
     }
     guard let name = file["name"]?.string, let type = file["mimeType"]?.string else {
       throw api.drive.unexpectedResponse
     }
     progress("reading \(name.oneLine(to: 100)) on Google Drive")
     var result = try await read(
-      page, type: type, name: name.oneLine(), metadata: file, link.fragment)
+      item, type: type, name: name.oneLine(), metadata: file, link.fragment)
     var head = "# \(name.oneLine())\n\nChanged \(formatTime(file["modifiedTime"]?.string))"
     if let person = file["lastModifyingUser"]?["displayName"]?.string {
       head += " by \(person.oneLine())"
@@ -70,26 +70,26 @@ package struct GoogleOpener: Opener {
     return result
   }
 
-  private func metadata(_ page: DriveFile) async throws -> JSONValue {
+  private func metadata(_ item: DriveFile) async throws -> JSONValue {
     let fields =
       "name,mimeType,size,modifiedTime,lastModifyingUser(displayName),shortcutDetails"
-    return try api.drive.json(try await api.get(of: page, [("fields", fields)]))
+    return try api.drive.json(try await api.get(of: item, [("fields", fields)]))
   }
 
   private func read(
-    _ page: DriveFile, type: String, name: String, metadata file: JSONValue, _ fragment: String?
+    _ item: DriveFile, type: String, name: String, metadata file: JSONValue, _ fragment: String?
   ) async throws -> ToolResult {
-    guard type.hasPrefix(Self.googleType) else {
-      return try await download(page, type: type, name: name, size: file["size"]?.string)
+    guard type.hasPrefix(Self.nativeTypePrefix) else {
+      return try await download(item, type: type, name: name, size: file["size"]?.string)
     }
-    switch type.dropFirst(Self.googleType.utf8.count) {
-    case "folder": return ToolResult(try await list(page))
-    case "spreadsheet": return ToolResult(try await readSheets(page, linked: fragment))
-    case "document": return ToolResult(try await exportDocument(page))
-    case "presentation": return ToolResult(try await export(page, as: "text/plain"))
+    switch type.dropFirst(Self.nativeTypePrefix.utf8.count) {
+    case "folder": return ToolResult(try await list(item))
+    case "spreadsheet": return ToolResult(try await readSheets(item, linked: fragment))
+    case "document": return ToolResult(try await exportDocument(item))
+    case "presentation": return ToolResult(try await export(item, as: "text/plain"))
     case "drawing":
       let response = try await api.get(
-        "/export", of: page, [("mimeType", "image/png")], limit: FileContents.maximumBytes)
+        "/export", of: item, [("mimeType", "image/png")], limit: FileContents.maximumBytes)
       return try DownloadedFile(name, response).result()
     case let kind:
       throw ToolError("\(name) is a Google \(kind.oneLine(to: 50)), which cannot be read.")
@@ -98,18 +98,18 @@ package struct GoogleOpener: Opener {
 
   // MARK: Texts
 
-  private func export(_ page: DriveFile, as type: String) async throws -> String {
+  private func export(_ item: DriveFile, as type: String) async throws -> String {
     let response = try await api.get(
-      "/export", of: page, [("mimeType", type)], limit: Self.maximumExport)
+      "/export", of: item, [("mimeType", type)], limit: Self.maximumExportBytes)
     return Self.text(response)
   }
 
-  private func exportDocument(_ page: DriveFile) async throws -> String {
-    let text = try await export(page, as: "text/markdown")
+  private func exportDocument(_ item: DriveFile) async throws -> String {
+    let text = try await export(item, as: "text/markdown")
     // Drop embedded images, which are lines like `[image1]: <data:image/png;base64,…>`.
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
       .filter { !($0.first == "[" && $0.prefix(200).contains("]: <data:")) }
-    return lines.joined(separator: "\n").truncated(to: FileContents.maximumText)
+    return lines.joined(separator: "\n").truncated(to: FileContents.maximumTextBytes)
   }
 
   private static func text(_ response: WebResponse) -> String {
@@ -119,7 +119,7 @@ package struct GoogleOpener: Opener {
   }
 
   private func download(
-    _ page: DriveFile, type: String, name: String, size: String?
+    _ item: DriveFile, type: String, name: String, size: String?
   ) async throws -> ToolResult {
     let type = type.lowercased()
     let isImage = ["image/png", "image/jpeg", "image/gif", "image/webp"].contains(type)
@@ -133,23 +133,23 @@ package struct GoogleOpener: Opener {
       )
     }
     let response = try await api.get(
-      of: page, [("alt", "media")], limit: FileContents.maximumBytes)
+      of: item, [("alt", "media")], limit: FileContents.maximumBytes)
     return try DownloadedFile(name, response).result()
   }
 
   // MARK: Folders
 
-  private func list(_ page: DriveFile) async throws -> String {
+  private func list(_ item: DriveFile) async throws -> String {
     var lines: [String] = []
     var token = ""
     for _ in 0..<3 {
       var query = [
-        ("q", "'\(page.id)' in parents and trashed = false"), ("orderBy", "folder,name"),
+        ("q", "'\(item.id)' in parents and trashed = false"), ("orderBy", "folder,name"),
         ("fields", "nextPageToken,files(name,mimeType,size,webViewLink)"), ("pageSize", "200"),
         ("supportsAllDrives", "true"), ("includeItemsFromAllDrives", "true"),
       ]
       if !token.isEmpty { query.append(("pageToken", token)) }
-      let response = try await api.send(api.drive.address("/files", query), for: page)
+      let response = try await api.send(api.drive.address("/files", query), for: item)
       guard response.status == 200 else { throw api.failure(response) }
       let payload = try api.drive.json(response)
       guard let files = payload["files"]?.array else { throw api.drive.unexpectedResponse }
@@ -163,7 +163,7 @@ package struct GoogleOpener: Opener {
 
   private static func line(of file: JSONValue) -> String {
     let type = file["mimeType"]?.string ?? "?"
-    let kind = type.hasPrefix(googleType) ? String(type.dropFirst(googleType.utf8.count)) : type
+    let kind = type.hasPrefix(nativeTypePrefix) ? String(type.dropFirst(nativeTypePrefix.utf8.count)) : type
     let size = file["size"]?.string.flatMap { Int($0) }.map { ", \(formatSize($0))" } ?? ""
     let link = file["webViewLink"]?.string.map { ": \($0.oneLine(to: 500))" } ?? ""
     return "- \((file["name"]?.string ?? "?").oneLine()) (\(kind.oneLine(to: 100))\(size))\(link)"
@@ -208,12 +208,12 @@ package struct GoogleOpener: Opener {
   }
 
   /// Returns the sheets as CSV. The one named in `fragment`, as in `gid=0`, comes first.
-  private func readSheets(_ page: DriveFile, linked fragment: String?) async throws -> String {
-    let path = "/spreadsheets/\(page.id)"
+  private func readSheets(_ item: DriveFile, linked fragment: String?) async throws -> String {
+    let path = "/spreadsheets/\(item.id)"
     let fields = "sheets.properties(sheetId,title,gridProperties(rowCount,columnCount))"
-    let metadata = try await api.send(api.sheets.address(path, [("fields", fields)]), for: page)
+    let metadata = try await api.send(api.sheets.address(path, [("fields", fields)]), for: item)
     // The credentials may have access to the Drive API only.
-    if metadata.status == 403 { return try await exportFirstSheet(page) }
+    if metadata.status == 403 { return try await exportFirstSheet(item) }
     guard metadata.status == 200 else { throw api.failure(metadata) }
     guard let list = try api.sheets.json(metadata)["sheets"]?.array else {
       throw api.sheets.unexpectedResponse
@@ -226,12 +226,12 @@ package struct GoogleOpener: Opener {
 
     let query = sheets.map { ("ranges", $0.range) }
     let response = try await api.send(
-      api.sheets.address("\(path)/values:batchGet", query), for: page)
-    if response.isTruncated { return try await exportFirstSheet(page) }
+      api.sheets.address("\(path)/values:batchGet", query), for: item)
+    if response.isTruncated { return try await exportFirstSheet(item) }
     guard response.status == 200 else { throw api.failure(response) }
     let ranges = try api.sheets.json(response)["valueRanges"]?.array
     guard let ranges, ranges.count == sheets.count else { throw api.sheets.unexpectedResponse }
-    var budget = TextBudget(FileContents.maximumText)
+    var budget = TextBudget(FileContents.maximumTextBytes)
     var parts = zip(sheets, ranges).map { sheet, range in
       let rows = range["values"]?.array ?? []
       let text = budget.take(rows.map(Self.csvLine).joined(separator: "\n")) ?? "[cut]"
@@ -248,9 +248,9 @@ package struct GoogleOpener: Opener {
     return parts.joined(separator: "\n\n")
   }
 
-  private func exportFirstSheet(_ page: DriveFile) async throws -> String {
-    let text = try await export(page, as: "text/csv")
-    return "Only the first sheet can be read:\n\n\(text.truncated(to: FileContents.maximumText))"
+  private func exportFirstSheet(_ item: DriveFile) async throws -> String {
+    let text = try await export(item, as: "text/csv")
+    return "Only the first sheet can be read:\n\n\(text.truncated(to: FileContents.maximumTextBytes))"
   }
 
   /// Formats a CSV row (RFC 4180, section 2).

@@ -7,9 +7,9 @@ import NIOHTTP1
 /// callers share one request.
 actor GoogleTokenCache {
   private struct Token: Sendable {
-    let text: String
+    let value: String
     /// The expiry, in seconds since 1970.
-    let end: Int64
+    let expiresAt: Int64
   }
 
   private let service: ServiceAPI
@@ -28,20 +28,20 @@ actor GoogleTokenCache {
   }
 
   func token() async throws -> String {
-    if let current, now() < current.end - 60 { return current.text }
-    if let refresh { return try await refresh.value.text }
+    if let current, now() < current.expiresAt - 60 { return current.value }
+    if let refresh { return try await refresh.value.value }
     // Unstructured, because all waiters share it. The request's timeout bounds it.
     let task = Task { try await fetchToken() }
     refresh = task
     defer { refresh = nil }
     let token = try await task.value
     current = token
-    return token.text
+    return token.value
   }
 
   /// Drops a token that Google rejected before its expiry.
   func invalidate(_ token: String) {
-    if current?.text == token { current = nil }
+    if current?.value == token { current = nil }
   }
 
   private func fetchToken() async throws -> Token {
@@ -62,11 +62,11 @@ actor GoogleTokenCache {
         "Google rejected the credentials (\(code)): the operator must renew them."
       )
     }
-    guard let text = payload["access_token"]?.string, !text.isEmpty,
-      text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
+    guard let value = payload["access_token"]?.string, !value.isEmpty,
+      value.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
     else { throw service.unexpectedResponse }
     let seconds = min(max(payload["expires_in"]?.integer ?? 0, 0), 86_400)
-    return Token(text: text, end: now() + Int64(seconds))
+    return Token(value: value, expiresAt: now() + Int64(seconds))
   }
 
   private func request() throws -> (WebAddress, [(String, String)]) {

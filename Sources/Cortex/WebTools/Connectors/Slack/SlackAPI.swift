@@ -80,7 +80,7 @@ struct SlackFile {
   /// The download URL, which requires the token.
   let address: WebAddress?
   /// The permalink.
-  let page: String?
+  let permalink: String?
   let size: Int?
   let isText: Bool
 
@@ -88,14 +88,14 @@ struct SlackFile {
     name = (value["title"]?.string ?? value["name"]?.string ?? "a file").oneLine()
     mediaType = (value["mimetype"]?.string ?? "").lowercased().oneLine(to: 100)
     address = value["url_private"]?.string.flatMap { WebAddress($0) }
-    page = value["permalink"]?.string?.oneLine(to: 1000)
+    permalink = value["permalink"]?.string?.oneLine(to: 1000)
     size = value["size"]?.integer
     isText = value["mode"]?.string == "snippet" || FileContents.isText(mediaType: mediaType)
   }
 
   var description: String {
-    let facts = [mediaType, size.map(formatSize) ?? ""].filter { !$0.isEmpty }.joined(
+    let details = [mediaType, size.map(formatSize) ?? ""].filter { !$0.isEmpty }.joined(
       separator: ", ")
-    return "File \(name) (\(facts))" + (page.map { ": \($0)" } ?? "")
+    return "File \(name) (\(details))" + (permalink.map { ": \($0)" } ?? "")
   }
 }

@@ -9,8 +9,8 @@ import JSON
 /// channels that the bot is in.
 package struct SlackOpener: Opener {
   /// Size limits in bytes, for one message and for the whole thread.
-  private static let maximumMessage = 32 << 10
-  private static let maximumText = 256 << 10
+  private static let maximumMessageBytes = 32 << 10
+  private static let maximumTextBytes = 256 << 10
   private static let pageSize = 200
   private static let maximumPages = 5
   /// The number of files per thread that are downloaded. The rest are only listed.
@@ -53,7 +53,7 @@ package struct SlackOpener: Opener {
   // MARK: Messages
 
   private func read(_ time: String, in channel: String, thread: String?) async throws -> String {
-    let name = try await nameOfPublic(channel)
+    let name = try await publicChannelName(channel)
     var (messages, isTruncated) = try await self.thread(thread ?? time, in: channel)
     // A link to a reply does not always name its thread.
     if thread == nil, let start = messages.first?.thread, start != time {
@@ -68,12 +68,12 @@ package struct SlackOpener: Opener {
     }
     let users = Set(messages.flatMap(\.mentions))
     let names = try await names.names(of: users, from: api)
-    var budget = TextBudget(Self.maximumText)
+    var budget = TextBudget(Self.maximumTextBytes)
     var filesLeft = Self.maximumFiles
     var parts = ["# \(messages.count > 1 ? "Thread" : "Message") in #\(name)"]
     for message in messages {
       let note = message.time == time && messages.count > 1 ? " (the linked message)" : ""
-      guard let text = budget.take(message.readable(names), atMost: Self.maximumMessage) else {
+      guard let text = budget.take(message.readable(names), atMost: Self.maximumMessageBytes) else {
         isTruncated = true
         break
       }
@@ -87,7 +87,7 @@ package struct SlackOpener: Opener {
   }
 
   /// Returns the channel's name. Fails closed: throws unless Slack reports the channel as public.
-  private func nameOfPublic(_ channel: String) async throws -> String {
+  private func publicChannelName(_ channel: String) async throws -> String {
     let payload = try await api.call("conversations.info", [("channel", channel)])
     guard let metadata = payload["channel"], metadata["is_private"]?.bool == false,
       !["is_im", "is_mpim", "is_group"].contains(where: { metadata[$0]?.bool == true })

@@ -1,31 +1,30 @@
 /// Converts Slack's markup to readable text
 /// (https://docs.slack.dev/messaging/formatting-message-text). Mentions and links are in `<…>`, and
-/// `& < >` are
-/// escaped.
+/// `& < >` are escaped.
 enum SlackText {
   static func mentions(in text: String) -> [String] {
-    parts(of: text).compactMap { mark, _ in
-      mark?.first == "@" ? mark.map { String($0.dropFirst().prefix { $0 != "|" }) } : nil
+    parts(of: text).compactMap { tag, _ in
+      tag?.first == "@" ? tag.map { String($0.dropFirst().prefix { $0 != "|" }) } : nil
     }
   }
 
   static func readable(_ text: String, names: [String: String]) -> String {
     let start = text.prefix { $0 != "<" }
     return parts(of: text).reduce(into: unescaped(start)) { output, part in
-      output += (part.mark.map { readable(mark: $0, names) } ?? "<") + unescaped(part.rest)
+      output += (part.tag.map { readable(tag: $0, names) } ?? "<") + unescaped(part.rest)
     }
   }
 
-  /// Splits the text into each `<mark>` and the text after it. `mark` is nil if the `>` is missing.
-  private static func parts(of text: String) -> [(mark: Substring?, rest: Substring)] {
+  /// Splits the text into each `<tag>` and the text after it. `tag` is nil if the `>` is missing.
+  private static func parts(of text: String) -> [(tag: Substring?, rest: Substring)] {
     text.split(separator: "<", omittingEmptySubsequences: false).dropFirst().map { part in
       guard let end = part.firstIndex(of: ">") else { return (nil, part) }
       return (part[..<end], part[part.index(after: end)...])
     }
   }
 
-  private static func readable(mark: Substring, _ names: [String: String]) -> String {
-    let parts = mark.split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false)
+  private static func readable(tag: Substring, _ names: [String: String]) -> String {
+    let parts = tag.split(separator: "|", maxSplits: 1, omittingEmptySubsequences: false)
     guard let target = parts.first, let kind = target.first else { return "" }
     let label = parts.count > 1 && !parts[1].isEmpty ? unescaped(parts[1]) : nil
     let id = String(target.dropFirst())

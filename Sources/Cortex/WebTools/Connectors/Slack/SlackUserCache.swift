@@ -4,7 +4,7 @@ import JSON
 
 /// Caches user names by user ID.
 actor SlackUserCache {
-  private static let maximum = 5000
+  private static let capacity = 5000
   /// The number of lookups per call. Further users are shown by ID.
   private static let maximumLookups = 40
 
@@ -20,7 +20,7 @@ actor SlackUserCache {
       }
       for try await (user, name) in group { result[user] = name }
     }
-    if names.count + unknown.count > Self.maximum { names = [:] }
+    if names.count + unknown.count > Self.capacity { names = [:] }
     names.merge(result) { _, new in new }
     return result
   }

@@ -32,7 +32,7 @@ struct DownloadedFile {
   private func text(_ text: String, _ range: LineRange?) -> String {
     let note = isTruncated ? "\n[cut: only the first \(formatSize(bytes.count)) were read]" : ""
     guard let range else {
-      let shown = text.truncated(to: FileContents.maximumText)
+      let shown = text.truncated(to: FileContents.maximumTextBytes)
       return "\(name):\n\n\(shown)" + note
     }
     let (part, total) = range.part(of: text)
@@ -44,7 +44,7 @@ struct DownloadedFile {
       \(name), lines \(range.lines.lowerBound) to \(last) of \(total) (without its #… the address \
       gives all):
 
-      \(part.truncated(to: FileContents.maximumText))
+      \(part.truncated(to: FileContents.maximumTextBytes))
       """ + note
   }
 }

@@ -5,7 +5,7 @@ enum FileContents: Hashable {
   /// The download limit.
   static let maximumBytes = 4 << 20
   /// The size limit of the text in a result, in bytes.
-  static let maximumText = 256 << 10
+  static let maximumTextBytes = 256 << 10
 
   case text(String)
   case image(ToolResult.Image)
@@ -35,10 +35,10 @@ enum FileContents: Hashable {
     guard parts.count == 2 else { return false }
     let name = String(parts[1])
     return parts[0] == "text" || ["+json", "+xml", "+yaml"].contains { name.hasSuffix($0) }
-      || parts[0] == "application" && textual.contains(name)
+      || parts[0] == "application" && textSubtypes.contains(name)
   }
 
-  private static let textual: Set<String> = [
+  private static let textSubtypes: Set<String> = [
     "ecmascript", "graphql", "javascript", "json", "rtf", "sql", "toml", "typescript",
     "x-httpd-php",
     "x-javascript", "x-ndjson", "x-sh", "x-tex", "x-yaml", "xml", "yaml",

@@ -49,8 +49,8 @@ func formatSize(_ bytes: Int) -> String {
 }
 
 /// Formats `1 file` or `2 files`.
-func formatCount(_ count: Int, _ one: String) -> String {
-  "\(count) \(one)\(count == 1 ? "" : "s")"
+func formatCount(_ count: Int, _ noun: String) -> String {
+  "\(count) \(noun)\(count == 1 ? "" : "s")"
 }
 
 /// Formats seconds since 1970 as `2027-01-31 12:00 UTC`.

@@ -34,7 +34,7 @@ struct ToolContent {
     case "audio": describe("audio", item, "data")
     case "resource_link": try addLink(item)
     case "resource": if let resource = try item.field("resource") { try add(resource: resource) }
-    case let type: parts.append("[content of an unknown type: \(Self.short(type))]")
+    case let type: parts.append("[content of an unknown type: \(Self.label(type))]")
     }
   }
 
@@ -49,13 +49,13 @@ struct ToolContent {
   private mutating func addLink(_ item: JSONNode) throws(JSONError) {
     let title = try item.field("title")?.string
     let name = try item.field("name")?.string
-    var line = "[\(Self.short(title ?? name))](\(Self.short(try item.field("uri")?.string, 2000)))"
+    var line = "[\(Self.label(title ?? name))](\(Self.label(try item.field("uri")?.string, 2000)))"
     if let description = try item.field("description")?.string { line += ": \(description)" }
     parts.append(line)
   }
 
   private mutating func add(resource: JSONNode) throws(JSONError) {
-    let address = Self.short(try resource.field("uri")?.string, 2000)
+    let address = Self.label(try resource.field("uri")?.string, 2000)
     if let text = try resource.field("text")?.string {
       parts.append("\(address):\n\(text)")
     } else if try resource.field("mimeType")?.string?.lowercased().hasPrefix("image/") == true {
@@ -68,12 +68,12 @@ struct ToolContent {
 
   /// Adds a placeholder for content that is not passed to the model.
   private mutating func describe(_ what: String, _ item: JSONNode, _ member: String) {
-    let type = Self.short(try? item.field("mimeType")?.string)
+    let type = Self.label(try? item.field("mimeType")?.string)
     let size = ((try? item.field(member)?.rawBytes.count) ?? 0) * 3 / 4
     parts.append("[\(what), \(type), about \(size) bytes: not shown]")
   }
 
-  private static func short(_ text: String?, _ limit: Int = 100) -> String {
+  private static func label(_ text: String?, _ limit: Int = 100) -> String {
     guard let text, !text.isEmpty else { return "without a name" }
     return text.oneLine(to: limit)
   }

@@ -1,5 +1,5 @@
-/// Maps a server's tool names to unique function names: at most 64 characters from `A-Z a-z 0-9 _
-/// -` (https://platform.openai.com/docs/guides/function-calling).
+/// Maps a server's tool names to unique function names of at most 64 letters, digits, underscores
+/// and hyphens (https://platform.openai.com/docs/guides/function-calling).
 ///
 /// Each name starts with the server's name and `__`, which server names cannot contain. The result
 /// does not depend on the order of the list.
@@ -12,19 +12,19 @@ struct ToolNames {
 
   init(server: String, tools: [String]) {
     self.server = server
-    for tool in tools { uses[plain(tool), default: 0] += 1 }
+    for tool in tools { uses[sanitized(tool), default: 0] += 1 }
   }
 
   func name(of tool: String) -> String {
-    let plain = plain(tool)
-    let isExact = plain == prefix + tool
-    if plain.utf8.count <= Self.maximumLength, isExact || uses[plain] == 1 { return plain }
-    return "\(plain.prefix(Self.maximumLength - 9))_\(Self.digest(tool))"
+    let sanitized = sanitized(tool)
+    let isExact = sanitized == prefix + tool
+    if sanitized.utf8.count <= Self.maximumLength, isExact || uses[sanitized] == 1 { return sanitized }
+    return "\(sanitized.prefix(Self.maximumLength - 9))_\(Self.digest(tool))"
   }
 
   private var prefix: String { "\(server)__" }
 
-  private func plain(_ tool: String) -> String {
+  private func sanitized(_ tool: String) -> String {
     prefix
       + String(String.UnicodeScalarView(tool.unicodeScalars.map { Self.allows($0) ? $0 : "_" }))
   }

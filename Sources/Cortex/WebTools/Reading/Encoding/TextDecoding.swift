@@ -3,25 +3,25 @@
 struct TextDecoding {
   private static let sniffedBytes = 1024
 
-  let set: TextEncoding
+  let encoding: TextEncoding
   /// The length of the byte order mark.
   let bomLength: Int
 
   /// `isMarkup` means that the body may declare its encoding, as HTML and XML do.
   init(_ body: [UInt8], contentType: String, isMarkup: Bool) {
-    if let (set, length) = Self.byteOrderMark(body) {
-      self.set = set
+    if let (encoding, length) = Self.byteOrderMark(body) {
+      self.encoding = encoding
       bomLength = length
       return
     }
     bomLength = 0
     let declared = isMarkup ? Self.declaration(body.prefix(Self.sniffedBytes)) : nil
-    set = Self.charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
+    encoding = Self.charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
   }
 
   /// Returns the body as UTF-8, without a byte order mark.
   func decode(_ body: [UInt8]) throws(ExtractionError) -> [UInt8] {
-    set == .utf8 && bomLength == 0 ? body : try set.decoding(body[bomLength...])
+    encoding == .utf8 && bomLength == 0 ? body : try encoding.decoding(body[bomLength...])
   }
 
   private static func byteOrderMark(_ body: [UInt8]) -> (TextEncoding, Int)? {

@@ -10,7 +10,7 @@ enum TextEncoding: Sendable, Hashable {
   /// The supported labels (https://encoding.spec.whatwg.org/#names-and-labels). Only names from
   /// this table are passed to iconv.
   private static let byLabel: [String: TextEncoding] = {
-    let sets: [(TextEncoding, String)] = [
+    let encodings: [(TextEncoding, String)] = [
       (.utf8, "utf-8 utf8 unicode-1-1-utf-8 x-unicode20utf8"),
       (
         .windows1252,
@@ -37,16 +37,16 @@ enum TextEncoding: Sendable, Hashable {
       (.other("KOI8-U"), "koi8-u"),
     ]
     var table: [String: TextEncoding] = [:]
-    for (set, labels) in sets {
-      for label in labels.split(separator: " ") { table[String(label)] = set }
+    for (encoding, labels) in encodings {
+      for label in labels.split(separator: " ") { table[String(label)] = encoding }
     }
     return table
   }()
 
   init?(label: some StringProtocol) {
     let word = label.drop { $0.isWhitespace }.prefix { !$0.isWhitespace }
-    guard word.utf8.count < 40, let set = Self.byLabel[word.lowercased()] else { return nil }
-    self = set
+    guard word.utf8.count < 40, let encoding = Self.byLabel[word.lowercased()] else { return nil }
+    self = encoding
   }
 
   /// Converts to UTF-8, with U+FFFD for invalid input. UTF-8 input is returned unchanged.
@@ -88,19 +88,19 @@ private struct Converter: ~Copyable {
       while left > 0 {
         let result = withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16384) { buffer in
           var end = buffer.baseAddress
-          var budget = buffer.count
-          let result = iconv(descriptor, &next, &left, &end, &budget)
+          var freeBytes = buffer.count
+          let result = iconv(descriptor, &next, &left, &end, &freeBytes)
           // Save `errno` before another call overwrites it.
           let error = errno
-          output.append(contentsOf: UnsafeRawBufferPointer(buffer)[..<(buffer.count - budget)])
+          output.append(contentsOf: UnsafeRawBufferPointer(buffer)[..<(buffer.count - freeBytes)])
           return result == -1 ? error : 0
         }
         // E2BIG only means that the output buffer is full.
         guard result != 0, result != E2BIG else { continue }
         output += UTF8.encodedReplacementCharacter
-        let broken = min(unit, left)
-        next = next?.advanced(by: broken)
-        left -= broken
+        let skipped = min(unit, left)
+        next = next?.advanced(by: skipped)
+        left -= skipped
       }
     }
     return output

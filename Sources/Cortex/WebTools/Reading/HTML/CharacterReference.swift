@@ -5,6 +5,10 @@ import CGumbo
 struct CharacterReference {
   /// Longer than any name in HTML5.
   private static let maximumNameLength = 32
+  /// The most frequent references. They bypass gumbo, which takes microseconds per call.
+  private static let common = [
+    "&amp;": "&", "&lt;": "<", "&gt;": ">", "&quot;": "\"", "&nbsp;": "\u{a0}",
+  ]
 
   /// The decoded characters.
   let text: String
@@ -61,7 +65,9 @@ struct CharacterReference {
     let hasTerminator = page[name.endIndex...].first.map { ";=".utf8.contains($0) } ?? false
     end = name.endIndex + (hasTerminator ? 1 : 0)
     let source = "&" + String(decoding: page[start..<end], as: UTF8.self)
-    text = Self.decode(source, isAttribute: isAttribute)
+    // In an attribute, `&name=` is a query parameter.
+    if isAttribute, source.utf8.last == UInt8(ascii: "=") { return nil }
+    text = Self.common[source] ?? Self.decode(source, isAttribute: isAttribute)
     if text == source { return nil }
   }
 

@@ -4,7 +4,7 @@ enum HTMLTag: Int, CaseIterable {
     button
   case canvas, caption, center, code, col, datalist, dd, details, dialog, dir, div, dl, dt, embed
   case fieldset, figcaption, figure, footer, form, frame, frameset, h1, h2, h3, h4, h5, h6
-  case head, header, hgroup, hr, html, iframe, img, input, kbd, legend, li, link, toolCache
+  case head, header, hgroup, hr, html, iframe, img, input, kbd, legend, li, link, listing
   case main, math, menu, meta, nav, noembed, noframes, noscript, object, ol, optgroup, option
   case p, param, pre, q, rp, rt, samp, script, search, section, select, source, style, sub, summary
   case sup, svg, table, tbody, td, template, textarea, tfoot, th, thead, title, tr, track
@@ -15,7 +15,7 @@ enum HTMLTag: Int, CaseIterable {
   private static let byName = Dictionary(uniqueKeysWithValues: allCases.map { ("\($0)", $0) })
 
   init(_ name: ArraySlice<UInt8>) {
-    self = Self.byName[name.asciiLowercased] ?? .other
+    self = Self.byName[name.lowercasedName] ?? .other
   }
 
   /// Whether the element has no content and no end tag.
@@ -70,7 +70,7 @@ enum HTMLTag: Int, CaseIterable {
     switch self {
     case .address, .article, .aside, .blockquote, .center, .dd, .details, .dialog, .dir, .div, .dl,
       .dt, .fieldset, .figcaption, .figure, .footer, .form, .frameset, .h1, .h2, .h3, .h4, .h5, .h6,
-      .header, .hgroup, .hr, .legend, .li, .toolCache, .main, .menu, .nav, .ol, .p, .pre, .search,
+      .header, .hgroup, .hr, .legend, .li, .listing, .main, .menu, .nav, .ol, .p, .pre, .search,
       .section, .summary, .table, .ul, .xmp:
       true
     default: false

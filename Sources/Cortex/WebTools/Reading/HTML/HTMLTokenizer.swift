@@ -11,6 +11,9 @@ struct HTMLTokenizer {
     case end(HTMLTag)
   }
 
+  /// No known tag or attribute has a longer name.
+  fileprivate static let maximumNameLength = 12
+
   private let page: [UInt8]
   /// XML allows self-closing elements and CDATA sections.
   let isXML: Bool
@@ -72,8 +75,11 @@ struct HTMLTokenizer {
   }
 
   /// Whether the input continues with `text`. Its lower-case letters match either case.
-  private func has(_ text: String) -> Bool {
-    page[position...].starts(with: text.utf8) { $0 == $1 || $0.asciiLowercased == $1 }
+  private func has(_ text: StaticString) -> Bool {
+    guard position + text.utf8CodeUnitCount <= page.count else { return false }
+    return text.withUTF8Buffer { text in
+      text.indices.allSatisfy { page[position + $0].asciiLowercased == text[$0] }
+    }
   }
 
   private mutating func endTag() -> HTMLTag? {
@@ -127,7 +133,7 @@ struct HTMLTokenizer {
       }
       let name = page[start..<position]
       let value = attributeValue()
-      if let attribute = HTMLAttribute(rawValue: name.asciiLowercased) {
+      if let attribute = HTMLAttribute(rawValue: name.lowercasedName) {
         element.add(attribute, value)
       }
     }
@@ -164,10 +170,9 @@ struct HTMLTokenizer {
   /// Returns the content up to the end tag or the end of the input, and consumes the end tag.
   private mutating func rawContent(of tag: HTMLTag) -> Range<Int> {
     let start = position
-    /// In `<!-- <script> </script> -->` within a script, the inner end tag does not close it.
+    // In `<!-- <script> </script> -->` within a script, the inner end tag does not close it.
     var isInComment = false
     var isInScript = false
-    let endTag = "</\(tag)"
     while position < page.count {
       if tag == .script, page[position] == UInt8(ascii: "<") || isInComment {
         if !isInComment, has("<!--") {
@@ -182,10 +187,11 @@ struct HTMLTokenizer {
           position += 1
         }
       }
-      if !isInScript, page[position] == UInt8(ascii: "<"), hasTag(endTag) {
+      if !isInScript, hasEndTag(of: tag) {
         let end = position
         var element = HTMLElement(tag, at: position, of: page)
-        position += endTag.utf8.count
+        position += 2
+        _ = name()
         _ = readAttributes(of: &element)
         return start..<end
       }
@@ -194,16 +200,25 @@ struct HTMLTokenizer {
     return start..<position
   }
 
-  private func hasTag(_ start: String) -> Bool {
-    let end = position + start.utf8.count
+  private func hasEndTag(of tag: HTMLTag) -> Bool {
+    guard has("</") else { return false }
+    let rest = page[(position + 2)...].prefix(Self.maximumNameLength + 1)
+    return HTMLTag(rest.prefix { !$0.endsName }) == tag
+  }
+
+  /// Whether the input continues with `start`, followed by the end of a tag name.
+  private func hasTag(_ start: StaticString) -> Bool {
+    let end = position + start.utf8CodeUnitCount
     return has(start) && (end == page.count || page[end].endsName)
   }
 
 }
 
 extension ArraySlice<UInt8> {
-  var asciiLowercased: String {
-    String(unsafeUninitializedCapacity: count) {
+  /// A tag or attribute name in lower case. An overlong name is empty, which avoids an allocation.
+  var lowercasedName: String {
+    guard count <= HTMLTokenizer.maximumNameLength else { return "" }
+    return String(unsafeUninitializedCapacity: count) {
       $0.initialize(fromContentsOf: lazy.map(\.asciiLowercased))
     }
   }

@@ -1,10 +1,11 @@
 /// The stack of open elements, with HTML's rules for implied end tags.
 struct OpenElements<ElementState> {
+  /// The effect of an end tag on the stack.
   enum End {
     /// Pop the stack to this depth.
     case depth(Int)
     /// Close only the inline element at this index. The blocks inside it stay open.
-    case itself(Int)
+    case inlineElement(Int)
   }
 
   private struct Entry {
@@ -24,7 +25,7 @@ struct OpenElements<ElementState> {
 
   var count: Int { entries.count }
 
-  func has(_ tag: HTMLTag) -> Bool { last(tag) > last(Self.bounds) }
+  func has(_ tag: HTMLTag) -> Bool { last(tag) > last(Self.scopeBoundaries) }
 
   mutating func push(_ tag: HTMLTag, _ state: ElementState?) {
     entries.append(Entry(tag: tag, previous: last[tag.rawValue], block: lastBlock, state: state))
@@ -48,7 +49,7 @@ struct OpenElements<ElementState> {
   }
 
   /// Scope boundaries: tags inside these elements cannot close elements outside.
-  private static var bounds: [HTMLTag] { [.td, .th, .caption, .table, .template, .object] }
+  private static var scopeBoundaries: [HTMLTag] { [.td, .th, .caption, .table, .template, .object] }
   private static var headings: [HTMLTag] { [.h1, .h2, .h3, .h4, .h5, .h6] }
 
   private func last(_ tag: HTMLTag) -> Int { last[tag.rawValue] }
@@ -67,47 +68,47 @@ struct OpenElements<ElementState> {
     case _ where tag.headingLevel != nil:
       // Any heading's end tag closes any heading.
       let heading = last(Self.headings)
-      return heading > last(Self.bounds) ? .depth(heading) : nil
+      return heading > last(Self.scopeBoundaries) ? .depth(heading) : nil
     default:
       let index = last(tag)
-      guard index > last(Self.bounds) else { return nil }
+      guard index > last(Self.scopeBoundaries) else { return nil }
       if !tag.isInline || index > lastBlock { return .depth(index) }
-      return tag == .a || tag == .code ? .itself(index) : nil
+      return tag == .a || tag == .code ? .inlineElement(index) : nil
     }
   }
 
   /// Returns the depth to pop to before a start tag, or nil if it closes nothing.
   func depthEnded(byStartOf tag: HTMLTag) -> Int? {
-    let bounds = last(Self.bounds)
+    let scopeBoundaries = last(Self.scopeBoundaries)
     var first = Int.max
     func end(_ tags: HTMLTag..., within bound: Int) {
       for tag in tags where last(tag) > bound { first = min(first, last(tag)) }
     }
     switch tag {
-    case .button, .option: end(tag, within: bounds)
-    case .optgroup: end(.option, .optgroup, within: bounds)
-    case .li: end(.li, within: max(bounds, last([.ul, .ol, .menu, .dir])))
-    case .dt, .dd: end(.dt, .dd, within: max(bounds, last(.dl)))
+    case .button, .option: end(tag, within: scopeBoundaries)
+    case .optgroup: end(.option, .optgroup, within: scopeBoundaries)
+    case .li: end(.li, within: max(scopeBoundaries, last([.ul, .ol, .menu, .dir])))
+    case .dt, .dd: end(.dt, .dd, within: max(scopeBoundaries, last(.dl)))
     case .td, .th: end(.td, .th, within: max(last(.table), last(.tr)))
     case .tr: end(.tr, .caption, within: last(.table))
     case .tbody, .thead, .tfoot:
       end(.tbody, .thead, .tfoot, .tr, .caption, within: last(.table))
-    case .rt, .rp: end(.rt, .rp, within: bounds)
+    case .rt, .rp: end(.rt, .rp, within: scopeBoundaries)
     default: break
     }
     if tag.isBlock {
-      end(.p, within: max(bounds, last(.button)))
+      end(.p, within: max(scopeBoundaries, last(.button)))
       // These cannot contain visible block content.
-      end(.select, .svg, .math, within: bounds)
+      end(.select, .svg, .math, within: scopeBoundaries)
     }
     if tag.headingLevel != nil {
-      end(.h1, .h2, .h3, .h4, .h5, .h6, within: max(bounds, lastBlockButHeading))
+      end(.h1, .h2, .h3, .h4, .h5, .h6, within: max(scopeBoundaries, lastNonHeadingBlock))
     }
     return first == .max ? nil : first
   }
 
   /// A heading closes an enclosing heading only if no other block lies between them.
-  private var lastBlockButHeading: Int {
+  private var lastNonHeadingBlock: Int {
     guard lastBlock >= 0, entries[lastBlock].tag.headingLevel != nil else { return lastBlock }
     return entries[lastBlock].block
   }

@@ -25,20 +25,20 @@ struct PageWalker<Visitor: PageVisitor> {
   private var open = OpenElements<Visitor.ElementState>()
   /// The stack index of the outermost element whose content is hidden.
   private var hiddenDepth: Int?
-  private var tooDeep = 0
+  private var excessDepth = 0
 
   /// Walks the page and returns the visitor's final state.
   static func run(_ page: [UInt8], isXML: Bool, _ visitor: Visitor) -> Visitor {
-    var walk = PageWalker(tokenizer: HTMLTokenizer(page, isXML: isXML), visitor: visitor)
-    while !walk.visitor.isDone, let token = walk.tokenizer.next() {
+    var walker = PageWalker(tokenizer: HTMLTokenizer(page, isXML: isXML), visitor: visitor)
+    while !walker.visitor.isDone, let token = walker.tokenizer.next() {
       switch token {
-      case .text(let range): if walk.hiddenDepth == nil { walk.visitor.text(range) }
-      case .start(let element): walk.start(element)
-      case .end(let tag): walk.end(tag)
+      case .text(let range): if walker.hiddenDepth == nil { walker.visitor.text(range) }
+      case .start(let element): walker.start(element)
+      case .end(let tag): walker.end(tag)
       }
     }
-    walk.close(to: 0)
-    return walk.visitor
+    walker.close(to: 0)
+    return walker.visitor
   }
 
   private init(tokenizer: HTMLTokenizer, visitor: Visitor) {
@@ -75,12 +75,12 @@ struct PageWalker<Visitor: PageVisitor> {
   }
 
   private mutating func push(_ tag: HTMLTag, _ state: Visitor.ElementState?) {
-    if open.count < Self.maximumDepth { open.push(tag, state) } else { tooDeep += 1 }
+    if open.count < Self.maximumDepth { open.push(tag, state) } else { excessDepth += 1 }
   }
 
   private mutating func end(_ tag: HTMLTag) {
-    if tooDeep > 0 {
-      if !tag.isVoid, tag != .other, tag != .form { tooDeep -= 1 }
+    if excessDepth > 0 {
+      if !tag.isVoid, tag != .other, tag != .form { excessDepth -= 1 }
       return
     }
     switch tag {
@@ -90,7 +90,7 @@ struct PageWalker<Visitor: PageVisitor> {
     default:
       switch open.ended(byEndOf: tag) {
       case .depth(let depth)?: close(to: depth)
-      case .itself(let index)?:
+      case .inlineElement(let index)?:
         if hiddenDepth == nil, let state = open.end(at: index) { visitor.close(tag, state) }
       case nil: break
       }

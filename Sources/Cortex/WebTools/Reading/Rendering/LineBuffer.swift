@@ -33,9 +33,9 @@ struct LineBuffer {
   mutating func write(_ text: some Collection<UInt8>) -> Int {
     guard !text.isEmpty else { return 0 }
     begin()
-    let landmark = text.prefix(max(0, limit + 1 - bytes.count))
-    bytes += landmark
-    return landmark.count
+    let fitting = text.prefix(max(0, limit + 1 - bytes.count))
+    bytes += fitting
+    return fitting.count
   }
 
   /// Writes the pending line break, prefixes and spaces.

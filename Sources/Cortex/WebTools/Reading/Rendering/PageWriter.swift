@@ -78,7 +78,7 @@ struct PageWriter: PageVisitor {
     case .li: beginItem(element, &state)
     case .dd: state.isIndented = singleLineDepth == 0 && lines.indent("  ", marker: ": ")
     case .blockquote: state.isIndented = singleLineDepth == 0 && lines.indent("> ")
-    case .pre, .toolCache:
+    case .pre, .listing:
       if preformatted.depth == 0 { preformatted.start = lines.bytes.count }
       preformatted.depth += 1
       state.isPreformatted = true
@@ -235,7 +235,7 @@ struct PageWriter: PageVisitor {
     case .button:
       return InlineMarkup(
         start: "[button \"", end: "\"\(states(of: element))]", isItem: true,
-        substitute: control("button", element))
+        emptyText: control("button", element))
     case .code, .kbd, .samp: return isPreformatted ? nil : InlineMarkup(start: "`", end: "`")
     case .q: return InlineMarkup(start: "“", end: "”")
     // Ruby text, which gives the pronunciation.
@@ -252,13 +252,13 @@ struct PageWriter: PageVisitor {
     guard let target = element[.href].flatMap({ links.target(of: $0) }) else {
       return InlineMarkup(
         start: "[link \"", end: "\"]", isLink: true, isItem: true,
-        substitute: name.isEmpty ? "" : "[link \"\(name)\"]")
+        emptyText: name.isEmpty ? "" : "[link \"\(name)\"]")
     }
     // Omit a link within the page if it has no label.
-    let isPlace = name.isEmpty && target.hasPrefix("#")
+    let isBareAnchor = name.isEmpty && target.hasPrefix("#")
     return InlineMarkup(
       start: "[", end: "](\(target))", isLink: true, isItem: true,
-      substitute: isPlace ? "" : "[\(name)](\(target))")
+      emptyText: isBareAnchor ? "" : "[\(name)](\(target))")
   }
 
   /// Writes pending cell separators and opening markup before text that starts with `byte`.
@@ -295,7 +295,7 @@ struct PageWriter: PageVisitor {
   private mutating func closeMarkup(to count: Int) {
     while markupStack.count > count, let markup = markupStack.popLast() {
       guard writtenMarkupCount > markupStack.count else {
-        write(item: markup.substitute)
+        write(item: markup.emptyText)
         continue
       }
       writtenMarkupCount = markupStack.count
@@ -303,14 +303,14 @@ struct PageWriter: PageVisitor {
       lines.finish(markup.end)
       if markup.isItem { itemEnd = lines.bytes.count }
       // Start a new line after a link that contained blocks.
-      if markup.hasLines { breakLine() }
+      if markup.hasLineBreak { breakLine() }
     }
   }
 
   /// Handles a line break inside a link.
   private mutating func breakLink() {
     guard let link = markupStack[..<writtenMarkupCount].firstIndex(where: \.isLink) else { return }
-    markupStack[link].hasLines = true
+    markupStack[link].hasLineBreak = true
     if lines.bytes.count - markupStack[link].position > Self.maximumLinkBytes {
       closeMarkup(to: link)
     }
@@ -423,11 +423,11 @@ private struct InlineMarkup {
   /// Whether `start` is written only when the text would otherwise join the previous word.
   var needsWord = false
   /// Written instead if the element has no text.
-  var substitute = ""
+  var emptyText = ""
   /// The output offset at which the text starts.
   var position = 0
   /// Whether the element contained a line break.
-  var hasLines = false
+  var hasLineBreak = false
 }
 
 extension UInt8 {
