@@ -112,7 +112,7 @@ import Testing
       ])
   }
 
-  @Test func theAddressMayEndWithTheVersion() async throws {
+  @Test func acceptsABaseURLEndingInV1() async throws {
     let (_, failure, requests) = try await ask {
       $0.url = "/x/v1/"
     } script: { peer, _ in
@@ -246,7 +246,7 @@ import Testing
         await events.next()
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
-        // The server has seen it.
+        // The server observes the disconnect.
         #expect(await events.next() == nil)
       }
     }

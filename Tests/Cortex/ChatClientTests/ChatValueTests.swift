@@ -34,7 +34,7 @@ import Testing
     }
   }
 
-  @Test func commentsAreProgressUnlessTheyOnlyKeepAlive() {
+  @Test func commentsAreProgressExceptKeepAlives() {
     var events: [ChatEvent] = []
     for comment in [" keep-alive", "", " ", " open_url https://x"] {
       ChatEvent.read(.comment(Array(comment.utf8)), into: &events)

@@ -61,7 +61,7 @@ import Testing
       clock.advance(by: .seconds(299))
       #expect(try await streams.texts(after: writer.startID) == ["one"])
       clock.advance(by: .seconds(1))
-      #expect(try await streams.refusal(of: id) == .gone)
+      #expect(try await streams.resumeError(of: id) == .gone)
       try await waitUntil("nothing is left") {
         clock.advance(by: .seconds(1))
         return store.statistics.bytes == 0
@@ -69,7 +69,7 @@ import Testing
     }
   }
 
-  @Test func theStreamThatEndedFirstIsGoneFirst() async throws {
+  @Test func streamsExpireInTheOrderTheyEnded() async throws {
     var limits = BufferLimits()
     limits.totalBytes = 20_000
     limits.streamBytes = 6000
@@ -86,7 +86,7 @@ import Testing
     var isKept: [Bool] = []
     for id in ids { isKept.append((try? await streams.texts(after: id).count) == 4) }
     #expect(isKept == [false, false, true, true, true, true])
-    #expect(try await streams.refusal(of: ids[0]) == .gone)
+    #expect(try await streams.resumeError(of: ids[0]) == .gone)
     #expect(store.statistics.openStreams == 0)
   }
 

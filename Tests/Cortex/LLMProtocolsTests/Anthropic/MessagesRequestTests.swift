@@ -8,14 +8,14 @@ import Testing
     try JSONValue(parsing: MessagesRequest(parsing: bytes(body)).chatCompletionsBody(model: model))
   }
 
-  /// The messages of a request whose own messages are `messages`.
+  /// Returns the translation of `messages`.
   private func conversation(_ messages: String) throws -> JSONValue? {
     try translated(#"{"model":"m","max_tokens":5,"messages":\#(messages)}"#)["messages"]
   }
 
   private func value(_ text: String) throws -> JSONValue { try JSONValue(parsing: text) }
 
-  // What the SDK sends.
+  // Requests recorded from the SDK.
 
   @Test func plain() throws {
     let request = try MessagesRequest(parsing: AnthropicFixture.bytes("plain"))

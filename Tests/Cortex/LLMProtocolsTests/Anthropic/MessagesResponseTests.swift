@@ -38,7 +38,7 @@ import Testing
     #expect(try message(#"{"content":"a"}"#, finish: finish)["stop_reason"]?.string == reason)
   }
 
-  @Test func aStopSequenceIsNamedIfTheServerSaysWhich() throws {
+  @Test func reportsTheMatchedStopSequence() throws {
     let known = try message(#"{"content":"a"}"#, extra: #","stop_reason":"END""#)
     #expect(known["stop_reason"] == "stop_sequence")
     #expect(known["stop_sequence"] == "END")

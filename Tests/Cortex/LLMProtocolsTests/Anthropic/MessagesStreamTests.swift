@@ -44,7 +44,7 @@ import Testing
     }
   }
 
-  @Test func everyDeltaGoesOutAtOnce() throws {
+  @Test func deltasAreForwardedImmediately() throws {
     var translator = translator()
     #expect(!translator.hasStarted)
     let words = try words(
@@ -122,14 +122,14 @@ import Testing
       try words([call(0, "{", name: "f"), call(1, "", name: long)], &translator).last == ["error"])
   }
 
-  @Test func aStopSequenceIsNamedIfTheServerSaysWhich() throws {
+  @Test func reportsTheMatchedStopSequence() throws {
     var translator = translator(stopSequences: ["END"])
     let words = try words(
       [chunk("{}", finish: #""stop""#, extra: #","stop_reason":"END""#), "[DONE]"], &translator)
     #expect(words == [["message_start"], ["stop_sequence", "message_stop"]])
   }
 
-  @Test func anErrorBeforeTheFirstChunkLeavesAStatusPossible() throws {
+  @Test func anErrorBeforeTheFirstChunkCanBeAnHTTPStatus() throws {
     var translator = translator()
     let payload = try ChatStreamPayload(parsing: bytes(#"{"error":{"message":"no"}}"#))
     #expect(translator.translate(payload).map(\.kind) == [.error])

@@ -44,7 +44,7 @@ import Testing
     #expect(usage.reasoning == 2)
   }
 
-  @Test func tellsTheEndAndErrorsFromChunks() throws {
+  @Test func distinguishesDoneAndErrorsFromChunks() throws {
     guard case .done = try ChatStreamPayload(parsing: bytes("[DONE]")) else {
       Issue.record("not the end")
       return
@@ -80,7 +80,7 @@ import Testing
     }
   }
 
-  @Test func aStreamHasOneIdentity() throws {
+  @Test func allChunksShareOneID() throws {
     var rewriter = ChunkRewriter(hidesUsage: false, model: "alias")
     let azure = #"{"id":"","created":0,"model":"","choices":[],"prompt_filter_results":[]}"#
     let one = #"{"id":"a","created":1,"model":"x","choices":[]}"#

@@ -57,7 +57,7 @@ import Testing
     #expect((usage + usage).input == 1 << 41)
   }
 
-  @Test func aProvidersCountWinsOverTheEstimate() throws {
+  @Test func reportedUsageOverridesTheEstimate() throws {
     let encoder = ChunkEncoder(id: "c", model: "m", created: 1, includesUsage: true)
     var meter = UsageMeter()
     meter.observe(ChatCompletionChunk(try json(text(encoder.role()))))

@@ -133,7 +133,7 @@ import Testing
     }
   }
 
-  @Test func anEndlessCommentCostsNothing() throws {
+  @Test func unreportedCommentsAreNotBuffered() throws {
     var parser = ServerSentEventParser(limits: .init(lineBytes: 10, eventBytes: 10))
     _ = try parser.parse(Array(":".utf8))
     for _ in 0..<1000 { _ = try parser.parse(Array("keep-alive ".utf8)) }

@@ -53,7 +53,7 @@ import Testing
         }
       }
       var parser = ServerSentEventParser(reportsComments: true)
-      // A comment's reader sees the space that the writer puts in front.
+      // A parsed comment keeps the encoder's leading space.
       #expect(try parser.parse(output) == expected)
       #expect(!parser.isInsideEvent)
     }
@@ -101,7 +101,7 @@ import Testing
       text { ServerSentEventEncoder.append(data: "[DONE]".utf8, to: &$0) } == "data: [DONE]\n\n")
   }
 
-  @Test func noTextForgesAField() {
+  @Test func untrustedTextCannotForgeAField() {
     let forged = text {
       ServerSentEventEncoder.append(
         name: "a\nid: 1", id: "2\r\ndata: x\0", data: "b\r\nc\rd\n\ne".utf8, to: &$0)

@@ -60,7 +60,7 @@ import Testing
         Bool.random(using: &random) ? EventID.length : Int.random(in: 0..<200, using: &random)
       let bytes = (0..<length).map { _ in UInt8.random(in: 0...255, using: &random) }
       texts.append(String(decoding: bytes, as: UTF8.self))
-      // Well formed, as far as that can be seen.
+      // Valid length, alphabet and version, but a random HMAC.
       let wellFormed = (0..<57).map { index in
         index == 0 ? EventID.version : UInt8.random(in: 0...255, using: &random)
       }
@@ -75,10 +75,10 @@ import Testing
     let (first, second) = (one.id(1), other.id(2))
     for length in 1..<EventID.length {
       let mixed = String(first.prefix(length) + second.dropFirst(length))
-      // They begin alike.
+      // Both IDs start with the version, so a short prefix changes nothing.
       if mixed != second { #expect(EventID(mixed) == nil) }
     }
-    // Another number of the same stream needs another check.
+    // The HMAC covers the event number.
     #expect(EventID(String(one.id(1).prefix(66) + one.id(2).suffix(10))) == nil)
   }
 

@@ -7,7 +7,7 @@ import Testing
   private static let owner = OwnerTag(bytes: [1])
   private static let second = Duration.seconds(1)
 
-  /// An entry that costs 1000.
+  /// An entry charged at 1000 bytes.
   private static func entry(_ number: UInt32) -> SealedEntry {
     SealedEntry(number: number, bytes: [UInt8](repeating: 7, count: 1000 - SealedEntry.overhead))
   }
@@ -35,10 +35,10 @@ import Testing
     if let finishedAt { buffer.finish(name, at: finishedAt) }
   }
 
-  @Test func theOldestFinishedStreamGoesFirst() throws {
+  @Test func theOldestFinishedStreamIsEvictedFirst() throws {
     var buffer = MemoryBuffer(limits: Self.limits(total: 40_000, stream: 20_000))
     let names = (0..<5).map { StreamName(text: "\($0)") }
-    // The first one that began is the last one that ended.
+    // The first stream to begin is the last to end.
     for name in names { add(name, 5, to: &buffer) }
     for name in names[1...] { buffer.finish(name, at: .zero) }
     buffer.finish(names[0], at: .zero)
@@ -58,7 +58,7 @@ import Testing
     #expect(try numbers(&buffer, running, after: 18) == [19])
   }
 
-  @Test func runningStreamsAreNotForgottenForOthers() throws {
+  @Test func openStreamsAreNotRemovedUnderPressure() throws {
     var buffer = MemoryBuffer(limits: Self.limits(total: 10_000, stream: 8000))
     let (first, second) = (StreamName(text: "first"), StreamName(text: "second"))
     add(first, 5, to: &buffer)
@@ -118,7 +118,7 @@ import Testing
     add(first, 2, to: &buffer, finishedAt: .seconds(10))
     add(second, 2, to: &buffer, finishedAt: .seconds(20))
     #expect(try numbers(&buffer, first, at: .seconds(309)) == [1, 2])
-    // Also before anybody has swept.
+    // An expired stream is unreadable even before the sweep.
     #expect(throws: ResumeError.gone) { try numbers(&buffer, first, at: .seconds(310)) }
     buffer.expire(at: .seconds(310))
     #expect(buffer.contents.map(\.name) == [second])
@@ -146,18 +146,18 @@ import Testing
     let reader = buffer.addReader(names[0], after: 2)
     buffer.open(names[3], owner: Self.owner, at: .zero)
     let listener = buffer.addReader(names[3], after: 0)
-    // First a finished stream that nobody reads, though another one ended before.
+    // A finished stream without readers is evicted first, although another ended earlier.
     add(names[3], 5, to: &buffer)
     #expect(throws: ResumeError.gone) { try numbers(&buffer, names[1]) }
     #expect(try numbers(&buffer, names[2]) == [1, 2, 3])
-    // Then what readers have had, and what was written for nobody.
+    // Unpinned entries are evicted next.
     for number in 6...10 as ClosedRange<UInt32> { buffer.append(Self.entry(number), to: names[3]) }
     #expect(throws: ResumeError.gone) { try numbers(&buffer, names[0]) }
     #expect(try numbers(&buffer, names[0], after: 2) == Array(3...8))
     #expect(try numbers(&buffer, names[3]) == Array(1...10))
     #expect(buffer.pinnedBytes == 16_000)
     #expect(buffer.availableBytes == 0)
-    // The limit holds in any case: the longest stream pays for it.
+    // Finally, pinned entries of the largest stream are evicted to enforce the limit.
     let late = StreamName(text: "late")
     buffer.open(late, owner: Self.owner, at: .zero)
     _ = buffer.addReader(late, after: 0)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import ResumableStreams
 
-/// Readers that stay, while streams have more than the memory for all of them.
+/// Slow readers, while the streams together exceed the memory limit.
 @Suite(.timeLimit(.minutes(5))) struct SlowReaderTests {
   private static let event = String(repeating: "x", count: 1000)
 
@@ -23,7 +23,7 @@ import Testing
       var reader = try await streams.events(after: writer.startID, owner: "ann").makeAsyncIterator()
       #expect(try await reader.next(isolation: nil) != nil)
       readers.append(reader)
-      // The others are still being written.
+      // The other streams stay open.
       if number.isMultiple(of: 2) { writer.finish() }
     }
     let others = (0..<40).map { _ in streams.begin(owner: "bob") }
@@ -42,8 +42,8 @@ import Testing
     }
   }
 
-  /// A client that gets a stream directly until it has become too slow.
-  private struct Listener {
+  /// A client that receives events directly until it falls too far behind.
+  private struct LiveClient {
     let writer: StreamWriter
     let id: String
     var pin: (any ReaderPin)?
@@ -60,12 +60,12 @@ import Testing
     var listeners = (0..<200).map { _ in
       let writer = streams.begin(owner: "ann")
       let id = writer.append(Self.event)
-      return Listener(writer: writer, id: id, pin: writer.pin())
+      return LiveClient(writer: writer, id: id, pin: writer.pin())
     }
     for _ in 0..<20_000 {
       let index = listeners.indices.randomElement(using: &random) ?? 0
       if Bool.random(using: &random) {
-        // All that its writer may write without waiting for it.
+        // Write until backpressure would apply.
         while listeners[index].lag <= min(listeners[index].writer.availableBytes, 100_000) {
           listeners[index].writer.append(Self.event)
           listeners[index].lag += Self.event.utf8.count + 256

@@ -8,13 +8,13 @@ import Testing
     activeReaderDelay: .milliseconds(20),
     readerTimeout: .seconds(15), heartbeatInterval: .seconds(5), retryTimeout: .seconds(30))
 
-  /// An entry that costs 1000 unless told otherwise.
+  /// An entry charged at `cost` bytes.
   private static func entry(_ number: UInt32, cost: Int = 1000) -> SealedEntry {
     SealedEntry(number: number, bytes: [UInt8](repeating: 0, count: cost - SealedEntry.overhead))
   }
 
-  /// A queue whose stream Redis knows.
-  private static func begun() throws -> AppendQueue {
+  /// A queue whose first batch has been confirmed.
+  private static func createdQueue() throws -> AppendQueue {
     var queue = AppendQueue(configuration: configuration, now: .zero)
     let batch = try #require(queue.take(at: .zero).batch)
     queue.confirm(batch, readerIdleTime: nil, at: .zero)
@@ -31,7 +31,7 @@ import Testing
   }
 
   @Test func entriesAreBatchedWithoutAReader() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     queue.append(Self.entry(1, cost: 100), at: .milliseconds(10))
     queue.append(Self.entry(2, cost: 100), at: .milliseconds(150))
     #expect(queue.take(at: .milliseconds(209)).isLater)
@@ -45,8 +45,8 @@ import Testing
     #expect(queue.due == .milliseconds(420))
   }
 
-  @Test func aReaderIsServedAtOnce() throws {
-    var queue = try Self.begun()
+  @Test func batchesAreSentSoonerWithAReader() throws {
+    var queue = try Self.createdQueue()
     queue.append(Self.entry(1, cost: 100), at: .milliseconds(10))
     let batch = try #require(queue.take(at: .milliseconds(210)).batch)
     queue.confirm(batch, readerIdleTime: .milliseconds(100), at: .milliseconds(300))
@@ -55,14 +55,14 @@ import Testing
     let second = try #require(queue.take(at: .seconds(1)).batch)
     #expect(second.entries.map(\.number) == [2])
     queue.confirm(second, readerIdleTime: .milliseconds(100), at: .milliseconds(1001))
-    // Not for each token, though.
+    // Batches still keep a minimum interval.
     queue.append(Self.entry(3, cost: 100), at: .milliseconds(1002))
     #expect(queue.take(at: .milliseconds(1019)).isLater)
     #expect(queue.take(at: .milliseconds(1020)).batch != nil)
   }
 
   @Test func aLargeBacklogIsSentImmediatelyInBatches() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     for number in 1...9 as ClosedRange<UInt32> { queue.append(Self.entry(number), at: .zero) }
     var sent: [[UInt32]] = []
     while let batch = queue.take(at: .seconds(sent.count)).batch {
@@ -74,7 +74,7 @@ import Testing
   }
 
   @Test func aFailedBatchIsRetried() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     queue.append(Self.entry(1), at: .zero)
     _ = queue.take(at: .seconds(1))
     queue.append(Self.entry(2), at: .seconds(1))
@@ -84,7 +84,7 @@ import Testing
   }
 
   @Test func writersDoNotWaitDuringAnOutage() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     queue.append(Self.entry(1), at: .zero)
     queue.finish(at: .zero)
     #expect(!queue.isSettled)
@@ -97,20 +97,20 @@ import Testing
   }
 
   @Test func theOldestEntriesAreDroppedDuringAnOutage() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     for number in 1...4 as ClosedRange<UInt32> { queue.append(Self.entry(number), at: .zero) }
     let batch = try #require(queue.take(at: .seconds(1)).batch)
     for number in 5...13 as ClosedRange<UInt32> { queue.append(Self.entry(number), at: .zero) }
     #expect(queue.bytes == 10_000)
     #expect(queue.lostEvents == 3)
-    // The late word still counts.
+    // A late confirmation is still applied.
     queue.confirm(batch, readerIdleTime: nil, at: .seconds(2))
     #expect(queue.bytes == 9000)
     #expect(queue.take(at: .seconds(2)).batch?.first == 5)
   }
 
   @Test func anOversizedEventLeavesAReportedGap() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     queue.append(Self.entry(1), at: .zero)
     queue.append(Self.entry(2, cost: 20_000), at: .zero)
     #expect(queue.bytes == 0)
@@ -120,7 +120,7 @@ import Testing
   }
 
   @Test func aGapDropsEarlierQueuedEntries() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     queue.append(Self.entry(1), at: .zero)
     queue.append(Self.entry(3), at: .zero)
     #expect(queue.lostEvents == 2)
@@ -128,7 +128,7 @@ import Testing
   }
 
   @Test func theEndIsSentImmediatelyAndOnce() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     for number in 1...6 as ClosedRange<UInt32> { queue.append(Self.entry(number), at: .zero) }
     queue.finish(at: .zero)
     let first = try #require(queue.take(at: .zero).batch)
@@ -143,7 +143,7 @@ import Testing
   }
 
   @Test func theFinalBatchIsDroppedAfterTheRetryTimeout() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     queue.append(Self.entry(1), at: .zero)
     queue.finish(at: .zero)
     var now = Duration.zero
@@ -157,7 +157,7 @@ import Testing
   }
 
   @Test func anIdleWriterSendsHeartbeats() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     #expect(queue.due == .seconds(5))
     #expect(queue.take(at: .seconds(4)).isNothing)
     #expect(queue.take(at: .seconds(5)).batch?.entries.isEmpty == true)
@@ -178,7 +178,7 @@ import Testing
   }
 
   @Test func aBatchWaitsForCapacity() throws {
-    var queue = try Self.begun()
+    var queue = try Self.createdQueue()
     queue.append(Self.entry(1), at: .zero)
     #expect(queue.take(at: .seconds(1), canSend: false).isLater)
     #expect(queue.take(at: .seconds(1)).batch != nil)

@@ -10,7 +10,7 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct RedisOutageTests {
   private static let persistent = RedisServer.Settings(appendOnly: true)
 
-  @Test func aRestartInTheMiddleIsNotNoticed() async throws {
+  @Test func readersSurviveARedisRestart() async throws {
     try await withReplicas(3, settings: Self.persistent) { server, replicas in
       let count = 60
       let writer = try await replicas[0].begin(owner: "ann")
@@ -36,14 +36,14 @@ import Testing
         write(26...35)
         try await server.restart()
         for replica in replicas { try await replica.waitUntilConnected() }
-        // Those who come now have been cut while Redis was away.
+        // These clients disconnected during the outage.
         for number in 21...35 { try await resume(number, on: replicas[1 + number % 2]) }
         write(36...count)
         writer.finish()
         for number in 36...count { try await resume(number, on: replicas[number % 3]) }
         try await group.waitForAll()
       }
-      // Another one after the end.
+      // Restart again after the stream has ended.
       try await server.restart()
       for replica in replicas { try await replica.waitUntilConnected() }
       for number in [0, 1, 30, count] {
@@ -66,14 +66,14 @@ import Testing
       try await replicas[0].waitUntilStored()
       #expect(
         try await replicas[1].streams.texts(after: ids[10]) == (11...20).map { "event \($0)" })
-      #expect(try await replicas[1].streams.refusal(of: ids[9]) == .gone)
-      #expect(try await replicas[1].streams.refusal(of: ids[0]) == .gone)
+      #expect(try await replicas[1].streams.resumeError(of: ids[9]) == .gone)
+      #expect(try await replicas[1].streams.resumeError(of: ids[0]) == .gone)
     }
   }
 
   @Test(arguments: [true, false])
   func lostEntriesAreGoneOnTheWritingReplicaToo(comesBackEmpty: Bool) async throws {
-    // No word of the writer comes in between.
+    // The long lease prevents heartbeats during the test.
     try await withReplicas(1, configuration: .lease(.seconds(36_000))) { server, replicas in
       let streams = replicas[0].streams
       let writer = streams.begin(owner: "ann")
@@ -85,10 +85,10 @@ import Testing
       try await replicas[0].waitUntilStored()
       try await server.restart(empty: comesBackEmpty)
       for replica in replicas { try await replica.waitUntilConnected() }
-      #expect(try await streams.refusal(of: ids[5]) == .gone)
-      #expect(try await streams.refusal(of: ids[9]) == .gone)
-      #expect(try await streams.refusal(of: ids[9], owner: "bob") == .wrongOwner)
-      // Who has everything goes on.
+      #expect(try await streams.resumeError(of: ids[5]) == .gone)
+      #expect(try await streams.resumeError(of: ids[9]) == .gone)
+      #expect(try await streams.resumeError(of: ids[9], owner: "bob") == .wrongOwner)
+      // A reader that has received every event can continue.
       async let texts = streams.texts(after: ids[10])
       try await waitUntil("the reader waits") { streams.statistics.waitingReaders == 1 }
       writer.append("event 11")
@@ -97,9 +97,9 @@ import Testing
     }
   }
 
-  @Test func withoutAServerStreamsGoOn() async throws {
+  @Test func streamsContinueWithoutRedis() async throws {
     let log = Observed<[String]>([])
-    let logger = Logger(label: "test") { _ in NotingHandler(log: log) }
+    let logger = Logger(label: "test") { _ in RecordingLogHandler(log: log) }
     var limits = BufferLimits()
     limits.streamBytes = 40_000
     limits.totalBytes = 100_000
@@ -111,7 +111,7 @@ import Testing
       writer.append("one")
       try await replicas[0].waitUntilStored()
       try await server.kill()
-      // Nothing here waits, however much there is.
+      // Appending never blocks, whatever the backlog.
       var last = ""
       for number in 0..<2000 {
         last = writer.append("\(number) \(String(repeating: "x", count: 90))")
@@ -122,8 +122,8 @@ import Testing
       }
       #expect(store.outbox.bytes <= 101_000)
       #expect(store.statistics.lostEvents > 1000)
-      try await waitUntil("it is said") { !log.current.filter(Self.isUnavailable).isEmpty }
-      guard case .unavailable = try await replicas[0].streams.refusal(of: last) else {
+      try await waitUntil("the outage is logged") { !log.current.filter(Self.isUnavailable).isEmpty }
+      guard case .unavailable = try await replicas[0].streams.resumeError(of: last) else {
         Issue.record("a store that is away does not know")
         return
       }
@@ -135,7 +135,7 @@ import Testing
       try await replicas[0].waitUntilStored()
       #expect(try await replicas[0].streams.texts(after: last) == ["after it all"])
       #expect(try await replicas[0].streams.texts(after: next) == [])
-      #expect(try await replicas[0].streams.refusal(of: writer.startID) == .gone)
+      #expect(try await replicas[0].streams.resumeError(of: writer.startID) == .gone)
       #expect(log.current.filter(Self.isUnavailable).count == 1)
       #expect(log.current.filter { $0.hasPrefix("Writing streams to Redis again") }.count == 1)
     }
@@ -146,25 +146,25 @@ import Testing
   }
 
   @Test func aFrozenServerBlocksNoWriterAndLosesNothing() async throws {
-    var configuration = RedisEntryStore.Configuration.patient
+    var configuration = RedisEntryStore.Configuration.generousTimeouts
     configuration.commandTimeout = .milliseconds(300)
     let log = Observed<[String]>([])
-    let logger = Logger(label: "test") { _ in NotingHandler(log: log) }
+    let logger = Logger(label: "test") { _ in RecordingLogHandler(log: log) }
     try await withReplicas(1) { server, replicas in
       // Only the writer has the short timeout, and it retries.
-      let hasty = Replica(of: server, configuration: configuration, logger: logger)
-      let writing = Task { try await hasty.run() }
+      let shortTimeoutReplica = Replica(of: server, configuration: configuration, logger: logger)
+      let writing = Task { try await shortTimeoutReplica.run() }
       defer { writing.cancel() }
-      let writer = try await hasty.begin(owner: "ann")
+      let writer = try await shortTimeoutReplica.begin(owner: "ann")
       writer.append("event 1")
-      try await hasty.waitUntilStored()
+      try await shortTimeoutReplica.waitUntilStored()
       async let texts = replicas[0].streams.texts(after: writer.startID)
       try await waitUntil("the reader waits") {
         replicas[0].store.statistics.waitingReaders == 1
       }
       try await server.pause()
       for number in 2...50 { writer.append("event \(number)") }
-      // Batches are sent again and again: those that were late run too, and add nothing.
+      // Timed-out batches are retried. The originals also run later, and must add no duplicates.
       try await waitUntil("a batch has timed out") {
         log.current.contains(where: Self.isUnavailable)
       }
@@ -191,7 +191,7 @@ import Testing
     }
   }
 
-  @Test func theWrongStateOfAKeyIsAnErrorNotACrash() async throws {
+  @Test func anInvalidKeyStateIsAnError() async throws {
     try await withReplicas(1) { _, replicas in
       let writer = try await replicas[0].begin(owner: "ann")
       let id = writer.append("one")
@@ -199,7 +199,7 @@ import Testing
       for key in try await replicas[0].client.streamKeys() {
         try await replicas[0].client.command("SET", .string(key), "something else")
       }
-      guard case .unavailable = try await replicas[0].streams.refusal(of: id) else {
+      guard case .unavailable = try await replicas[0].streams.resumeError(of: id) else {
         Issue.record("what cannot be read is not there")
         return
       }
@@ -209,8 +209,8 @@ import Testing
   }
 }
 
-/// Notes messages of warnings and the like.
-private struct NotingHandler: LogHandler {
+/// Records log messages.
+private struct RecordingLogHandler: LogHandler {
   let log: Observed<[String]>
   var metadata: Logger.Metadata = [:]
   var logLevel = Logger.Level.info

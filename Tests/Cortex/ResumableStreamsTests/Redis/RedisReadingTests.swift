@@ -17,26 +17,26 @@ import Testing
       try await other.waitUntilStored()
       let events = try await replicas[0].streams.events(after: writer.startID, owner: "ann")
       async let end = events.failure()
-      // Longer than the lease and the reader's 3 s of grace: an idle writer that lives is waited for.
+      // Longer than the lease plus the 3 s grace period: readers keep waiting for an idle writer.
       try await Task.sleep(for: .seconds(7))
       writer.append("two")
       try await other.waitUntilStored()
-      // As a crash ends it: without a word to Redis.
+      // Simulate a crash: no end marker reaches Redis.
       writing.cancel()
       let result = try await end
       #expect(result.texts == ["one", "two"])
       #expect(result.error == .gone)
-      // What is stored can still be had, but whoever has it all is told at once.
+      // Stored events are still delivered. The stream then fails.
       let rest = try await replicas[0].streams.events(after: id, owner: "ann").failure()
       #expect(rest.texts == ["two"])
       #expect(rest.error == .gone)
       let last = try #require(EventID(id)).secret
-      #expect(try await replicas[0].streams.refusal(of: StreamCipher(last).id(2)) == .gone)
+      #expect(try await replicas[0].streams.resumeError(of: StreamCipher(last).id(2)) == .gone)
     }
   }
 
   @Test func readersAreWokenByEventsAlone() async throws {
-    // With such a lease nobody looks again by themselves in time.
+    // With this lease, readers do not poll during the test.
     try await withReplicas(3, configuration: .lease(.seconds(36_000))) { _, replicas in
       let received = Observed<[Int]>([0, 0, 0])
       let writer = try await replicas[0].begin(owner: "ann")
@@ -62,7 +62,7 @@ import Testing
   }
 
   @Test func streamsOverTheWatchLimitAreSampled() async throws {
-    var configuration = RedisEntryStore.Configuration.patient
+    var configuration = RedisEntryStore.Configuration.generousTimeouts
     configuration.watchedStreams = 3
     try await withReplicas(2, configuration: configuration) { _, replicas in
       var writers: [StreamWriter] = []
@@ -106,7 +106,7 @@ import Testing
     }
   }
 
-  @Test func aWaitingReaderCostsRedisLittle() async throws {
+  @Test func waitingReadersSendFewCommands() async throws {
     try await withReplicas(2) { _, replicas in
       let writer = try await replicas[0].begin(owner: "ann")
       let start = writer.startID
@@ -121,7 +121,7 @@ import Testing
         let commands = stats.split(whereSeparator: \.isNewline)
           .first { $0.hasPrefix("total_commands_processed:") }
           .flatMap { Int($0.drop { $0 != ":" }.dropFirst()) }
-        // Scripts count what they call: a look of every reader would be hundreds.
+        // Commands within scripts count too, so polling by every reader would add hundreds.
         #expect(try #require(commands) < 100)
         writer.append("one")
         writer.finish()

@@ -26,7 +26,7 @@ import Testing
       let client = replicas[1].client
       var checked = 0
       for key in try await client.streamKeys() {
-        // The value as it is stored, compression aside, and as commands show it.
+        // Check both the serialized value, which may be compressed, and what commands return.
         let dump = try #require(try await client.command("DUMP", .string(key)).bytes)
         var shown = [Array(key.utf8), Array(dump.readableBytesView)]
         switch try await client.command("TYPE", .string(key)).string {
@@ -77,7 +77,7 @@ import Testing
       try await waitUntil("nothing is left") {
         try await replicas[0].client.streamKeys().isEmpty
       }
-      #expect(try await replicas[1].streams.refusal(of: id) == .gone)
+      #expect(try await replicas[1].streams.resumeError(of: id) == .gone)
     }
   }
 
@@ -98,7 +98,7 @@ import Testing
       let end = try await replicas[0].streams.events(after: writer.startID, owner: "ann").failure()
       #expect(end.texts == ["event 1"])
       #expect(end.error == .unreadable)
-      // One that is missing is not skipped either.
+      // A missing entry is not skipped either.
       try await client.command("XDEL", .string(key), "1-0")
       let gone = try await replicas[0].streams.events(after: writer.startID, owner: "ann").failure()
       #expect(gone.texts == [])
@@ -106,7 +106,7 @@ import Testing
     }
   }
 
-  @Test func manyTokensAreFewCommands() async throws {
+  @Test func eventsAreBatchedIntoFewCommands() async throws {
     try await withReplicas(1) { _, replicas in
       let writer = try await replicas[0].begin(owner: "ann")
       for number in 0..<3000 {
@@ -127,7 +127,7 @@ import Testing
   @Test func aGracefulShutdownLosesNothing() async throws {
     try await withReplicas(1) { server, replicas in
       let other = Replica(of: server)
-      let services = ServiceGroup(services: [other.client, other.store], logger: .leaseExpired)
+      let services = ServiceGroup(services: [other.client, other.store], logger: .silent)
       let ids = try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
         let done = try await other.begin(owner: "ann")
@@ -152,7 +152,7 @@ import Testing
 }
 
 extension RESPValue {
-  /// The bytes of all texts inside.
+  /// The bytes of all nested strings.
   var flattened: [[UInt8]] {
     if let entries { return entries.flatMap { $0.key.flattened + $0.value.flattened } }
     if let array { return array.flatMap(\.flattened) }

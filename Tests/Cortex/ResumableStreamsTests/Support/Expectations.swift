@@ -5,7 +5,7 @@ import Testing
 @testable import ResumableStreams
 
 extension Logger {
-  static var leaseExpired: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
+  static var silent: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
 }
 
 extension ResumedEvents {
@@ -18,7 +18,7 @@ extension ResumedEvents {
     }
   }
 
-  /// How the stream ends that has to fail, and what came before.
+  /// Reads a stream that is expected to fail. Returns its events and the error.
   func failure() async throws -> (texts: [String], error: ResumeError?) {
     try await withDeadline(.seconds(120), "the stream fails") {
       var texts: [String] = []
@@ -43,8 +43,8 @@ extension StreamWriter {
 }
 
 extension ResumableStreams {
-  /// Resumes what has to be refused.
-  func refusal(
+  /// Returns the error of a resume that is expected to fail.
+  func resumeError(
     of id: String, owner: String = "ann", sourceLocation: SourceLocation = #_sourceLocation
   ) async throws -> ResumeError {
     try #require(

@@ -1,7 +1,7 @@
 import Core
 import ResumableStreams
 
-/// Time that stands still until a test moves it.
+/// A clock that only the test advances.
 final class ManualClock: StreamClock {
   private let time = Observed(Duration.zero)
 

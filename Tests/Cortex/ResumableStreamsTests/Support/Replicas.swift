@@ -7,7 +7,7 @@ import Testing
 
 @testable import ResumableStreams
 
-/// One process with streams on Redis.
+/// A gateway replica with a Redis-backed store.
 struct Replica: Sendable {
   let store: RedisEntryStore
   let client: RedisClient
@@ -16,12 +16,12 @@ struct Replica: Sendable {
 
   init(
     of server: RedisServer, limits: BufferLimits = BufferLimits(),
-    configuration: RedisEntryStore.Configuration = .patient, logger: Logger = .leaseExpired
+    configuration: RedisEntryStore.Configuration = .generousTimeouts, logger: Logger = .silent
   ) {
-    let connection = RedisConfiguration.quick(server)
+    let connection = RedisConfiguration.fastReconnect(server)
     client = RedisClient(
       configuration: connection, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-      logger: .leaseExpired)
+      logger: .silent)
     store = RedisEntryStore(
       client: client, connection: connection, limits: limits, configuration: configuration,
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger)
@@ -35,33 +35,34 @@ struct Replica: Sendable {
     }
   }
 
-  /// Begins a stream and waits until Redis knows it. Other replicas look for it only for 500 ms.
+  /// Begins a stream and waits until it exists in Redis. Other replicas retry an unknown stream for
+  /// only 500 ms.
   func begin(owner: String) async throws -> StreamWriter {
     let writer = streams.begin(owner: owner)
     let name = StreamCipher(try #require(EventID(writer.startID)).secret).name
     let keys = store.keys.both(name)
-    try await waitUntil("Redis knows the stream") {
+    try await waitUntil("the stream exists in Redis") {
       (try? await client.command("EXISTS", .string(keys[0]), .string(keys[1])).integer) ?? 0 > 0
     }
     return writer
   }
 
-  /// Waits for a connection. A new reader waits for one only for 2 s.
+  /// Waits for a connection, because a new reader retries for only 2 s.
   func waitUntilConnected() async throws {
     try await waitUntil("Redis responds") { (try? await client.command("PING")) != nil }
   }
 
-  /// Returns once Redis has all that was appended to all streams.
+  /// Waits until Redis has confirmed every appended entry.
   func waitUntilStored() async throws {
     try await waitUntil("Redis has everything") { store.outbox.bytes == 0 }
   }
 }
 
-/// Runs `body` with replicas that share a server of their own.
+/// Runs `body` with replicas that share a new Redis server.
 func withReplicas<Result: Sendable>(
   _ count: Int = 2, settings: RedisServer.Settings = RedisServer.Settings(),
   limits: BufferLimits = BufferLimits(),
-  configuration: RedisEntryStore.Configuration = .patient, logger: Logger = .leaseExpired,
+  configuration: RedisEntryStore.Configuration = .generousTimeouts, logger: Logger = .silent,
   _ body: (RedisServer, [Replica]) async throws -> Result
 ) async throws -> Result {
   try await withRedisServers(count: 1, settings: settings) { servers in
@@ -78,8 +79,8 @@ func withReplicas<Result: Sendable>(
 }
 
 extension RedisConfiguration {
-  /// Patient with a busy machine, and quick to come back.
-  static func quick(_ server: RedisServer) -> RedisConfiguration {
+  /// A long connect timeout for busy machines, and short reconnect delays.
+  static func fastReconnect(_ server: RedisServer) -> RedisConfiguration {
     var configuration = RedisConfiguration(
       address: RedisAddress(host: "127.0.0.1", port: server.port))
     configuration.connectTimeout = .seconds(60)
@@ -90,7 +91,7 @@ extension RedisConfiguration {
 
 extension RedisEntryStore.Configuration {
   /// Timeouts and a lease that are too long to fire.
-  static var patient: Self {
+  static var generousTimeouts: Self {
     var configuration = Self()
     configuration.commandTimeout = .seconds(60)
     configuration.flushTimeout = .seconds(60)
@@ -99,20 +100,20 @@ extension RedisEntryStore.Configuration {
   }
 
   static func lease(_ lease: Duration) -> Self {
-    var configuration = patient
+    var configuration = generousTimeouts
     configuration.lease = lease
     return configuration
   }
 }
 
 extension RedisClient {
-  /// Asks the server itself.
+  /// Sends a command directly, bypassing the store.
   @discardableResult
   func command(_ name: String, _ arguments: RESPArgument...) async throws -> RESPValue {
     try await send(RESPCommand(name, arguments: arguments), timeout: .seconds(60))
   }
 
-  /// All keys of streams.
+  /// Returns all keys on the server.
   func streamKeys() async throws -> [String] {
     try await command("KEYS", "*").array?.compactMap(\.string) ?? []
   }

@@ -11,7 +11,7 @@ import WebTools
 final class FakeGoogle: Sendable {
   /// A Drive file.
   struct File: Sendable {
-    /// Members of its JSON.
+    /// The file's JSON metadata.
     var metadata: String
     /// Contents by export type, or "media".
     var contents: [String: [UInt8]] = [:]
@@ -70,7 +70,7 @@ final class FakeGoogle: Sendable {
     try await connector(client).failure(of: text)
   }
 
-  // MARK: Answers
+  // MARK: Responses
 
   private func payload(_ request: WebRequest) -> WebResponse {
     let path = request.address.path

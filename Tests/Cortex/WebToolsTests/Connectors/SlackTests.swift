@@ -127,7 +127,7 @@ import WebTools
     "https://files.slack.com.evil.example/x", "https://files.slack.com:444/x", "x",
     "https://files.slack.com/files-pri/T1-F1/other",
   ])
-  func theTokenGoesToSlackOnly(address: String) async throws {
+  func sendsTheTokenOnlyToSlack(address: String) async throws {
     let slack = slack(withFile: address)
     let client = slack.client
     #expect(

@@ -7,7 +7,7 @@ import NIOHTTP1
 /// callers share one request.
 actor GoogleTokenCache {
   private struct Token: Sendable {
-    let value: String
+    let accessToken: String
     /// The expiry, in seconds since 1970.
     let expiresAt: Int64
   }
@@ -28,20 +28,20 @@ actor GoogleTokenCache {
   }
 
   func token() async throws -> String {
-    if let current, now() < current.expiresAt - 60 { return current.value }
-    if let refresh { return try await refresh.value.value }
+    if let current, now() < current.expiresAt - 60 { return current.accessToken }
+    if let refresh { return try await refresh.value.accessToken }
     // Unstructured, because all waiters share it. The request's timeout bounds it.
     let task = Task { try await fetchToken() }
     refresh = task
     defer { refresh = nil }
     let token = try await task.value
     current = token
-    return token.value
+    return token.accessToken
   }
 
   /// Drops a token that Google rejected before its expiry.
   func invalidate(_ token: String) {
-    if current?.value == token { current = nil }
+    if current?.accessToken == token { current = nil }
   }
 
   private func fetchToken() async throws -> Token {
@@ -66,7 +66,7 @@ actor GoogleTokenCache {
       value.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
     else { throw service.unexpectedResponse }
     let seconds = min(max(payload["expires_in"]?.integer ?? 0, 0), 86_400)
-    return Token(value: value, expiresAt: now() + Int64(seconds))
+    return Token(accessToken: value, expiresAt: now() + Int64(seconds))
   }
 
   private func request() throws -> (WebAddress, [(String, String)]) {

@@ -79,30 +79,30 @@ struct OpenElements<ElementState> {
 
   /// Returns the depth to pop to before a start tag, or nil if it closes nothing.
   func depthEnded(byStartOf tag: HTMLTag) -> Int? {
-    let scopeBoundaries = last(Self.scopeBoundaries)
+    let boundary = last(Self.scopeBoundaries)
     var first = Int.max
     func end(_ tags: HTMLTag..., within bound: Int) {
       for tag in tags where last(tag) > bound { first = min(first, last(tag)) }
     }
     switch tag {
-    case .button, .option: end(tag, within: scopeBoundaries)
-    case .optgroup: end(.option, .optgroup, within: scopeBoundaries)
-    case .li: end(.li, within: max(scopeBoundaries, last([.ul, .ol, .menu, .dir])))
-    case .dt, .dd: end(.dt, .dd, within: max(scopeBoundaries, last(.dl)))
+    case .button, .option: end(tag, within: boundary)
+    case .optgroup: end(.option, .optgroup, within: boundary)
+    case .li: end(.li, within: max(boundary, last([.ul, .ol, .menu, .dir])))
+    case .dt, .dd: end(.dt, .dd, within: max(boundary, last(.dl)))
     case .td, .th: end(.td, .th, within: max(last(.table), last(.tr)))
     case .tr: end(.tr, .caption, within: last(.table))
     case .tbody, .thead, .tfoot:
       end(.tbody, .thead, .tfoot, .tr, .caption, within: last(.table))
-    case .rt, .rp: end(.rt, .rp, within: scopeBoundaries)
+    case .rt, .rp: end(.rt, .rp, within: boundary)
     default: break
     }
     if tag.isBlock {
-      end(.p, within: max(scopeBoundaries, last(.button)))
+      end(.p, within: max(boundary, last(.button)))
       // These cannot contain visible block content.
-      end(.select, .svg, .math, within: scopeBoundaries)
+      end(.select, .svg, .math, within: boundary)
     }
     if tag.headingLevel != nil {
-      end(.h1, .h2, .h3, .h4, .h5, .h6, within: max(scopeBoundaries, lastNonHeadingBlock))
+      end(.h1, .h2, .h3, .h4, .h5, .h6, within: max(boundary, lastNonHeadingBlock))
     }
     return first == .max ? nil : first
   }

@@ -1,7 +1,7 @@
 import JSON
 
 /// Validates a Messages stream strictly and assembles its message
-/// (https://platform.claude.com/docs/en/build-with-claude/streaming:).
+/// (https://platform.claude.com/docs/en/build-with-claude/streaming).
 struct MessagesStreamChecker {
   struct Violation: Error, CustomStringConvertible {
     let description: String

@@ -21,11 +21,11 @@ final class ScriptedMCPServer: Sendable {
     _ change: (inout MCPServer) -> Void, _ script: @escaping Script,
     _ body: (MCPClient, ScriptedMCPServer) async throws -> Result
   ) async throws -> Result {
-    let played = ScriptedMCPServer()
+    let scripted = ScriptedMCPServer()
     return try await withScriptedServer { peer in
       let connection = MCPTestConnection(peer)
       while let request = try? await connection.request() {
-        played.requests.update { $0.append(request) }
+        scripted.requests.update { $0.append(request) }
         if try await !script(request, connection) { try await connection.answer(request) }
       }
     } _: { port in
@@ -37,7 +37,7 @@ final class ScriptedMCPServer: Sendable {
       change(&server)
       let client = try MCPClient(server, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
       do {
-        let result = try await body(client, played)
+        let result = try await body(client, scripted)
         await client.close()
         return result
       } catch {

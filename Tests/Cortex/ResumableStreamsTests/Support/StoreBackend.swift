@@ -3,8 +3,8 @@ import Testing
 
 @testable import ResumableStreams
 
-/// Where streams lie in tests of what holds everywhere.
-enum StreamSetting: String, Sendable, CaseIterable, CustomTestStringConvertible {
+/// The stores that shared tests run against.
+enum StoreBackend: String, Sendable, CaseIterable, CustomTestStringConvertible {
   case memory
   case redis
   /// The oldest version that is supported.
@@ -14,8 +14,8 @@ enum StreamSetting: String, Sendable, CaseIterable, CustomTestStringConvertible 
   var testDescription: String { rawValue }
 }
 
-/// Who writes and who reads: two replicas where there can be two.
-struct Sides: Sendable {
+/// The writing and reading sides. With Redis they are separate replicas.
+struct StreamEndpoints: Sendable {
   let writing: ResumableStreams
   let reading: ResumableStreams
   /// The replica that writes; nil in memory.
@@ -28,25 +28,25 @@ struct Sides: Sendable {
   }
 }
 
-/// Runs `body` in a setting.
-func withSides<Result: Sendable>(
-  _ setting: StreamSetting, limits: BufferLimits = BufferLimits(),
-  _ body: (Sides) async throws -> Result
+/// Runs `body` against a store.
+func withEndpoints<Result: Sendable>(
+  _ backend: StoreBackend, limits: BufferLimits = BufferLimits(),
+  _ body: (StreamEndpoints) async throws -> Result
 ) async throws -> Result {
-  switch setting {
+  switch backend {
   case .memory:
     let streams = ResumableStreams(store: MemoryEntryStore(limits: limits))
     return try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
       group.addTask { try await streams.run() }
-      return try await body(Sides(writing: streams, reading: streams))
+      return try await body(StreamEndpoints(writing: streams, reading: streams))
     }
   case .redis, .redis6, .redis8:
     let settings: RedisServer.Settings =
-      setting == .redis6 ? .redis6() : setting == .redis8 ? .redis8() : .init()
+      backend == .redis6 ? .redis6() : backend == .redis8 ? .redis8() : .init()
     return try await withReplicas(2, settings: settings, limits: limits) { _, replicas in
       try await body(
-        Sides(writing: replicas[0].streams, reading: replicas[1].streams, replica: replicas[0]))
+        StreamEndpoints(writing: replicas[0].streams, reading: replicas[1].streams, replica: replicas[0]))
     }
   }
 }
