@@ -18,7 +18,7 @@ package enum ChatProgram {
         configuration.question == "-"
         ? try read(STDIN_FILENO) : configuration.question
       guard question.contains(where: { !$0.isWhitespace }) else {
-        throw ChatError(.refused, "There is no question.")
+        throw ChatError(.refused, "The question is empty.")
       }
       var chat = try Chat(configuration, question: question, eventLoopGroup: eventLoopGroup)
       try await chat.run(&output)

@@ -89,9 +89,9 @@ struct ToolTests {
     let results = model.requests[1].messages.filter { $0["role"] == "tool" }.map(\.text)
     #expect(
       results == [
-        "Failed: no such page", "Failed: the tool does not work at the moment.",
-        "Failed: it took too long. Ask for less, or try another way.",
-        "There is no tool \"none\". There are: bad, worse, slow.",
+        "Failed: no such page", "Failed: the tool is currently unavailable.",
+        "Failed: the call timed out. Request less, or try another way.",
+        "Unknown tool \"none\". Available tools: bad, worse, slow.",
         "The arguments are not a JSON object. Send one that fits the schema.",
         "The arguments are not a JSON object. Send one that fits the schema.",
       ])

@@ -9,7 +9,7 @@ package struct ToolArguments: Sendable {
   /// Returns a required, non-empty string.
   package func string(_ name: String) throws(ToolError) -> String {
     guard let text = try optionalString(name), !text.isEmpty else {
-      throw ToolError("\(name) is missing: give it as a string.")
+      throw ToolError("\(name) is missing: pass a non-empty string.")
     }
     return text
   }
@@ -18,7 +18,7 @@ package struct ToolArguments: Sendable {
     switch object[name] {
     case nil, .null?: return nil
     case .string(let text)?: return text
-    default: throw ToolError("\(name) has to be a string.")
+    default: throw ToolError("\(name) must be a string.")
     }
   }
 
@@ -30,7 +30,7 @@ package struct ToolArguments: Sendable {
       guard let number = value.integer ?? value.string.flatMap({ Int($0) }), range.contains(number)
       else {
         throw ToolError(
-          "\(name) has to be a whole number from \(range.lowerBound) to \(range.upperBound).")
+          "\(name) must be an integer from \(range.lowerBound) to \(range.upperBound).")
       }
       return number
     }

@@ -25,7 +25,7 @@ struct ToolRunner: Sendable {
     to output: inout some AgentAudience
   ) async throws -> [ToolResult] {
     var results = [ToolResult](
-      repeating: ToolResult("This call was not made: too many at once. Call again."),
+      repeating: ToolResult("This call was skipped: too many at once. Call it again."),
       count: calls.count)
     let (events, send) = AsyncStream<Event>.makeStream(bufferingPolicy: .unbounded)
     let accepted = calls.prefix(limits.maximumCallsPerRound).enumerated()
@@ -103,7 +103,7 @@ struct ToolRunner: Sendable {
     guard let tool = tools[call.name] else {
       return (
         ToolResult(
-          "There is no tool \"\(call.name.prefix(64))\". There are: "
+          "Unknown tool \"\(call.name.prefix(64))\". Available tools: "
             + "\(tools.names.joined(separator: ", "))."), .refused
       )
     }
@@ -131,13 +131,13 @@ struct ToolRunner: Sendable {
       return (ToolResult("Failed: \(failure.description)", source: failure.source), .failed)
     } catch is DeadlinePassed {
       return (
-        ToolResult("Failed: it took too long. Ask for less, or try another way."), .timedOut
+        ToolResult("Failed: the call timed out. Request less, or try another way."), .timedOut
       )
     } catch {
       if !(error is CancellationError) {
-        logger.warning("a tool failed", metadata: ["tool": "\(call.name)", "error": "\(error)"])
+        logger.warning("A tool call failed", metadata: ["tool": "\(call.name)", "error": "\(error)"])
       }
-      return (ToolResult("Failed: the tool does not work at the moment."), .failed)
+      return (ToolResult("Failed: the tool is currently unavailable."), .failed)
     }
   }
 }

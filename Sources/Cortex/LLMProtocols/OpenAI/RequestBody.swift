@@ -32,7 +32,7 @@ package struct RequestBody: Sendable {
   ///   case-insensitively and use the last, so a different model than the checked one would run.
   package func model() throws(APIError) -> String? {
     for (key, _) in root.members where key != "model" && key.lowercased() == "model" {
-      throw .invalidRequest("The field is called model, not \(key).", param: key)
+      throw .invalidRequest("The field name must be model, not \(key).", param: key)
     }
     return try string("model")
   }

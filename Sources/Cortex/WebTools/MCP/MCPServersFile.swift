@@ -46,7 +46,7 @@ package struct MCPServersFile {
         parsing: bytes, limits: .init(bytes: Self.maximumBytes, depth: 8, values: 1 << 16)
       ).root.members
       guard members.count == 1, members[0].key == "mcpServers", members[0].value.isObject else {
-        problems.append(#"it has to be an object with an object "mcpServers", and nothing else"#)
+        problems.append(#"it must be an object with an object "mcpServers", and nothing else"#)
         return []
       }
       let entries = members[0].value.members
@@ -70,7 +70,7 @@ package struct MCPServersFile {
           + "in a row and none at its end")
     }
     guard node.isObject else {
-      addProblem(name, "has to be an object")
+      addProblem(name, "must be an object")
       return nil
     }
     let members = node.members
@@ -83,7 +83,7 @@ package struct MCPServersFile {
       if let address = expanded(text, name, "url").flatMap({ WebAddress($0) }) {
         server = MCPServer(name: name, address: address)
       } else {
-        addProblem(name, "\"url\" has to be https://host/path or http://…")
+        addProblem(name, "\"url\" must be https://host/path or http://…")
       }
     } else {
       addProblem(name, "\"url\" is missing: only remote servers are supported, not commands")
@@ -95,7 +95,7 @@ package struct MCPServersFile {
       case "tools":
         let tools = value.elements.compactMap(\.string)
         if tools.isEmpty || tools.count != value.elements.count {
-          addProblem(name, "\"tools\" has to be a list of names; leave it out for all tools")
+          addProblem(name, "\"tools\" must be a list of names; leave it out for all tools")
         }
         server?.tools = Set(tools)
       case "timeout":
@@ -103,19 +103,19 @@ package struct MCPServersFile {
           timeout <= Self.maximumTimeout
         else {
           addProblem(
-            name, "\"timeout\" has to be a time such as \"30s\" or \"5m\", at most an hour")
+            name, "\"timeout\" must be a duration such as \"30s\" or \"5m\", at most an hour")
           continue
         }
         server?.timeout = timeout
       case "type":
         guard ["http", "streamable-http", "streamableHttp"].contains(value.string) else {
-          addProblem(name, "\"type\" has to be http: other transports are not supported")
+          addProblem(name, "\"type\" must be http: other transports are not supported")
           continue
         }
       default:
         addProblem(
           name,
-          "\"\(field.oneLine(to: 64))\" is not known; allowed: "
+          "\"\(field.oneLine(to: 64))\" is unknown; allowed: "
             + Self.fields.joined(separator: ", "))
       }
     }
@@ -126,7 +126,7 @@ package struct MCPServersFile {
     _ node: JSONNode, _ server: String
   ) -> [(name: String, value: Secret)] {
     guard node.isObject else {
-      addProblem(server, "\"headers\" has to be an object of strings")
+      addProblem(server, "\"headers\" must be an object of strings")
       return []
     }
     var headers: [(name: String, value: Secret)] = []
@@ -137,16 +137,16 @@ package struct MCPServersFile {
         continue
       }
       guard !HeaderSyntax.reserved.contains(name.lowercased()) else {
-        addProblem(server, "\(location) is set by this client itself")
+        addProblem(server, "\(location) is reserved by the client")
         continue
       }
       guard let text = value.string else {
-        addProblem(server, "\(location) has to be a string")
+        addProblem(server, "\(location) must be a string")
         continue
       }
       guard let expanded = expanded(text, server, location) else { continue }
       guard HeaderSyntax.isValue(expanded) else {
-        addProblem(server, "\(location) has to be one line of ASCII without surrounding whitespace")
+        addProblem(server, "\(location) must be one line of ASCII without surrounding whitespace")
         continue
       }
       headers.append((name, Secret(expanded)))

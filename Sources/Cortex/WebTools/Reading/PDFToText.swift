@@ -53,7 +53,7 @@ package struct PDFToText: Sendable {
       throw ExtractionError(.unreadable, "The PDF does not permit copying its text.")
     case .failed:
       throw ExtractionError(
-        .unreadable, "The PDF cannot be read: it is broken, too large, or needs a password.")
+        .unreadable, "The PDF cannot be read: it is damaged, too large, or needs a password.")
     }
   }
 

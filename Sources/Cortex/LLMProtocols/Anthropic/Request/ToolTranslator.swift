@@ -18,7 +18,7 @@ struct ToolTranslator {
   private func write(_ tool: RequestField, to writer: inout JSONWriter) throws(APIError) {
     _ = try tool.object()
     if let type = try tool.field("type"), try type.string() != "custom" {
-      throw type.unsupported("a tool that comes with Anthropic's models")
+      throw type.unsupported("an Anthropic-defined tool")
     }
     let name = ToolNames.upstream(try tool.required("name").string())
     let description = try tool.field("description") == nil ? nil : tool.text("description")

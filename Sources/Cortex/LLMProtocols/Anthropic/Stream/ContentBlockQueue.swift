@@ -16,7 +16,7 @@ struct ContentBlockQueue: Sendable {
     var description: String {
       switch self {
       case .tooManyBlocks(let limit): "it has more than \(limit) content blocks"
-      case .bufferFull(let limit): "more than \(limit) bytes of interleaved tool calls wait"
+      case .bufferFull(let limit): "more than \(limit) bytes of interleaved tool calls are buffered"
       }
     }
   }

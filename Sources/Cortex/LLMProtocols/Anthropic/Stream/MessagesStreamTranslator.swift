@@ -121,7 +121,7 @@ package struct MessagesStreamTranslator: Sendable {
   private mutating func endOfStream(receivedDone: Bool) -> [MessagesStreamEvent] {
     switch phase {
     case .ended: return []
-    case .waiting: return fail(APIError.badGateway("The provider's stream ended before it began."))
+    case .waiting: return fail(APIError.badGateway("The provider's stream was empty."))
     case .stopping(let reason): return end(reason)
     case .streaming:
       guard receivedDone else {

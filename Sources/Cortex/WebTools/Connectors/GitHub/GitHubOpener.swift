@@ -400,7 +400,7 @@ package struct GitHubOpener: Opener {
     let path = tag.map { "tags/" + PercentEncoding.encode($0, keepsSlash: true) } ?? "latest"
     let release = try await api.get(
       "\(repository.path)/releases/\(path)", [],
-      "The release \((tag ?? "that is the latest").oneLine()) of \(repository)")
+      (tag.map { "The release \($0.oneLine())" } ?? "The latest release") + " of \(repository)")
     return "# A release of \(repository)\n\n" + Self.text(ofRelease: release, limit: 64 << 10)
   }
 

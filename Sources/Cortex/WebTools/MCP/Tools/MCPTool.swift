@@ -19,7 +19,7 @@ package struct MCPTool: AgentTool {
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
     let server = client.server.name
-    guard arguments.object != nil else { throw ToolError("The arguments have to be an object.") }
+    guard arguments.object != nil else { throw ToolError("The arguments must be an object.") }
     let result: JSONNode
     do throws(MCPError) {
       result = try await client.call(remoteName, arguments) { progress("\(server): \($0)") }
@@ -57,7 +57,7 @@ package struct MCPTool: AgentTool {
 
   private func remoteError(_ outcome: String, _ details: String) -> ToolError {
     ToolError(
-      "The call \(outcome)\(details.isEmpty ? "; its server does not say why." : ": \(details)")",
+      "The call \(outcome)\(details.isEmpty ? "; the server gave no reason." : ": \(details)")",
       source: source)
   }
 
