@@ -10,6 +10,7 @@ package protocol AgentModel: Sendable {
   func ask(_ body: [UInt8]) async throws -> Response
 }
 
+/// The streamed response of an ``AgentModel``.
 package protocol AgentModelAnswer: Sendable {
   /// Returns the next chunk, or nil at the end of a complete response.
   ///

@@ -96,7 +96,8 @@ package struct Chat {
     return try await stream(response, &output)
   }
 
-  private mutating func handleErrorStatus(_ response: HTTPUpstreamResponse) async throws -> Outcome {
+  private mutating func handleErrorStatus(_ response: HTTPUpstreamResponse) async throws -> Outcome
+  {
     // A proxy returns these while the server restarts.
     if lastID != nil, [502, 503, 504].contains(response.status) { return .disconnected(nil) }
     let body = (try? await response.collect(upTo: Self.maximumErrorBodyBytes)) ?? ByteBuffer()

@@ -62,7 +62,8 @@ package struct SearchTool: AgentTool {
     }
     let text = Self.text(root)
     var result = ToolResult(
-      text ?? "Nothing was found: try different search terms.", source: "results of a search for \(query)")
+      text ?? "Nothing was found: try different search terms.",
+      source: "results of a search for \(query)")
     // An empty result may only mean that the search engines were rate limited.
     result.isCacheable = text != nil
     return result

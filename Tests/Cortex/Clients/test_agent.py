@@ -231,7 +231,7 @@ class Limits(AgentCase):
             return self.results(len(self.provider.requests) - 1)
 
         [result] = eventually(results, "the tool is called")
-        self.assertIn("took too long", result)
+        self.assertIn("timed out", result)
 
 
 class RealBrowsers(AgentCase):

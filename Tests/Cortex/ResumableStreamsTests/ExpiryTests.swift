@@ -5,7 +5,7 @@ import Testing
 
 @testable import ResumableStreams
 
-/// What time does, with a clock that the tests move.
+/// Expiry and reader deadlines, driven by a manual clock.
 @Suite(.timeLimit(.minutes(5))) struct ExpiryTests {
   private func withMemory(
     _ body: (MemoryEntryStore, ManualClock) async throws -> Void
@@ -35,7 +35,7 @@ import Testing
         let writer = streams.begin(owner: "ann")
         start = writer.startID
         end = Task { try await streams.events(after: start, owner: "ann").failure() }
-        // More than the time to live, again and again.
+        // Each step exceeds the time to live.
         for number in 1...3 {
           try await pass(.seconds(320))
           writer.append("event \(number)")
@@ -43,7 +43,7 @@ import Testing
         try await pass(.seconds(320))
         withExtendedLifetime(writer) {}
       }
-      // It has gone without a word: no more time has to pass.
+      // Releasing the writer ends the stream at once, without advancing the clock.
       let result = try await end.value
       #expect(result.texts == ["event 1", "event 2", "event 3"])
       #expect(result.error == .gone)
@@ -55,7 +55,7 @@ import Testing
       let streams = ResumableStreams(store: store)
       let writer = streams.begin(owner: "ann")
       let id = writer.append("one")
-      // A stream that is being written does not age.
+      // An open stream does not expire.
       clock.advance(by: .seconds(1000))
       writer.finish()
       clock.advance(by: .seconds(299))
@@ -112,7 +112,7 @@ import Testing
   }
 
   @Test func readersAreWokenByEventsAlone() async throws {
-    // Time stands still: whoever misses an event waits for ever.
+    // The clock never advances, so a reader that misses a wakeup hangs.
     let streams = ResumableStreams(store: MemoryEntryStore(clock: ManualClock()))
     try await withThrowingTaskGroup(of: [String].self) { group in
       for _ in 0..<50 {
@@ -157,7 +157,7 @@ import Testing
       }
       #expect(waiters.count == 0)
     }
-    // Nobody waits for what is there.
+    // Returns at once if the entry already exists.
     try await waiters.wait(for: name, after: 1, until: .seconds(1)) { true }
     #expect(waiters.count == 0)
   }

@@ -88,7 +88,8 @@ import Testing
       let ids = payloads.map { writer.append($0) }
       writer.finish()
       var events: [StoredEvent] = []
-      for try await event in try await endpoints.reading.events(after: writer.startID, owner: "ann") {
+      for try await event in try await endpoints.reading.events(after: writer.startID, owner: "ann")
+      {
         events.append(event)
       }
       #expect(events.map(\.payload) == payloads)
@@ -106,7 +107,8 @@ import Testing
       writer.finish()
       #expect(try await endpoints.reading.texts(after: writer.startID) == ["one"])
       #expect(try await endpoints.reading.resumeError(of: "evt_1") == .invalidID)
-      #expect(try await endpoints.reading.resumeError(of: String(id.dropLast()) + "!") == .invalidID)
+      #expect(
+        try await endpoints.reading.resumeError(of: String(id.dropLast()) + "!") == .invalidID)
       #expect(try await endpoints.reading.resumeError(of: id, owner: "bob") == .wrongOwner)
       #expect(try await endpoints.reading.resumeError(of: id, owner: "") == .wrongOwner)
       var random = SeededRandom(seed: 9)

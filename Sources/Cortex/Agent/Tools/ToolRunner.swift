@@ -135,7 +135,8 @@ struct ToolRunner: Sendable {
       )
     } catch {
       if !(error is CancellationError) {
-        logger.warning("A tool call failed", metadata: ["tool": "\(call.name)", "error": "\(error)"])
+        logger.warning(
+          "A tool call failed", metadata: ["tool": "\(call.name)", "error": "\(error)"])
       }
       return (ToolResult("Failed: the tool is currently unavailable."), .failed)
     }

@@ -96,7 +96,7 @@ enum RedisStreamScripts {
 
   /// Interrupts the `XREAD` that watches this key. ARGV: TTL in ms.
   static let wakeup = RedisScript(
-    name: "wakeup",
+    name: "ring",
     source: """
       redis.call('XADD', KEYS[1], 'MAXLEN', 1, '*', 'e', '')
       return redis.call('PEXPIRE', KEYS[1], ARGV[1])

@@ -95,7 +95,8 @@ package struct PDFToText: Sendable {
     return Configuration(
       executable: .path("/bin/sh"),
       arguments: [
-        "-c", "ulimit -v \(Self.memoryLimitKiB); exec \"$0\" \"$@\"", executable, "-q", "-enc", "UTF-8",
+        "-c", "ulimit -v \(Self.memoryLimitKiB); exec \"$0\" \"$@\"", executable, "-q", "-enc",
+        "UTF-8",
         "-",
         "-",
       ],

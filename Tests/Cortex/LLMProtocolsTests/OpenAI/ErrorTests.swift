@@ -32,7 +32,7 @@ import Testing
   }
 
   @Test(arguments: ["{}", "[]", #"{"error":null}"#, #"{"error":[]}"#, #"{"detail":[{"loc":[]}]}"#])
-  func ignoresUsageInGeneratedText(body: String) throws {
+  func findsNoErrorInOtherBodies(body: String) throws {
     #expect(ErrorObject(try json(body)) == nil)
   }
 

@@ -122,7 +122,9 @@ import Testing
       }
       #expect(store.outbox.bytes <= 101_000)
       #expect(store.statistics.lostEvents > 1000)
-      try await waitUntil("the outage is logged") { !log.current.filter(Self.isUnavailable).isEmpty }
+      try await waitUntil("the outage is logged") {
+        !log.current.filter(Self.isUnavailable).isEmpty
+      }
       guard case .unavailable = try await replicas[0].streams.resumeError(of: last) else {
         Issue.record("a store that is away does not know")
         return

@@ -46,7 +46,8 @@ func withEndpoints<Result: Sendable>(
       backend == .redis6 ? .redis6() : backend == .redis8 ? .redis8() : .init()
     return try await withReplicas(2, settings: settings, limits: limits) { _, replicas in
       try await body(
-        StreamEndpoints(writing: replicas[0].streams, reading: replicas[1].streams, replica: replicas[0]))
+        StreamEndpoints(
+          writing: replicas[0].streams, reading: replicas[1].streams, replica: replicas[0]))
     }
   }
 }

@@ -163,7 +163,8 @@ package struct GoogleOpener: Opener {
 
   private static func line(of file: JSONValue) -> String {
     let type = file["mimeType"]?.string ?? "?"
-    let kind = type.hasPrefix(nativeTypePrefix) ? String(type.dropFirst(nativeTypePrefix.utf8.count)) : type
+    let kind =
+      type.hasPrefix(nativeTypePrefix) ? String(type.dropFirst(nativeTypePrefix.utf8.count)) : type
     let size = file["size"]?.string.flatMap { Int($0) }.map { ", \(formatSize($0))" } ?? ""
     let link = file["webViewLink"]?.string.map { ": \($0.oneLine(to: 500))" } ?? ""
     return "- \((file["name"]?.string ?? "?").oneLine()) (\(kind.oneLine(to: 100))\(size))\(link)"
@@ -250,7 +251,8 @@ package struct GoogleOpener: Opener {
 
   private func exportFirstSheet(_ item: DriveFile) async throws -> String {
     let text = try await export(item, as: "text/csv")
-    return "Only the first sheet can be read:\n\n\(text.truncated(to: FileContents.maximumTextBytes))"
+    return
+      "Only the first sheet can be read:\n\n\(text.truncated(to: FileContents.maximumTextBytes))"
   }
 
   /// Formats a CSV row (RFC 4180, section 2).

@@ -18,7 +18,9 @@ struct ToolNames {
   func name(of tool: String) -> String {
     let sanitized = sanitized(tool)
     let isExact = sanitized == prefix + tool
-    if sanitized.utf8.count <= Self.maximumLength, isExact || uses[sanitized] == 1 { return sanitized }
+    if sanitized.utf8.count <= Self.maximumLength, isExact || uses[sanitized] == 1 {
+      return sanitized
+    }
     return "\(sanitized.prefix(Self.maximumLength - 9))_\(Self.digest(tool))"
   }
 

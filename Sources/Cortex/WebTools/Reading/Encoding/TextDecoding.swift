@@ -16,7 +16,8 @@ struct TextDecoding {
     }
     bomLength = 0
     let declared = isMarkup ? Self.declaration(body.prefix(Self.sniffedBytes)) : nil
-    encoding = Self.charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
+    encoding =
+      Self.charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
   }
 
   /// Returns the body as UTF-8, without a byte order mark.

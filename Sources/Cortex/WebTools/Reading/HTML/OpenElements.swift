@@ -49,7 +49,9 @@ struct OpenElements<ElementState> {
   }
 
   /// Scope boundaries: tags inside these elements cannot close elements outside.
-  private static var scopeBoundaries: [HTMLTag] { [.td, .th, .caption, .table, .template, .object] }
+  private static var scopeBoundaries: [HTMLTag] {
+    [.td, .th, .caption, .table, .template, .object]
+  }
   private static var headings: [HTMLTag] { [.h1, .h2, .h3, .h4, .h5, .h6] }
 
   private func last(_ tag: HTMLTag) -> Int { last[tag.rawValue] }
