@@ -106,7 +106,7 @@ struct AgentLimitTests {
       ["role": "user", "content": .string(String(repeating: "c", count: 4000))],
       ["role": "assistant", "content": "d"], ["role": "user", "content": "e"],
     ]
-    let tooLong = APIError.invalidRequest("timed out", code: "context_length_exceeded")
+    let tooLong = APIError.invalidRequest("too long", code: "context_length_exceeded")
     let model = ScriptedModel([[.fails(tooLong)], [.text("sum")], [.text("ok")]])
     #expect(try await agent([]).answer(request, by: model).choice().content == "ok ")
     #expect(model.requests[2].messages.count == 4)
@@ -144,7 +144,7 @@ struct AgentLimitTests {
       ToolResult(String(repeating: "word ", count: 1000), source: "https://a.test")
     }
     let calls = (0..<12).map { ScriptedModel.Line.call("look", "{}", id: "\($0)") }
-    let tooLong = APIError.invalidRequest("timed out", code: "context_length_exceeded")
+    let tooLong = APIError.invalidRequest("too long", code: "context_length_exceeded")
     let model = ScriptedModel([calls, [.fails(tooLong)], [.text("ok")]])
     let output = try await agent([long]) { $0.limits.contextTokens = 6000 }
       .answer(question, by: model)

@@ -32,7 +32,8 @@ enum RedisStreamScripts {
   static let append = RedisScript(
     name: "append",
     source: prelude + """
-      local fields = redis.call('HMGET', metadata, 'first', 'last', 'bytes', 'ended', 'read', 'position')
+      local fields = redis.call(
+        'HMGET', metadata, 'first', 'last', 'bytes', 'ended', 'read', 'position')
       local first, last, bytes = tonumber(fields[1]), tonumber(fields[2]), tonumber(fields[3])
       local position, idle = tonumber(fields[6]) or 0, -1
       if fields[5] then idle = math.max(0, now - fields[5]) end

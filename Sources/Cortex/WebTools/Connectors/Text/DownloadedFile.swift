@@ -41,8 +41,8 @@ struct DownloadedFile {
     }
     let last = min(range.lines.upperBound, total)
     return """
-      \(name), lines \(range.lines.lowerBound) to \(last) of \(total) (omit the #fragment to read the \
-      whole file):
+      \(name), lines \(range.lines.lowerBound) to \(last) of \(total) (omit the #fragment \
+      to read the whole file):
 
       \(part.truncated(to: FileContents.maximumTextBytes))
       """ + note
