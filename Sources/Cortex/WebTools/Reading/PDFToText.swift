@@ -20,7 +20,7 @@ package struct PDFToText: Sendable {
     let outcome: Outcome
     do {
       outcome = try await withDeadline(.now + timeout) { try await read(document, limit: limit) }
-    } catch is DeadlinePassed {
+    } catch is DeadlineExceededError {
       outcome = .timedOut
     } catch let error as SubprocessError where error.code == .executableNotFound {
       outcome = .missing

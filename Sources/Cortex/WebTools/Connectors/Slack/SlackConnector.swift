@@ -7,7 +7,7 @@ import JSON
 ///
 /// Only public channels are read, because a user of the agent may not belong to the private
 /// channels that the bot is in.
-package struct SlackOpener: Opener {
+package struct SlackConnector: Connector {
   /// Size limits in bytes, for one message and for the whole thread.
   private static let maximumMessageBytes = 32 << 10
   private static let maximumTextBytes = 256 << 10
