@@ -10,6 +10,7 @@ package protocol AgentModel: Sendable {
   func send(_ body: [UInt8]) async throws -> Response
 }
 
+/// The streamed response of an ``AgentModel``.
 package protocol AgentModelResponse: Sendable {
   /// Returns the next chunk, or nil at the end of a complete response.
   ///

@@ -25,7 +25,7 @@ struct ToolRunner: Sendable {
     to output: inout some AgentOutput
   ) async throws -> [ToolResult] {
     var results = [ToolResult](
-      repeating: ToolResult("This call was not made: too many at once. Call again."),
+      repeating: ToolResult("This call was skipped: too many at once. Call it again."),
       count: calls.count)
     let (events, send) = AsyncStream<Event>.makeStream(bufferingPolicy: .unbounded)
     let accepted = calls.prefix(limits.maximumCallsPerRound).enumerated()
@@ -74,8 +74,8 @@ struct ToolRunner: Sendable {
     var indices: [String: Int] = [:]
     for call in calls {
       let name = call.element.name
-      if let key = indices[name] {
-        sequences[key].append(call)
+      if let index = indices[name] {
+        sequences[index].append(call)
         continue
       }
       if tools[name]?.definition.isSequential == true { indices[name] = sequences.count }
@@ -103,7 +103,7 @@ struct ToolRunner: Sendable {
     guard let tool = tools[call.name] else {
       return (
         ToolResult(
-          "There is no tool \"\(call.name.prefix(64))\". There are: "
+          "Unknown tool \"\(call.name.prefix(64))\". Available tools: "
             + "\(tools.names.joined(separator: ", "))."), .refused
       )
     }
@@ -131,13 +131,14 @@ struct ToolRunner: Sendable {
       return (ToolResult("Failed: \(failure.description)", source: failure.source), .failed)
     } catch is DeadlineExceededError {
       return (
-        ToolResult("Failed: it took too long. Ask for less, or try another way."), .timedOut
+        ToolResult("Failed: the call timed out. Request less, or try another way."), .timedOut
       )
     } catch {
       if !(error is CancellationError) {
-        logger.warning("a tool failed", metadata: ["tool": "\(call.name)", "error": "\(error)"])
+        logger.warning(
+          "A tool call failed", metadata: ["tool": "\(call.name)", "error": "\(error)"])
       }
-      return (ToolResult("Failed: the tool does not work at the moment."), .failed)
+      return (ToolResult("Failed: the tool is currently unavailable."), .failed)
     }
   }
 }

@@ -18,7 +18,7 @@ extension ResumedEvents {
     }
   }
 
-  /// How the stream ends that has to fail, and what came before.
+  /// Reads a stream that is expected to fail. Returns its events and the error.
   func failure() async throws -> (texts: [String], error: ResumeError?) {
     try await withDeadline(.seconds(120), "the stream fails") {
       var texts: [String] = []
@@ -43,8 +43,8 @@ extension StreamWriter {
 }
 
 extension ResumableStreams {
-  /// Resumes what has to be refused.
-  func refusal(
+  /// Returns the error of a resume that is expected to fail.
+  func resumeError(
     of id: String, owner: String = "ann", sourceLocation: SourceLocation = #_sourceLocation
   ) async throws -> ResumeError {
     try #require(

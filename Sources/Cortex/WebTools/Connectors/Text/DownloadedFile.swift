@@ -32,7 +32,7 @@ struct DownloadedFile {
   private func text(_ text: String, _ range: LineRange?) -> String {
     let note = isTruncated ? "\n[cut: only the first \(formatSize(bytes.count)) were read]" : ""
     guard let range else {
-      let shown = text.truncated(to: FileContents.maximumText)
+      let shown = text.truncated(to: FileContents.maximumTextBytes)
       return "\(name):\n\n\(shown)" + note
     }
     let (part, total) = range.part(of: text)
@@ -41,10 +41,10 @@ struct DownloadedFile {
     }
     let last = min(range.lines.upperBound, total)
     return """
-      \(name), lines \(range.lines.lowerBound) to \(last) of \(total) (without its #… the address \
-      gives all):
+      \(name), lines \(range.lines.lowerBound) to \(last) of \(total) (omit the #fragment \
+      to read the whole file):
 
-      \(part.truncated(to: FileContents.maximumText))
+      \(part.truncated(to: FileContents.maximumTextBytes))
       """ + note
   }
 }
