@@ -1,3 +1,4 @@
+import Core
 package import CoreMetrics
 package import Logging
 import ServiceLifecycle
@@ -55,7 +56,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
     // A graceful shutdown ends the loop but not a request in flight.
     await withGracefulShutdownHandler {
       while !Task.isCancelled, !Task.isShuttingDownGracefully {
-        await queue.arrived.wait()
+        try? await queue.arrived.wait()
         if !queue.isEmpty { await exportBatches() }
       }
       // Spans may have arrived before the loop started or after its last check.
@@ -70,7 +71,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
   private func exportBatches() async {
     let delivery = OTLPDelivery(configuration, logger: logger)
     while !Task.isCancelled, !Task.isShuttingDownGracefully {
-      if queue.isEmpty { await queue.arrived.wait() }
+      if queue.isEmpty { try? await queue.arrived.wait() }
       if queue.isEmpty { continue }
       await waitForBatch()
       let spans = queue.take()
@@ -84,7 +85,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
   private func waitForBatch() async {
     if Task.isShuttingDownGracefully { return }
     await withTaskGroup(of: Void.self) { group in
-      group.addTask { [queue] in await queue.batchReady.wait() }
+      group.addTask { [queue] in try? await queue.batchReady.wait() }
       group.addTask { [delay = configuration.batchDelay] in try? await Task.sleep(for: delay) }
       await group.next()
       group.cancelAll()

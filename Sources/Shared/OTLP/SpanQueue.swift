@@ -1,3 +1,4 @@
+import Core
 import Synchronization
 
 /// A bounded queue of spans awaiting export. Spans that do not fit are dropped and counted.

@@ -149,7 +149,7 @@ package struct ChromiumProcess: Sendable {
     let refused = Counter(label: "chromium_refused_connections_total")
     var settings = FilteringProxy.Configuration()
     settings.lookup = GuardedResolver(
-      addressGuard: AddressGuard().refusing(
+      addressGuard: AddressGuard().blocking(
         configuration.blockedNetworks, as: "blocked by --block-networks"))
     return try await FilteringProxy(settings, eventLoopGroup: group, logger: logger) { event in
       switch event {

@@ -1,3 +1,4 @@
+import Core
 import Coordination
 import Kubernetes
 import Logging

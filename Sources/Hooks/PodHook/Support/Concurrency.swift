@@ -14,23 +14,7 @@ func concurrentForEach<Element: Sendable>(
   }
 }
 
-/// Wakes one task that waits for work. A signal that arrives before the wait is not lost.
-struct WakeupSignal: Sendable {
-  private let isSignaled = Observed(false)
-
-  func signal() { isSignaled.update { $0 = true } }
-
-  /// Discards a pending signal.
-  func reset() { isSignaled.update { $0 = false } }
-
-  /// Waits for a signal and consumes it.
-  ///
-  /// - Throws: `CancellationError` if the task is cancelled.
-  func wait() async throws {
-    _ = try await isSignaled.first { $0 ? true : nil }
-    reset()
-  }
-
+extension WakeupSignal {
   /// Waits for a signal, or returns when `timeout` has passed.
   func wait(timeout: Duration, time: any MonotonicTime) async throws {
     guard timeout > .zero else { return }

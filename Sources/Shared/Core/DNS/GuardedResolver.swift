@@ -35,7 +35,7 @@ package struct GuardedResolver: Sendable {
   /// Returns the allowed addresses in their original order. Throws if there are none.
   package func allowedAddresses(among addresses: [IPAddress]) throws -> [IPAddress] {
     // Block this host's own addresses even if they are public: they bypass its firewall.
-    let rules = addressGuard.refusing(InterfaceAddresses.current(), as: "this host")
+    let rules = addressGuard.blocking(InterfaceAddresses.current(), as: "this host")
     var refusal: AddressGuard.BlockedAddressError?
     let reachable = addresses.filter { address in
       do throws(AddressGuard.BlockedAddressError) {

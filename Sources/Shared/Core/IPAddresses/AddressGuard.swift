@@ -26,7 +26,7 @@ package struct AddressGuard: Sendable {
   }
 
   /// Returns a guard that also blocks `ranges`. `purpose` describes them in errors.
-  package func refusing(_ ranges: [AddressRange], as purpose: String) -> Self {
+  package func blocking(_ ranges: [AddressRange], as purpose: String) -> Self {
     var other = self
     other.additionalBlocked += ranges.map { BlockedRange(range: $0, purpose: purpose) }
     return other

@@ -17,11 +17,11 @@ import Testing
 
   @Test func additionalRangesCanBeBlocked() throws {
     let own = try AddressRange(#require(IPAddress("1.1.1.1")))
-    let rules = AddressGuard().refusing([own], as: "this host")
+    let rules = AddressGuard().blocking([own], as: "this host")
     #expect(try refusal("1.1.1.1", rules)?.purpose == "this host")
     #expect(try refusal("::ffff:1.1.1.1", rules)?.purpose == "this host")
     #expect(try refusal("1.1.1.2", rules) == nil)
-    let allowing = AddressGuard(allowed: [own]).refusing([own], as: "this host")
+    let allowing = AddressGuard(allowed: [own]).blocking([own], as: "this host")
     #expect(try refusal("1.1.1.1", allowing) == nil)
   }
 

@@ -13,7 +13,7 @@ final class KeyedLock: Sendable {
     var writes = 0
     var hasConditionalWrite = false
     var isBeingSwept = false
-    var waiters: [(mode: Mode, wakeup: WakeupSignal)] = []
+    var waiters: [(mode: Mode, wakeup: OneShotSignal)] = []
 
     var isIdle: Bool { writes == 0 && !hasConditionalWrite && !isBeingSwept && waiters.isEmpty }
 
@@ -71,10 +71,10 @@ final class KeyedLock: Sendable {
   }
 
   private func acquire(_ key: ObjectKey, _ mode: Mode) async throws(ObjectStoreError) {
-    let wakeup = try entries.withLock { entries throws(ObjectStoreError) -> WakeupSignal? in
+    let wakeup = try entries.withLock { entries throws(ObjectStoreError) -> OneShotSignal? in
       if entries[key, default: Entry()].tryAcquire(mode) { return nil }
       guard entries[key]?.waiters.count != Self.maximumWaiters else { throw Self.busy }
-      let wakeup = WakeupSignal()
+      let wakeup = OneShotSignal()
       entries[key]?.waiters.append((mode, wakeup))
       return wakeup
     }

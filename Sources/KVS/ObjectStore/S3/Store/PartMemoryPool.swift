@@ -15,7 +15,7 @@ final class PartMemoryPool: Sendable {
     var reserved: [ObjectIdentifier: Int] = [:]
     var priorityPart: ObjectIdentifier?
     /// The parts that wait for more bytes, oldest first.
-    var waiters: [(part: ObjectIdentifier, bytes: Int, wakeup: WakeupSignal)] = []
+    var waiters: [(part: ObjectIdentifier, bytes: Int, wakeup: OneShotSignal)] = []
 
     /// Reserves more bytes, unless that leaves too few for the priority part.
     mutating func reserve(_ bytes: Int, for part: ObjectIdentifier) -> Bool {
@@ -62,10 +62,10 @@ final class PartMemoryPool: Sendable {
   func makeBuffer(_ bytes: ByteBuffer = ByteBuffer()) -> PartBuffer { PartBuffer(self, bytes) }
 
   fileprivate func grow(_ part: ObjectIdentifier, to bytes: Int) async throws(ObjectStoreError) {
-    let wakeup = state.withLock { state -> WakeupSignal? in
+    let wakeup = state.withLock { state -> OneShotSignal? in
       let missing = min(bytes, size) - state.reserved[part, default: 0]
       if missing <= 0 || state.reserve(missing, for: part) { return nil }
-      let wakeup = WakeupSignal()
+      let wakeup = OneShotSignal()
       state.waiters.append((part, missing, wakeup))
       return wakeup
     }

@@ -4,7 +4,7 @@ import Core
 ///
 /// The queue's owner decides the outcome under its own lock: a task that is still queued after
 /// ``wait(timeout:)`` has timed out or was cancelled.
-final class WakeupSignal: Sendable {
+final class OneShotSignal: Sendable {
   private let channel = AsyncStream.makeStream(of: Void.self)
 
   func signal() { channel.continuation.finish() }
