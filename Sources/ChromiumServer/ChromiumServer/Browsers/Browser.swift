@@ -17,6 +17,7 @@ final class Browser: Sendable {
     case cleanedUp(End)
   }
 
+  /// Why the browser is no longer running.
   enum End: Sendable, Hashable {
     /// The server stopped the browser.
     case stopped
@@ -26,7 +27,7 @@ final class Browser: Sendable {
 
   private struct State: Sendable {
     var stage = Stage.starting
-    /// The PID of the main process, which is the leader of its process session.
+    /// The PID of the main process, which leads its own POSIX session (setsid(2)).
     var leader: Int32?
     var address: DevToolsAddress?
     /// The last lines of standard error.
@@ -226,7 +227,7 @@ final class Browser: Sendable {
       variables[Environment.Key(stringLiteral: name)] = value
     }
     var options = PlatformOptions()
-    // The session ID is one of the ways to identify the browser's processes.
+    // The POSIX session ID is one of the ways to identify the browser's processes.
     options.createSession = true
     return Subprocess.Configuration(
       executable: command.executable.contains("/")

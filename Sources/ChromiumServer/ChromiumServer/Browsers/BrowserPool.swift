@@ -7,7 +7,8 @@ import ServiceKit
 import ServiceLifecycle
 import Synchronization
 
-/// Launches and supervises browsers, and keeps some prewarmed.
+/// Launches and supervises the Chromium instances that serve client sessions. It keeps some
+/// prewarmed (started and idle), so that a new session need not wait for a launch.
 final class BrowserPool: Service, CustomStringConvertible {
   private struct State {
     /// Launched, but not yet assigned to a session.

@@ -2,7 +2,7 @@ import Glibc
 import NIOPosix
 package import ServiceKit
 
-/// The directory that holds browser profiles. The server writes nowhere else.
+/// The directory that holds browser profiles, each under `b/NAME`. The server writes nowhere else.
 ///
 /// One server at a time locks it. It also identifies the files and processes that a killed server
 /// left behind, so that the next one can remove them.

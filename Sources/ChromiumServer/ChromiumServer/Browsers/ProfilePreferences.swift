@@ -1,9 +1,9 @@
 import Glibc
 
-/// The preferences that are written into a new profile.
+/// The preferences that are written into a new Chromium profile.
 ///
-/// The command rules cannot see privileged browser pages that keyboard shortcuts or built-in
-/// extensions open. The browser itself must therefore block those URLs.
+/// ``CommandRules`` checks only DevTools commands, so it cannot see privileged pages that keyboard
+/// shortcuts or built-in extensions open. The browser itself must therefore block those URLs.
 enum ProfilePreferences {
   /// Patterns for Chromium's `URLBlocklist` policy.
   private static let blocked = [

@@ -3,11 +3,12 @@ import JSON
 /// A command of the Chrome DevTools Protocol: an object with `id`, `method`, `params` and
 /// `sessionId` (https://chromedevtools.github.io/devtools-protocol/).
 struct Command: Sendable {
-  /// The depth limit is Chromium's. The session's `ByteBudget` limits the size.
+  /// The depth limit is Chromium's. `--max-command-mib` limits the size before parsing.
   static var limits: JSONDocument.Limits { .init(bytes: .max, depth: 300, values: 1 << 23) }
 
   let bytes: [UInt8]
   let id: Int?
+  /// The DevTools `sessionId`, which selects the attached page that receives the command.
   let session: String?
   let method: String
   let parameters: JSONNode?
@@ -46,6 +47,7 @@ struct Command: Sendable {
     self.bytes = bytes
   }
 
+  /// Returns the error reply that rejects this command. -32000 is JSON-RPC's "server error".
   func refused(_ reason: String) -> CommandError {
     CommandError(
       id: id, session: session, code: -32000, reason: "\(method.prefix(128)): \(reason)")
@@ -126,8 +128,8 @@ enum CommandDecision {
   /// A command inside `Target.sendMessageToTarget` is refused. This message, with a placeholder
   /// for that command, goes to the browser, and the placeholder's reply is replaced by the error.
   case rejectInTarget([UInt8])
-  /// The server creates the context itself, so that it lasts as long as the session.
+  /// The server creates the browser context itself, so that it survives a client's reconnect.
   case createContext(Command)
-  /// End the session with this reply. Nothing is sent to the browser.
+  /// End the client's use of the browser with this reply. Nothing is sent to the browser.
   case endSession(reply: String)
 }

@@ -1,7 +1,7 @@
 import JSON
 
-/// Extracts the routing fields of a command in constant memory, so that an error can be addressed
-/// to a command that is too large or too malformed to parse.
+/// Extracts the routing fields of a DevTools command (`id`, `sessionId`, `method`) in constant
+/// memory, so that a command that is too large or too malformed to parse still gets an error reply.
 ///
 /// The fields may appear in any order. The command inside `Target.sendMessageToTarget` is scanned
 /// too. The scanner does not validate JSON, so its result must never be used to allow a command.

@@ -1,6 +1,6 @@
 import JSON
 
-/// The error reply to a command that the server rejects.
+/// The error reply to a DevTools command that the server rejects. It echoes `id` and `sessionId`.
 struct CommandError: Error, Hashable {
   var id: Int?
   var session: String?

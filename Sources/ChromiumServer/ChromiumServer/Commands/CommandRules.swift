@@ -1,7 +1,7 @@
 import JSON
 
-/// Rejects or rewrites the commands with which a client could bypass the SSRF filter, open non-web
-/// URLs, or read and write the server's files.
+/// Rejects or rewrites the DevTools commands with which a client could bypass the SSRF filter, open
+/// non-web URLs, or read and write the server's files.
 struct CommandRules {
   /// The deepest nesting of `Target.sendMessageToTarget` that is allowed.
   static let maximumDepth = 4
@@ -12,7 +12,7 @@ struct CommandRules {
   private let downloads: String
   /// Where clients may name files to upload or download. Nil allows none.
   private let sharedDirectory: SharedDirectory?
-  /// Additional rules for a session in a shared browser.
+  /// Confines the client to its own browser contexts. Nil unless clients share one browser.
   private var context: ContextRules?
   private let replies: PendingReplies
 

@@ -1,6 +1,7 @@
 import Synchronization
 
-/// The contexts, targets and windows that belong to one session of a shared browser.
+/// The browser contexts (incognito-like profiles), targets (pages and workers) and windows that
+/// belong to one client session when clients share a browser (`--isolation context`).
 ///
 /// All connections of the session share it, so it survives a reconnect.
 final class ContextOwnership: Sendable {

@@ -1,15 +1,17 @@
 import JSON
 
-/// Confines a client of a shared browser to its own browser contexts.
+/// Confines a client to its own browser contexts (incognito-like profiles) when clients share one
+/// browser (`--isolation context`).
 ///
-/// Commands for its own pages are allowed, except those that affect the whole browser. Commands for
-/// the browser target must be on an allowlist.
+/// A DevTools command goes to a target: a page, or the browser itself. Commands for the client's
+/// own pages are allowed, except those that affect the whole browser. Commands for the browser
+/// target must be on an allowlist.
 struct ContextRules {
   let view: ContextView
   /// Whether the connection is to the browser target rather than to a page.
   var isBrowserTarget = true
 
-  /// Domains that reach the whole browser, even when sent to a page.
+  /// Protocol domains (method prefixes) that reach the whole browser, even when sent to a page.
   private static let browserWideDomains: Set<Substring> = [
     "Browser", "Target", "Storage", "SystemInfo", "Tracing", "Tethering", "Extensions", "PWA",
     "Memory",
@@ -173,6 +175,7 @@ struct ContextRules {
     return .forward
   }
 
+  /// Gives an allowed command a reserved ID, so that ``MessageFilter`` intercepts its reply.
   private func trackingReply(
     _ purpose: PendingReplies.Purpose, _ command: Command, _ decision: CommandDecision
   ) throws(JSONError) -> CommandDecision {

@@ -1,7 +1,8 @@
-/// What one connection to a shared browser may see: its session's contexts and the pages in them.
-/// Learned from the browser's messages.
+/// What one connection to a shared browser may see: its client's browser contexts (incognito-like
+/// profiles) and the targets (pages and workers) in them. Learned from the browser's messages.
 ///
-/// Used on the event loop of that connection.
+/// A session here is a DevTools session: an attachment to one target. "Foreign" means owned by
+/// another client. Used on the connection's event loop.
 final class ContextView {
   let replies = PendingReplies()
   let pausingConnections: PausingConnections

@@ -8,7 +8,7 @@ import Synchronization
 final class PausingConnections: Sendable {
   private let connections = Mutex<[ObjectIdentifier: ContextOwnership]>([:])
 
-  /// Registers a connection with its session's contexts. Nil removes it.
+  /// Registers a connection with the browser contexts that its client owns. Nil removes it.
   func set(_ ownership: ContextOwnership?, for connection: ObjectIdentifier) {
     connections.withLock { $0[connection] = ownership }
   }

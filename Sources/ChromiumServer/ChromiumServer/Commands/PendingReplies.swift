@@ -1,9 +1,10 @@
-/// The commands of one connection whose replies the server must read or replace.
+/// The DevTools commands of one connection whose replies the server must read or replace.
 ///
 /// Such a command goes to the browser with a random ID from a reserved range, so that no other
 /// reply can be mistaken for its reply. Used on the connection's event loop.
 final class PendingReplies {
-  /// What to do with a reply.
+  /// What a reply holds. Lists are filtered to the client's own items, and new IDs are recorded as
+  /// the client's.
   enum Purpose: Hashable {
     case contexts
     case newContext

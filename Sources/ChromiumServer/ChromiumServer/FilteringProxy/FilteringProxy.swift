@@ -6,7 +6,8 @@ import NIOPosix
 import ServiceLifecycle
 import Synchronization
 
-/// A SOCKS 5 proxy on 127.0.0.1 that prevents SSRF by connecting to public addresses only.
+/// The SOCKS 5 proxy on 127.0.0.1 that carries all browser traffic. It prevents SSRF by connecting
+/// to public addresses only.
 ///
 /// It resolves names itself and connects to the addresses that it checked, which defeats DNS
 /// rebinding. It does not authenticate clients.

@@ -9,7 +9,8 @@ import WebSocket
 
 /// Handles client requests: the `/json` discovery endpoints and WebSocket upgrades.
 ///
-/// The paths are Chromium's (https://chromedevtools.github.io/devtools-protocol/#endpoints).
+/// A session is one client's use of a browser, and may span several connections. The paths are
+/// Chromium's (https://chromedevtools.github.io/devtools-protocol/#endpoints).
 struct ChromiumService: Sendable {
   let sessions: SessionManager
   let pool: BrowserPool
@@ -28,7 +29,7 @@ struct ChromiumService: Sendable {
   /// The sender of a request.
   private struct Caller {
     let owner: SessionOwner
-    /// The session that its session name or IP address selects, if any.
+    /// The session selected by the `session` query parameter or the client's IP address, if any.
     var sessionID: String?
   }
 

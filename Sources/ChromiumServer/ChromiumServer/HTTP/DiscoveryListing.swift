@@ -12,7 +12,7 @@ struct DiscoveryListing {
   let address: PublicAddress
   /// The token from the request's query. It is repeated in URLs, because the client needs it again.
   let token: String?
-  /// Repeated in URLs for the same reason, and for load balancers that hash it.
+  /// The `session` query parameter. Repeated for the same reason, and for load balancers to hash.
   var sessionName: String?
 
   func version(_ version: BrowserVersion, browser id: String) -> [UInt8] {

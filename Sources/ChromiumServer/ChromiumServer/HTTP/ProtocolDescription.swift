@@ -3,7 +3,7 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// Fetches and caches `/json/protocol`, which is the same for all browsers.
+/// Fetches and caches `/json/protocol`, the DevTools Protocol schema that all browsers share.
 final class ProtocolDescription: Sendable {
   private enum State: Sendable {
     case unknown

@@ -1,7 +1,9 @@
 import Crypto
 
-/// Creates the IDs in WebSocket URLs, and verifies them by HMAC without storing them. A client
-/// cannot reach a session with a forged ID.
+/// Creates the IDs in `/devtools/browser/ID` and `/devtools/page/ID` URLs, and verifies them by
+/// HMAC without storing them. A client cannot reach a browser session with a forged ID.
+///
+/// An ID is 24 hexadecimal digits followed by 32 digits of signature.
 struct SessionIDSigner: Sendable {
   enum Kind: String, Sendable, CaseIterable {
     /// A browser whose session starts on the first connection.

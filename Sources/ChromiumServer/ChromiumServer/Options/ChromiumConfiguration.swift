@@ -10,6 +10,7 @@ package struct ChromiumConfiguration: Sendable {
   var dataDirectory = ""
   var sharedDirectory: String?
   var isolation = SessionManager.Isolation.browser
+  /// The number of idle browsers to keep ready.
   var prewarm = 1
   var limits = SessionLimits()
   var limitsFile: String?
@@ -23,6 +24,7 @@ package struct ChromiumConfiguration: Sendable {
   var isSandboxed = true
   var trustsForwarded = false
   var gracePeriod = Duration.seconds(25)
+  /// How long new sessions are still accepted after SIGTERM, before the grace period starts.
   var lameDuck = Duration.seconds(1)
 
   /// Logs a warning for each insecure setting.

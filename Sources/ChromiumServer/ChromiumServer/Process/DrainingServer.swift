@@ -2,7 +2,8 @@ import HTTPServer
 import ServiceKit
 import ServiceLifecycle
 
-/// Runs the HTTP server. On graceful shutdown, it stops admitting clients and drains the sessions.
+/// Runs the HTTP server. On graceful shutdown, it rejects new browser sessions and gives the
+/// running ones time to finish.
 struct DrainingServer: Service, CustomStringConvertible {
   let server: HTTPServer
   let sessions: SessionManager

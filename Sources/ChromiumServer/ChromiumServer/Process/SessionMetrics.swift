@@ -1,7 +1,7 @@
 import CoreMetrics
 import Metrics
 
-/// Metrics about sessions and rejected requests.
+/// Metrics about clients' browser sessions and rejected requests.
 struct SessionMetrics: Sendable {
   let active = Gauge(label: "chromium_sessions")
   let queue = Gauge(label: "chromium_queue_length")

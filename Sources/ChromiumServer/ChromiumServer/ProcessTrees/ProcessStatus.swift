@@ -23,6 +23,7 @@ struct ProcessStatus: Hashable {
 
   let identity: Identity
   let parent: Int32
+  /// The POSIX session ID (setsid(2)).
   let session: Int32
 
   var process: Int32 { identity.process }
@@ -36,6 +37,7 @@ struct ProcessStatus: Hashable {
     let fields = bytes[end...].split(separator: UInt8(ascii: " ")).map {
       String(decoding: $0, as: UTF8.self)
     }
+    // From the `)`: field 1 is the state, 2 the parent, 4 the session and 20 the start time.
     guard fields.count > 20, fields[1] != "Z", fields[1] != "X", let parent = Int32(fields[2]),
       let session = Int32(fields[4]), let start = UInt64(fields[20])
     else { return nil }

@@ -2,11 +2,11 @@ import CLinux
 import Core
 import Glibc
 
-/// Finds and kills all descendants of processes that were started with a marker in their
-/// environment.
+/// Finds, measures and kills all processes of a browser: the descendants of a process that was
+/// started with a marker in its environment. They are the tree's members.
 ///
 /// Orphans and daemonized processes keep the inherited marker. Processes that hide or overwrite
-/// their environment, such as sandboxed ones, are found by parent, by session ID or by argument.
+/// their environment, such as sandboxed ones, are found by parent, by POSIX session or by argument.
 package struct ProcessTree: Sendable, Hashable {
   /// The environment variable that holds the marker.
   package static let variable = "HIPPOCAMPUS_PROCESS_TREE"

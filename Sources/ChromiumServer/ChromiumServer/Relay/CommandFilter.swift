@@ -2,11 +2,11 @@ import Core
 import NIOCore
 import WebSocket
 
-/// Collects a client's frames into commands, and applies the rules before the browser gets any
-/// part of a command.
+/// Collects a client's WebSocket frames into DevTools commands, and applies ``CommandRules`` before
+/// the browser gets any part of a command.
 ///
-/// A command that does not fit into the session's budget is discarded as it arrives. Only that
-/// command fails.
+/// The large commands of a client share one memory budget (`--max-command-mib`). A command that
+/// does not fit is discarded as it arrives. Only that command fails.
 struct CommandFilter {
   enum Step {
     /// Send these complete frames to the browser.

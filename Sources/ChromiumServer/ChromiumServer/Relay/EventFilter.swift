@@ -1,8 +1,8 @@
 import NIOCore
 import WebSocket
 
-/// Selects the browser's messages that a ``MessageFilter`` must read. All others are streamed to
-/// the client without being buffered.
+/// Buffers the browser's WebSocket messages that a ``MessageFilter`` must inspect, and applies its
+/// decision. All others are streamed to the client without being buffered.
 struct EventFilter {
   enum Step {
     /// Send these bytes to the client.

@@ -1,11 +1,12 @@
 import JSON
 import WebSocket
 
-/// Removes other clients' targets from the browser's messages, and replaces the replies that are
-/// registered in ``PendingReplies``.
+/// Filters a browser's DevTools messages on their way to a client. It hides other clients' targets
+/// (pages and workers), and rewrites the replies that are registered in ``PendingReplies``.
 ///
-/// Messages of non-flat sessions, which arrive inside `Target.receivedMessageFromTarget`, get the
-/// same treatment at every depth.
+/// A session here is a DevTools session: an attachment to one target. A flat session's messages
+/// carry a `sessionId`. Those of a non-flat session arrive inside a wrapper event,
+/// `Target.receivedMessageFromTarget`, and are filtered at every depth.
 struct MessageFilter {
   enum Outcome {
     case keep
@@ -28,7 +29,7 @@ struct MessageFilter {
   private static let wrapperMessage = Array(#"","message":""#.utf8)
 
   let replies: PendingReplies
-  /// Nil if the browser is not shared.
+  /// What this client owns in a shared browser. Nil if it has a browser of its own.
   let view: ContextView?
 
   /// Whether every message can pass unread.
@@ -213,7 +214,7 @@ struct MessageFilter {
       if let id = try result.field("sessionId")?.string { view.add(browserSession: id) }
       return nil
     case .contexts:
-      // The main context stands in for the default context, which Chromium does not list.
+      // The client's main browser context stands in for the default one, which is never listed.
       return try replacing(result.field("browserContextIds"), text) { node in
         guard let id = node.string else { return false }
         return view.owns(context: id) && id != view.main

@@ -2,7 +2,8 @@ import Core
 import NIOCore
 import WebSocket
 
-/// Relays frames between a client and its browser, and filters them in both directions.
+/// Relays WebSocket frames between a DevTools client and its browser, and filters them in both
+/// directions.
 ///
 /// Both channels and the relay run on one event loop.
 final class Relay: WebSocketRelay {

@@ -1,7 +1,8 @@
 import Core
 import JSON
 
-/// A session's hold on a browser: either the whole browser, or some contexts of a shared one.
+/// The browser that a client session uses: either a whole browser, or some browser contexts
+/// (incognito-like profiles) of a shared one. The main context stands in for the default context.
 struct BrowserLease: Sendable {
   let browser: Browser
   let details: BrowserDetails

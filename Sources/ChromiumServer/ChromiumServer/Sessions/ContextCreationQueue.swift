@@ -1,10 +1,11 @@
 import JSON
 
-/// Runs a session's `Target.createBrowserContext` commands on the server's own connection to a
-/// shared browser.
+/// Runs a client session's `Target.createBrowserContext` commands on the server's own DevTools
+/// connection to a shared browser.
 ///
-/// Such a context outlives the client's connection. The server always learns its ID, even if the
-/// client disconnects before the reply, so it can dispose of the context when the session ends.
+/// Such a context (an incognito-like profile) outlives the client's connection. The server always
+/// learns its ID, even if the client disconnects before the reply, so it can dispose of the context
+/// when the session ends.
 struct ContextCreationQueue: Sendable {
   private struct Request: Sendable {
     let command: Command

@@ -1,7 +1,8 @@
 import Core
 import Synchronization
 
-/// A client's use of a browser: its lease, its connections and its timeouts.
+/// One client's use of a browser. It tracks the client's WebSocket connections and enforces the
+/// timeouts.
 final class Session: Sendable {
   /// Tells a connection to close, with a code and a reason.
   typealias CloseHandler = @Sendable (_ code: UInt16, _ reason: String) -> Void
@@ -21,6 +22,7 @@ final class Session: Sendable {
   let id: String
   let owner: SessionOwner
   let lease: BrowserLease
+  /// The memory that large DevTools commands may hold, across all connections.
   let commandBudget: ByteBudget
   let contextQueue = ContextCreationQueue()
   let startTime = ContinuousClock.now

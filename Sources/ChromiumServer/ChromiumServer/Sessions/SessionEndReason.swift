@@ -1,6 +1,6 @@
 import ServiceKit
 
-/// Why a session ended.
+/// Why a client's browser session ended.
 enum SessionEndReason: Sendable, Hashable {
   /// The last client disconnected or sent `Browser.close`.
   case left

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// A semaphore for sessions, with a bounded first-in, first-out wait queue.
+/// Limits concurrent browser sessions: a semaphore with a bounded first-in, first-out wait queue.
 final class SessionLimiter: Sendable {
   private struct Waiter {
     let id: UInt64
@@ -36,7 +36,7 @@ final class SessionLimiter: Sendable {
     for waiter in admitted { waiter.continuation.resume() }
   }
 
-  /// Waits for a slot. The caller must ``release()`` it.
+  /// Waits for a permit. The caller must ``release()`` it.
   ///
   /// - Throws: `CancellationError`, or ``SessionError`` if the queue is full or the limiter is
   ///   closed.
@@ -75,7 +75,7 @@ final class SessionLimiter: Sendable {
     }
   }
 
-  /// Waits for a slot until `deadline`.
+  /// Waits for a permit until `deadline`.
   func acquire(until deadline: ContinuousClock.Instant) async throws(SessionError) {
     let outcome = await withTaskGroup(of: Result<Void, any Error>?.self) { group in
       group.addTask { [self] in
@@ -90,7 +90,7 @@ final class SessionLimiter: Sendable {
         try? await Task.sleep(until: deadline, clock: .continuous)
         return nil
       }
-      // A slot that is granted at the deadline still counts, or it would leak.
+      // A permit that is granted at the deadline still counts, or it would leak.
       var outcome: Result<Void, any Error>?
       for await next in group {
         outcome = next ?? outcome
@@ -115,7 +115,7 @@ final class SessionLimiter: Sendable {
     for waiter in admitted { waiter.continuation.resume() }
   }
 
-  /// Grants free slots to the first waiters, and returns them.
+  /// Grants free permits to the first waiters, and returns them.
   private func admit(_ state: inout State) -> [Waiter] {
     let count = min(max(0, state.concurrency - state.active), state.waiters.count)
     guard count > 0 else { return [] }

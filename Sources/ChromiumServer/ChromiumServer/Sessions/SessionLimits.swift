@@ -1,4 +1,4 @@
-/// The limits on the number and duration of sessions. They can change at run time.
+/// The limits on the number and duration of clients' browser sessions. They can change at run time.
 package struct SessionLimits: Sendable, Hashable {
   /// The maximum number of concurrent sessions.
   package var concurrency = 10

@@ -4,7 +4,9 @@ import Logging
 import Metrics
 import ServiceLifecycle
 
-/// Starts, finds and ends sessions, and leases a browser to each.
+/// Starts, finds and ends sessions. A session is one client's use of a browser: it holds a
+/// ``BrowserLease`` for a whole browser, or for a context (an incognito-like profile) in a shared
+/// one.
 final class SessionManager: Service, CustomStringConvertible {
   /// Whether a session gets its own browser, or its own context in a shared browser.
   enum Isolation: String, CaseIterable, Sendable {
@@ -182,7 +184,7 @@ final class SessionManager: Service, CustomStringConvertible {
     state.update { [self] state -> Void in
       state.sessions[session.id] = nil
       metrics.active.record(state.sessions.count)
-      // Also under the lock: a client that waits for this ID must find the slot free.
+      // Also under the lock: a client that waits for this ID must find the permit released.
       limiter.release()
     }
     logger.info(
@@ -212,6 +214,7 @@ final class SessionManager: Service, CustomStringConvertible {
     isolation == .browser ? try pool.take() : try pool.share()
   }
 
+  /// Waits up to one second for the browser to exit, and returns whether it did.
   private func hasEnded(_ browser: Browser) async -> Bool {
     let end = try? await withDeadline(.now + .seconds(1)) { try await browser.waitUntilEnded() }
     return end != nil

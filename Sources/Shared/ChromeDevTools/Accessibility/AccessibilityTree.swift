@@ -1,6 +1,7 @@
 import JSON
 
-/// The roles, names and states of a document's nodes, from `Accessibility.getFullAXTree`.
+/// A web page as a screen reader sees it: the roles, names and states of its nodes, from the
+/// DevTools command `Accessibility.getFullAXTree`.
 struct AccessibilityTree: Sendable {
   struct Node: Sendable {
     var role: String
@@ -12,6 +13,7 @@ struct AccessibilityTree: Sendable {
     var element: Int?
     /// The URL of a link.
     var url = ""
+    /// The level of a heading.
     var level = 0
     /// States such as `checked`, `disabled` and `collapsed`.
     var states: [String] = []

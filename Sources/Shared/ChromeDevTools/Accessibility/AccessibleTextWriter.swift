@@ -1,6 +1,8 @@
 import Core
 
-/// Renders an accessibility tree as ``AccessibleText``.
+/// Renders a web page's accessibility tree as Markdown-like ``AccessibleText``.
+///
+/// Lowercase roles are WAI-ARIA's, and capitalized ones are Chromium's own.
 struct AccessibleTextWriter {
   typealias Node = AccessibilityTree.Node
 
@@ -10,7 +12,7 @@ struct AccessibleTextWriter {
   private let options: AccessibleText.Options
   /// The page's URL, used to shorten links to its fragments.
   private let url: String
-  /// The trees of frames, keyed by the element that contains each.
+  /// The trees of iframes, keyed by the DOM node ID of each `<iframe>` element.
   private let frames: [Int: AccessibilityTree]
   private var lines: TextLines
   /// The names of controls. A label with the same text is omitted.
@@ -131,6 +133,7 @@ struct AccessibleTextWriter {
     lines.outdent()
   }
 
+  /// Uses a list item's own marker, such as `1.`, instead of the default bullet.
   private mutating func setMarker(_ name: String) {
     let text = name.collapsingWhitespace
     if text.contains(where: { $0.isNumber || $0.isLetter }) { lines.setMarker(text + " ") }

@@ -1,6 +1,7 @@
 import Core
 
-/// Assembles indented lines from pieces of text, up to a size limit.
+/// The output buffer of ``AccessibleTextWriter``: it assembles indented lines from pieces of text,
+/// up to a limit in UTF-8 bytes.
 struct TextLines {
   /// The kind of a piece, which decides whether a space must separate it from the previous one.
   enum Piece {
@@ -72,6 +73,7 @@ struct TextLines {
     let remaining = limit - text.utf8.count - blank.utf8.count - start.utf8.count - 1
     guard remaining >= line.utf8.count else {
       isTruncated = true
+      // Keep the start of the line only if enough of it fits to be useful.
       if remaining > 80 { text += blank + start + line.prefix(bytes: remaining) + "\n" }
       return
     }

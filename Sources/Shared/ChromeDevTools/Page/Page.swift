@@ -124,7 +124,8 @@ package final class Page: Sendable {
       if let loader {
         try await wait(for: loader, readiness, until: deadline)
       } else {
-        // No loader means a navigation within the same document.
+        // A loader ID identifies a document load. Without one, the navigation is within the
+        // document.
         _ = try? await monitor.first(
           until: min(deadline, .now() + Self.sameDocumentTimeout), on: client.eventLoop,
           "same-document navigation"

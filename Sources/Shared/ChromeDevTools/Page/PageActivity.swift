@@ -1,6 +1,9 @@
 import JSON
 
-/// The state of a page, derived from its DevTools events.
+/// The navigation and network state of a browser tab, derived from its DevTools events.
+///
+/// A loader ID identifies one load of a document, and is also the ID of the document's own request.
+/// A navigation commits when its document replaces the previous one.
 struct PageActivity: Sendable {
   /// The ID of the main frame.
   let frame: String

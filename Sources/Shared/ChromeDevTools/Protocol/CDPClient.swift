@@ -5,7 +5,8 @@ package import WebSocket
 /// A Chrome DevTools Protocol connection to a browser or to one of its pages
 /// (https://chromedevtools.github.io/devtools-protocol/).
 ///
-/// Any number of tasks can send commands concurrently. The client does not reconnect: when the
+/// A target is the browser, a page or a worker, and a session is an attachment to one target. Any
+/// number of tasks can send commands concurrently. The client does not reconnect: when the
 /// connection ends, its sessions end and all pending commands fail.
 package final class CDPClient: Sendable {
   package let url: WebSocketURL

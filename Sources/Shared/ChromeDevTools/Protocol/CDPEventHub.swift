@@ -1,10 +1,10 @@
 import Synchronization
 
-/// The source of the events that a listener receives.
+/// The source of the DevTools events that a listener receives.
 package enum CDPScope: Sendable, Hashable {
-  /// The connection's own target.
+  /// The browser or page that the connection was opened to.
   case browser
-  /// The session with this ID.
+  /// The DevTools session (an attachment to one page) with this ID.
   case session(String)
 }
 

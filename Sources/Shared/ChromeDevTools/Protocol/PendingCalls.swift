@@ -1,7 +1,7 @@
 import JSON
 import Synchronization
 
-/// The commands that are waiting for a reply.
+/// The DevTools commands of a ``CDPClient`` that are waiting for a reply, keyed by command ID.
 final class PendingCalls: Sendable {
   typealias Call = PendingResult<JSONNode>
 
@@ -49,7 +49,7 @@ final class PendingCalls: Sendable {
       reply.mapError { CDPError(.refused(code: $0.code), "\(entry.method): \($0.message)") })
   }
 
-  /// Fails the pending calls of one session.
+  /// Fails the pending calls of one DevTools session (an attachment to one page).
   func endSession(_ session: String, _ kind: CDPError.Kind, _ reason: String) {
     let entries = state.withLock { state in
       let ended = state.entries.filter { $0.value.session == session }

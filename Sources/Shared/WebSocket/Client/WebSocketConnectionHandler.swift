@@ -1,7 +1,7 @@
 import NIOCore
 import NIOWebSocket
 
-/// Runs an open connection on its event loop: backpressure, keep-alive and the closing handshake.
+/// Runs an open WebSocket client connection: backpressure, keep-alive and the closing handshake.
 ///
 /// SwiftNIO's decoder in front of it yields the incoming frames.
 final class WebSocketConnectionHandler: ChannelInboundHandler {

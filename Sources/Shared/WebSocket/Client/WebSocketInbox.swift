@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// Buffers received messages between the event loop and the tasks that receive them.
+/// Buffers received WebSocket messages between the event loop and the tasks that receive them.
 final class WebSocketInbox: Sendable {
   /// A nil message means that the connection closed normally.
   typealias Item = Result<WebSocketMessage?, WebSocketError>
