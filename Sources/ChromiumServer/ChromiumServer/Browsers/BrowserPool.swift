@@ -110,18 +110,18 @@ final class BrowserPool: Service, CustomStringConvertible {
     _ body: (BrowserControl) async throws -> Result
   ) async throws -> Result {
     let usable = running.filter { $0.isUsable }
-    let known = usable.first { $0.details != nil } ?? usable.first
-    if let known {
+    let existing = usable.first { $0.details != nil } ?? usable.first
+    if let existing {
       do {
-        return try await Self.perform(known, body)
-      } catch  where !known.isUsable {
+        return try await Self.perform(existing, body)
+      } catch  where !existing.isUsable {
         // The browser ended with its session. Retry with a dedicated one.
         try Task.checkCancellation()
       }
     }
-    let own = try take()
-    defer { own.stop() }
-    return try await Self.perform(own, body)
+    let dedicated = try take()
+    defer { dedicated.stop() }
+    return try await Self.perform(dedicated, body)
   }
 
   private static func perform<Result>(

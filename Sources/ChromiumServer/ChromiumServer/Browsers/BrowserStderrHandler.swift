@@ -17,7 +17,7 @@ final class BrowserStderrHandler: ChannelInboundHandler, Sendable {
 
   private static let maximumLineBytes = 2048
   /// The prefix of the line that carries the address.
-  private static let announcement = "DevTools listening on "
+  private static let addressPrefix = "DevTools listening on "
 
   private let listener: Listener
   private let line: NIOLoopBoundBox<[UInt8]>
@@ -62,8 +62,8 @@ final class BrowserStderrHandler: ChannelInboundHandler, Sendable {
       }
       let text = String(decoding: line.value, as: UTF8.self)
       line.value.removeAll(keepingCapacity: true)
-      if text.hasPrefix(Self.announcement),
-        let address = DevToolsAddress(url: text.dropFirst(Self.announcement.count))
+      if text.hasPrefix(Self.addressPrefix),
+        let address = DevToolsAddress(url: text.dropFirst(Self.addressPrefix.count))
       {
         listener.address(address)
       } else if !text.allSatisfy(\.isWhitespace) {

@@ -60,9 +60,9 @@ package final class DataDirectory: Sendable {
   /// Creates the directories and the initial profile of one browser.
   func make(_ name: String) throws(FatalError) -> ChromiumCommand.Directories {
     let directories = directories(name)
-    for place in directories.all {
-      Self.make(place)
-      guard access(place, W_OK) == 0 else { throw Self.failure(place, "cannot be created") }
+    for directory in directories.all {
+      Self.make(directory)
+      guard access(directory, W_OK) == 0 else { throw Self.failure(directory, "cannot be created") }
     }
     guard ProfilePreferences.write(to: directories.profile) else {
       throw Self.failure(directories.profile, "cannot be written to")
@@ -87,8 +87,8 @@ package final class DataDirectory: Sendable {
     }
   }
 
-  private static func failure(_ path: String, _ what: String) -> FatalError {
+  private static func failure(_ path: String, _ problem: String) -> FatalError {
     let reason = String(cString: strerror(errno)).lowercased()
-    return FatalError("--data-dir: \(path) \(what): \(reason)")
+    return FatalError("--data-dir: \(path) \(problem): \(reason)")
   }
 }

@@ -22,7 +22,7 @@ struct Command: Sendable {
   /// - Returns: Nil if it has no method. The browser reports that error itself.
   /// - Throws: If the message is invalid or ambiguous.
   init?(parsing bytes: [UInt8]) throws(CommandError) {
-    var refusal = CommandError(code: -32700, reason: "Message must be a valid JSON object")
+    var parseError = CommandError(code: -32700, reason: "Message must be a valid JSON object")
     let method: JSONNode?
     do throws(JSONError) {
       root = try JSONDocument(parsing: bytes, limits: Self.limits).root
@@ -30,19 +30,19 @@ struct Command: Sendable {
       id = try root.field("id")?.integer
       // Chromium treats an empty session ID as none.
       session = try root.field("sessionId")?.string.flatMap { $0.isEmpty ? nil : $0 }
-      (refusal.id, refusal.session) = (id, session)
+      (parseError.id, parseError.session) = (id, session)
       method = try root.field("method")
       parameters = try root.field("params")
     } catch {
       let envelope = CommandEnvelope()
       bytes.withUnsafeBytes { envelope.scan($0) }
-      (refusal.id, refusal.session) = (envelope.id, envelope.session)
-      refusal.reason += ": \(error)"
-      throw refusal
+      (parseError.id, parseError.session) = (envelope.id, envelope.session)
+      parseError.reason += ": \(error)"
+      throw parseError
     }
-    guard root.isObject else { throw refusal }
+    guard root.isObject else { throw parseError }
     guard let method else { return nil }
-    guard let name = method.string else { throw refusal }
+    guard let name = method.string else { throw parseError }
     self.method = name
     self.bytes = bytes
   }

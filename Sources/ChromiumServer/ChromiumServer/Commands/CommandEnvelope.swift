@@ -111,8 +111,8 @@ final class CommandEnvelope {
       escape = .absent
       // The escapes with letters stand for control characters, which count as white space.
       append("bfnrt".utf8.contains(byte) ? UInt8(ascii: " ") : byte)
-    case .unicode(let digits, let known):
-      let value = known << 4 | UInt32(Character(Unicode.Scalar(byte)).hexDigitValue ?? 0)
+    case .unicode(let digits, let partial):
+      let value = partial << 4 | UInt32(Character(Unicode.Scalar(byte)).hexDigitValue ?? 0)
       escape = digits < 3 ? .unicode(digits: digits + 1, value: value) : .absent
       // Routing fields are ASCII.
       if digits == 3 { append(value < 0x80 ? UInt8(value) : UInt8(ascii: "?")) }

@@ -62,8 +62,8 @@ struct CommandRules {
   ) -> CommandDecision {
     let command: Command
     do throws(CommandError) {
-      guard let known = try Command(parsing: message) else { return .forward }
-      command = known
+      guard let parsed = try Command(parsing: message) else { return .forward }
+      command = parsed
     } catch {
       return .reject(error)
     }
@@ -129,8 +129,8 @@ struct CommandRules {
       node.string.flatMap { sharedDirectory?.contains($0) } ?? false
     }
     if areShared { return .forward }
-    let place = sharedDirectory.map { "outside \($0.path)" } ?? "on the server"
-    return .reject(command.refused("pages may not access files \(place)"))
+    let location = sharedDirectory.map { "outside \($0.path)" } ?? "on the server"
+    return .reject(command.refused("pages may not access files \(location)"))
   }
 
   /// Applies the rules to the command inside `Target.sendMessageToTarget`.
@@ -156,9 +156,9 @@ struct CommandRules {
     case .createContext: return .reject(command.refused("Not allowed"))
     case .rewrite(let inner): return .rewrite(try wrapping(inner))
     case .rejectInTarget(let inner): return .rejectInTarget(try wrapping(inner))
-    case .reject(let refusal):
-      guard let inner = placeholder(for: refusal) else {
-        return .reject(command.refused(refusal.reason))
+    case .reject(let rejection):
+      guard let inner = placeholder(for: rejection) else {
+        return .reject(command.refused(rejection.reason))
       }
       return .rejectInTarget(try wrapping(inner))
     }
@@ -167,15 +167,15 @@ struct CommandRules {
   /// Returns a harmless command whose reply becomes the error, or nil if too many are pending.
   ///
   /// Chromium then checks the recipient and wraps the reply exactly as it wraps its own errors.
-  private func placeholder(for refusal: CommandError) -> [UInt8]? {
-    let reason = String(decoding: refusal.reason.utf8.prefix(512), as: UTF8.self)
-    guard let id = replies.add(.refusal(code: refusal.code, reason: reason), client: refusal.id)
+  private func placeholder(for rejection: CommandError) -> [UInt8]? {
+    let reason = String(decoding: rejection.reason.utf8.prefix(512), as: UTF8.self)
+    guard let id = replies.add(.refusal(code: rejection.code, reason: reason), client: rejection.id)
     else { return nil }
     var writer = JSONWriter()
     writer.object { writer in
       writer.field("id", id)
       writer.field("method", "Browser.getVersion")
-      if let session = refusal.session { writer.field("sessionId", session) }
+      if let session = rejection.session { writer.field("sessionId", session) }
     }
     return writer.bytes
   }

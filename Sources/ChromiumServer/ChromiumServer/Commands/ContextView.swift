@@ -8,7 +8,7 @@ final class ContextView {
   let pausingConnections: PausingConnections
   private let ownership: ContextOwnership
   /// Targets and sessions of other clients that the browser has reported on this connection.
-  private var foreign: Set<String> = []
+  private var foreignTargets: Set<String> = []
   private var foreignSessions: Set<String> = []
   /// Sessions that are attached to the browser itself.
   private var browserSessions: Set<String> = []
@@ -31,7 +31,7 @@ final class ContextView {
 
   /// Whether the client holds so many objects that it must be disconnected.
   var isTooLarge: Bool {
-    ownership.count + foreign.count + foreignSessions.count + browserSessions.count > 100_000
+    ownership.count + foreignTargets.count + foreignSessions.count + browserSessions.count > 100_000
   }
 
   // MARK: Contexts and windows
@@ -45,20 +45,20 @@ final class ContextView {
   // MARK: Targets
 
   func owns(target: String) -> Bool { ownership.contains(.target(target)) }
-  func isForeign(target: String) -> Bool { foreign.contains(target) }
+  func isForeign(target: String) -> Bool { foreignTargets.contains(target) }
   func add(target: String) { ownership.insert(.target(target)) }
 
   /// Records the owner of a target, and returns whether it is this client.
-  func note(target: String, context: String?) -> Bool {
+  func recordOwner(target: String, context: String?) -> Bool {
     if let context, owns(context: context) { add(target: target) }
     let isOwn = owns(target: target)
-    if !isOwn { foreign.insert(target) }
+    if !isOwn { foreignTargets.insert(target) }
     return isOwn
   }
 
   func remove(target: String) {
     ownership.remove(.target(target))
-    foreign.remove(target)
+    foreignTargets.remove(target)
   }
 
   // MARK: Sessions

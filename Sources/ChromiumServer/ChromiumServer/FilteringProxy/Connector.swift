@@ -39,9 +39,9 @@ struct Connector {
       return eventLoop.makeFailedFuture(NameResolutionError(reason: "the lookup returned nothing"))
     }
     let rest = addresses.dropFirst()
-    let left = max(deadline - .now(), .milliseconds(1))
+    let remaining = max(deadline - .now(), .milliseconds(1))
     let attempt = ClientBootstrap(group: eventLoop)
-      .connectTimeout(rest.isEmpty ? left : .nanoseconds(left.nanoseconds / 2))
+      .connectTimeout(rest.isEmpty ? remaining : .nanoseconds(remaining.nanoseconds / 2))
       .channelOption(.autoRead, value: false)
       .channelOption(.allowRemoteHalfClosure, value: true)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
@@ -58,15 +58,15 @@ struct Connector {
 struct ConnectFailure {
   let reply: SOCKSServerReply
   let reason: String
-  let isRefusal: Bool
+  let isBlocked: Bool
 
   init(_ error: any Error) {
-    isRefusal = error is AddressGuard.BlockedAddressError
+    isBlocked = error is AddressGuard.BlockedAddressError
     switch error {
-    case let refusal as AddressGuard.BlockedAddressError:
-      (reply, reason) = (.notAllowed, refusal.description)
-    case let unknown as NameResolutionError:
-      (reply, reason) = (.hostUnreachable, unknown.description)
+    case let blocked as AddressGuard.BlockedAddressError:
+      (reply, reason) = (.notAllowed, blocked.description)
+    case let unresolved as NameResolutionError:
+      (reply, reason) = (.hostUnreachable, unresolved.description)
     case let failure as NIOConnectionError:
       let first = failure.connectionErrors.first?.error
       (reply, reason) = Self.describe(first ?? failure)

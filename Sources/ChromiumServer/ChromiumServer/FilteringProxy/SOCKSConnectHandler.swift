@@ -26,7 +26,7 @@ final class SOCKSConnectHandler: ChannelInboundHandler, RemovableChannelHandler 
   func handlerAdded(context: ChannelHandlerContext) {
     // Bounds `earlyData`: nothing more is read until the tunnel exists.
     try? context.channel.syncOptions?.setOption(.autoRead, value: false)
-    // Wait until the SOCKS codec has left the pipeline: a refusal can be written immediately, and
+    // Wait until the SOCKS codec has left the pipeline: an error can be written immediately, and
     // the codec does not accept raw bytes.
     context.eventLoop.assumeIsolated().execute { self.connect(context) }
   }
@@ -53,7 +53,7 @@ final class SOCKSConnectHandler: ChannelInboundHandler, RemovableChannelHandler 
 
   private func reject(_ failure: ConnectFailure, _ context: ChannelHandlerContext) {
     onEvent(
-      failure.isRefusal
+      failure.isBlocked
         ? .refused("\(destination)", reason: failure.reason)
         : .failed("\(destination)", reason: failure.reason))
     guard context.channel.isActive else { return }

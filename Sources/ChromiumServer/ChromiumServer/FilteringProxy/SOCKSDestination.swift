@@ -18,7 +18,7 @@ struct SOCKSDestination: Hashable, Sendable, CustomStringConvertible {
     let name: String
     switch address {
     case .address(let socket): (name, port) = (socket.ipAddress ?? "", socket.port ?? 0)
-    case .domain(let domain, let number): (name, port) = (domain, number)
+    case .domain(let domain, let domainPort): (name, port) = (domain, domainPort)
     }
     guard !name.isEmpty, name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else { return nil }
     // Browsers send IP literals as domain names too.

@@ -37,7 +37,7 @@ struct ChromiumService: Sendable {
     let target = RequestTarget(exchange.request.uri)
     do throws(RequestError) {
       let address = PublicAddress(
-        exchange.request.headers, isForwarded: trustsForwarded, fallback: authority)
+        exchange.request.headers, trustsForwarded: trustsForwarded, fallback: authority)
       let caller = try identify(
         exchange.request.headers, target,
         ip: address.forwardedClient ?? exchange.channel.remoteAddress?.ipAddress)
@@ -84,8 +84,8 @@ struct ChromiumService: Sendable {
       return nil
     }
     var token = target.token
-    if let field = headers.first(name: "authorization") {
-      let halves = field.split(separator: " ", maxSplits: 1)
+    if let authorization = headers.first(name: "authorization") {
+      let halves = authorization.split(separator: " ", maxSplits: 1)
       if halves.count == 2, halves[0].lowercased() == "bearer" { token = String(halves[1]) }
     }
     guard let token else {
@@ -257,10 +257,10 @@ struct ChromiumService: Sendable {
       // No Origin header is sent, because the browser would reject it.
       let channel = try await WebSocketChannel.open(
         to: session.lease.details.address.url(path: destination.path), on: eventLoop)
-      try join(exchange, channel, destination, key)
+      try startRelay(exchange, channel, destination, key)
     } catch {
       session.detach(destination.connectionID)
-      if let refusal = error as? RequestError { throw refusal }
+      if let rejection = error as? RequestError { throw rejection }
       if error is HTTPServerError { throw RequestError(.cancelled) }
       // The message alone: the description would reveal the browser's internal address.
       let reason = (error as? WebSocketError)?.message ?? "\(error)"
@@ -269,7 +269,7 @@ struct ChromiumService: Sendable {
   }
 
   /// Starts the relay. Must be called on the event loop of both channels.
-  private func join(
+  private func startRelay(
     _ exchange: HTTPExchange, _ browser: WebSocketChannel, _ destination: Destination, _ key: String
   ) throws {
     let session = destination.session
@@ -277,7 +277,7 @@ struct ChromiumService: Sendable {
       session: session, isBrowserTarget: destination.isBrowserTarget,
       rules: rules.rules(for: session.lease, isBrowserTarget: destination.isBrowserTarget),
       eventLoop: exchange.channel.eventLoop,
-      onRefusal: { [metrics] in metrics.refusedCommands.increment() })
+      onRejectedCommand: { [metrics] in metrics.refusedCommands.increment() })
     let eventLoop = exchange.channel.eventLoop
     let bound = NIOLoopBound(relay, eventLoop: eventLoop)
     let connectionID = destination.connectionID

@@ -9,12 +9,12 @@ struct PublicAddress: Hashable {
   /// The client's address according to a trusted proxy.
   var forwardedClient: String?
 
-  /// - Parameter isForwarded: Whether to trust `Forwarded` (RFC 7239) and `X-Forwarded-*`. Clients
+  /// - Parameter trustsForwarded: Whether to use `Forwarded` (RFC 7239) and `X-Forwarded-*`. Clients
   ///   can forge them unless a proxy overwrites them.
-  init(_ headers: HTTPHeaders, isForwarded: Bool, fallback: String) {
+  init(_ headers: HTTPHeaders, trustsForwarded: Bool, fallback: String) {
     let hostHeader = headers.first(name: "host") ?? ""
     authority = Self.isAuthority(hostHeader) ? hostHeader : fallback
-    guard isForwarded else { return }
+    guard trustsForwarded else { return }
     // The first value describes the client's original request.
     func first(_ name: String) -> String? {
       headers[canonicalForm: name].first.map { String($0) }

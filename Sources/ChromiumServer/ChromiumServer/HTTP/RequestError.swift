@@ -43,8 +43,8 @@ struct RequestError: Error {
       }
   }
 
-  init(_ refusal: SessionError) {
-    switch refusal {
+  init(_ error: SessionError) {
+    switch error {
     case .full:
       self.init(.tooManyRequests, "all sessions are in use and the queue is full")
       retryAfter = 1

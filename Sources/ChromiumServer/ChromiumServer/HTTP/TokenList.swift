@@ -14,7 +14,7 @@ struct TokenList: Sendable {
 
   init(parsing bytes: [UInt8]) throws(ParseError) {
     var digests: [[UInt8]] = []
-    for (number, line) in bytes.split(
+    for (lineIndex, line) in bytes.split(
       separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false
     ).enumerated() {
       let isBlank: (UInt8) -> Bool = { $0 == 0x20 || $0 == 0x09 || $0 == 0x0d }
@@ -22,7 +22,7 @@ struct TokenList: Sendable {
       if token.isEmpty || token.first == UInt8(ascii: "#") { continue }
       guard token.allSatisfy({ (0x21...0x7e).contains($0) }) else {
         throw ParseError(
-          description: "line \(number + 1): a token may contain only visible ASCII characters")
+          description: "line \(lineIndex + 1): a token may contain only visible ASCII characters")
       }
       digests.append(Array(SHA256.hash(data: token)))
     }
@@ -36,11 +36,11 @@ struct TokenList: Sendable {
   /// Compares the token's digest with every known digest in constant time.
   func contains(_ token: String) -> Bool {
     let digest = Array(SHA256.hash(data: Array(token.utf8)))
-    var isKnown = false
-    for known in digests {
-      let difference = zip(known, digest).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) }
-      if difference == 0 { isKnown = true }
+    var isAllowed = false
+    for allowed in digests {
+      let difference = zip(allowed, digest).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) }
+      if difference == 0 { isAllowed = true }
     }
-    return isKnown
+    return isAllowed
   }
 }

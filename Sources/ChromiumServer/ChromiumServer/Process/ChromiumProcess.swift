@@ -11,7 +11,7 @@ package struct ChromiumProcess: Sendable {
   /// The bound address, with the actual port if port 0 was requested.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
-  private let parts: [ServiceRunner.Entry]
+  private let services: [ServiceRunner.Entry]
   private let readiness: Readiness
   private let configuration: ChromiumConfiguration
   private let logger: Logger
@@ -78,23 +78,23 @@ package struct ChromiumProcess: Sendable {
       descriptor: descriptor, limits: Self.serverLimits, eventLoopGroup: eventLoopGroup,
       logger: logger, respond: service.respond)
 
-    var parts: [ServiceRunner.Entry] = [.init(reaper)]
-    if let proxy { parts.append(.init(proxy, name: "filtering proxy")) }
-    if let tokens { parts.append(.init(tokens)) }
-    if let limitsFile { parts.append(.init(limitsFile)) }
-    parts.append(
+    var services: [ServiceRunner.Entry] = [.init(reaper)]
+    if let proxy { services.append(.init(proxy, name: "filtering proxy")) }
+    if let tokens { services.append(.init(tokens)) }
+    if let limitsFile { services.append(.init(limitsFile)) }
+    services.append(
       .init(
         ReloadOnSignal {
           tokens?.refresh()
           limitsFile?.refresh()
         }))
-    parts += [.init(monitor), .init(pool), .init(check), .init(sessions)]
-    parts.append(
+    services += [.init(monitor), .init(pool), .init(check), .init(sessions)]
+    services.append(
       .init(
         DrainingServer(
           server: server, sessions: sessions,
           timeout: max(.zero, configuration.gracePeriod - Self.shutdownMargin))))
-    self.parts = parts
+    self.services = services
     address = socket.address
     monitorAddress = monitor.address
     self.readiness = readiness
@@ -111,7 +111,7 @@ package struct ChromiumProcess: Sendable {
         "isolation": "\(configuration.isolation.rawValue)",
       ])
     try await ServiceRunner(
-      parts, readiness: readiness, lameDuck: configuration.lameDuck,
+      services, readiness: readiness, lameDuck: configuration.lameDuck,
       grace: configuration.gracePeriod, logger: logger
     ).run()
   }

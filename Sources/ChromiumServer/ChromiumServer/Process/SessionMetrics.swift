@@ -24,7 +24,7 @@ struct SessionMetrics: Sendable {
       })
   }
 
-  func count(_ refusal: RequestError) {
-    if let cause = refusal.cause { refusedClients[cause]?.increment() }
+  func count(_ error: RequestError) {
+    if let cause = error.cause { refusedClients[cause]?.increment() }
   }
 }

@@ -44,12 +44,12 @@ package struct ProcessTree: Sendable, Hashable {
     let deadline = ContinuousClock.now + limit
     var backoff = Backoff(.milliseconds(1) ... .milliseconds(50))
     // Remember members, since they may become unrecognizable once their parents are dead.
-    var known: Set<ProcessStatus.Identity> = []
+    var seenMembers: Set<ProcessStatus.Identity> = []
     while true {
       let statuses = ProcessStatus.all()
       let found = members(among: statuses, leader: leader)
-      known.formUnion(found.map(\.identity))
-      let survivors = statuses.filter { known.contains($0.identity) }
+      seenMembers.formUnion(found.map(\.identity))
+      let survivors = statuses.filter { seenMembers.contains($0.identity) }
       for member in survivors { member.identity.kill() }
       // When cancelled, make one pass without waiting.
       guard !survivors.isEmpty, .now < deadline, (try? await Task.sleep(for: backoff.next())) != nil

@@ -102,7 +102,7 @@ struct CommandFilter {
     switch decision {
     case .forward: step = .pass(.textFrame(message, sentBy: .client))
     case .rewrite(let changed): step = .pass(.textFrame(changed, sentBy: .client))
-    case .reject(let refusal): step = .reply(refusal)
+    case .reject(let rejection): step = .reply(rejection)
     case .rejectInTarget(let changed): step = .substitute(.textFrame(changed, sentBy: .client))
     case .createContext(let command): step = .createContext(command)
     case .endSession(let reply): step = .endSession(reply: reply)

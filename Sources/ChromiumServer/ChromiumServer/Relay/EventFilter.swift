@@ -34,7 +34,7 @@ struct EventFilter {
       if head.opcode.isControl { return [.pass(bytes)] }
       switch message {
       case .streaming: return [.pass(bytes)]
-      case .none where filter.isIdle:
+      case .none where filter.passesEverything:
         message = .streaming
         return [.pass(bytes)]
       case .none: message = .buffering(raw: bytes, text: [])

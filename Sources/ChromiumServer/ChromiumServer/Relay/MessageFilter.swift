@@ -33,7 +33,7 @@ struct MessageFilter {
   let view: ContextView?
 
   /// Whether every message can pass unread.
-  var isIdle: Bool { view == nil && replies.isEmpty }
+  var passesEverything: Bool { view == nil && replies.isEmpty }
 
   /// Returns whether a message that starts with `text` must be passed to ``read(_:)``.
   ///
@@ -91,8 +91,8 @@ struct MessageFilter {
     // In a shared browser, this is the reply to one of the server's own commands.
     guard let (purpose, client) = replies.take(id) else { return view == nil ? .keep : .drop }
     if case .refusal(let code, let reason) = purpose {
-      let refusal = CommandError(id: client, session: parentSession, code: code, reason: reason)
-      return .replace(Array(refusal.reply.utf8))
+      let rejection = CommandError(id: client, session: parentSession, code: code, reason: reason)
+      return .replace(Array(rejection.reply.utf8))
     }
     guard let client else { return .drop }
     do throws(JSONError) {
@@ -144,7 +144,7 @@ struct MessageFilter {
         return .keep
       }
       let context = (try? information?.field("browserContextId"))?.string
-      if view.note(target: target, context: context) { return .keep }
+      if view.recordOwner(target: target, context: context) { return .keep }
       guard method == "Target.attachedToTarget", let session else { return .drop }
       view.addForeign(session: session)
       let detach = command("Target.detachFromTarget", ["sessionId": session], on: parentSession)
@@ -222,7 +222,7 @@ struct MessageFilter {
     case .targets:
       return try replacing(result.field("targetInfos"), text) { node in
         guard let id = (try? node.field("targetId"))?.string else { return false }
-        return view.note(target: id, context: (try? node.field("browserContextId"))?.string)
+        return view.recordOwner(target: id, context: (try? node.field("browserContextId"))?.string)
       }
     }
   }

@@ -19,7 +19,7 @@ final class Relay: WebSocketRelay {
   /// Whether the connection is to the browser target rather than to a page.
   private let isBrowserTarget: Bool
   private let eventLoop: any EventLoop
-  private let onRefusal: () -> Void
+  private let onRejectedCommand: () -> Void
   private var client: RelayChannel?
   private var browser: RelayChannel?
 
@@ -41,12 +41,12 @@ final class Relay: WebSocketRelay {
 
   init(
     session: Session, isBrowserTarget: Bool, rules: CommandRules, eventLoop: any EventLoop,
-    onRefusal: @escaping () -> Void
+    onRejectedCommand: @escaping () -> Void
   ) {
     self.session = session
     self.isBrowserTarget = isBrowserTarget
     self.eventLoop = eventLoop
-    self.onRefusal = onRefusal
+    self.onRejectedCommand = onRejectedCommand
     commands = CommandFilter(rules, budget: session.commandBudget)
     events = EventFilter(rules.filter)
   }
@@ -128,11 +128,11 @@ final class Relay: WebSocketRelay {
   private func handle(_ step: CommandFilter.Step) {
     switch step {
     case .pass(let bytes): browser?.write(bytes)
-    case .reply(let refusal):
-      onRefusal()
-      sendReply(refusal.reply)
+    case .reply(let rejection):
+      onRejectedCommand()
+      sendReply(rejection.reply)
     case .substitute(let bytes):
-      onRefusal()
+      onRejectedCommand()
       browser?.write(bytes)
     case .createContext(let command): createContext(command)
     case .endSession(let reply):

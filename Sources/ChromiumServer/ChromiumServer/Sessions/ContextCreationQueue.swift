@@ -31,14 +31,14 @@ struct ContextCreationQueue: Sendable {
     reply(command.refused("too many contexts are being created at once").reply)
   }
 
-  /// Makes ``run(in:hasEnded:)`` return.
+  /// Makes ``run(in:isSessionOver:)`` return.
   func finish() { queue.finish() }
 
   /// Runs the commands one at a time, until ``finish()`` or cancellation.
   ///
-  /// - Parameter hasEnded: Whether the session has ended. Queued commands are then dropped.
-  func run(in lease: BrowserLease, hasEnded: @Sendable () -> Bool) async {
-    for await request in requests where !hasEnded() {
+  /// - Parameter isSessionOver: Whether the session has ended. Queued commands are then dropped.
+  func run(in lease: BrowserLease, isSessionOver: @Sendable () -> Bool) async {
+    for await request in requests where !isSessionOver() {
       let command = request.command
       do {
         let id = try await lease.newContext(Self.parameters(of: command))

@@ -10,7 +10,7 @@ final class Session: Sendable {
   struct State: Sendable {
     /// The value is nil while a connection's handshake is in progress.
     var connections: [Int: CloseHandler?] = [:]
-    var lastConnection = 0
+    var lastConnectionID = 0
     /// Whether a handshake has ever succeeded.
     var wasConnected = false
     /// When a connection was last added or removed, or the session started.
@@ -55,10 +55,10 @@ final class Session: Sendable {
   func reserve() -> Int? {
     state.update { state in
       guard state.end == nil else { return nil }
-      state.lastConnection += 1
-      state.connections.updateValue(nil, forKey: state.lastConnection)
+      state.lastConnectionID += 1
+      state.connections.updateValue(nil, forKey: state.lastConnectionID)
       state.lastChange = .now
-      return state.lastConnection
+      return state.lastConnectionID
     }
   }
 
@@ -103,10 +103,10 @@ final class Session: Sendable {
   /// - Parameter limits: Changes apply to the running session.
   func supervise(_ limits: Observed<SessionLimits>) async -> SessionEndReason {
     while end == nil {
-      let known = limits.current
+      let currentLimits = limits.current
       // Decided under the lock, so that a client that returns at the last moment is not cut off.
       let (deadline, snapshot) = state.update { [self] state -> (ContinuousClock.Instant, State) in
-        let (deadline, reason) = nextDeadline(state, known)
+        let (deadline, reason) = nextDeadline(state, currentLimits)
         if deadline <= .now, state.end == nil { state.end = reason }
         return (deadline, state)
       }
@@ -118,7 +118,7 @@ final class Session: Sendable {
             state.end != nil || state.lastChange != snapshot.lastChange ? true : nil
           }
         }
-        group.addTask { _ = try? await limits.first { $0 == known ? nil : $0 } }
+        group.addTask { _ = try? await limits.first { $0 == currentLimits ? nil : $0 } }
         group.addTask { [self] in await waitForCrash() }
         await group.next()
         group.cancelAll()
@@ -155,7 +155,7 @@ final class Session: Sendable {
     } else {
       inactivity = (state.lastChange + limits.connectTimeout, .neverConnected)
     }
-    let lifetime = (startTime + limits.sessionTimeout, SessionEndReason.sessionTimeout)
-    return inactivity.0 < lifetime.0 ? inactivity : lifetime
+    let expiry = (startTime + limits.sessionTimeout, SessionEndReason.sessionTimeout)
+    return inactivity.0 < expiry.0 ? inactivity : expiry
   }
 }

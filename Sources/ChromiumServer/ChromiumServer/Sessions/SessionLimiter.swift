@@ -29,11 +29,11 @@ final class SessionLimiter: Sendable {
 
   /// Changes the limits. Lowering them evicts neither active nor queued clients.
   func update(concurrency: Int, queue: Int) {
-    let admitted = state.withLock { state in
+    let granted = state.withLock { state in
       (state.concurrency, state.queue) = (concurrency, queue)
-      return admit(&state)
+      return grantPermits(&state)
     }
-    for waiter in admitted { waiter.continuation.resume() }
+    for waiter in granted { waiter.continuation.resume() }
   }
 
   /// Waits for a permit. The caller must ``release()`` it.
@@ -100,35 +100,35 @@ final class SessionLimiter: Sendable {
     }
     do {
       try outcome?.get()
-    } catch let refusal as SessionError {
-      throw refusal
+    } catch let sessionError as SessionError {
+      throw sessionError
     } catch {
       throw Task.isCancelled ? .cancelled : .queueTimeout
     }
   }
 
   func release() {
-    let admitted = state.withLock { state in
+    let granted = state.withLock { state in
       state.active -= 1
-      return admit(&state)
+      return grantPermits(&state)
     }
-    for waiter in admitted { waiter.continuation.resume() }
+    for waiter in granted { waiter.continuation.resume() }
   }
 
   /// Grants free permits to the first waiters, and returns them.
-  private func admit(_ state: inout State) -> [Waiter] {
+  private func grantPermits(_ state: inout State) -> [Waiter] {
     let count = min(max(0, state.concurrency - state.active), state.waiters.count)
     guard count > 0 else { return [] }
     state.active += count
-    let admitted = Array(state.waiters.prefix(count))
+    let granted = Array(state.waiters.prefix(count))
     state.waiters.removeFirst(count)
     onQueueLength(state.waiters.count)
-    return admitted
+    return granted
   }
 
   /// Rejects all queued and future callers.
   func close() {
-    let refused = state.withLock { state in
+    let rejected = state.withLock { state in
       state.isClosed = true
       defer {
         state.waiters = []
@@ -136,7 +136,7 @@ final class SessionLimiter: Sendable {
       }
       return state.waiters
     }
-    for waiter in refused { waiter.continuation.resume(throwing: SessionError.stopping) }
+    for waiter in rejected { waiter.continuation.resume(throwing: SessionError.stopping) }
   }
 }
 

@@ -67,10 +67,10 @@ final class SessionManager: Service, CustomStringConvertible {
   }
 
   private func followLimits() async {
-    var known = limits.current
-    while let new = try? await limits.first(where: { [known] in $0 == known ? nil : $0 }) {
+    var applied = limits.current
+    while let new = try? await limits.first(where: { [applied] in $0 == applied ? nil : $0 }) {
       limiter.update(concurrency: new.concurrency, queue: new.queue)
-      known = new
+      applied = new
     }
   }
 
@@ -100,7 +100,7 @@ final class SessionManager: Service, CustomStringConvertible {
   func findOrStart(id: String, owner: SessionOwner) async throws(SessionError) -> Session {
     let start = ContinuousClock.now
     while true {
-      let (known, isFirst) = state.update { state -> (Session?, Bool) in
+      let (existing, isFirst) = state.update { state -> (Session?, Bool) in
         if let session = state.sessions[id] { return (session, false) }
         return (nil, state.starting.insert(id).inserted)
       }
@@ -108,9 +108,9 @@ final class SessionManager: Service, CustomStringConvertible {
         defer { state.update { state -> Void in _ = state.starting.remove(id) } }
         return try await begin(id: id, owner: owner, queuedAt: start)
       }
-      if let known, known.end == nil {
-        guard known.owner == owner else { throw .otherOwner }
-        return known
+      if let existing, existing.end == nil {
+        guard existing.owner == owner else { throw .otherOwner }
+        return existing
       }
       // Another request is starting the session, or its predecessor is being cleaned up.
       do {
@@ -176,7 +176,7 @@ final class SessionManager: Service, CustomStringConvertible {
     await contexts
     if isolation == .browser { metrics.memory.record(session.lease.browser.memory()) }
     // Wait for the crashed browser's exit status. Stopping it now would hide the reason.
-    if case .crashed = end { _ = await hasEnded(session.lease.browser) }
+    if case .crashed = end { _ = await exitsShortly(session.lease.browser) }
     // If this task is cancelled, the pool's shutdown finishes the cleanup.
     await releaseLease(session.lease)
     metrics.ended[end.name]?.increment()
@@ -204,7 +204,7 @@ final class SessionManager: Service, CustomStringConvertible {
       return try await acquireLease(in: browser)
     } catch {
       // Retry once if the browser had died unnoticed. A failed launch is not retried.
-      guard wasReady || isolation == .context, case .noBrowser = error, await hasEnded(browser)
+      guard wasReady || isolation == .context, case .noBrowser = error, await exitsShortly(browser)
       else { throw error }
       return try await acquireLease(in: acquireBrowser())
     }
@@ -215,7 +215,7 @@ final class SessionManager: Service, CustomStringConvertible {
   }
 
   /// Waits up to one second for the browser to exit, and returns whether it did.
-  private func hasEnded(_ browser: Browser) async -> Bool {
+  private func exitsShortly(_ browser: Browser) async -> Bool {
     let end = try? await withDeadline(.now + .seconds(1)) { try await browser.waitUntilEnded() }
     return end != nil
   }

@@ -16,7 +16,7 @@ struct AccessibleTextWriter {
   private let frames: [Int: AccessibilityTree]
   private var lines: TextLines
   /// The names of controls. A label with the same text is omitted.
-  private var labels: Set<String> = []
+  private var controlNames: Set<String> = []
   private let visits = VisitBudget()
 
   /// Limits node visits. It is shared with the copies of the writer that render subtrees.
@@ -50,7 +50,7 @@ struct AccessibleTextWriter {
   private mutating func write(_ tree: AccessibilityTree, depth: Int) {
     visits.limit += 1000 + 8 * tree.nodes.count
     for node in tree.nodes.values where node.isControl {
-      labels.insert(node.name.collapsingWhitespace)
+      controlNames.insert(node.name.collapsingWhitespace)
     }
     if let root = tree.root { write(root, tree, depth) }
   }
@@ -72,7 +72,7 @@ struct AccessibleTextWriter {
     case "link": writeLink(node, tree, depth)
     case "image", "img", "Canvas", "Video", "Audio", "graphics-document", "graphics-symbol":
       let name = node.name.collapsingWhitespace
-      if !name.isEmpty { lines.append("[\(node.kind) \"\(name)\"]", .item) }
+      if !name.isEmpty { lines.append("[\(node.displayRole) \"\(name)\"]", .item) }
     case "list", "directory", "menu", "menubar", "tablist", "listbox", "tree", "radiogroup",
       "DescriptionList":
       writeBlock(node.children, tree, depth)
@@ -95,7 +95,7 @@ struct AccessibleTextWriter {
       lines.append("[\(node.role) \"\(node.name.collapsingWhitespace)\"]", .item)
       writeBlock(node.children, tree, depth)
     case "Iframe", "IframePresentational": writeFrame(node, depth)
-    case _ where Self.inline.contains(node.role): writeChildren(node.children, tree, depth)
+    case _ where Self.inlineRoles.contains(node.role): writeChildren(node.children, tree, depth)
     default:
       if node.children.isEmpty { lines.append(node.name, .item) }
       writeBlock(node.children, tree, depth)
@@ -103,7 +103,7 @@ struct AccessibleTextWriter {
   }
 
   /// Roles that do not start a new line.
-  private static let inline: Set<String> = [
+  private static let inlineRoles: Set<String> = [
     "none", "emphasis", "strong", "mark", "insertion", "deletion", "subscript", "superscript",
     "time", "Abbr", "Ruby", "RubyAnnotation", "suggestion", "presentation", "math",
     "MathMLMath", "Legend", "SvgRoot", "Figcaption",
@@ -166,7 +166,7 @@ struct AccessibleTextWriter {
     let controls = node.children.filter { hasControl($0, tree, depth + 1) }
     if !controls.isEmpty { return writeChildren(controls, tree, depth) }
     let text = plainText(of: node.children, tree, depth)
-    if !labels.contains(text.collapsingWhitespace) { lines.append(text) }
+    if !controlNames.contains(text.collapsingWhitespace) { lines.append(text) }
   }
 
   private func hasControl(_ id: String, _ tree: AccessibilityTree, _ depth: Int) -> Bool {
@@ -188,11 +188,12 @@ struct AccessibleTextWriter {
 
   /// Renders some subtrees into a separate string.
   private func plainText(of ids: [String], _ tree: AccessibilityTree, _ depth: Int) -> String {
-    var part = self
-    part.lines = TextLines(limit: options.maximumBytes)
-    part.writeChildren(ids, tree, depth)
-    part.lines.endLine(keepsSpaces: true)
-    return part.lines.text.last == "\n" ? String(part.lines.text.dropLast()) : part.lines.text
+    var subwriter = self
+    subwriter.lines = TextLines(limit: options.maximumBytes)
+    subwriter.writeChildren(ids, tree, depth)
+    subwriter.lines.endLine(keepsSpaces: true)
+    return subwriter.lines.text.last == "\n"
+      ? String(subwriter.lines.text.dropLast()) : subwriter.lines.text
   }
 
   // MARK: Controls and links
@@ -203,7 +204,7 @@ struct AccessibleTextWriter {
   private static let maximumOptions = 30
 
   private func control(_ node: Node, _ tree: AccessibilityTree) -> String {
-    var text = "[\(node.kind)"
+    var text = "[\(node.displayRole)"
     let name = node.name.collapsingWhitespace.prefix(bytes: Self.maximumNameBytes)
     if !name.isEmpty { text += " \"\(name)\"" }
     let value = node.value.prefix(bytes: Self.maximumValueBytes)
@@ -247,11 +248,11 @@ struct AccessibleTextWriter {
       lines.requestBlankLine()
       lines.append(String(repeating: "#", count: min(max(level, 1), 6)) + " ")
     }
-    let number = options.includesElementIDs ? node.element.map { " #\($0)" } ?? "" : ""
+    let idSuffix = options.includesElementIDs ? node.element.map { " #\($0)" } ?? "" : ""
     if let address {
-      lines.append("[\(text)\(number)](\(address))", .item)
+      lines.append("[\(text)\(idSuffix)](\(address))", .item)
     } else {
-      lines.append(options.includesURLs ? "[link \"\(text)\"\(number)]" : text, .item)
+      lines.append(options.includesURLs ? "[link \"\(text)\"\(idSuffix)]" : text, .item)
     }
   }
 
@@ -291,7 +292,7 @@ extension AccessibilityTree.Node {
   fileprivate var isControl: Bool { !isIgnored && Self.controls.contains(role) }
 
   /// The role as it appears in the text.
-  fileprivate var kind: String {
+  fileprivate var displayRole: String {
     switch role {
     case "DisclosureTriangle", "DisclosureTriangleGrouped", "ToggleButton": "button"
     case "PopUpButton": "combobox"

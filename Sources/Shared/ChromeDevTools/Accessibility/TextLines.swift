@@ -33,9 +33,9 @@ struct TextLines {
       isTruncated = true
       return
     }
-    let isJoined = line.last.map { $0 != " " && $0 != "(" } ?? false
+    let lacksSeparator = line.last.map { $0 != " " && $0 != "(" } ?? false
     // Separate an item from a following item or word.
-    if isJoined,
+    if lacksSeparator,
       kind == .item && lastPiece == .item || lastPiece == .item && piece.first?.isLetter == true
     {
       line.append(" ")

@@ -15,7 +15,7 @@ package final class Page: Sendable {
   private let client: CDPClient
   private let monitor: PageMonitor
   private let backgroundCommands: BackgroundCommands
-  private let listener: UInt64
+  private let listenerID: UInt64
 
   init(
     target: String, session: String, context: String?, client: CDPClient,
@@ -28,7 +28,7 @@ package final class Page: Sendable {
     self.backgroundCommands = backgroundCommands
     let monitor = PageMonitor(frame: target)
     self.monitor = monitor
-    listener = client.listen(to: .session(session)) { event in
+    listenerID = client.listen(to: .session(session)) { event in
       monitor.receive(event)
       if event.method == "Page.javascriptDialogOpening" {
         // Accept "leave this page?", so that navigation continues.
@@ -42,7 +42,7 @@ package final class Page: Sendable {
   }
 
   deinit {
-    client.stopListening(listener, to: .session(sessionID))
+    client.stopListening(listenerID, to: .session(sessionID))
     if monitor.activity.end?.kind != .sessionEnded { dispose() }
   }
 
@@ -153,11 +153,11 @@ package final class Page: Sendable {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
     let history = try await call("Page.getNavigationHistory", timeout: timeout)
     guard let index = history["currentIndex"]?.integer, index > 0,
-      let entry = history["entries"]?.array?.dropFirst(index - 1).first?["id"]?.integer
+      let entryID = history["entries"]?.array?.dropFirst(index - 1).first?["id"]?.integer
     else { return nil }
     let navigations = monitor.activity.navigationCount
     _ = try await call(
-      "Page.navigateToHistoryEntry", ["entryId": .number(String(entry))], timeout: timeout)
+      "Page.navigateToHistoryEntry", ["entryId": .number(String(entryID))], timeout: timeout)
     try await monitor.first(until: deadline, on: client.eventLoop, "going back") { activity in
       activity.navigationCount > navigations && activity.isReady(readiness) ? () : nil
     }
@@ -272,11 +272,11 @@ package final class Page: Sendable {
   ) async throws(CDPError) -> [Int: AccessibilityTree] {
     func remaining() -> Duration { max(.zero, ContinuousClock.now.duration(to: deadline)) }
     let reply = try await call("Page.getFrameTree", timeout: remaining())
-    var waiting = (reply["frameTree"]?["childFrames"]?.array ?? [])[...]
+    var unvisited = (reply["frameTree"]?["childFrames"]?.array ?? [])[...]
     var frames: [Int: AccessibilityTree] = [:]
     var count = 0
-    while let frame = waiting.popFirst(), count < Self.maximumFrames {
-      waiting.append(contentsOf: frame["childFrames"]?.array ?? [])
+    while let frame = unvisited.popFirst(), count < Self.maximumFrames {
+      unvisited.append(contentsOf: frame["childFrames"]?.array ?? [])
       guard let id = frame["frame"]?["id"] else { continue }
       count += 1
       do throws(CDPError) {

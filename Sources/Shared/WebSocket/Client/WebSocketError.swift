@@ -56,17 +56,18 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
   }
 
   /// Creates the error for a refused upgrade.
-  init(_ refusal: ErrorResponse, address: String) {
-    let text = refusal.body.prefix(200).split(whereSeparator: \.isWhitespace).joined(separator: " ")
+  init(_ response: ErrorResponse, address: String) {
+    let text = response.body.prefix(200).split(whereSeparator: \.isWhitespace).joined(
+      separator: " ")
     self.init(
-      .refused(status: refusal.status), address: address,
-      "responded with status \(refusal.status)\(text.isEmpty ? "" : ": \(text)")",
-      response: refusal)
+      .refused(status: response.status), address: address,
+      "responded with status \(response.status)\(text.isEmpty ? "" : ": \(text)")",
+      response: response)
   }
 
   package var description: String {
-    let place = address.isEmpty ? "WebSocket" : address
-    return "\(place): \(message)" + (cause.map { ": \($0)" } ?? "")
+    let location = address.isEmpty ? "WebSocket" : address
+    return "\(location): \(message)" + (cause.map { ": \($0)" } ?? "")
   }
 
   /// Converts an error of the network stack into a one-line message.

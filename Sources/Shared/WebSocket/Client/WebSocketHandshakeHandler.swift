@@ -95,7 +95,7 @@ final class WebSocketHandshakeHandler: ChannelInboundHandler, RemovableChannelHa
     let closed = WebSocketError(
       .notConnected, address: url.description, "the connection closed during the handshake")
     // Closing the connection is one way to end a response body.
-    finish(refusal ?? .failure(closed), context: context)
+    finish(upgradeFailure ?? .failure(closed), context: context)
     context.fireChannelInactive()
   }
 
@@ -127,8 +127,8 @@ final class WebSocketHandshakeHandler: ChannelInboundHandler, RemovableChannelHa
     case (.readingErrorBody(let head, var body), .success(.body(let bytes))):
       body.writeImmutableBuffer(bytes)
       state = .readingErrorBody(head, body)
-      if body.readableBytes >= configuration.maximumErrorBodyBytes { outcome = refusal }
-    default: outcome = refusal ?? malformed("the handshake response is not HTTP/1.1")
+      if body.readableBytes >= configuration.maximumErrorBodyBytes { outcome = upgradeFailure }
+    default: outcome = upgradeFailure ?? malformed("the handshake response is not HTTP/1.1")
     }
   }
 
@@ -166,7 +166,7 @@ final class WebSocketHandshakeHandler: ChannelInboundHandler, RemovableChannelHa
   }
 
   /// The failure for an error response, with the body received so far. Nil if there is none.
-  private var refusal: Result<HTTPResponseHead, WebSocketError>? {
+  private var upgradeFailure: Result<HTTPResponseHead, WebSocketError>? {
     guard case .readingErrorBody(let head, let body) = state else { return nil }
     let bytes = body.readableBytesView.prefix(configuration.maximumErrorBodyBytes)
     let response = WebSocketError.ErrorResponse(

@@ -11,7 +11,7 @@ package final class RelayChannel: ChannelDuplexHandler {
   private var relay: (any WebSocketRelay)?
   private var context: ChannelHandlerContext?
   private var hasStarted = false
-  private var hasEnded = false
+  private var isPeerDisconnected = false
   /// Whether a read is deferred because of backpressure.
   private var hasPendingRead = false
   /// Data that arrived before the relay started.
@@ -31,7 +31,7 @@ package final class RelayChannel: ChannelDuplexHandler {
     for bytes in earlyData { relay?.read(bytes, at: side) }
     earlyData = []
     relay?.flush()
-    if hasEnded { relay?.peerDisconnected(side) }
+    if isPeerDisconnected { relay?.peerDisconnected(side) }
     // The channel to the server has `autoRead` off until now.
     context?.channel.setOption(.autoRead, value: true).whenFailure { _ in }
     resumeReading()
@@ -125,8 +125,8 @@ package final class RelayChannel: ChannelDuplexHandler {
   }
 
   private func end() {
-    guard !hasEnded else { return }
-    hasEnded = true
+    guard !isPeerDisconnected else { return }
+    isPeerDisconnected = true
     if hasStarted { relay?.peerDisconnected(side) }
     if side == .client { context?.close(promise: nil) }
   }

@@ -5,9 +5,9 @@ import Testing
 
 @Suite struct AddressTests {
   private func address(
-    _ fields: [(String, String)], isForwarded: Bool = true
+    _ fields: [(String, String)], trustsForwarded: Bool = true
   ) -> String {
-    PublicAddress(HTTPHeaders(fields), isForwarded: isForwarded, fallback: "127.0.0.1:1")
+    PublicAddress(HTTPHeaders(fields), trustsForwarded: trustsForwarded, fallback: "127.0.0.1:1")
       .webSocket("/p")
   }
 
@@ -27,7 +27,7 @@ import Testing
       ("X-Forwarded-Prefix", "/browsers/"),
     ]
     #expect(address(fields) == "wss://outside/browsers/p")
-    #expect(address(fields, isForwarded: false) == "ws://inside/p")
+    #expect(address(fields, trustsForwarded: false) == "ws://inside/p")
     #expect(address(fields + [("X-Forwarded-Port", "8443")]) == "wss://outside:8443/browsers/p")
     #expect(address(fields + [("X-Forwarded-Port", "443")]) == "wss://outside/browsers/p")
     #expect(
