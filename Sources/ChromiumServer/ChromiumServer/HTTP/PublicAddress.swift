@@ -9,8 +9,8 @@ struct PublicAddress: Hashable {
   /// The client's address according to a trusted proxy.
   var forwardedClient: String?
 
-  /// - Parameter trustsForwarded: Whether to use `Forwarded` (RFC 7239) and `X-Forwarded-*`. Clients
-  ///   can forge them unless a proxy overwrites them.
+  /// - Parameter trustsForwarded: Whether to trust `Forwarded` (RFC 7239) and `X-Forwarded-*`.
+  ///   Clients can forge them unless a proxy overwrites them.
   init(_ headers: HTTPHeaders, trustsForwarded: Bool, fallback: String) {
     let hostHeader = headers.first(name: "host") ?? ""
     authority = Self.isAuthority(hostHeader) ? hostHeader : fallback
