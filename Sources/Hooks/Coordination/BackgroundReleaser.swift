@@ -1,8 +1,8 @@
 import Redis
 import ServiceLifecycle
 
-/// Releases locks, permits and leases in the background, so that a caller that failed or was
-/// cancelled does not have to wait.
+/// Releases locks, semaphore permits and etcd leases in the background, so that a caller that
+/// failed or was cancelled does not have to wait.
 ///
 /// This is best effort. Everything that it releases has a TTL and expires if the release fails.
 struct BackgroundReleaser: Sendable {

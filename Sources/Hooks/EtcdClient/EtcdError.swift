@@ -24,7 +24,7 @@ package struct EtcdError: Error, Sendable, CustomStringConvertible {
     case configuration
   }
 
-  /// The failure of one member.
+  /// The failure of one member (server) of the etcd cluster.
   package struct MemberFailure: Sendable, Hashable {
     package let member: String
     package let reason: String

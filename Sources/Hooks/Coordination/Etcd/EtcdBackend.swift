@@ -55,8 +55,8 @@ final class EtcdBackend: Sendable {
     try await client.range(range, timeout: timeout(until: deadline))
   }
 
-  func get(_ name: String, deadline: Duration) async throws(EtcdError) -> EtcdKeyValue? {
-    try await client.get(name, timeout: timeout(until: deadline))
+  func get(_ etcdKey: String, deadline: Duration) async throws(EtcdError) -> EtcdKeyValue? {
+    try await client.get(etcdKey, timeout: timeout(until: deadline))
   }
 
   /// Calls `body` for every key with the prefix, reading one page at a time.
@@ -111,14 +111,14 @@ final class EtcdBackend: Sendable {
   /// - Returns: The key, the TTL (nil if the lease has expired or the terms differ), and the
   ///   current term.
   func keepAlive(
-    _ lease: EtcdLease, reading name: String, deadline: Duration
+    _ lease: EtcdLease, reading etcdKey: String, deadline: Duration
   ) async throws(EtcdError) -> (keyValue: EtcdKeyValue?, ttl: Duration?, raftTerm: UInt64) {
     var renewal = try await client.keepAlive(lease, timeout: timeout(until: deadline))
-    var read = try await range(EtcdRange(.key(name)), deadline: deadline)
+    var read = try await range(EtcdRange(.key(etcdKey)), deadline: deadline)
     if renewal.header.raftTerm != read.header.raftTerm {
       // The election is over now. Retry, because a cluster that is out of space grants no new lease.
       renewal = try await client.keepAlive(lease, timeout: timeout(until: deadline))
-      read = try await range(EtcdRange(.key(name)), deadline: deadline)
+      read = try await range(EtcdRange(.key(etcdKey)), deadline: deadline)
     }
     let isSameTerm = renewal.header.raftTerm == read.header.raftTerm
     return (read.keyValues.first, isSameTerm ? renewal.ttl : nil, read.header.raftTerm)
@@ -177,6 +177,6 @@ extension EtcdError {
 }
 
 extension EtcdKeyValue {
-  /// The holder that the value of a permit's or a waiter's key names.
+  /// The Pod that the value of a permit's or a waiter's key names.
   var holder: Holder? { valueText.flatMap { Holder(parsing: $0) } }
 }

@@ -3,7 +3,7 @@ import EtcdClient
 /// One attempt to acquire a lock in etcd.
 struct EtcdLockAttempt: Sendable {
   /// The etcd key and the position of a waiter that is first in the wait queue.
-  typealias QueueEntry = (name: String, position: QueuePosition)
+  typealias QueueEntry = (etcdKey: String, position: QueuePosition)
 
   let keys: EtcdLockKeys
   let lease: GrantedLease
@@ -15,7 +15,7 @@ struct EtcdLockAttempt: Sendable {
   let queueEntry: QueueEntry?
 
   /// The key that the attempt creates.
-  var name: String { keys.contender(lease.id) }
+  var etcdKey: String { keys.contender(lease.id) }
   var value: [UInt8] { EtcdLockEntry.value(nonce: nonce, holder: holder) }
 
   /// The key whose presence makes the attempt fail. It shares the attempt's lease, so it exists
@@ -35,8 +35,8 @@ struct EtcdLockAttempt: Sendable {
       } ?? .isEmpty(waitQueue)
     return EtcdTransaction(
       if: [.isEmpty(contenders), .isEmpty(.key(voidMarker)), isFirst],
-      then: [.put(name, value, lease: lease.id)]
-        + (queueEntry.map { [.delete(.key($0.name))] } ?? []),
+      then: [.put(etcdKey, value, lease: lease.id)]
+        + (queueEntry.map { [.delete(.key($0.etcdKey))] } ?? []),
       else: [contenders, waitQueue].map { .range(EtcdRange($0, limit: 1, order: .createRevision)) })
   }
 
@@ -45,7 +45,7 @@ struct EtcdLockAttempt: Sendable {
   /// Revoking the lease does both. A shared lease cannot be revoked, so a marker is written.
   func void(in etcd: EtcdBackend, deadline: Duration) async throws(EtcdError) {
     if hasOwnLease { return try await etcd.revoke(lease.id, deadline: deadline) }
-    let undo = EtcdTransaction(if: [.value(of: name, is: value)], then: [.delete(.key(name))])
+    let undo = EtcdTransaction(if: [.value(of: etcdKey, is: value)], then: [.delete(.key(etcdKey))])
     try await etcd.transact(then: [putVoidMarker, .transaction(undo)], deadline: deadline)
   }
 }

@@ -1,6 +1,6 @@
 import EtcdClient
 
-/// The etcd key and value of one contender for a lock.
+/// The etcd key and value of one contender for a lock: a client that holds it or is trying to.
 struct EtcdLockEntry: Sendable {
   let keyValue: EtcdKeyValue
   /// Nil if another program took the lock, such as `etcdctl lock`.
@@ -17,6 +17,7 @@ struct EtcdLockEntry: Sendable {
   }
 
   var fencingToken: UInt64 { UInt64(clamping: keyValue.createRevision) }
+  /// False while the lock has no Pod UID, because the webhook took it before the Pod existed.
   var isBound: Bool { holder?.podUID != nil }
 
   /// Whether this Pod may extend or release the lock. A lock of another program is never available.

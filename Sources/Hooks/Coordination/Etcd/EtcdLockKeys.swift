@@ -37,13 +37,14 @@ struct EtcdLockKeys: Sendable {
 
   func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
-  /// The key that voids an attempt that may still be in flight.
+  /// The key whose presence makes an abandoned attempt to acquire the lock fail, in case its
+  /// request is still in flight.
   static func voidMarker(prefix: String, nonce: Token) -> String { "\(prefix)_void/\(nonce.text)" }
 
   /// Returns the lock that a contender key belongs to, or nil for any other key.
-  static func lockKey(of name: [UInt8], prefix: String) -> NamespacedKey? {
-    guard name.starts(with: prefix.utf8) else { return nil }
-    let rest = name.dropFirst(prefix.utf8.count)
+  static func lockKey(of etcdKey: [UInt8], prefix: String) -> NamespacedKey? {
+    guard etcdKey.starts(with: prefix.utf8) else { return nil }
+    let rest = etcdKey.dropFirst(prefix.utf8.count)
     guard let slash = rest.lastIndex(of: UInt8(ascii: "/")), isLeaseID(rest[(slash + 1)...]) else {
       return nil
     }

@@ -1,14 +1,18 @@
 package import EtcdClient
 package import Logging
 
-/// A lock store on an etcd cluster, compatible with etcd's concurrency recipe (`etcdctl lock`).
+/// Keeps the Pods' distributed locks in an etcd cluster, compatible with etcd's concurrency recipe
+/// (`etcdctl lock`).
 ///
 /// Each contender has a leased key under `<namespace>/<key>/`, and the lowest create revision owns
 /// the lock. The token is that key, and the fencing token is its create revision.
 ///
+/// A claim is a lock that the webhook took before the Pod had a UID; the Pod's sidecar later binds
+/// it to that UID. A start record is a key that notes that the Pod's application was started.
+///
 /// Every decision is one transaction. The client retries a request on the next member if one does
 /// not respond, so every write is safe to apply twice, even much later: values are unique to their
-/// attempt, and an abandoned attempt is voided.
+/// attempt, and an abandoned attempt is voided (undone, and blocked from being applied later).
 package final class EtcdLockStore: LockStore {
   /// The settings of an ``EtcdLockStore``.
   package struct Configuration: Sendable {
@@ -119,7 +123,7 @@ package final class EtcdLockStore: LockStore {
       discard(attempt, mayHaveRun: true, ttl: ttl)
       throw EtcdError(.unavailable, "the lock's owner just changed; try again", mayHaveRun: true)
     }
-    if owner.key.elementsEqual(attempt.name.utf8), owner.value == attempt.value {
+    if owner.key.elementsEqual(attempt.etcdKey.utf8), owner.value == attempt.value {
       // An earlier request of this call succeeded, but its response was lost.
       try await preventReplay(of: attempt, deadline: deadline)
       return try grant(attempt, revision: owner.createRevision, ttl: ttl, deadline: deadline)
@@ -137,8 +141,8 @@ package final class EtcdLockStore: LockStore {
       voidInBackground(attempt)
       throw .lateResponse(Task.isCancelled ? .cancelled : .unavailable, mayHaveRun: true)
     }
-    if let entry = attempt.queueEntry { waitQueue.forget(entry.name) }
-    let token = Token(attempt.name)
+    if let entry = attempt.queueEntry { waitQueue.forget(entry.etcdKey) }
+    let token = Token(attempt.etcdKey)
     if attempt.hasOwnLease { remember(token, attempt.lease, ttl: ttl) }
     return .granted(
       LockLease(token: token, fencingToken: UInt64(clamping: revision), validUntil: validUntil))
@@ -288,18 +292,18 @@ package final class EtcdLockStore: LockStore {
   ) async throws(EtcdError) -> LockLease? {
     let lease = try await etcd.grantLease(ttl: ttl, deadline: deadline)
     let value = EtcdLockEntry.value(nonce: .random(), holder: holder)
-    let name = token.text
+    let etcdKey = token.text
     let result: EtcdTransactionResult
     do throws(EtcdError) {
       result = try await etcd.transact(
         if: [
-          .value(of: name, is: entry.keyValue.value),
-          EtcdCompare(.key(name), .equal, .createRevision(entry.keyValue.createRevision)),
-        ], then: [.put(name, value, lease: lease.id)], else: [.get(name)], deadline: deadline)
+          .value(of: etcdKey, is: entry.keyValue.value),
+          EtcdCompare(.key(etcdKey), .equal, .createRevision(entry.keyValue.createRevision)),
+        ], then: [.put(etcdKey, value, lease: lease.id)], else: [.get(etcdKey)], deadline: deadline)
     } catch {
       // If the write may have been applied, the lock depends on the new lease.
       if error.mayHaveRun || error.kind == .noSpace {
-        held.update(name) { if $0?.requestedTTL == ttl { $0?.pending = lease } }
+        held.update(etcdKey) { if $0?.requestedTTL == ttl { $0?.pending = lease } }
       } else {
         etcd.revokeInBackground(lease.id)
       }
@@ -330,14 +334,14 @@ package final class EtcdLockStore: LockStore {
     _ keys: EtcdLockKeys, token: Token, podUID: String, deadline: Duration
   ) async throws(EtcdError) -> Bool {
     guard keys.mayOwn(token) else { return false }
-    let name = keys.startRecord(of: podUID)
+    let etcdKey = keys.startRecord(of: podUID)
     while let entry = try await entry(token, deadline: deadline), entry.holder?.podUID == podUID {
       let lease = try await etcd.grantLease(ttl: Self.startRecordTTL, deadline: deadline).id
       let result: EtcdTransactionResult
       do throws(EtcdError) {
         result = try await etcd.transact(
           if: [.value(of: token.text, is: entry.keyValue.value)],
-          then: [.get(name), .put(name, token.text, lease: lease)], deadline: deadline)
+          then: [.get(etcdKey), .put(etcdKey, token.text, lease: lease)], deadline: deadline)
       } catch {
         if !error.mayHaveRun { etcd.revokeInBackground(lease) }
         throw error
@@ -378,9 +382,9 @@ package final class EtcdLockStore: LockStore {
   package func deleteStartRecord(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
-    let name = keys(of: key).startRecord(of: podUID)
+    let etcdKey = keys(of: key).startRecord(of: podUID)
     let result = try await etcd.withStoreError(for: key) { () throws(EtcdError) in
-      try await etcd.transact(then: [.get(name), .delete(.key(name))], deadline: deadline)
+      try await etcd.transact(then: [.get(etcdKey), .delete(.key(etcdKey))], deadline: deadline)
     }
     etcd.revokeInBackground(result.keyValues(at: 0).first?.lease)
   }

@@ -1,9 +1,10 @@
 import EtcdClient
 
-/// Checks whether an etcd cluster can keep locks or permits, without changing any data.
+/// Checks whether an etcd cluster can keep locks or semaphore permits, without changing any data.
 struct EtcdStoreCheck {
   let etcd: EtcdBackend
-  /// One key of each kind that the store writes, built from `NamespacedKey.probe`.
+  /// One key of each kind that the lock store or semaphore store writes, built from
+  /// `NamespacedKey.probe`.
   let probeKeys: [String]
 
   private static let noSpaceAdvice =

@@ -17,7 +17,8 @@ struct GrantedLease: Sendable {
 /// The lease of a lock or permit that this process holds.
 protocol HeldLease: Sendable {
   var lease: GrantedLease { get set }
-  /// The target of a move to a new lease whose outcome is unknown. It is never revoked.
+  /// A new lease that the etcd key may have been moved to, by a write whose outcome is unknown. It
+  /// is never revoked.
   var pending: GrantedLease? { get set }
 }
 

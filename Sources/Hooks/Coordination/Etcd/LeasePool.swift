@@ -2,7 +2,7 @@ import EtcdClient
 import Synchronization
 
 /// Shares one etcd lease among the claims that are made within a second, which saves a write per
-/// claim.
+/// claim. A claim is a lock or semaphore permit that the admission webhook takes for a new Pod.
 ///
 /// A lock's token is derived from its lease and must be unique, so a lease is handed out at most
 /// once for each lock.

@@ -1,4 +1,5 @@
-/// The stored value of a lock: its token and its holder.
+/// The value of a lock in Redis or etcd: the secret token that proves ownership, and the Pod that
+/// holds it.
 ///
 /// The text form is `<token> <pod uid or -> <JSON>`. Other implementations of the same layout write
 /// only the token.

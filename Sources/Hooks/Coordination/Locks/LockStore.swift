@@ -1,4 +1,5 @@
-/// A store of distributed locks with TTLs, fencing tokens and wait queues.
+/// Keeps the distributed locks that the admission webhook and the Pods' sidecars take, in Redis or
+/// etcd. Locks have TTLs, fencing tokens and wait queues.
 ///
 /// Every call takes a deadline on the store's ``MonotonicTime`` and returns or throws by then. A
 /// lock that a failed call may have taken is released in the background. A lock that is already
@@ -8,8 +9,9 @@ package protocol LockStore: CoordinationStore {
   ///
   /// - Parameters:
   ///   - key: The lock.
-  ///   - holder: With a `podUID`, the lock is bound to that Pod at once. Without one it is a claim,
-  ///     which the first sidecar that presents the token binds.
+  ///   - holder: With a `podUID`, the lock is bound to that Pod at once. Without one it is a claim:
+  ///     the webhook takes it before the Pod has a UID, and the first sidecar that presents the
+  ///     token binds it to its Pod.
   ///   - ttl: How long the lock lives without an extension.
   ///   - waiter: Joins the wait queue, or renews its entry for ``Waiter/lifetime``. Acquiring the
   ///     lock removes the entry. With nil, the caller does not queue and ranks behind all waiters.
@@ -143,7 +145,7 @@ package struct LockOwnership: Sendable, Hashable {
     self.position = position
   }
 
-  /// Describes the first waiter of a free lock.
+  /// Describes a lock that is free but reserved for the first waiter, whose Pod is `holder`.
   package static func waiting(_ holder: Holder?, position: QueuePosition?) -> LockOwnership {
     LockOwnership(
       record: LockRecord(token: Token(""), holder: holder), timeLeft: nil, isWaiting: true,
@@ -159,7 +161,7 @@ package struct LockSnapshot: Sendable {
   package let fencingToken: UInt64
   /// Whether the Pod named in the request has a start record.
   package let hasStartRecord: Bool
-  /// The waiters in arrival order. A long queue is truncated.
+  /// The waiting Pods in arrival order. A long queue is truncated.
   package let waiters: [Holder]
 
   package init(

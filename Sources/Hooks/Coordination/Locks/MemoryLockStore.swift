@@ -2,29 +2,30 @@ import ServiceLifecycle
 import Synchronization
 
 /// An in-memory lock store with the semantics of the distributed ones, for tests and for trying the
-/// webhook without a store.
+/// webhook without Redis or etcd.
 package final class MemoryLockStore: LockStore {
-  private struct Entry {
+  private struct HeldLock {
     var record: LockRecord
     var fencingToken: UInt64
     var expiresAt: Duration
   }
 
   private struct State {
-    var entries: [NamespacedKey: Entry] = [:]
-    var counters: [NamespacedKey: UInt64] = [:]
+    var locks: [NamespacedKey: HeldLock] = [:]
+    var fencingCounters: [NamespacedKey: UInt64] = [:]
+    /// The UIDs of the Pods whose application was started under each lock.
     var startRecords: [NamespacedKey: Set<String>] = [:]
     var waitQueues: [NamespacedKey: MemoryWaitQueue] = [:]
 
-    func live(_ key: NamespacedKey, at now: Duration) -> Entry? {
-      entries[key].flatMap { $0.expiresAt > now ? $0 : nil }
+    func unexpiredLock(_ key: NamespacedKey, at now: Duration) -> HeldLock? {
+      locks[key].flatMap { $0.expiresAt > now ? $0 : nil }
     }
 
-    /// Returns the entry if it has this token and is unbound or bound to this Pod.
-    func entry(
+    /// Returns the lock if it has this token and belongs to this Pod or to no Pod yet.
+    func ownedLock(
       _ key: NamespacedKey, token: Token, podUID: String?, at now: Duration
-    ) -> Entry? {
-      guard let entry = live(key, at: now), entry.record.token == token else { return nil }
+    ) -> HeldLock? {
+      guard let entry = unexpiredLock(key, at: now), entry.record.token == token else { return nil }
       return entry.record.holder?.isAvailable(to: podUID) ?? true ? entry : nil
     }
   }
@@ -43,16 +44,16 @@ package final class MemoryLockStore: LockStore {
       let position = waiter.map {
         state.waitQueues[key, default: MemoryWaitQueue()].join($0, holder, now: now)
       }
-      if let entry = state.live(key, at: now) {
+      if let entry = state.unexpiredLock(key, at: now) {
         return .taken(ownership(entry, position: position, at: now))
       }
-      let first = state.waitQueues[key]?.holders(now: now).first
+      let first = state.waitQueues[key]?.waitingPods(now: now).first
       if let first, position?.ahead != 0 { return .taken(.waiting(first, position: position)) }
       if let waiter { state.waitQueues[key]?.leave(waiter) }
       let token = Token.random()
-      let fencingToken = (state.counters[key] ?? 0) + 1
-      state.counters[key] = fencingToken
-      state.entries[key] = Entry(
+      let fencingToken = (state.fencingCounters[key] ?? 0) + 1
+      state.fencingCounters[key] = fencingToken
+      state.locks[key] = HeldLock(
         record: LockRecord(token: token, holder: holder), fencingToken: fencingToken,
         expiresAt: now + ttl)
       return .granted(
@@ -79,11 +80,11 @@ package final class MemoryLockStore: LockStore {
   ) async throws(StoreError) -> LockExtension {
     let now = time.now
     return state.withLock { state in
-      guard var entry = state.entry(key, token: lease.token, podUID: holder.podUID, at: now)
-      else { return .notHeld(state.live(key, at: now).map { ownership($0, at: now) }) }
+      guard var entry = state.ownedLock(key, token: lease.token, podUID: holder.podUID, at: now)
+      else { return .notHeld(state.unexpiredLock(key, at: now).map { ownership($0, at: now) }) }
       entry.record = LockRecord(token: lease.token, holder: holder)
       entry.expiresAt = now + ttl
-      state.entries[key] = entry
+      state.locks[key] = entry
       return .extended(
         LockLease(
           token: lease.token, fencingToken: entry.fencingToken, validUntil: now + ttl))
@@ -95,7 +96,7 @@ package final class MemoryLockStore: LockStore {
   ) async throws(StoreError) -> Bool {
     let now = time.now
     return state.withLock { state in
-      guard let entry = state.entry(key, token: token, podUID: podUID, at: now),
+      guard let entry = state.ownedLock(key, token: token, podUID: podUID, at: now),
         entry.record.holder?.podUID == podUID
       else { return false }
       state.startRecords[key, default: []].insert(podUID)
@@ -125,17 +126,17 @@ package final class MemoryLockStore: LockStore {
     let now = time.now
     return state.withLock { state in
       LockSnapshot(
-        owner: state.live(key, at: now).map { ownership($0, at: now) },
-        fencingToken: state.counters[key] ?? 0,
+        owner: state.unexpiredLock(key, at: now).map { ownership($0, at: now) },
+        fencingToken: state.fencingCounters[key] ?? 0,
         hasStartRecord: podUID.map { state.startRecords[key]?.contains($0) ?? false } ?? false,
-        waiters: state.waitQueues[key]?.holders(now: now) ?? [])
+        waiters: state.waitQueues[key]?.waitingPods(now: now) ?? [])
     }
   }
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     let now = time.now
     return state.withLock { state in
-      state.entries.filter { $0.value.expiresAt > now }.keys.sortedByName()
+      state.locks.filter { $0.value.expiresAt > now }.keys.sortedByName()
     }
   }
 
@@ -145,8 +146,8 @@ package final class MemoryLockStore: LockStore {
   private func releaseNow(_ key: NamespacedKey, token: Token, podUID: String?) -> Bool {
     let now = time.now
     let isReleased = state.withLock { state in
-      guard state.entry(key, token: token, podUID: podUID, at: now) != nil else { return false }
-      state.entries[key] = nil
+      guard state.ownedLock(key, token: token, podUID: podUID, at: now) != nil else { return false }
+      state.locks[key] = nil
       if let podUID { state.startRecords[key]?.remove(podUID) }
       return true
     }
@@ -155,7 +156,7 @@ package final class MemoryLockStore: LockStore {
   }
 
   private func ownership(
-    _ entry: Entry, position: QueuePosition? = nil, at now: Duration
+    _ entry: HeldLock, position: QueuePosition? = nil, at now: Duration
   ) -> LockOwnership {
     LockOwnership(record: entry.record, timeLeft: entry.expiresAt - now, position: position)
   }

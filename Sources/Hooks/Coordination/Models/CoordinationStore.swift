@@ -1,4 +1,5 @@
-/// The lifecycle and health checks that lock stores and semaphore stores share.
+/// The lifecycle and health checks that lock stores and semaphore stores share. A store is a set of
+/// Redis servers, an etcd cluster, or this process's memory.
 package protocol CoordinationStore: Sendable {
   /// Succeeds if enough servers accept writes for the store to grant a lock or a permit.
   ///
@@ -21,8 +22,8 @@ extension CoordinationStore {
 
   /// Runs a read of one key, and distinguishes a corrupt key from an unavailable store.
   ///
-  /// A client with write access to some keys can store values that the scripts reject. That must
-  /// not hide the other keys from a listing.
+  /// A client with write access to some keys can store values that this module's Lua scripts
+  /// reject. That must not hide the other keys from a listing.
   ///
   /// - Returns: A failure if only this key cannot be read.
   /// - Throws: ``StoreError`` if the whole store is unavailable or the task was cancelled.
@@ -39,8 +40,9 @@ extension CoordinationStore {
   }
 }
 
-/// The health of one server of a store, for diagnostics.
+/// The health of one member of a store (a Redis server or an etcd member), for diagnostics.
 package struct StoreMember: Sendable, Hashable {
+  /// The server's address.
   package let name: String
   /// Nil if the server is healthy.
   package let failure: String?

@@ -18,7 +18,7 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
     if namespace.isEmpty || key.isEmpty { return nil }
   }
 
-  /// Compares bytes, as the stores do, and not Unicode equivalence.
+  /// Compares bytes, as Redis and etcd do, and not Unicode equivalence.
   package static func == (left: NamespacedKey, right: NamespacedKey) -> Bool {
     left.namespace.utf8.elementsEqual(right.namespace.utf8)
       && left.key.utf8.elementsEqual(right.key.utf8)
@@ -34,8 +34,8 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
 
   package var description: String { "\(namespace)/\(key)" }
 
-  /// The key that store checks use. No Kubernetes namespace starts with an underscore, so it never
-  /// belongs to a lock or a semaphore.
+  /// The key that health checks use for their test writes. No Kubernetes namespace starts with an
+  /// underscore, so it never belongs to a lock or a semaphore.
   static let probe = NamespacedKey(namespace: "_check", key: "probe")
 }
 

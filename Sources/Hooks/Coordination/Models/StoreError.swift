@@ -1,12 +1,16 @@
-/// A failed store operation. Nothing was granted, and anything partly acquired is released.
+/// A failed request to the Redis servers or the etcd cluster that store locks and semaphore
+/// permits.
+///
+/// Each Redis or etcd server is a member of that store, and a request needs a majority of them. No
+/// lock or permit was granted, and one that only some members recorded is released.
 package struct StoreError: Error, Sendable, CustomStringConvertible {
-  /// The failure of one member of the store.
+  /// Why one Redis or etcd server failed the request.
   package struct MemberFailure: Sendable, Hashable {
-    package let member: String
+    package let address: String
     package let reason: String
 
-    package init(member: String, reason: String) {
-      self.member = member
+    package init(member address: String, reason: String) {
+      self.address = address
       self.reason = reason
     }
   }
@@ -15,40 +19,44 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     /// Too few members responded.
     case noQuorum
-    /// Enough members responded, but contenders or a stale lock split the vote until the deadline.
+    /// Enough members responded, but no client won a majority before the deadline, because several
+    /// competed or an earlier holder's lock remains on some members.
     case contended
     /// The task was cancelled.
     case cancelled
   }
 
   package let kind: Kind
+  /// The lock or semaphore, or nil if the request was not about a single one.
   package let key: NamespacedKey?
-  /// The number of members that must agree, out of `members`.
+  /// The number of members that must agree, out of `memberCount`.
   package let quorum: Int
-  package let members: Int
+  package let memberCount: Int
   package let failures: [MemberFailure]
 
   package init(
-    _ kind: Kind, key: NamespacedKey?, quorum: Int, members: Int, failures: [MemberFailure] = []
+    _ kind: Kind, key: NamespacedKey?, quorum: Int, members memberCount: Int,
+    failures: [MemberFailure] = []
   ) {
     self.kind = kind
     self.key = key
     self.quorum = quorum
-    self.members = members
+    self.memberCount = memberCount
     self.failures = failures
   }
 
   package var description: String {
     let subject = key.map { "\($0): " } ?? ""
-    let list = failures.map { "\($0.member): \($0.reason)" }.joined(separator: "; ")
+    let details = failures.map { "\($0.address): \($0.reason)" }.joined(separator: "; ")
     switch kind {
     case .cancelled: return subject + "cancelled before the store responded"
     case .contended:
       return subject + "the answers were split (concurrent contenders, or a stale lock that"
-        + " will expire); try again" + (list.isEmpty ? "" : "; no response from \(list)")
+        + " will expire); try again" + (details.isEmpty ? "" : "; no response from \(details)")
     case .noQuorum:
-      let need = members == 1 ? "the store" : "\(quorum) of \(members) members of the store"
-      return "\(subject)\(need) must answer, but \(list.isEmpty ? "too few did" : list)"
+      let required =
+        memberCount == 1 ? "the store" : "\(quorum) of \(memberCount) members of the store"
+      return "\(subject)\(required) must answer, but \(details.isEmpty ? "too few did" : details)"
     }
   }
 

@@ -1,4 +1,5 @@
-/// A problem with a server of a store, for the operator's log.
+/// A problem that a check found on a Redis or etcd server that stores locks or semaphores. It is
+/// logged for the operator.
 package struct StoreFinding: Sendable, Hashable {
   /// How the problem affects the store.
   package enum Kind: Sendable, Hashable {

@@ -1,6 +1,6 @@
 import Crypto
 
-/// An unguessable value that proves ownership of a lock or a permit.
+/// An unguessable value that proves ownership of a lock or a semaphore permit.
 package struct Token: Sendable, Hashable {
   /// Printable text without whitespace.
   package let text: String
@@ -17,14 +17,15 @@ package struct Token: Sendable, Hashable {
     Token(hex(generator.next() as UInt64) + hex(generator.next() as UInt64))
   }
 
-  /// A non-secret ID for labels and probe paths: the first 64 bits of the token's SHA-256.
+  /// A non-secret ID for Pod labels and the URL paths of kubelet probes: the first 64 bits of the
+  /// token's SHA-256.
   package var publicID: String {
     Self.hex(
       SHA256.hash(data: Array(text.utf8)).prefix(8).reduce(0 as UInt64) { $0 << 8 | UInt64($1) })
   }
 
-  private static func hex(_ word: UInt64) -> String {
-    let digits = String(word, radix: 16)
+  private static func hex(_ bits: UInt64) -> String {
+    let digits = String(bits, radix: 16)
     return String(repeating: "0", count: 16 - digits.utf8.count) + digits
   }
 
@@ -41,7 +42,7 @@ package struct Token: Sendable, Hashable {
     return Token(
       String(unsafeUninitializedCapacity: 36) { text in
         var length = 0
-        for (word, groups) in [(high, [8, 4, 4]), (low, [4, 12])] {
+        for (bits, groups) in [(high, [8, 4, 4]), (low, [4, 12])] {
           var shift = 64
           for digits in groups {
             if length > 0 {
@@ -50,7 +51,7 @@ package struct Token: Sendable, Hashable {
             }
             for _ in 0..<digits {
               shift -= 4
-              let digit = UInt8(truncatingIfNeeded: word >> shift) & 15
+              let digit = UInt8(truncatingIfNeeded: bits >> shift) & 15
               text[length] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
               length += 1
             }

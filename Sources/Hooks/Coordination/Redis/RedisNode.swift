@@ -1,17 +1,18 @@
 import Metrics
 import Redis
 
-/// A client of one Redis server that records latency and error metrics.
+/// A client of one Redis server that stores locks or semaphores. It records latency and error
+/// metrics.
 struct RedisNode: Sendable {
   let client: RedisClient
-  let name: String
+  let address: String
   private let errors: Counter
   private let duration: Metrics.Timer
 
   init(client: RedisClient) {
     self.client = client
-    name = client.address.description
-    let dimensions = [("node", name)]
+    address = client.address.description
+    let dimensions = [("node", address)]
     errors = Counter(label: "lock_store_errors_total", dimensions: dimensions)
     duration = Timer(label: "lock_store_duration_seconds", dimensions: dimensions)
   }

@@ -1,6 +1,7 @@
 import Redis
 
-/// The settings that decide whether a Redis server keeps its data.
+/// The settings that decide whether a Redis server keeps the locks and semaphore permits stored on
+/// it. They are checked to warn the operator.
 ///
 /// They are read from `INFO`, which managed services usually allow, and from `CONFIG GET` where
 /// `INFO` lacks them. A property is nil if the server reveals it through neither.
@@ -63,7 +64,8 @@ struct RedisServerSettings {
       + " appendonly yes and appendfsync always"
   }
 
-  /// All keys of the stores expire, so `volatile-*` policies evict them just as `allkeys-*` do.
+  /// All keys of locks and semaphores expire, so `volatile-*` policies evict them just as
+  /// `allkeys-*` do.
   private func evictionWarning(for contents: String) -> String? {
     if memoryLimit == "0" || evictionPolicy == "noeviction" { return nil }
     guard let evictionPolicy else {
@@ -88,11 +90,11 @@ extension RedisClient {
     }
   }
 
-  /// Returns `known` if it is set, and the result of `CONFIG GET` otherwise.
+  /// Returns `valueFromInfo` if it is set, and the result of `CONFIG GET` otherwise.
   fileprivate func setting(
-    _ name: String, _ known: String?, _ timeout: Duration
+    _ name: String, _ valueFromInfo: String?, _ timeout: Duration
   ) async throws(RedisError) -> String? {
-    if let known { return known }
+    if let valueFromInfo { return valueFromInfo }
     let reply = try await replyIfAllowed(RESPCommand("CONFIG", "GET", .string(name)), timeout)
     return reply?.entries?.first?.value.string
   }

@@ -1,10 +1,11 @@
 import Redis
 
-/// Checks whether a Redis server can keep locks or permits, without changing any data.
+/// Checks whether a Redis server can keep locks or semaphore permits, without changing any data.
 ///
-/// The probe is a script that declares the same kinds of keys as the store's scripts and runs a
-/// conditional write on a key that never exists. The server refuses it for the same reasons as a
-/// real write. Otherwise it stores nothing and appends nothing to its log.
+/// The probe is a script that declares the same kinds of keys as the Lua scripts of the lock store
+/// or semaphore store and runs a conditional write on a key that never exists. The server refuses
+/// it for the same reasons as a real write. Otherwise it stores nothing and appends nothing to its
+/// log.
 struct RedisStoreCheck: Sendable {
   private let contents: String
   private let keyPrefix: String
@@ -17,7 +18,7 @@ struct RedisStoreCheck: Sendable {
     let keys = RedlockKeys(prefix: keyPrefix, key: .probe)
     return RedisStoreCheck(
       contents: "locks and fencing counters", keyPrefix: keyPrefix,
-      keys: [keys.lock, keys.fence, keys.startRecord(of: "pod")] + keys.waitQueue.all,
+      keys: [keys.lock, keys.fencingCounter, keys.startRecord(of: "pod")] + keys.waitQueue.all,
       scripts: RedlockScripts.all, essentialCommands: "exists get incr pexpire set",
       write: "'SET', KEYS[1], '', 'XX'")
   }
@@ -88,7 +89,7 @@ struct RedisStoreCheck: Sendable {
   ///
   /// - Parameter timeout: The limit for each request. The first timeout ends the check.
   func findings(of node: RedisNode, timeout: Duration) async -> [StoreFinding] {
-    var refusal: String?
+    var rejection: String?
     var warnings: [String] = []
     do throws(RedisError) {
       // The store needs both EVAL and EVALSHA.
@@ -99,32 +100,32 @@ struct RedisStoreCheck: Sendable {
           "some commands that the hook uses are denied or renamed: grant the ACL user \(denied)")
       }
     } catch {
-      refusal = problem(causing: error)
-      if refusal == nil { return [.unreachable(node.name)] }
+      rejection = problem(causing: error)
+      if rejection == nil { return [.unreachable(node.address)] }
     }
-    let findings = refusal.map { [StoreFinding(.unusable, server: node.name, $0)] } ?? []
+    let findings = rejection.map { [StoreFinding(.unusable, server: node.address, $0)] } ?? []
     do throws(RedisError) {
       let settings = try await RedisServerSettings(readFrom: node.client, timeout: timeout)
-      if refusal == nil { warnings += settings.topologyWarnings }
+      if rejection == nil { warnings += settings.topologyWarnings }
       warnings += settings.dataLossWarnings(for: contents)
     } catch {
       // Some proxies close the connection on INFO, although the probe succeeds.
-      if refusal == nil {
+      if rejection == nil {
         warnings.append(
           "its settings could not be checked: allow INFO, or verify that maxmemory-policy is"
             + " noeviction")
       }
     }
-    return findings + warnings.map { StoreFinding(.unsafe, server: node.name, $0) }
+    return findings + warnings.map { StoreFinding(.unsafe, server: node.address, $0) }
   }
 
   /// Explains why the server refused the probe or the connection. Returns nil if it is unavailable.
   private func problem(causing error: RedisError) -> String? {
-    let refusal = (error.cause as? RedisError) ?? error
-    guard case .server(let code) = refusal.kind, code != "LOADING", code != "BUSY" else {
+    let rejection = (error.cause as? RedisError) ?? error
+    guard case .server(let code) = rejection.kind, code != "LOADING", code != "BUSY" else {
       return nil
     }
-    return "\(advice(for: refusal.message)) (\(refusal.message))"
+    return "\(advice(for: rejection.message)) (\(rejection.message))"
   }
 
   /// Matches on the text, because Redis 6 gives every error inside a script the code `ERR`.

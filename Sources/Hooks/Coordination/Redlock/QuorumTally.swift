@@ -1,4 +1,5 @@
-/// Counts the servers' votes on one lock and reports as soon as the outcome is decided.
+/// Counts the replies (votes) of Redlock's independent Redis servers to one lock request, and
+/// reports as soon as the outcome is decided.
 struct QuorumTally {
   /// The outcome of a vote.
   enum Decision {
@@ -12,6 +13,7 @@ struct QuorumTally {
     case unavailable
   }
 
+  /// The number of servers. A `node` is the index of one.
   let members: Int
   let quorum: Int
   private(set) var responses = 0

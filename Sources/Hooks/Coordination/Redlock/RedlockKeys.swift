@@ -1,17 +1,18 @@
-/// The Redis keys of one lock.
+/// The Redis keys of one lock: the lock itself, the counter that issues its fencing tokens, its
+/// wait queue, and a start record for each Pod whose application was started under it.
 struct RedlockKeys: Sendable {
   /// How long fencing counters and start records outlive their lock.
   static let retention = Duration.seconds(30 * 24 * 3600)
 
   let lock: String
-  let fence: String
+  let fencingCounter: String
   let waitQueue: RedisWaitQueueKeys
   private let startRecordPrefix: String
 
   init(prefix: String, key: NamespacedKey) {
     // No Kubernetes namespace starts with `_`, so auxiliary keys never collide with a lock.
     lock = "\(prefix)\(key)"
-    fence = "\(prefix)_fence/\(key)"
+    fencingCounter = "\(prefix)_fence/\(key)"
     waitQueue = RedisWaitQueueKeys(prefix: "\(prefix)_line", key: key)
     startRecordPrefix = "\(prefix)_opened/\(key)/"
   }

@@ -1,6 +1,8 @@
 import Redis
 
 /// Runs the lock scripts on one of Redlock's independent Redis servers and decodes the replies.
+///
+/// A start record is a key that notes that a Pod's application was started under the lock.
 struct RedlockNode: Sendable {
   /// One server's view of who holds a lock.
   enum Vote: Sendable {
@@ -22,7 +24,7 @@ struct RedlockNode: Sendable {
 
   init(client: RedisClient) { server = RedisNode(client: client) }
 
-  var name: String { server.name }
+  var address: String { server.address }
 
   func acquire(
     _ keys: RedlockKeys, record: LockRecord, ttl: Duration, waiter: Waiter?, timeout: Duration
@@ -34,14 +36,16 @@ struct RedlockNode: Sendable {
       ]
     }
     let reply = try await server.run(
-      RedlockScripts.acquire, [keys.lock, keys.fence] + keys.waitQueue.all, arguments, timeout)
-    guard let parts = reply.array, parts.count >= 4 else { return vote(reply) }
+      RedlockScripts.acquire, [keys.lock, keys.fencingCounter] + keys.waitQueue.all, arguments,
+      timeout)
+    guard let fields = reply.array, fields.count >= 4 else { return vote(reply) }
     let position =
-      waiter == nil ? nil : QueuePosition(ahead: parts[parts.count - 2], arrival: parts.last)
-    if parts[0].integer == 2 {
-      return .others(.waiting(parts[1].string.flatMap(Holder.init(parsing:)), position: position))
+      waiter == nil ? nil : QueuePosition(ahead: fields[fields.count - 2], arrival: fields.last)
+    // 2 means that the lock is free but another waiter is ahead.
+    if fields[0].integer == 2 {
+      return .others(.waiting(fields[1].string.flatMap(Holder.init(parsing:)), position: position))
     }
-    return .others(ownership(parts[1].string ?? "", parts[2], position: position))
+    return .others(ownership(fields[1].string ?? "", fields[2], position: position))
   }
 
   func leaveWaitQueue(
@@ -49,7 +53,7 @@ struct RedlockNode: Sendable {
   ) async throws(RedisError) {
     _ = try await server.run(
       RedlockScripts.leaveWaitQueue, [keys.lock] + keys.waitQueue.all,
-      [waiter.id, keys.waitQueue.wake],
+      [waiter.id, keys.waitQueue.wakeupPrefix],
       timeout)
   }
 
@@ -60,7 +64,7 @@ struct RedlockNode: Sendable {
   ) async throws(RedisError) -> Vote {
     vote(
       try await server.run(
-        RedlockScripts.extend, [keys.lock, keys.fence, keys.startRecord(of: podUID)],
+        RedlockScripts.extend, [keys.lock, keys.fencingCounter, keys.startRecord(of: podUID)],
         [
           record.token.text, podUID, record.text, milliseconds(ttl),
           milliseconds(ttl + RedlockKeys.retention), String(fencingToken ?? 0),
@@ -75,7 +79,7 @@ struct RedlockNode: Sendable {
     _ keys: RedlockKeys, token: Token, to counter: UInt64, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> UInt64? {
     let reply = try await server.run(
-      RedlockScripts.raiseCounter, [keys.lock, keys.fence],
+      RedlockScripts.raiseCounter, [keys.lock, keys.fencingCounter],
       [token.text, String(counter), milliseconds(ttl + RedlockKeys.retention)], timeout)
     return reply.integer.flatMap { UInt64(exactly: $0) }
   }
@@ -89,7 +93,7 @@ struct RedlockNode: Sendable {
     replacing stale: Token?, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
-      RedlockScripts.restore, [keys.lock, keys.fence, keys.startRecord(of: podUID)],
+      RedlockScripts.restore, [keys.lock, keys.fencingCounter, keys.startRecord(of: podUID)],
       [
         record.text, milliseconds(ttl), String(counter),
         milliseconds(ttl + RedlockKeys.retention), hasStartRecord ? record.token.text : "",
@@ -121,7 +125,7 @@ struct RedlockNode: Sendable {
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
       RedlockScripts.release, [keys.lock, keys.startRecord(of: podUID ?? "")] + keys.waitQueue.all,
-      [token.text, podUID ?? "", wakesWaiter ? keys.waitQueue.wake : ""], timeout)
+      [token.text, podUID ?? "", wakesWaiter ? keys.waitQueue.wakeupPrefix : ""], timeout)
     return reply.integer == 1
   }
 
@@ -130,27 +134,29 @@ struct RedlockNode: Sendable {
   ) async throws(RedisError) -> Snapshot {
     let reply = try await server.run(
       RedlockScripts.inspect,
-      [keys.lock, keys.fence, keys.startRecord(of: podUID ?? "")] + keys.waitQueue.all, [], timeout)
-    let parts = reply.array ?? []
-    guard parts.count == 5 else {
+      [keys.lock, keys.fencingCounter, keys.startRecord(of: podUID ?? "")] + keys.waitQueue.all, [],
+      timeout)
+    let fields = reply.array ?? []
+    guard fields.count == 5 else {
       return Snapshot(owner: nil, counter: 0, hasStartRecord: false, waiters: [])
     }
     return Snapshot(
-      owner: parts[1].integer == -2 ? nil : ownership(parts[0].string ?? "", parts[1]),
-      counter: parts[2].integer.flatMap { UInt64(exactly: $0) } ?? 0,
-      hasStartRecord: !(parts[3].string ?? "").isEmpty,
-      waiters: parts[4].holders)
+      // A TTL of -2 means that the key does not exist.
+      owner: fields[1].integer == -2 ? nil : ownership(fields[0].string ?? "", fields[1]),
+      counter: fields[2].integer.flatMap { UInt64(exactly: $0) } ?? 0,
+      hasStartRecord: !(fields[3].string ?? "").isEmpty,
+      waiters: fields[4].holders)
   }
 
   func ping(timeout: Duration) async throws(RedisError) { try await server.ping(timeout: timeout) }
 
   private func vote(_ reply: RESPValue) -> Vote {
-    let parts = reply.array ?? []
-    if parts.first?.integer == 1, parts.count == 2, let counter = parts[1].integer {
+    let fields = reply.array ?? []
+    if fields.first?.integer == 1, fields.count == 2, let counter = fields[1].integer {
       return .ours(counter: UInt64(clamping: counter))
     }
-    guard parts.count == 3, let value = parts[1].string else { return .free }
-    return .others(ownership(value, parts[2]))
+    guard fields.count == 3, let value = fields[1].string else { return .free }
+    return .others(ownership(value, fields[2]))
   }
 
   private func ownership(

@@ -3,7 +3,10 @@ import Redis
 /// The Lua scripts that implement a lock on one Redis server. Each runs atomically.
 ///
 /// A script takes the KEYS that it needs in this order: the lock, its fencing counter, a Pod's
-/// start record, and the wait queue's keys. The value of a lock is a ``LockRecord``.
+/// start record, and the wait queue's keys. The value of a lock is a ``LockRecord``, `<token> <Pod
+/// UID or -> <JSON>`. A lock without a UID is unbound: the webhook took it before the Pod existed.
+/// The counter issues fencing tokens, and the start record notes that the Pod's application was
+/// started under the lock.
 enum RedlockScripts {
   /// Every script; ``RedisStoreCheck`` verifies that their commands are allowed.
   static let all: [RedisScript] = [
@@ -14,8 +17,8 @@ enum RedlockScripts {
   /// this Pod.
   private static let ownership = """
     local function owns(value, token, uid)
-      local t, u = string.match(value, '^(%S+) ?(%S*)')
-      return t == token and (u == '' or u == '-' or u == uid)
+      local storedToken, storedUID = string.match(value, '^(%S+) ?(%S*)')
+      return storedToken == token and (storedUID == '' or storedUID == '-' or storedUID == uid)
     end
 
     """
@@ -23,13 +26,13 @@ enum RedlockScripts {
   /// Acquires the lock.
   ///
   /// - KEYS: lock, counter, wait queue.
-  /// - ARGV: value, TTL in ms, counter TTL in ms. A waiter adds its ID, its arrival or '', and its
-  ///   holder text.
+  /// - ARGV: value, TTL in ms, counter TTL in ms. A waiter adds its ID, its arrival time or '', and
+  ///   its Pod as ``Holder/text``.
   /// - Returns: {1, counter} if granted, {0, value, TTL, ahead, arrival} if taken, or {2, first
   ///   waiter, ahead, arrival} if free but another waiter is ahead.
   static let acquire = RedisScript(
     name: "acquire",
-    source: "local arrivals, seen, names = KEYS[3], KEYS[4], KEYS[5]\n"
+    source: "local arrivals, renewals, waitingPods = KEYS[3], KEYS[4], KEYS[5]\n"
       + RedisWaitQueueScripts.prelude + """
         local ahead, arrival = 0, 0
         if ARGV[4] then
@@ -37,14 +40,14 @@ enum RedlockScripts {
           prune(now)
           ahead, arrival = join(ARGV[4], ARGV[5], ARGV[6], now)
         else
-          ahead = length()
+          ahead = countWaiters()
         end
         local current = redis.call('GET', KEYS[1])
         if current then
           return {0, current, redis.call('PTTL', KEYS[1]), ahead, arrival}
         end
         if ahead > 0 then
-          return {2, waiting()[1] or '', ahead, arrival}
+          return {2, listWaiters()[1] or '', ahead, arrival}
         end
         local counter = redis.call('INCR', KEYS[2])
         redis.call('PEXPIRE', KEYS[2], ARGV[3])
@@ -56,7 +59,7 @@ enum RedlockScripts {
   /// KEYS: lock, wait queue. ARGV: waiter ID, prefix of the wakeup lists.
   static let leaveWaitQueue = RedisScript(
     name: "leaveWaitQueue",
-    source: "local arrivals, seen, names = KEYS[2], KEYS[3], KEYS[4]\n"
+    source: "local arrivals, renewals, waitingPods = KEYS[2], KEYS[3], KEYS[4]\n"
       + RedisWaitQueueScripts.prelude + """
         leave(ARGV[1])
         if redis.call('EXISTS', KEYS[1]) == 0 then wake(ARGV[2], 1) end
@@ -65,9 +68,10 @@ enum RedlockScripts {
 
   /// Renews and binds the lock.
   ///
-  /// Given a record token, it writes the start record, which this server may have missed while it
-  /// was unavailable. Otherwise it only renews an existing one. It also raises a lagging counter to
-  /// the fencing token, so that the next token is greater even if more servers lose their data.
+  /// Given a token for the start record, it writes that record, which this server may have missed
+  /// while it was unavailable. Otherwise it only renews an existing one. It also raises a lagging
+  /// counter to the fencing token, so that the next token is greater even if more servers lose
+  /// their data.
   ///
   /// - ARGV: token, Pod UID, value, TTL in ms, counter and record TTL in ms, fencing token or 0,
   ///   record token or ''.
@@ -157,7 +161,7 @@ enum RedlockScripts {
   /// - Returns: 1, or 0 if there was nothing to release.
   static let release = RedisScript(
     name: "release",
-    source: "local arrivals, seen, names = KEYS[3], KEYS[4], KEYS[5]\n"
+    source: "local arrivals, renewals, waitingPods = KEYS[3], KEYS[4], KEYS[5]\n"
       + RedisWaitQueueScripts.prelude + ownership
         + """
         local current = redis.call('GET', KEYS[1])
@@ -171,12 +175,12 @@ enum RedlockScripts {
   /// Returns {value or '', TTL (-2 if free), counter, start record or '', waiters}. Read-only.
   static let inspect = RedisScript(
     name: "inspect",
-    source: "local arrivals, seen, names = KEYS[4], KEYS[5], KEYS[6]\n"
+    source: "local arrivals, renewals, waitingPods = KEYS[4], KEYS[5], KEYS[6]\n"
       + RedisWaitQueueScripts.prelude + """
         return {
           redis.call('GET', KEYS[1]) or '', redis.call('PTTL', KEYS[1]),
           tonumber(redis.call('GET', KEYS[2]) or '0') or 0, redis.call('GET', KEYS[3]) or '',
-          waiting()
+          listWaiters()
         }
         """)
 }

@@ -4,15 +4,16 @@ package import NIOCore
 package import Redis
 import Synchronization
 
-/// A lock store on independent Redis servers, using the Redlock algorithm
-/// (https://redis.io/docs/latest/develop/use/patterns/distributed-locks/) with fencing tokens.
+/// Keeps the Pods' distributed locks on independent Redis servers (nodes), using the Redlock
+/// algorithm (https://redis.io/docs/latest/develop/use/patterns/distributed-locks/) with fencing
+/// tokens.
 ///
 /// A lock is granted when a majority of the servers has set it and its TTL has not run out.
 /// Requests go to all servers in parallel with a short timeout, and an acquisition is decided as
 /// soon as a majority agrees. One slow or dead server out of three therefore has no effect.
 ///
-/// Each server has its own wait queue. A waiter sends all of them the arrival that it was first
-/// given, so they converge on one order. Until then, simultaneous arrivals may be ordered
+/// Each server has its own wait queue. A waiter sends all of them the arrival time that it was
+/// first given, so they converge on one order. Until then, simultaneous arrivals may be ordered
 /// differently.
 package final class RedlockStore: LockStore {
   /// The settings of a ``RedlockStore``.
@@ -201,7 +202,7 @@ package final class RedlockStore: LockStore {
   package func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    let list = keys(of: key).waitQueue.wake(waiter)
+    let list = keys(of: key).waitQueue.wakeupList(of: waiter)
     await withDiscardingTaskGroup { group in
       for node in nodes {
         group.addTask { await node.server.client.consume(list: list, onWakeup) }
@@ -292,19 +293,20 @@ package final class RedlockStore: LockStore {
             if isRestored, stale != nil {
               self.logger.notice(
                 "stale lock replaced on a server",
-                metadata: ["node": "\(nodes[node].name)"])
+                metadata: ["node": "\(nodes[node].address)"])
             }
           } catch {
             // The next renewal tries again.
             self.logger.info(
               "lock could not be restored on a server that lost it",
-              metadata: ["node": "\(nodes[node].name)", "reason": "\(error.reason)"])
+              metadata: ["node": "\(nodes[node].address)", "reason": "\(error.reason)"])
           }
         }
       }
     }
   }
 
+  /// Records on a quorum that the Pod's application is about to start under this lock.
   package func writeStartRecord(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool {
@@ -434,7 +436,7 @@ package final class RedlockStore: LockStore {
       try await node.ping(timeout: timeout)
     }
     return nodes.enumerated().map { index, node in
-      StoreMember(name: node.name, failure: tally.failures.first { $0.node == index }?.reason)
+      StoreMember(name: node.address, failure: tally.failures.first { $0.node == index }?.reason)
     }
   }
 
@@ -459,7 +461,7 @@ package final class RedlockStore: LockStore {
     let failures = tally.failures.sorted { $0.node < $1.node }
     return StoreError(
       kind, key: key, quorum: quorum, members: nodes.count,
-      failures: failures.map { .init(member: nodes[$0.node].name, reason: $0.reason) })
+      failures: failures.map { .init(member: nodes[$0.node].address, reason: $0.reason) })
   }
 
   /// Sends a request to all servers in parallel and counts their votes until `isDecided`.

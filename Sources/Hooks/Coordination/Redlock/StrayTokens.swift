@@ -1,4 +1,5 @@
-/// Tracks how long other tokens have been on a minority of servers while this process has a quorum.
+/// Tracks how long other clients' lock tokens have been on a minority of Redlock's Redis servers
+/// while this process holds the lock on a majority.
 ///
 /// Such a token is left from an earlier holder, or is the vote of another client's attempt. An
 /// attempt in progress is dangerous: it may have counted this server and still win another one that
@@ -10,7 +11,8 @@ struct StrayTokens {
 
   private var firstSeen: [NamespacedKey: [Token: Duration]] = [:]
 
-  /// Records the tokens that one extension saw, and forgets the ones that have disappeared.
+  /// Records the tokens that one renewal of the lock saw, and forgets the ones that have
+  /// disappeared.
   ///
   /// - Parameters:
   ///   - start: The time before the requests were sent.
@@ -24,10 +26,11 @@ struct StrayTokens {
       forget(key)
       return []
     }
-    let known = firstSeen[key] ?? [:]
-    if known.isEmpty, firstSeen.count >= Self.capacity { firstSeen.removeAll() }
-    firstSeen[key] = Dictionary(uniqueKeysWithValues: tokens.map { ($0, known[$0] ?? now) })
-    return tokens.filter { known[$0].map { start - $0 >= minimumAge } ?? false }
+    let previouslySeenAt = firstSeen[key] ?? [:]
+    if previouslySeenAt.isEmpty, firstSeen.count >= Self.capacity { firstSeen.removeAll() }
+    firstSeen[key] = Dictionary(
+      uniqueKeysWithValues: tokens.map { ($0, previouslySeenAt[$0] ?? now) })
+    return tokens.filter { previouslySeenAt[$0].map { start - $0 >= minimumAge } ?? false }
   }
 
   mutating func forget(_ key: NamespacedKey) { firstSeen[key] = nil }

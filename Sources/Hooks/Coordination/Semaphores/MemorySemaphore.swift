@@ -1,6 +1,7 @@
-/// The state and rules of one in-memory semaphore.
+/// One semaphore of ``MemorySemaphoreStore``. It has `length` permits, each free or in flight (held
+/// by a Pod). A permit whose holder sends no heartbeat for `staleAfter` is reclaimed.
 struct MemorySemaphore: Sendable {
-  private struct Entry {
+  private struct InFlightPermit {
     var holder: Holder
     var lastHeartbeat: Duration
   }
@@ -8,7 +9,7 @@ struct MemorySemaphore: Sendable {
   /// Remembers a reclaimed permit, in case its holder is still alive.
   private struct Tombstone {
     let reclaimedAt: Duration
-    /// When another holder took the freed slot.
+    /// When another holder took the permit that replaced it.
     var retakenAt: Duration?
   }
 
@@ -17,28 +18,27 @@ struct MemorySemaphore: Sendable {
 
   private(set) var length: Int?
   private(set) var available = 0
-  /// Permits in flight.
-  private var entries: [Token: Entry] = [:]
+  private var inFlightPermits: [Token: InFlightPermit] = [:]
   private var tombstones: [Token: Tombstone] = [:]
   var waitQueue = MemoryWaitQueue()
   private var reclaimed = 0
   private var lost = 0
   private var overLength = Duration.zero
 
-  var isInUse: Bool { available > 0 || !entries.isEmpty }
+  var isInUse: Bool { available > 0 || !inFlightPermits.isEmpty }
 
   mutating func reconcile(length: Int, staleAfter: Duration, now: Duration) {
     reclaim(staleAfter: staleAfter, now: now)
     self.length = length
-    available = max(0, length - entries.count)
+    available = max(0, length - inFlightPermits.count)
   }
 
   private mutating func reclaim(staleAfter: Duration, now: Duration) {
-    let stale = entries.filter { $0.value.lastHeartbeat < now - staleAfter }
+    let stale = inFlightPermits.filter { $0.value.lastHeartbeat < now - staleAfter }
       .sorted { $0.value.lastHeartbeat < $1.value.lastHeartbeat }
     if stale.isEmpty { return }
     for (index, entry) in stale.enumerated() {
-      entries[entry.key] = nil
+      inFlightPermits[entry.key] = nil
       // The offset keeps permits that are reclaimed together in heartbeat order.
       tombstones[entry.key] = Tombstone(reclaimedAt: now + .microseconds(index))
     }
@@ -46,7 +46,7 @@ struct MemorySemaphore: Sendable {
     tombstones = tombstones.filter { ($0.value.retakenAt ?? $0.value.reclaimedAt) > now - Self.day }
     let excess = tombstones.count - Self.maximumTombstones
     if excess > 0 {
-      // Evict tombstones of retaken slots first, and within each group the oldest.
+      // Evict tombstones of retaken permits first, and within each group the oldest.
       func rank(_ tombstone: Tombstone) -> (Int, Duration) {
         tombstone.retakenAt.map { (0, $0) } ?? (1, tombstone.reclaimedAt)
       }
@@ -59,13 +59,13 @@ struct MemorySemaphore: Sendable {
   mutating func pop(
     length: Int, ahead: Int?, as holder: Holder, lastHeartbeat: Duration, now: Duration
   ) -> Token? {
-    let free = min(length - entries.count, available)
-    guard free > ahead ?? waitQueue.holders(now: now).count, free > 0 else { return nil }
+    let free = min(length - inFlightPermits.count, available)
+    guard free > ahead ?? waitQueue.waitingPods(now: now).count, free > 0 else { return nil }
     available -= 1
     let token = Token.uuid()
-    entries[token] = Entry(holder: holder, lastHeartbeat: lastHeartbeat)
+    inFlightPermits[token] = InFlightPermit(holder: holder, lastHeartbeat: lastHeartbeat)
     let notRetaken = tombstones.filter { $0.value.retakenAt == nil }
-    if entries.count + notRetaken.count > length,
+    if inFlightPermits.count + notRetaken.count > length,
       let oldest = notRetaken.min(by: { $0.value.reclaimedAt < $1.value.reclaimedAt })?.key
     {
       tombstones[oldest]?.retakenAt = now
@@ -74,28 +74,30 @@ struct MemorySemaphore: Sendable {
   }
 
   mutating func heartbeat(_ token: Token, as holder: Holder, now: Duration) -> HeartbeatResult {
-    guard var entry = entries[token] else { return .lost(overLength: recordLoss(token, now: now)) }
+    guard var entry = inFlightPermits[token] else {
+      return .lost(overLength: recordLoss(token, now: now))
+    }
     guard entry.holder.isAvailable(to: holder.podUID) else { return .lost(overLength: .zero) }
     entry.holder = holder
     entry.lastHeartbeat = max(entry.lastHeartbeat, now)
-    entries[token] = entry
+    inFlightPermits[token] = entry
     return .alive
   }
 
   mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
-    guard let entry = entries[token] else {
+    guard let entry = inFlightPermits[token] else {
       // A Pod that ends before its next heartbeat discovers the loss of its permit here.
       if podUID != nil { _ = recordLoss(token, now: now) }
       return false
     }
     guard entry.holder.isAvailable(to: podUID) else { return false }
-    entries[token] = nil
-    if length.map({ available + entries.count < $0 }) ?? true { available += 1 }
+    inFlightPermits[token] = nil
+    if length.map({ available + inFlightPermits.count < $0 }) ?? true { available += 1 }
     return true
   }
 
   /// Counts a reclaimed holder that turned out to be alive, and returns how long another holder has
-  /// had its slot.
+  /// had the permit that replaced it.
   private mutating func recordLoss(_ token: Token, now: Duration) -> Duration {
     guard let tombstone = tombstones.removeValue(forKey: token) else { return .zero }
     let overlap = tombstone.retakenAt.map { now - $0 } ?? .zero
@@ -107,26 +109,26 @@ struct MemorySemaphore: Sendable {
   // MARK: Reading
 
   func counts(staleAfter: Duration, now: Duration) -> SemaphoreCounts {
-    let oldest = entries.min { $0.value.lastHeartbeat < $1.value.lastHeartbeat }
+    let oldest = inFlightPermits.min { $0.value.lastHeartbeat < $1.value.lastHeartbeat }
     return SemaphoreCounts(
-      length: length, free: available, inFlight: entries.count,
-      stale: entries.values.count { $0.lastHeartbeat < now - staleAfter },
-      waiting: waitQueue.holders(now: now).count,
+      length: length, free: available, inFlight: inFlightPermits.count,
+      stale: inFlightPermits.values.count { $0.lastHeartbeat < now - staleAfter },
+      waiting: waitQueue.waitingPods(now: now).count,
       oldest: oldest.map { permit($0.key, $0.value, now: now) }, reclaimed: reclaimed, lost: lost,
       overLength: overLength)
   }
 
   func permit(_ token: Token, now: Duration) -> Permit? {
-    entries[token].map { permit(token, $0, now: now) }
+    inFlightPermits[token].map { permit(token, $0, now: now) }
   }
 
   func permits(now: Duration) -> [Permit] {
-    entries.sorted {
+    inFlightPermits.sorted {
       ($0.value.lastHeartbeat, $0.key.text) < ($1.value.lastHeartbeat, $1.key.text)
     }.map { permit($0.key, $0.value, now: now) }
   }
 
-  private func permit(_ token: Token, _ entry: Entry, now: Duration) -> Permit {
+  private func permit(_ token: Token, _ entry: InFlightPermit, now: Duration) -> Permit {
     Permit(token: token, holder: entry.holder, heartbeatAge: max(.zero, now - entry.lastHeartbeat))
   }
 }

@@ -2,7 +2,7 @@ import ServiceLifecycle
 import Synchronization
 
 /// An in-memory semaphore store with the semantics of the distributed ones, for tests and for
-/// trying the webhook without a store.
+/// trying the webhook without Redis or etcd.
 package final class MemorySemaphoreStore: SemaphoreStore {
   package let staleAfter: Duration
   private let time: any MonotonicTime
@@ -61,7 +61,7 @@ package final class MemorySemaphoreStore: SemaphoreStore {
   package func waiters(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Holder] {
-    snapshot(key).waitQueue.holders(now: time.now)
+    snapshot(key).waitQueue.waitingPods(now: time.now)
   }
 
   package func heartbeat(

@@ -1,11 +1,12 @@
 import Core
 import Glibc
 
-/// A distributed counting semaphore.
+/// A distributed counting semaphore in Redis or etcd, which limits how many Pods run at once.
 ///
-/// It follows the protocol that other implementations use: reconcile the queue of free permits
-/// under a distributed lock, then pop a permit. Concurrent calls for a key share one
-/// reconciliation, so a burst of a hundred Pods takes the lock only a few times.
+/// It follows the protocol that other implementations use: under a distributed lock, reconcile the
+/// queue of free permits (reclaim those of dead holders and apply the requested number), then pop a
+/// permit. Concurrent calls for a key share one reconciliation, so a burst of a hundred Pods takes
+/// the lock only a few times.
 package final class Semaphore: Sendable {
   /// The result of an attempt to acquire a permit.
   package enum Acquisition: Sendable {
@@ -17,7 +18,7 @@ package final class Semaphore: Sendable {
   /// The delays between attempts to take the lock. Jitter separates competing replicas.
   private static let lockBackoff = Backoff(.milliseconds(5) ... .milliseconds(50), jitter: 0.5...1)
   /// How long to wait for the lock's release before continuing it in the background. This bounds
-  /// the delay that an unavailable member of the lock store causes.
+  /// the delay that an unavailable Redis or etcd server causes.
   private static let unlockTimeout = Duration.milliseconds(100)
 
   package let store: any SemaphoreStore
@@ -61,13 +62,15 @@ package final class Semaphore: Sendable {
     _ key: NamespacedKey, length: Int, lockTTL: Duration, as holder: Holder, lifetime: Duration,
     ahead: Int? = nil, deadline: Duration
   ) async throws(SemaphoreError) -> Acquisition {
-    let batch = try await reconcile(key, length: length, lockTTL: lockTTL, deadline: deadline)
+    let reconciliation = try await reconcile(
+      key, length: length, lockTTL: lockTTL, deadline: deadline)
     // Release the lock concurrently with taking the permit.
     async let unlocked: Void = unlock(
-      key, batch.lock, until: min(deadline, time.now + Self.unlockTimeout))
+      key, reconciliation.lock, until: min(deadline, time.now + Self.unlockTimeout))
     do throws(SemaphoreError) {
       let result = try await popPermit(
-        key, length: length, after: batch.counts, ahead: ahead, as: holder, lifetime: lifetime,
+        key, length: length, after: reconciliation.counts, ahead: ahead, as: holder,
+        lifetime: lifetime,
         deadline: deadline)
       await unlocked
       return result
@@ -81,9 +84,10 @@ package final class Semaphore: Sendable {
   package func resize(
     _ key: NamespacedKey, to length: Int, lockTTL: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> SemaphoreCounts {
-    let batch = try await reconcile(key, length: length, lockTTL: lockTTL, deadline: deadline)
-    await unlock(key, batch.lock, until: deadline)
-    return batch.counts
+    let reconciliation = try await reconcile(
+      key, length: length, lockTTL: lockTTL, deadline: deadline)
+    await unlock(key, reconciliation.lock, until: deadline)
+    return reconciliation.counts
   }
 
   private func popPermit(
@@ -98,7 +102,7 @@ package final class Semaphore: Sendable {
       let token = try await store.pop(
         key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
       guard let token else {
-        // Other callers of the same batch took the last permits.
+        // Other callers that shared the reconciliation took the last permits.
         return .exhausted(try await store.counts(key, deadline: deadline))
       }
       if Task.isCancelled {
@@ -140,7 +144,7 @@ package final class Semaphore: Sendable {
     }
   }
 
-  /// Releases the lock and lets the next batch start.
+  /// Releases the lock and lets the next reconciliation start.
   private func unlock(_ key: NamespacedKey, _ lock: Token?, until deadline: Duration) async {
     guard let lock else { return }
     do throws(StoreError) {

@@ -1,5 +1,5 @@
-/// A store of counting semaphores. Each key has a queue of free permits and a set of in-flight
-/// ones.
+/// Keeps the counting semaphores that limit how many Pods run at once, in Redis or etcd. Each key
+/// has `length` permits: a queue of free ones, and a set of in-flight ones that Pods hold.
 ///
 /// A permit is in flight from ``pop(_:length:ahead:as:lifetime:deadline:)`` until it is released or
 /// reclaimed. Reconciliation reclaims a permit whose last heartbeat is older than ``staleAfter``.
@@ -24,7 +24,8 @@ package protocol SemaphoreStore: CoordinationStore {
   ///   - length: The maximum number of permits in flight.
   ///   - ahead: The number of waiters ahead of the caller, or nil to rank behind all of them.
   ///   - holder: With a `podUID`, the permit is bound to that Pod at once. Without one it is a
-  ///     claim, which the first sidecar that presents the token binds.
+  ///     claim: the webhook takes it before the Pod has a UID, and the first sidecar that presents
+  ///     the token binds it to its Pod.
   ///   - lifetime: How long the permit lives without a heartbeat, at most ``staleAfter``.
   ///   - deadline: When the call fails at the latest.
   /// - Returns: The permit's token, or nil if none was available.
@@ -48,7 +49,7 @@ package protocol SemaphoreStore: CoordinationStore {
   func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 
-  /// Returns the waiters in arrival order. A long queue is truncated.
+  /// Returns the waiting Pods in arrival order. A long queue is truncated.
   func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder]
 
   /// Renews a permit and, if it is an unbound claim, binds it to `holder.podUID`, atomically.
@@ -89,7 +90,7 @@ package enum HeartbeatResult: Sendable, Hashable {
   /// The permit was reclaimed or was never the caller's. The token will never be valid again.
   ///
   /// `overLength` is how long more than `length` Pods may have run because of this. It is zero if
-  /// no other Pod took the slot.
+  /// no other Pod took the permit that replaced it.
   case lost(overLength: Duration)
 }
 

@@ -1,7 +1,8 @@
 import EtcdClient
 import Synchronization
 
-/// Manages this process's entries in wait queues that are stored in etcd.
+/// Manages this process's entries in the etcd queues in which Pods wait for a lock or a semaphore
+/// permit.
 ///
 /// Each waiter has a key under the queue's prefix, with a lease of ``Waiter/lifetime``. The keys'
 /// create revisions give the exact arrival order.
@@ -24,42 +25,42 @@ final class EtcdWaitQueue: Sendable {
     _ prefix: String, _ waiter: Waiter, as holder: Holder,
     reading reads: [EtcdTransaction.Operation], deadline: Duration
   ) async throws(EtcdError) -> (position: QueuePosition, result: EtcdTransactionResult) {
-    let name = prefix + waiter.id
+    let etcdKey = prefix + waiter.id
     let queue = EtcdRange(.prefix(prefix), order: .createRevision, keysOnly: true)
     while true {
-      try await renewOrCreate(name, holder, deadline: deadline)
+      try await renewOrCreate(etcdKey, holder, deadline: deadline)
       let result = try await etcd.transact(then: reads + [.range(queue)], deadline: deadline)
       let entries = result.keyValues(at: reads.count)
-      if let ahead = entries.firstIndex(where: { $0.key.elementsEqual(name.utf8) }) {
+      if let ahead = entries.firstIndex(where: { $0.key.elementsEqual(etcdKey.utf8) }) {
         let arrival = UInt64(clamping: entries[ahead].createRevision)
         return (QueuePosition(ahead: ahead, arrival: arrival), result)
       }
       // The lease expired between the two requests.
-      forget(name)
+      forget(etcdKey)
       try await etcd.pause(until: deadline)
     }
   }
 
   private func renewOrCreate(
-    _ name: String, _ holder: Holder, deadline: Duration
+    _ etcdKey: String, _ holder: Holder, deadline: Duration
   ) async throws(EtcdError) {
-    if let lease = leases.withLock({ $0[name] }),
+    if let lease = leases.withLock({ $0[etcdKey] }),
       try await etcd.keepAlive(lease, deadline: deadline)
     {
       return
     }
     let lease = try await etcd.grantLease(ttl: Waiter.lifetime, deadline: deadline).id
     // A key left from before a restart keeps its create revision, and so its position.
-    try await etcd.transact(then: [.put(name, holder.text, lease: lease)], deadline: deadline)
-    leases.withLock { $0[name] = lease }
+    try await etcd.transact(then: [.put(etcdKey, holder.text, lease: lease)], deadline: deadline)
+    leases.withLock { $0[etcdKey] = lease }
   }
 
   /// Drops the cached lease of a key that was deleted, so that the next join creates it again.
-  func forget(_ name: String) { leases.withLock { $0[name] = nil } }
+  func forget(_ etcdKey: String) { leases.withLock { $0[etcdKey] = nil } }
 
-  func leave(_ name: String, deadline: Duration) async throws(EtcdError) {
-    forget(name)
-    try await etcd.transact(then: [.delete(.key(name))], deadline: deadline)
+  func leave(_ etcdKey: String, deadline: Duration) async throws(EtcdError) {
+    forget(etcdKey)
+    try await etcd.transact(then: [.delete(.key(etcdKey))], deadline: deadline)
   }
 
   /// Calls `onWakeup` for matching changes under `prefix`, until the task is cancelled.

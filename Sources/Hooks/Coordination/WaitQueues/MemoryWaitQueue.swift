@@ -1,40 +1,45 @@
 import Core
 
-/// The in-memory FIFO wait queue of one key.
+/// The FIFO queue of Pods that wait for one lock or semaphore, in the in-memory stores that replace
+/// Redis or etcd in tests and trials.
+///
+/// A waiter is dropped unless it renews its entry by joining again within ``Waiter/lifetime``.
 struct MemoryWaitQueue: Sendable {
-  private struct Member: Sendable {
+  private struct Entry: Sendable {
     let id: String
+    /// The sort key: a sequence number that is assigned when the waiter first joins.
     let arrival: UInt64
-    let holder: Holder
-    var lastSeen: Duration
+    let pod: Holder
+    var renewedAt: Duration
   }
 
   /// In arrival order.
-  private var members: [Member] = []
+  private var entries: [Entry] = []
 
-  /// Returns the live waiters in arrival order.
-  func holders(now: Duration) -> [Holder] {
-    members.filter { $0.lastSeen + Waiter.lifetime > now }.map(\.holder)
+  /// Returns the Pods whose entries have not expired, in arrival order.
+  func waitingPods(now: Duration) -> [Holder] {
+    entries.filter { $0.renewedAt + Waiter.lifetime > now }.map(\.pod)
   }
 
-  mutating func join(_ waiter: Waiter, _ holder: Holder, now: Duration) -> QueuePosition {
-    prune(now: now)
-    if let index = members.firstIndex(where: { $0.id == waiter.id }) {
-      members[index].lastSeen = now
-      return QueuePosition(ahead: index, arrival: members[index].arrival)
+  /// Adds the waiter or renews its entry, and returns its position.
+  mutating func join(_ waiter: Waiter, _ pod: Holder, now: Duration) -> QueuePosition {
+    removeExpired(now: now)
+    if let index = entries.firstIndex(where: { $0.id == waiter.id }) {
+      entries[index].renewedAt = now
+      return QueuePosition(ahead: index, arrival: entries[index].arrival)
     }
-    let next = (members.last?.arrival ?? 0) + 1
-    let member = Member(
-      id: waiter.id, arrival: waiter.arrival ?? next, holder: holder, lastSeen: now)
-    let index = members.firstIndex { $0.arrival > member.arrival } ?? members.endIndex
-    members.insert(member, at: index)
-    return QueuePosition(ahead: index, arrival: member.arrival)
+    let nextArrival = (entries.last?.arrival ?? 0) + 1
+    let entry = Entry(
+      id: waiter.id, arrival: waiter.arrival ?? nextArrival, pod: pod, renewedAt: now)
+    let index = entries.firstIndex { $0.arrival > entry.arrival } ?? entries.endIndex
+    entries.insert(entry, at: index)
+    return QueuePosition(ahead: index, arrival: entry.arrival)
   }
 
-  mutating func leave(_ waiter: Waiter) { members.removeAll { $0.id == waiter.id } }
+  mutating func leave(_ waiter: Waiter) { entries.removeAll { $0.id == waiter.id } }
 
-  private mutating func prune(now: Duration) {
-    members.removeAll { $0.lastSeen + Waiter.lifetime <= now }
+  private mutating func removeExpired(now: Duration) {
+    entries.removeAll { $0.renewedAt + Waiter.lifetime <= now }
   }
 }
 

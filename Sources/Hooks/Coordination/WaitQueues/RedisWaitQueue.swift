@@ -1,84 +1,88 @@
 import Redis
 
-/// The Redis keys of the wait queue of one lock or semaphore.
+/// The Redis keys of the queue in which Pods wait for one lock or semaphore.
 ///
-/// Two sorted sets hold the waiters' IDs: `arrivals` by arrival time and `seen` by last renewal,
-/// both in microseconds of the server's clock. The hash `names` maps each ID to its
-/// ``Holder/text``. An entry that is not renewed for ``Waiter/lifetime`` is removed by the next
-/// script that prunes.
+/// Two sorted sets hold the waiters' IDs: `arrivals` by arrival time and `renewals` by last
+/// renewal, both in microseconds of the server's clock. The hash `waitingPods` maps each ID to a
+/// description of its Pod (``Holder/text``). An entry that is not renewed for ``Waiter/lifetime``
+/// is removed by the next script that prunes.
 struct RedisWaitQueueKeys: Sendable {
   let arrivals: String
-  let seen: String
-  let names: String
-  let wake: String
+  let renewals: String
+  let waitingPods: String
+  let wakeupPrefix: String
 
   /// - Parameter prefix: Ends in a name with a leading underscore. No Kubernetes namespace starts
   ///   with one, so these keys never collide with a lock.
   init(prefix: String, key: NamespacedKey) {
     let start = "\(prefix)/\(key.namespace)/"
     arrivals = "\(start)arrivals/\(key.key)"
-    seen = "\(start)seen/\(key.key)"
-    names = "\(start)names/\(key.key)"
-    wake = "\(start)wake/\(key.key)/"
+    renewals = "\(start)seen/\(key.key)"
+    waitingPods = "\(start)names/\(key.key)"
+    wakeupPrefix = "\(start)wake/\(key.key)/"
   }
 
   /// The keys in the order in which the scripts expect them.
-  var all: [String] { [arrivals, seen, names] }
+  var all: [String] { [arrivals, renewals, waitingPods] }
 
   /// The list on which a waiter blocks until it may be its turn.
-  func wake(_ waiter: Waiter) -> String { wake + waiter.id }
+  func wakeupList(of waiter: Waiter) -> String { wakeupPrefix + waiter.id }
 }
 
-/// The Lua functions that implement a wait queue, for use in the stores' scripts.
+/// The Lua functions that implement a wait queue, for the lock and semaphore scripts.
+///
+/// Ranges are read 1,000 at a time. An unused queue expires after 60 s, a notification after 5 s.
 enum RedisWaitQueueScripts {
-  /// Expects the locals `arrivals`, `seen` and `names`, and defines:
+  /// Expects the locals `arrivals`, `renewals` and `waitingPods`, and defines:
   ///
   /// - `microseconds()`: The server's time.
   /// - `prune(now)`: Removes expired waiters. Renewals that lie in the future, because the server's
   ///   clock went back, are reset to now.
-  /// - `join(id, arrival, holder, now)`: Adds or renews a waiter, at `arrival` unless that is ''.
+  /// - `join(id, arrival, pod, now)`: Adds or renews a waiter, at `arrival` unless that is ''.
   ///   Returns the number of waiters ahead and the arrival.
   /// - `leave(id)`: Removes a waiter.
   /// - `wake(prefix, count)`: Notifies the first `count` waiters. Unread notifications expire.
-  /// - `waiting()`: The first 1,000 waiters, in order. Read-only.
-  /// - `length()`: The number of waiters. Read-only.
+  /// - `listWaiters()`: The first 1,000 waiters, in order. Read-only.
+  /// - `countWaiters()`: The number of waiters. Read-only.
   static let prelude = """
-    local lifetime = \(Waiter.lifetime.components.seconds) * 1000000
+    local waiterTTL = \(Waiter.lifetime.components.seconds) * 1000000
     local function microseconds()
       local time = redis.call('TIME')
       return time[1] * 1000000 + time[2]
     end
     local function prune(now)
       local future = redis.call(
-        'ZRANGEBYSCORE', seen, '(' .. string.format('%.0f', now), '+inf', 'LIMIT', 0, 1000)
-      for _, id in ipairs(future) do redis.call('ZADD', seen, now, id) end
+        'ZRANGEBYSCORE', renewals, '(' .. string.format('%.0f', now), '+inf', 'LIMIT', 0, 1000)
+      for _, id in ipairs(future) do redis.call('ZADD', renewals, now, id) end
       repeat
         local expired = redis.call(
-          'ZRANGEBYSCORE', seen, '-inf', '(' .. string.format('%.0f', now - lifetime), 'LIMIT', 0,
-          1000)
+          'ZRANGEBYSCORE', renewals, '-inf', '(' .. string.format('%.0f', now - waiterTTL),
+          'LIMIT', 0, 1000)
         if #expired > 0 then
           redis.call('ZREM', arrivals, unpack(expired))
-          redis.call('HDEL', names, unpack(expired))
-          redis.call('ZREM', seen, unpack(expired))
+          redis.call('HDEL', waitingPods, unpack(expired))
+          redis.call('ZREM', renewals, unpack(expired))
         end
       until #expired < 1000
     end
-    local function join(id, arrival, holder, now)
+    local function join(id, arrival, pod, now)
       if arrival ~= '' then
         redis.call('ZADD', arrivals, arrival, id)
       elseif not redis.call('ZSCORE', arrivals, id) then
         local last = redis.call('ZREVRANGE', arrivals, 0, 0, 'WITHSCORES')
         redis.call('ZADD', arrivals, math.max(now, (last[2] or 0) + 1), id)
       end
-      redis.call('ZADD', seen, now, id)
-      redis.call('HSETNX', names, id, holder)
-      for _, key in ipairs({arrivals, seen, names}) do redis.call('PEXPIRE', key, 60000) end
+      redis.call('ZADD', renewals, now, id)
+      redis.call('HSETNX', waitingPods, id, pod)
+      for _, key in ipairs({arrivals, renewals, waitingPods}) do
+        redis.call('PEXPIRE', key, 60000)
+      end
       return redis.call('ZRANK', arrivals, id), tonumber(redis.call('ZSCORE', arrivals, id))
     end
     local function leave(id)
       redis.call('ZREM', arrivals, id)
-      redis.call('HDEL', names, id)
-      redis.call('ZREM', seen, id)
+      redis.call('HDEL', waitingPods, id)
+      redis.call('ZREM', renewals, id)
     end
     local function wake(prefix, count)
       if redis.call('EXISTS', arrivals) == 0 then return end
@@ -89,18 +93,18 @@ enum RedisWaitQueueScripts {
         redis.call('PEXPIRE', prefix .. id, 5000)
       end
     end
-    local function length()
+    local function countWaiters()
       if redis.call('EXISTS', arrivals) == 0 then return 0 end
       local now = microseconds()
-      return redis.call('ZCOUNT', seen, now - lifetime, now)
+      return redis.call('ZCOUNT', renewals, now - waiterTTL, now)
     end
-    local function waiting()
+    local function listWaiters()
       local found = {}
       if redis.call('EXISTS', arrivals) == 0 then return found end
-      local oldest = microseconds() - lifetime
+      local oldest = microseconds() - waiterTTL
       for _, id in ipairs(redis.call('ZRANGE', arrivals, 0, 999)) do
-        if tonumber(redis.call('ZSCORE', seen, id) or 0) >= oldest then
-          found[#found + 1] = redis.call('HGET', names, id) or ''
+        if tonumber(redis.call('ZSCORE', renewals, id) or 0) >= oldest then
+          found[#found + 1] = redis.call('HGET', waitingPods, id) or ''
         end
       end
       return found

@@ -1,4 +1,4 @@
-/// A client in the first-come, first-served wait queue of a lock or a semaphore.
+/// A Pod's sidecar in the first-come, first-served wait queue of a lock or a semaphore.
 package struct Waiter: Sendable, Hashable {
   /// How long a waiter stays in the queue without renewing its entry.
   package static let lifetime = Duration.seconds(5)
@@ -6,7 +6,7 @@ package struct Waiter: Sendable, Hashable {
   /// An alphanumeric ID that is unique in the queue. It is stable across restarts, so a restarted
   /// waiter keeps its position.
   package let id: String
-  /// The sort key from the store's last `QueuePosition`, or nil before the first response.
+  /// The ``QueuePosition/arrival`` that Redis or etcd last returned, or nil before that.
   package var arrival: UInt64?
 
   package init(id: String, arrival: UInt64? = nil) {
@@ -19,8 +19,9 @@ package struct Waiter: Sendable, Hashable {
 package struct QueuePosition: Sendable, Hashable {
   /// The number of waiters ahead.
   package let ahead: Int
-  /// The sort key. The waiter sends it with its next request, so that independent servers agree on
-  /// the order.
+  /// The queue's sort key: the arrival time in microseconds on Redis, or the create revision on
+  /// etcd. The waiter sends it with its next request, so that independent servers agree on the
+  /// order.
   package let arrival: UInt64
 
   package init(ahead: Int, arrival: UInt64) {

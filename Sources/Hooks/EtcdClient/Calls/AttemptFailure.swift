@@ -1,6 +1,6 @@
 import GRPCCore
 
-/// The failure of one attempt of a call on one member.
+/// The failure of one attempt of a gRPC call on one member (server) of an etcd cluster.
 struct AttemptFailure: Error {
   /// Decides whether and where the call is retried.
   enum Kind {
@@ -66,10 +66,10 @@ struct AttemptFailure: Error {
       case .outOfRange where message.contains("compacted"): .permanent(.compacted(oldest: 0))
       default: .permanent(.refused)
       }
-    let isRefusal = if case .permanent = kind { true } else { false }
+    let isPermanent = if case .permanent = kind { true } else { false }
     let isTokenRejected = if case .tokenRejected = kind { true } else { false }
     self.init(
-      kind, String(reason.prefix(500)), mayHaveRun: wasSent && !isRefusal && !isTokenRejected)
+      kind, String(reason.prefix(500)), mayHaveRun: wasSent && !isPermanent && !isTokenRejected)
   }
 }
 

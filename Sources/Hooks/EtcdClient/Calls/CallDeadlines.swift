@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// Cancels calls that exceed their deadlines.
+/// Cancels gRPC calls to etcd that exceed their deadlines.
 ///
 /// One periodic timer checks all running calls. At thousands of calls per second, that is cheaper
 /// than a timer for each call that almost never fires.
@@ -14,7 +14,7 @@ final class CallDeadlines: Sendable {
   private struct State {
     var entries: [UInt64: Entry] = [:]
     var lastID: UInt64 = 0
-    var isTicking = false
+    var isTimerRunning = false
   }
 
   private static let resolution = TimeAmount.milliseconds(10)
@@ -26,31 +26,31 @@ final class CallDeadlines: Sendable {
 
   /// Calls `cancel` once after `deadline`, unless the returned ID is removed first.
   func add(_ deadline: NIODeadline, cancel: @escaping @Sendable () -> Void) -> UInt64 {
-    let (id, startsTicking) = state.withLock { state in
+    let (id, startsTimer) = state.withLock { state in
       state.lastID += 1
       state.entries[state.lastID] = Entry(deadline: deadline, cancel: cancel)
-      defer { state.isTicking = true }
-      return (state.lastID, !state.isTicking)
+      defer { state.isTimerRunning = true }
+      return (state.lastID, !state.isTimerRunning)
     }
-    if startsTicking { scheduleTick() }
+    if startsTimer { scheduleCheck() }
     return id
   }
 
   func remove(_ id: UInt64) { state.withLock { _ = $0.entries.removeValue(forKey: id) } }
 
-  private func scheduleTick() {
-    _ = eventLoop.scheduleTask(in: Self.resolution) { self.tick() }
+  private func scheduleCheck() {
+    _ = eventLoop.scheduleTask(in: Self.resolution) { self.cancelOverdueCalls() }
   }
 
-  private func tick() {
+  private func cancelOverdueCalls() {
     let now = eventLoop.now
-    let (overdue, keepsTicking) = state.withLock { state in
+    let (overdue, keepsTimerRunning) = state.withLock { state in
       let overdue = state.entries.filter { $0.value.deadline <= now }
       for id in overdue.keys { state.entries[id] = nil }
-      state.isTicking = !state.entries.isEmpty
-      return (overdue, state.isTicking)
+      state.isTimerRunning = !state.entries.isEmpty
+      return (overdue, state.isTimerRunning)
     }
     for entry in overdue.values { entry.cancel() }
-    if keepsTicking { scheduleTick() }
+    if keepsTimerRunning { scheduleCheck() }
   }
 }

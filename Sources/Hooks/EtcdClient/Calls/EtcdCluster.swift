@@ -6,7 +6,7 @@ import NIOCore
 import SwiftProtobuf
 import Synchronization
 
-/// Routes calls to the members of a cluster, with failover and authentication.
+/// Routes gRPC calls to the members (servers) of an etcd cluster, with failover and authentication.
 final class EtcdCluster: Sendable {
   private let configuration: EtcdConfiguration
   /// One set of connections for each event loop, so that calls need no thread hop.
@@ -79,7 +79,7 @@ final class EtcdCluster: Sendable {
 
   /// Tries the members in turn until one succeeds or the timeout passes.
   ///
-  /// - Parameter isRepeatable: Whether to try another member after one may have applied the
+  /// - Parameter isIdempotent: Whether to try another member after one may have applied the
   ///   request.
   func call<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, timeout: Duration,

@@ -7,7 +7,7 @@ import NIOCore
 import SwiftProtobuf
 import Synchronization
 
-/// The gRPC connection to one member of the cluster, and that member's health.
+/// The gRPC connection to one member (server) of an etcd cluster, and that member's health.
 final class EtcdEndpoint: Sendable {
   typealias Transport = HTTP2ClientTransport.Posix
 
@@ -180,13 +180,13 @@ final class EtcdEndpoint: Sendable {
       await Self.unaryCall(
         method, request, metadata: metadata, over: current, options: options)
     }
-    let entry = deadlines.add(deadline) { task.cancel() }
+    let deadlineID = deadlines.add(deadline) { task.cancel() }
     let result = await withTaskCancellationHandler {
       await task.value
     } onCancel: {
       task.cancel()
     }
-    deadlines.remove(entry)
+    deadlines.remove(deadlineID)
     guard case .failure(let failure) = result, task.isCancelled else { return result }
     return .failure(
       Task.isCancelled

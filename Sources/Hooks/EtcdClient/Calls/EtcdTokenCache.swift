@@ -1,6 +1,7 @@
 import Synchronization
 
-/// Caches the auth token for a user and password. Concurrent calls share one fetch.
+/// Caches the auth token that etcd issues for a user and password. Concurrent calls share one
+/// fetch.
 final class EtcdTokenCache: Sendable {
   typealias Fetch = SharedTask<Result<String?, EtcdError>>
 

@@ -4,7 +4,8 @@ import GRPCNIOTransportHTTP2Posix
 import NIOCore
 import NIOSSL
 
-/// The contents of the TLS files for one member's connection. A change triggers a reconnect.
+/// The contents of the TLS files for the connection to one etcd server. A change triggers a
+/// reconnect.
 struct TransportSettings: Sendable, Equatable {
   struct Files: Sendable, Equatable {
     var authority: [UInt8]?

@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// A condition of a transaction.
+/// A condition of an etcd transaction.
 package struct EtcdCompare: Sendable, Hashable {
   /// The comparison operator.
   package enum Relation: Sendable, Hashable {

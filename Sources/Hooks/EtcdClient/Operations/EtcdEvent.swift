@@ -1,4 +1,4 @@
-/// A change to a key, as a watch reports it.
+/// A change to an etcd key, as a watch reports it.
 package struct EtcdEvent: Sendable, Hashable {
   /// The new state of the key.
   package enum Change: Sendable, Hashable {

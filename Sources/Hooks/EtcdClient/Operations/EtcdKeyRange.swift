@@ -1,4 +1,4 @@
-/// A single key, or a half-open range of keys in byte order.
+/// A single etcd key, or a half-open range of keys in byte order.
 package struct EtcdKeyRange: Sendable, Hashable {
   /// The first key.
   package let start: [UInt8]

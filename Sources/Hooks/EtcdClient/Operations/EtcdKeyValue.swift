@@ -1,4 +1,4 @@
-/// A key with its value and metadata.
+/// An etcd key with its value and metadata.
 package struct EtcdKeyValue: Sendable, Hashable {
   package let key: [UInt8]
   package let value: [UInt8]

@@ -1,4 +1,4 @@
-/// The ID of a lease. Keys attached to a lease are deleted when it expires or is revoked.
+/// The ID of an etcd lease. Keys attached to a lease are deleted when it expires or is revoked.
 package struct EtcdLease: Sendable, Hashable {
   package let id: Int64
 

@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// A request to read a range of keys.
+/// A request to read a range of etcd keys.
 package struct EtcdRange: Sendable {
   /// The property by which the keys are sorted.
   package enum Order: Sendable, Hashable {
@@ -71,7 +71,7 @@ package struct EtcdRangeResult: Sendable {
 
 /// The cluster's state at the time of a response.
 package struct EtcdResponseHeader: Sendable, Hashable {
-  /// The store's revision.
+  /// The revision of etcd's key space.
   package let revision: Int64
   /// The responding member's Raft term. If a later linearizable read has the same term, the leader
   /// did not change in between.

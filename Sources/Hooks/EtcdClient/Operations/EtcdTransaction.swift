@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// An atomic transaction. It runs `success` if all conditions hold, and `failure` otherwise.
+/// An atomic etcd transaction. It runs `success` if all conditions hold, and `failure` otherwise.
 package struct EtcdTransaction: Sendable {
   /// One request in a branch of a transaction.
   package indirect enum Operation: Sendable {

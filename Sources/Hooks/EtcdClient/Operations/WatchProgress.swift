@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// Tracks a watch's revision across reconnects, and reassembles fragmented responses.
+/// Tracks an etcd watch's revision across reconnects, and reassembles fragmented responses.
 final class WatchProgress: Sendable {
   /// What one response means for the watch.
   enum Step {

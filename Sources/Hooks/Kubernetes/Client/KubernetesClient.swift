@@ -289,12 +289,12 @@ package final class KubernetesClient: Sendable {
     if let length = response.header("content-length").flatMap({ Int($0) }) {
       bytes.reserveCapacity(min(max(length, 0), limit))
     }
-    while let part = try await next(of: response) {
-      guard bytes.count + part.readableBytes <= limit else {
+    while let chunk = try await next(of: response) {
+      guard bytes.count + chunk.readableBytes <= limit else {
         response.close()
         throw KubernetesError(.tooLarge, "a response has more than \(limit) bytes")
       }
-      bytes.append(contentsOf: part.readableBytesView)
+      bytes.append(contentsOf: chunk.readableBytesView)
     }
     return bytes
   }

@@ -13,13 +13,13 @@ package struct KubernetesVersion: Sendable, Hashable, Comparable, CustomStringCo
   /// Parses the response of `/version`. Some providers write the minor version as `36+`.
   init?(parsing bytes: [UInt8]) {
     guard let root = try? JSONDocument(parsing: bytes).root,
-      let major = Self.number(try? root.field("major")?.string),
-      let minor = Self.number(try? root.field("minor")?.string)
+      let major = Self.leadingInteger(try? root.field("major")?.string),
+      let minor = Self.leadingInteger(try? root.field("minor")?.string)
     else { return nil }
     self.init(major: major, minor: minor)
   }
 
-  private static func number(_ text: String?) -> Int? {
+  private static func leadingInteger(_ text: String?) -> Int? {
     text.flatMap { Int($0.prefix { ("0"..."9").contains($0) }) }
   }
 

@@ -58,7 +58,7 @@ import Testing
             key, as: .pod("b", uid: "u2"), ttl: .seconds(60), deadline: time.now + .seconds(2))
         }
         #expect(error.kind == .noQuorum)
-        #expect(error.quorum == 2 && error.members == 3)
+        #expect(error.quorum == 2 && error.memberCount == 3)
         return error.failures.count == 3
       }
       let shortDeadline = { time.now + .milliseconds(600) }

@@ -57,8 +57,8 @@ import Testing
                 let error = try await storeError { try await call.run() }
                 #expect(error.kind == .noQuorum)
                 #expect(error.key == call.key)
-                #expect(error.quorum == 2 && error.members == 3)
-                #expect(Set(error.failures.map(\.member)) == down)
+                #expect(error.quorum == 2 && error.memberCount == 3)
+                #expect(Set(error.failures.map(\.address)) == down)
                 #expect(down.allSatisfy { error.description.contains($0) })
               }
             }

@@ -105,7 +105,7 @@ import Testing
     }
     #expect(error.kind == .noQuorum)
     #expect(
-      Set(error.failures.map(\.member)) == Set(cluster.servers[..<2].map(\.address)))
+      Set(error.failures.map(\.address)) == Set(cluster.servers[..<2].map(\.address)))
     #expect(error.failures.allSatisfy { $0.reason.contains("WRONGTYPE") })
     try await waitUntil("the third server has nothing") {
       try await cluster.direct[2].command("EXISTS", key.description).integer == 0

@@ -52,7 +52,7 @@ import Testing
         subject.keys, token: token, to: counter, ttl: .seconds(90), timeout: subject.timeout)
     }
     #expect(try await raiseCounter(token, 5) == nil)
-    #expect(try await subject.redis.command("EXISTS", subject.keys.fence).integer == 0)
+    #expect(try await subject.redis.command("EXISTS", subject.keys.fencingCounter).integer == 0)
     _ = try await subject.node.acquire(
       subject.keys, record: LockRecord(token: token, holder: holder), ttl: .seconds(90),
       waiter: nil, timeout: subject.timeout)
@@ -61,7 +61,7 @@ import Testing
     #expect(try await raiseCounter(token, 3) == 5)
     #expect(try await raiseCounter(.random(), 9) == nil)
     #expect(try await raiseCounter(token, 1 << 53) == 1 << 53)
-    let remainingTTL = try await subject.redis.command("PTTL", subject.keys.fence).integer
+    let remainingTTL = try await subject.redis.command("PTTL", subject.keys.fencingCounter).integer
     #expect(try #require(remainingTTL) > 29 * 24 * 3_600_000)
   }
 
@@ -75,7 +75,7 @@ import Testing
         subject.keys, record: record, podUID: "u1", counter: counter, hasStartRecord: opened,
         replacing: stale.map(Token.init), ttl: .seconds(90), timeout: subject.timeout)
     }
-    try await subject.redis.command("SET", subject.keys.fence, "20")
+    try await subject.redis.command("SET", subject.keys.fencingCounter, "20")
     #expect(try await restore(7, opened: false))
     func snapshot() async throws -> RedlockNode.Snapshot {
       try await subject.node.inspect(subject.keys, podUID: "u1", timeout: subject.timeout)
@@ -124,6 +124,6 @@ import Testing
     _ = try await subject.node.acquire(
       subject.keys, record: record, ttl: .nanoseconds(1), waiter: nil, timeout: subject.timeout)
     // 0 ms would have been an error.
-    #expect(try await subject.redis.command("GET", subject.keys.fence).integer == 1)
+    #expect(try await subject.redis.command("GET", subject.keys.fencingCounter).integer == 1)
   }
 }

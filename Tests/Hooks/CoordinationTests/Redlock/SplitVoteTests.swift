@@ -48,7 +48,7 @@ import Testing
           key, as: .pod("a"), ttl: .seconds(90), deadline: later)
       }
       #expect(error.kind == .contended)
-      #expect(error.failures.map(\.member) == [cluster.servers[1].address])
+      #expect(error.failures.map(\.address) == [cluster.servers[1].address])
       #expect(error.description.contains("split"))
       #expect(error.description.contains(cluster.servers[1].address))
     }

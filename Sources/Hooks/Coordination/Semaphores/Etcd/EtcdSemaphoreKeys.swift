@@ -3,15 +3,16 @@ import EtcdClient
 /// The etcd keys of one semaphore:
 ///
 /// - `_queue/<namespace>/<key>/<UUID>`: A placeholder for each free permit.
-/// - `_heartbeat/<namespace>/<key>/<token>`: An in-flight permit. Its value is ``Holder/text``, and
-///   its holder renews its lease.
-/// - `_permit_line/<namespace>/<key>/<id>`: A waiter.
-/// - `_semaphore/<namespace>/<key>`: An ``EtcdSemaphoreRecord``.
+/// - `_heartbeat/<namespace>/<key>/<token>`: An in-flight permit, which a Pod holds. Its value is
+///   ``Holder/text``, and its holder renews its lease.
+/// - `_permit_line/<namespace>/<key>/<id>`: A Pod that waits for a permit.
+/// - `_semaphore/<namespace>/<key>`: The number of permits and the counters, as an
+///   ``EtcdSemaphoreRecord``.
 ///
 /// No namespace starts with `_`, so these keys never collide with locks (`<namespace>/<key>/…`).
 struct EtcdSemaphoreKeys: Sendable {
   /// The two groups of keys that represent permits.
-  enum Part: String, Sendable, CaseIterable {
+  enum KeyGroup: String, Sendable, CaseIterable {
     case queue = "_queue/"
     case inFlight = "_heartbeat/"
   }
@@ -30,7 +31,7 @@ struct EtcdSemaphoreKeys: Sendable {
   func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
   /// The prefix of all of this semaphore's keys in a group.
-  func all(_ part: Part) -> String { "\(prefix)\(part.rawValue)\(path)/" }
+  func all(_ keyGroup: KeyGroup) -> String { "\(prefix)\(keyGroup.rawValue)\(path)/" }
 
   func permit(_ token: Token) -> String { inFlight + EtcdLockKeys.encoded(token.text) }
 
@@ -42,17 +43,17 @@ struct EtcdSemaphoreKeys: Sendable {
   }
 
   /// Returns the token in the key of an in-flight permit.
-  func token(of name: [UInt8]) -> Token {
-    Token(String(decoding: name.dropFirst(inFlight.utf8.count), as: UTF8.self))
+  func token(of etcdKey: [UInt8]) -> Token {
+    Token(String(decoding: etcdKey.dropFirst(inFlight.utf8.count), as: UTF8.self))
   }
 
   /// Returns the semaphore that a placeholder or permit belongs to, or nil for any other key.
-  static func key(of name: [UInt8], _ part: Part, prefix: String) -> NamespacedKey? {
-    let start = (prefix + part.rawValue).utf8
-    guard name.starts(with: start), let slash = name.lastIndex(of: UInt8(ascii: "/")),
+  static func key(of etcdKey: [UInt8], _ keyGroup: KeyGroup, prefix: String) -> NamespacedKey? {
+    let start = (prefix + keyGroup.rawValue).utf8
+    guard etcdKey.starts(with: start), let slash = etcdKey.lastIndex(of: UInt8(ascii: "/")),
       slash >= start.count
     else { return nil }
-    return EtcdLockKeys.namespacedKey(name[start.count..<slash])
+    return EtcdLockKeys.namespacedKey(etcdKey[start.count..<slash])
   }
 
   /// A random position in the queue, so that concurrent callers seldom pick the same placeholder.
@@ -83,12 +84,12 @@ struct EtcdSemaphoreKeys: Sendable {
   ///
   /// - Parameter expected: The expected number of placeholders, or 0 to search the whole queue.
   func sample(expecting expected: Int) -> Sample {
-    let name = Token.uuid().text
+    let uuid = Token.uuid().text
     var digits = 0
     // The prefix covers at least 16 placeholders of a full queue.
     while digits < 4, expected >> (4 * digits) >= 256 { digits += 1 }
     return Sample(
-      record: record, prefix: queue + name.prefix(digits), start: Array((queue + name).utf8))
+      record: record, prefix: queue + uuid.prefix(digits), start: Array((queue + uuid).utf8))
   }
 }
 

@@ -1,6 +1,7 @@
 import EtcdClient
 
-/// The state of a semaphore in etcd at one revision.
+/// The settings and permit counts of a semaphore in etcd at one revision. A permit is free, or in
+/// flight while a Pod holds it.
 struct EtcdSemaphoreSnapshot: Sendable {
   let state: EtcdSemaphoreState
   let free: Int

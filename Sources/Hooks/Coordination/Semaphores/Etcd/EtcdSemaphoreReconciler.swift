@@ -1,7 +1,10 @@
 import EtcdClient
 import Logging
 
-/// Maintains the record and the queue of free permits of semaphores in etcd.
+/// Keeps each semaphore in etcd at its requested length (number of permits).
+///
+/// It adds or deletes placeholders, the keys that make up the queue of free permits, and updates
+/// the record, the key with the semaphore's length and counters.
 struct EtcdSemaphoreReconciler: Sendable {
   /// How long a record and its queue outlive their last use.
   ///
@@ -33,7 +36,7 @@ struct EtcdSemaphoreReconciler: Sendable {
       guard !isSuperseded,
         let change = EtcdSemaphoreRecord.change(
           of: state.record, free: snapshot.free, inFlight: snapshot.inFlight, length: length,
-          step: EtcdSemaphoreRecord.step(nameLength: keys.newPlaceholder().count))
+          step: EtcdSemaphoreRecord.step(keyLength: keys.newPlaceholder().count))
       else {
         await renewRecord(keys, lease: state.lease, deadline: deadline)
         return try await reader.counts(snapshot, deadline: deadline)

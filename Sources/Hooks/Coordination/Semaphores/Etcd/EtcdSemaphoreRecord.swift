@@ -1,11 +1,12 @@
 import EtcdClient
 import JSON
 
-/// The length and counters of a semaphore, stored as JSON in etcd.
+/// The length (number of permits) and counters of a semaphore, stored as JSON in etcd.
 ///
 /// Every transaction that changes the total number of permits also updates the record, with a
-/// compare-and-swap. Moving a permit between free and in flight does not, and neither does a lease
-/// that expires. `total` is therefore never too low, and any missing permits were reclaimed.
+/// compare-and-swap. Moving a permit between free and in flight (held by a Pod) does not, and
+/// neither does a lease that expires. `total` is therefore never too low, and any missing permits
+/// were reclaimed from holders whose lease expired.
 struct EtcdSemaphoreRecord: Sendable, Hashable {
   /// The most recently requested length.
   var length: Int
@@ -14,26 +15,28 @@ struct EtcdSemaphoreRecord: Sendable, Hashable {
   /// The most permits that the last step may have trimmed. They do not count as reclaimed.
   var trimmed = 0
   var reclaimed = 0
+  /// The number of reclaimed permits whose holder turned out to be alive.
   var lost = 0
+  /// How long more than `length` Pods may have run because of those.
   var overLengthMilliseconds = 0
 
   /// The number of permits to add or trim in one step: 1,000, or fewer if their keys would exceed
   /// etcd's request limit of 1.5 MiB.
-  static func step(nameLength: Int) -> Int { min(1000, (1 << 20) / (nameLength + 64)) }
+  static func step(keyLength: Int) -> Int { min(1000, (1 << 20) / (keyLength + 64)) }
 
-  /// One step of a reconciliation.
+  /// One step in bringing the number of permits to the requested length.
   struct Change: Sendable, Hashable {
     let record: EtcdSemaphoreRecord
-    /// The number of placeholders to add.
+    /// The number of free permits to add.
     let filled: Int
-    /// The number of placeholders to delete.
+    /// The number of free permits to delete.
     let trimmed: Int
   }
 
   /// Returns the next step towards `length` permits, or nil if there is nothing to do.
   ///
   /// - Parameters:
-  ///   - known: The current record, if there is one.
+  ///   - current: The current record, if there is one.
   ///   - step: The maximum number of permits to add or trim.
   static func change(
     of current: EtcdSemaphoreRecord?, free: Int, inFlight: Int, length: Int, step: Int = 1000
@@ -58,11 +61,12 @@ extension EtcdSemaphoreRecord {
       let json = try? JSONValue(parsing: text), json["length"]?.integer != nil
     else { return nil }
     // Clamp, so that values written by other clients cannot cause an overflow.
-    func number(_ name: String) -> Int { min(max(0, json[name]?.integer ?? 0), 1 << 40) }
+    func clampedInteger(_ name: String) -> Int { min(max(0, json[name]?.integer ?? 0), 1 << 40) }
     self.init(
-      length: number("length"), total: number("total"), trimmed: number("trimmed"),
-      reclaimed: number("reclaimed"), lost: number("lost"),
-      overLengthMilliseconds: number("overLengthMilliseconds"))
+      length: clampedInteger("length"), total: clampedInteger("total"),
+      trimmed: clampedInteger("trimmed"),
+      reclaimed: clampedInteger("reclaimed"), lost: clampedInteger("lost"),
+      overLengthMilliseconds: clampedInteger("overLengthMilliseconds"))
   }
 
   var value: [UInt8] {
@@ -84,7 +88,7 @@ struct EtcdSemaphoreState: Sendable {
   let record: EtcdSemaphoreRecord?
   /// The record's modification revision, or 0 if there is no record.
   let revision: Int64
-  /// The lease of the record and of all placeholders.
+  /// The lease of the record and of all free permits.
   let lease: EtcdLease?
 
   init(_ keyValue: EtcdKeyValue?) {

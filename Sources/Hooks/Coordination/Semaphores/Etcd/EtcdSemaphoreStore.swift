@@ -1,7 +1,12 @@
 package import EtcdClient
 package import Logging
 
-/// A semaphore store on an etcd cluster. `EtcdSemaphoreKeys` describes the layout.
+/// Keeps the semaphores that limit how many Pods run at once in an etcd cluster.
+/// `EtcdSemaphoreKeys` describes the layout.
+///
+/// A semaphore has `length` permits. A free one is a placeholder key, and one that a Pod holds is
+/// in flight. The semaphore's record is a key with its length and counters. A claim is a permit
+/// that the webhook took before the Pod had a UID; the Pod's sidecar later binds it to that UID.
 ///
 /// An in-flight permit has a lease that its holder's heartbeats renew. When the lease expires, etcd
 /// deletes the permit, and the next reconciliation replaces it with a free one. A holder is
@@ -81,7 +86,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     /// The free permit to take. Its name is never reused, so the attempt succeeds at most once.
     let placeholder: EtcdKeyValue
 
-    var name: String { keys.permit(token) }
+    var etcdKey: String { keys.permit(token) }
     var placeholderExists: EtcdCompare {
       EtcdCompare(.key(placeholder.key), .greater, .createRevision(0))
     }
@@ -144,8 +149,10 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
       do throws(EtcdError) {
         result = try await etcd.transact(
           if: [attempt.placeholderExists] + conditions,
-          then: [.delete(.key(placeholder.key)), .put(attempt.name, holder.text, lease: lease.id)],
-          else: sample.reads + [.get(attempt.name)], deadline: deadline)
+          then: [
+            .delete(.key(placeholder.key)), .put(attempt.etcdKey, holder.text, lease: lease.id),
+          ],
+          else: sample.reads + [.get(attempt.etcdKey)], deadline: deadline)
       } catch {
         if error.kind == .leaseNotFound { leasePool.drop(lease.id, ttl: ttl) }
         if error.mayHaveRun {
@@ -182,14 +189,14 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     return [EtcdCompare(inFlight, .less, .modRevision(result.header.revision + 1))]
   }
 
-  /// Completes a successful attempt, or voids it if it is too late to use.
+  /// Completes a successful attempt, or undoes it if it is too late to use.
   private func grant(_ attempt: Attempt) throws(EtcdError) -> Token {
     guard attempt.lease.validUntil > time.now, !Task.isCancelled else {
       voidInBackground(attempt)
       throw .lateResponse(Task.isCancelled ? .cancelled : .unavailable, mayHaveRun: true)
     }
     if let podUID = attempt.holder.podUID {
-      held[attempt.name] = HeldPermit(lease: attempt.lease, podUID: podUID)
+      held[attempt.etcdKey] = HeldPermit(lease: attempt.lease, podUID: podUID)
     }
     return attempt.token
   }
@@ -220,10 +227,11 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> HeartbeatResult {
     let keys = keys(of: key)
-    let name = keys.permit(token)
+    let etcdKey = keys.permit(token)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> HeartbeatResult in
-      guard try await renewOrBind(name, as: holder, deadline: deadline) else {
-        let overLength = try await recordLoss(keys, name, podUID: holder.podUID, deadline: deadline)
+      guard try await renewOrBind(etcdKey, as: holder, deadline: deadline) else {
+        let overLength = try await recordLoss(
+          keys, etcdKey, podUID: holder.podUID, deadline: deadline)
         return .lost(overLength: overLength)
       }
       await reconciler.renewRecord(keys, lease: nil, deadline: deadline)
@@ -233,26 +241,26 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
 
   /// Returns false if the permit is gone or bound to another Pod.
   private func renewOrBind(
-    _ name: String, as holder: Holder, deadline: Duration
+    _ etcdKey: String, as holder: Holder, deadline: Duration
   ) async throws(EtcdError) -> Bool {
     // A lease cannot change its TTL, so it is reused only if that is close to `staleAfter`.
     let reusableTTLs = staleAfter...(staleAfter + staleAfter / 10 + .seconds(5))
     while true {
-      if let cached = held[name], cached.podUID == holder.podUID,
+      if let cached = held[etcdKey], cached.podUID == holder.podUID,
         reusableTTLs.contains(cached.lease.ttl)
       {
-        switch try await renew(name, cached, as: holder, deadline: deadline) {
+        switch try await renew(etcdKey, cached, as: holder, deadline: deadline) {
         case .alive: return true
         case .lost: return false
         case .retry: break
         }
       }
-      guard let entry = try await etcd.get(name, deadline: deadline),
+      guard let entry = try await etcd.get(etcdKey, deadline: deadline),
         entry.holder?.isAvailable(to: holder.podUID) ?? true
       else { return false }
       // Always move to a new lease, even if the permit is already bound: an abandoned attempt of
       // this Pod may still revoke the current one.
-      if try await bind(name, entry, to: holder, deadline: deadline) { return true }
+      if try await bind(etcdKey, entry, to: holder, deadline: deadline) { return true }
     }
   }
 
@@ -265,26 +273,28 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
 
   /// Renews the cached lease and confirms that the permit still uses it.
   private func renew(
-    _ name: String, _ cached: HeldPermit, as holder: Holder, deadline: Duration
+    _ etcdKey: String, _ cached: HeldPermit, as holder: Holder, deadline: Duration
   ) async throws(EtcdError) -> Renewal {
     var lease = cached.lease
     lease.start = time.now
-    let renewal = try await etcd.keepAlive(lease.id, reading: name, deadline: deadline)
+    let renewal = try await etcd.keepAlive(lease.id, reading: etcdKey, deadline: deadline)
     guard let entry = renewal.keyValue, entry.holder?.podUID == cached.podUID else { return .lost }
     if let moved = cached.completingMove(shownBy: entry) {
-      held[name] = moved
-      return try await renew(name, moved, as: holder, deadline: deadline)
+      held[etcdKey] = moved
+      return try await renew(etcdKey, moved, as: holder, deadline: deadline)
     }
     guard let ttl = renewal.ttl, entry.lease == lease.id else { return .retry }
     if renewal.raftTerm != lease.raftTerm {
       do throws(EtcdError) {
-        return try await bind(name, entry, to: holder, deadline: deadline) ? .alive : .retry
+        return try await bind(etcdKey, entry, to: holder, deadline: deadline) ? .alive : .retry
       } catch  where error.kind == .noSpace {
         // Keep the old lease. A full cluster cannot grant the permit to another Pod either.
       }
     }
     lease.ttl = ttl
-    held.update(name) { $0 = HeldPermit(lease: lease, podUID: cached.podUID, pending: $0?.pending) }
+    held.update(etcdKey) {
+      $0 = HeldPermit(lease: lease, podUID: cached.podUID, pending: $0?.pending)
+    }
     guard lease.validUntil > time.now else { throw .lateResponse(mayHaveRun: false) }
     return .alive
   }
@@ -295,18 +305,19 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   ///
   /// - Returns: False if the permit changed concurrently.
   private func bind(
-    _ name: String, _ entry: EtcdKeyValue, to holder: Holder, deadline: Duration
+    _ etcdKey: String, _ entry: EtcdKeyValue, to holder: Holder, deadline: Duration
   ) async throws(EtcdError) -> Bool {
     let lease = try await etcd.grantLease(ttl: staleAfter, deadline: deadline)
     let result: EtcdTransactionResult
     do throws(EtcdError) {
       result = try await etcd.transact(
-        if: [EtcdCompare(.key(name), .equal, .modRevision(entry.modRevision))],
-        then: [.put(name, holder.text, lease: lease.id)], else: [.get(name)], deadline: deadline)
+        if: [EtcdCompare(.key(etcdKey), .equal, .modRevision(entry.modRevision))],
+        then: [.put(etcdKey, holder.text, lease: lease.id)], else: [.get(etcdKey)],
+        deadline: deadline)
     } catch {
       // If the write may have been applied, the permit depends on the new lease.
       if error.mayHaveRun || error.kind == .noSpace {
-        held.update(name) { $0?.pending = lease }
+        held.update(etcdKey) { $0?.pending = lease }
       } else {
         etcd.revokeInBackground(lease.id)
       }
@@ -317,7 +328,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
       return false
     }
     revokeLeaseIfBound(entry)
-    if let podUID = holder.podUID { held[name] = HeldPermit(lease: lease, podUID: podUID) }
+    if let podUID = holder.podUID { held[etcdKey] = HeldPermit(lease: lease, podUID: podUID) }
     guard lease.validUntil > time.now else { throw .lateResponse(mayHaveRun: true) }
     return true
   }
@@ -332,9 +343,9 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   /// - Returns: An upper bound on how long the length was exceeded, counted from the end of the
   ///   permit's validity. Zero if this Pod and the current holders together fit in the length.
   private func recordLoss(
-    _ keys: EtcdSemaphoreKeys, _ name: String, podUID: String?, deadline: Duration
+    _ keys: EtcdSemaphoreKeys, _ etcdKey: String, podUID: String?, deadline: Duration
   ) async throws(EtcdError) -> Duration {
-    guard let cached = held[name], cached.podUID == podUID else { return .zero }
+    guard let cached = held[etcdKey], cached.podUID == podUID else { return .zero }
     let expiredFor = time.now - cached.lease.validUntil
     // A permit that has not expired was released by another process, and is not counted.
     while expiredFor > .zero {
@@ -352,11 +363,11 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
       let wasWrittenBefore =
         result.mayHaveRunBefore && result.keyValues(at: 0).first?.value == value
       if result.succeeded || wasWrittenBefore {
-        held[name] = nil
+        held[etcdKey] = nil
         return overLength
       }
     }
-    held[name] = nil
+    held[etcdKey] = nil
     return .zero
   }
 
@@ -383,16 +394,17 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     _ keys: EtcdSemaphoreKeys, _ token: Token, podUID: String?, ifLease lease: EtcdLease? = nil,
     deadline: Duration
   ) async throws(EtcdError) -> Bool {
-    let name = keys.permit(token)
+    let etcdKey = keys.permit(token)
     var mayBeReleased = false
     while true {
-      let read = try await etcd.transact(then: [.get(name), .get(keys.record)], deadline: deadline)
+      let read = try await etcd.transact(
+        then: [.get(etcdKey), .get(keys.record)], deadline: deadline)
       guard let entry = read.keyValues(at: 0).first else {
         if mayBeReleased {
-          held[name] = nil
+          held[etcdKey] = nil
         } else {
           // A Pod that ends before its next heartbeat discovers the loss of its permit here.
-          _ = try await recordLoss(keys, name, podUID: podUID, deadline: deadline)
+          _ = try await recordLoss(keys, etcdKey, podUID: podUID, deadline: deadline)
         }
         return mayBeReleased
       }
@@ -403,16 +415,16 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
       do throws(EtcdError) {
         result = try await etcd.transact(
           if: [
-            EtcdCompare(.key(name), .equal, .modRevision(entry.modRevision)),
+            EtcdCompare(.key(etcdKey), .equal, .modRevision(entry.modRevision)),
             state.unchanged(keys.record),
-          ], then: [.delete(.key(name))] + replacement(keys, state, deadline: deadline),
+          ], then: [.delete(.key(etcdKey))] + replacement(keys, state, deadline: deadline),
           deadline: deadline)
       } catch  where error.kind == .leaseNotFound {
         // The record and the queue have just expired.
         continue
       }
       if result.succeeded {
-        held[name] = nil
+        held[etcdKey] = nil
         revokeLeaseIfBound(entry)
         return true
       }
@@ -507,17 +519,18 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     var found: Set<NamespacedKey> = []
-    for part in EtcdSemaphoreKeys.Part.allCases {
-      func semaphore(of name: [UInt8]) -> NamespacedKey? {
-        EtcdSemaphoreKeys.key(of: name, part, prefix: etcd.keyPrefix)
+    for keyGroup in EtcdSemaphoreKeys.KeyGroup.allCases {
+      func semaphore(of etcdKey: [UInt8]) -> NamespacedKey? {
+        EtcdSemaphoreKeys.key(of: etcdKey, keyGroup, prefix: etcd.keyPrefix)
       }
       // Skips the rest of the semaphore that a page ends in. No UTF-8 name contains 0xFF.
-      func lastKey(inSemaphoreOf name: [UInt8]) -> [UInt8] {
-        semaphore(of: name).map { Array(keys(of: $0).all(part).utf8) + [0xFF] } ?? name
+      func lastKey(inSemaphoreOf etcdKey: [UInt8]) -> [UInt8] {
+        semaphore(of: etcdKey).map { Array(keys(of: $0).all(keyGroup).utf8) + [0xFF] } ?? etcdKey
       }
       try await etcd.withStoreError(for: nil) { () throws(EtcdError) in
         try await etcd.scan(
-          etcd.keyPrefix + part.rawValue, keysOnly: true, resumeAfter: lastKey, deadline: deadline
+          etcd.keyPrefix + keyGroup.rawValue, keysOnly: true, resumeAfter: lastKey,
+          deadline: deadline
         ) { if let key = semaphore(of: $0.key) { found.insert(key) } }
       }
     }

@@ -1,8 +1,9 @@
 /// The Redis keys of one semaphore.
 ///
 /// Two are shared with existing installations and other implementations. `queue` is a list with one
-/// placeholder for each free permit. `heartbeat` is a sorted set of the in-flight permits, scored
-/// by the Unix time in seconds of their last heartbeat. Other implementations can ignore the rest.
+/// placeholder for each free permit. `heartbeat` is a sorted set of the permits that Pods hold,
+/// scored by the Unix time in seconds of their last heartbeat. Other implementations can ignore the
+/// rest.
 struct RedisSemaphoreKeys: Sendable {
   static let queuePrefix = "queue/"
   static let heartbeatPrefix = "heartbeat/"

@@ -2,15 +2,17 @@ import Redis
 
 /// The Lua scripts that implement a semaphore on one Redis server.
 ///
-/// Each runs atomically and uses the server's clock. Its cost is independent of the length, unless
-/// permits have to be reclaimed, added or trimmed. All take the same KEYS:
+/// Each runs atomically and uses the server's clock. Its cost is independent of the length (number
+/// of permits), unless permits have to be reclaimed, added or trimmed. All take the same KEYS:
 ///
-/// - `queue`: A list of the free permits.
-/// - `inFlight`: A sorted set of tokens, scored by the Unix time in seconds of the last heartbeat.
+/// - `queue`: A list with a placeholder for each free permit.
+/// - `inFlight`: A sorted set of the tokens of permits that Pods hold, scored by the Unix time in
+///   seconds of the last heartbeat.
 /// - `holders`: A hash from token to ``Holder/text``.
 /// - `metadata`: A hash with the length and the cumulative counters.
-/// - `tombstones`: A sorted set of reclaimed tokens. The score is the time at which another holder
-///   took the slot or, until then, the negated time of reclamation.
+/// - `tombstones`: A sorted set of the tokens reclaimed from holders whose heartbeats stopped. The
+///   score is the time at which another holder retook the permit or, until then, the negated time
+///   of reclamation.
 /// - The wait queue's keys.
 ///
 /// Heartbeat scores have microseconds, which is compatible with clients that use whole seconds.
@@ -30,7 +32,7 @@ enum RedisSemaphoreScripts {
   ///   are in flight. It skips TTLs that are within 10 %, so most calls write nothing.
   private static let prelude = """
     local queue, inFlight, holders, metadata, tombstones = KEYS[1], KEYS[2], KEYS[3], KEYS[4], KEYS[5]
-    local arrivals, seen, names = KEYS[6], KEYS[7], KEYS[8]
+    local arrivals, renewals, waitingPods = KEYS[6], KEYS[7], KEYS[8]
     local day = 86400
     local function clock()
       local time = redis.call('TIME')
@@ -42,6 +44,7 @@ enum RedisSemaphoreScripts {
       if redis.call('EXISTS', inFlight) == 1 then ttl = 30 * ttl end
       for _, key in ipairs({queue, inFlight, holders, metadata}) do
         local left = redis.call('PTTL', key)
+        -- PTTL returns -2 for a missing key.
         if left ~= -2 and (left > ttl or left < ttl * 0.9) then
           redis.call('PEXPIRE', key, ttl)
         end
@@ -52,10 +55,11 @@ enum RedisSemaphoreScripts {
 
   /// Defines:
   ///
-  /// - `owns(token, uid)`: Whether an in-flight permit is unbound or bound to this Pod, and its
-  ///   holder text. Permits of other implementations have no holder and count as unbound.
+  /// - `owns(token, uid)`: Whether an in-flight permit is bound to this Pod's UID or to none yet,
+  ///   and its holder text. Permits of other implementations have no holder and count as unbound.
   /// - `recordLoss(token, now)`: Counts a reclaimed holder that turned out to be alive and deletes
-  ///   its tombstone. Returns how many milliseconds another holder has had its slot.
+  ///   its tombstone. Returns how many milliseconds ago another holder retook the permit. That is
+  ///   the over-length time, in which too many Pods may have run.
   private static let ownership = """
     local function owns(token, uid)
       local text = redis.call('HGET', holders, token)
@@ -93,7 +97,7 @@ enum RedisSemaphoreScripts {
           stored[1], stored[2], stored[3], stored[4], redis.call('LLEN', queue),
           redis.call('ZCARD', inFlight),
           redis.call('ZCOUNT', inFlight, '-inf', '(' .. formatSeconds(now - staleAfter)),
-          oldest[1] or false, age, holder, length()
+          oldest[1] or false, age, holder, countWaiters()
         }
       end
 
@@ -103,8 +107,8 @@ enum RedisSemaphoreScripts {
   static let counts = RedisScript(
     name: "counts", source: prelude + counting + "return counts(clock(), tonumber(ARGV[1]))")
 
-  /// ARGV: stale threshold in seconds, waiter ID, arrival or '', holder text. Returns {waiters
-  /// ahead, arrival, `counts`}.
+  /// ARGV: stale threshold in seconds, waiter ID, its arrival time or '', its Pod as
+  /// ``Holder/text``. Returns {waiters ahead, arrival, `counts`}.
   static let joinWaitQueue = RedisScript(
     name: "joinWaitQueue",
     source: prelude + counting + """
@@ -125,7 +129,7 @@ enum RedisSemaphoreScripts {
       """)
 
   static let waiters = RedisScript(
-    name: "waiters", source: prelude + RedisWaitQueueScripts.prelude + "return waiting()")
+    name: "waiters", source: prelude + RedisWaitQueueScripts.prelude + "return listWaiters()")
 
   /// ARGV: token. Returns {heartbeat age in µs, holder or nil}, or nil if it is not in flight.
   static let permit = RedisScript(
@@ -154,7 +158,8 @@ enum RedisSemaphoreScripts {
       return {page, texts, formatSeconds(clock())}
       """)
 
-  /// Defines `reclaim(now, staleAfter)`, which replaces the permits of stale holders with tombstones.
+  /// Defines `reclaim(now, staleAfter)`, which replaces the permits of stale holders with
+  /// tombstones. It works in batches of 1,000, and keeps at most 1,000 tombstones for a day.
   ///
   /// It also resets heartbeats that lie in the future to now, so that a client with a wrong clock
   /// does not keep its permit longer than others.
@@ -184,7 +189,7 @@ enum RedisSemaphoreScripts {
         redis.call('ZREMRANGEBYSCORE', tombstones, formatSeconds(day - now), formatSeconds(now - day))
         local excess = redis.call('ZCARD', tombstones) - 1000
         if excess > 0 then
-          -- Evict tombstones of retaken slots first, and within each group the oldest.
+          -- Evict tombstones of retaken permits first, and within each group the oldest.
           local untaken = redis.call('ZCOUNT', tombstones, '-inf', '(0')
           local taken = math.min(excess, redis.call('ZCARD', tombstones) - untaken)
           if taken > 0 then
@@ -212,10 +217,10 @@ enum RedisSemaphoreScripts {
   static let reconcile = RedisScript(
     name: "reconcile",
     source: prelude + counting + reclaiming + """
-      local size, staleAfter, now = tonumber(ARGV[1]), tonumber(ARGV[2]), clock()
+      local limit, staleAfter, now = tonumber(ARGV[1]), tonumber(ARGV[2]), clock()
       local free = redis.call('LLEN', queue)
       reclaim(now, staleAfter)
-      local target = math.max(0, size - redis.call('ZCARD', inFlight))
+      local target = math.max(0, limit - redis.call('ZCARD', inFlight))
       if free > target then
         if target == 0 then
           redis.call('DEL', queue)
@@ -253,16 +258,16 @@ enum RedisSemaphoreScripts {
   static let pop = RedisScript(
     name: "pop",
     source: prelude + RedisWaitQueueScripts.prelude + """
-      local limit, busy = tonumber(ARGV[1]), redis.call('ZCARD', inFlight)
-      local free = math.min(limit - busy, redis.call('LLEN', queue))
-      if free <= 0 or free <= (tonumber(ARGV[5]) or length()) then return 0 end
+      local limit, inUse = tonumber(ARGV[1]), redis.call('ZCARD', inFlight)
+      local free = math.min(limit - inUse, redis.call('LLEN', queue))
+      if free <= 0 or free <= (tonumber(ARGV[5]) or countWaiters()) then return 0 end
       local now = clock()
       -- Start with a write that fails when the server is out of memory.
       redis.call('ZADD', inFlight, formatSeconds(now - tonumber(ARGV[3])), ARGV[2])
       redis.call('HSET', holders, ARGV[2], ARGV[4])
       redis.call('LPOP', queue)
       local untaken = redis.call('ZCOUNT', tombstones, '-inf', '(0')
-      if untaken > 0 and busy + 1 + untaken > limit then
+      if untaken > 0 and inUse + 1 + untaken > limit then
         local oldest = redis.call('ZREVRANGEBYSCORE', tombstones, '(0', '-inf', 'LIMIT', 0, 1)
         redis.call('ZADD', tombstones, formatSeconds(now), oldest[1])
         redis.call('EXPIRE', tombstones, day)

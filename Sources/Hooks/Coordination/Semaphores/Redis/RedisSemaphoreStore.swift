@@ -3,8 +3,11 @@ package import Logging
 package import NIOCore
 package import Redis
 
-/// A semaphore store on one Redis server. `RedisSemaphoreKeys` describes the layout, which other
-/// implementations share.
+/// Keeps the semaphores that limit how many Pods run at once on one Redis server.
+/// `RedisSemaphoreKeys` describes the layout, which other implementations share.
+///
+/// Reconciling reclaims the permits of stale holders, which have stopped sending heartbeats, and
+/// refills the free permits so that there are `length` in total.
 package final class RedisSemaphoreStore: SemaphoreStore {
   /// The settings of a ``RedisSemaphoreStore``.
   package struct Configuration: Sendable {
@@ -149,7 +152,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     let keys = keys(of: key)
     let reply = try await connections[loop].run(
       RedisSemaphoreScripts.release, keys.all,
-      [token.text, podUID ?? "", Token.uuid().text, keys.waitQueue.wake], timeout)
+      [token.text, podUID ?? "", Token.uuid().text, keys.waitQueue.wakeupPrefix], timeout)
     return reply.integer == 1
   }
 
@@ -174,36 +177,38 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   package func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
-    let parts =
+    let fields =
       try await run(
         RedisSemaphoreScripts.joinWaitQueue, key,
         [
           seconds(staleAfter), waiter.id, waiter.arrival.map { String($0) } ?? "", holder.text,
         ], deadline
       ).array ?? []
-    guard parts.count == 3 else {
+    guard fields.count == 3 else {
       throw StoreError(
         .noQuorum, key: key, quorum: 1, members: 1,
         failures: [
-          .init(member: connections[0].name, reason: "joining the wait queue: unexpected reply")
+          .init(member: connections[0].address, reason: "joining the wait queue: unexpected reply")
         ]
       )
     }
-    return (QueuePosition(ahead: parts[0], arrival: parts[1]), SemaphoreCounts(parts[2]))
+    return (QueuePosition(ahead: fields[0], arrival: fields[1]), SemaphoreCounts(fields[2]))
   }
 
   package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     _ = try await run(
-      RedisSemaphoreScripts.leaveWaitQueue, key, [waiter.id, keys(of: key).waitQueue.wake], deadline
+      RedisSemaphoreScripts.leaveWaitQueue, key, [waiter.id, keys(of: key).waitQueue.wakeupPrefix],
+      deadline
     )
   }
 
   package func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await connections[0].client.consume(list: keys(of: key).waitQueue.wake(waiter), onWakeup)
+    await connections[0].client.consume(
+      list: keys(of: key).waitQueue.wakeupList(of: waiter), onWakeup)
   }
 
   package func waiters(
@@ -225,8 +230,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws(StoreError) -> Permit? {
     let reply = try await run(RedisSemaphoreScripts.permit, key, [token.text], deadline)
-    guard let parts = reply.array, parts.count == 2 else { return nil }
-    return Permit(token: token.text, holder: parts[1], heartbeatAge: parts[0])
+    guard let fields = reply.array, fields.count == 2 else { return nil }
+    return Permit(token: token.text, holder: fields[1], heartbeatAge: fields[0])
   }
 
   /// Reads all permits, one page at a time.
@@ -243,8 +248,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
       let reply = try await run(
         RedisSemaphoreScripts.permits, key, [minimumScore, String(alreadyRead), String(pageSize)],
         deadline)
-      guard let parts = reply.array, parts.count == 3, let page = parts[0].entries,
-        let holders = parts[1].array, let now = parts[2].string.flatMap(Double.init)
+      guard let fields = reply.array, fields.count == 3, let page = fields[0].entries,
+        let holders = fields[1].array, let now = fields[2].string.flatMap(Double.init)
       else { break }
       for (entry, holder) in zip(page, holders) {
         let score = entry.value.string.flatMap(Double.init) ?? now
@@ -298,9 +303,9 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     let server = connections[connections.currentIndex]
     do throws(RedisError) {
       try await server.ping(timeout: timeout(until: deadline))
-      return [StoreMember(name: server.name, failure: nil)]
+      return [StoreMember(name: server.address, failure: nil)]
     } catch {
-      return [StoreMember(name: server.name, failure: error.reason)]
+      return [StoreMember(name: server.address, failure: error.reason)]
     }
   }
 
@@ -335,7 +340,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   private func failure(_ error: RedisError, _ key: NamespacedKey?) -> StoreError {
     StoreError(
       error.kind == .cancelled ? .cancelled : .noQuorum, key: key, quorum: 1, members: 1,
-      failures: [.init(member: connections[0].name, reason: error.reason)])
+      failures: [.init(member: connections[0].address, reason: error.reason)])
   }
 }
 
@@ -351,18 +356,19 @@ private func seconds(_ duration: Duration) -> String {
 extension SemaphoreCounts {
   /// Decodes the result of the Lua function `counts`.
   fileprivate init(_ reply: RESPValue) {
-    let parts = reply.array ?? []
+    let fields = reply.array ?? []
     // Clamp, so that values written by other clients cannot cause an overflow.
-    func number(_ index: Int) -> Int? {
-      index < parts.count ? parts[index].integer.map { Int(min(max($0, 0), 1 << 40)) } : nil
+    func clampedInteger(_ index: Int) -> Int? {
+      index < fields.count ? fields[index].integer.map { Int(min(max($0, 0), 1 << 40)) } : nil
     }
-    let token = parts.count == 11 ? parts[7].string : nil
+    let token = fields.count == 11 ? fields[7].string : nil
     self.init(
-      length: number(0), free: number(4) ?? 0, inFlight: number(5) ?? 0, stale: number(6) ?? 0,
-      waiting: number(10) ?? 0,
-      oldest: token.map { Permit(token: $0, holder: parts[9], heartbeatAge: parts[8]) },
-      reclaimed: number(1) ?? 0, lost: number(2) ?? 0,
-      overLength: .milliseconds(number(3) ?? 0))
+      length: clampedInteger(0), free: clampedInteger(4) ?? 0, inFlight: clampedInteger(5) ?? 0,
+      stale: clampedInteger(6) ?? 0,
+      waiting: clampedInteger(10) ?? 0,
+      oldest: token.map { Permit(token: $0, holder: fields[9], heartbeatAge: fields[8]) },
+      reclaimed: clampedInteger(1) ?? 0, lost: clampedInteger(2) ?? 0,
+      overLength: .milliseconds(clampedInteger(3) ?? 0))
   }
 }
 

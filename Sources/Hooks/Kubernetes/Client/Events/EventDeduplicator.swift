@@ -1,4 +1,4 @@
-/// Folds repeats of a recent Event into its series count, and rate-limits the updates.
+/// Folds repeats of a recent Kubernetes Event into its series count, and rate-limits the updates.
 struct EventDeduplicator {
   /// The request to send for one occurrence of an Event.
   enum Action: Equatable {

@@ -1,4 +1,4 @@
-/// Splits a byte stream into lines of bounded length.
+/// Splits the body of a Kubernetes watch response into lines of bounded length, one per event.
 struct LineSplitter {
   struct TooLong: Error {}
 
@@ -12,13 +12,13 @@ struct LineSplitter {
 
   init(limit: Int) { self.limit = limit }
 
-  mutating func append(_ part: some Collection<UInt8>) {
+  mutating func append(_ chunk: some Collection<UInt8>) {
     if start > 0 {
       bytes.removeFirst(start)
       scanned -= start
       start = 0
     }
-    bytes.append(contentsOf: part)
+    bytes.append(contentsOf: chunk)
   }
 
   /// Returns the next non-empty line without its newline, or nil if more bytes are needed.

@@ -121,8 +121,8 @@ package struct PodWatch: Sendable {
       ("timeoutSeconds", String(Int.random(in: Self.watchSeconds))))
     let response = try await client.open(.init(target: target))
     var lines = LineSplitter(limit: WatchEvent.maximumBytes)
-    while let part = try await KubernetesClient.next(of: response) {
-      lines.append(part.readableBytesView)
+    while let chunk = try await KubernetesClient.next(of: response) {
+      lines.append(chunk.readableBytesView)
       while let line = try Self.line(&lines) {
         let (event, next) = try WatchEvent.parse(line)
         switch event {

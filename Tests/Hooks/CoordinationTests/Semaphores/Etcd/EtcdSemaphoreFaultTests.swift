@@ -92,7 +92,7 @@ import Testing
             deadline: time.now + .seconds(2))
         }
         #expect(error.kind == .noQuorum)
-        #expect(error.quorum == 2 && error.members == 3)
+        #expect(error.quorum == 2 && error.memberCount == 3)
         return error.failures.count == 3
       }
       let shortDeadline = { time.now + .milliseconds(600) }

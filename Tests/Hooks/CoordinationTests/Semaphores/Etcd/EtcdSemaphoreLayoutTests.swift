@@ -28,9 +28,9 @@ import Testing
         #expect(EtcdLockKeys.lockKey(of: Array(name.utf8), prefix: "") == nil)
         #expect(!name.utf8.starts(with: lock.utf8))
       }
-      for part in EtcdSemaphoreKeys.Part.allCases {
-        let name = Array((keys.all(part) + Token.uuid().text).utf8)
-        #expect(EtcdSemaphoreKeys.key(of: name, part, prefix: "") == key)
+      for keyGroup in EtcdSemaphoreKeys.KeyGroup.allCases {
+        let name = Array((keys.all(keyGroup) + Token.uuid().text).utf8)
+        #expect(EtcdSemaphoreKeys.key(of: name, keyGroup, prefix: "") == key)
       }
     }
   }

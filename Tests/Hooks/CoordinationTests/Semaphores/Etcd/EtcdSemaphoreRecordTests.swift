@@ -35,7 +35,7 @@ import Testing
 
   /// etcd takes requests of 1.5 MiB.
   @Test(arguments: [1, 60, 1000, 12_500]) func theNamesOfAStepFitIntoOneRequest(length: Int) {
-    let step = Record.step(nameLength: length)
+    let step = Record.step(keyLength: length)
     #expect((50...1000).contains(step) && step * (length + 64) <= 1 << 20)
   }
 

@@ -79,7 +79,7 @@ import Testing
         return try await group.reduce(into: []) { $0.append($1) }
       }
       #expect(errors.allSatisfy { $0.kind == .noQuorum && $0.failures.count == 1 })
-      #expect(errors.allSatisfy { $0.failures.first?.member == queue.server.address })
+      #expect(errors.allSatisfy { $0.failures.first?.address == queue.server.address })
       queue.server.resume()
       try await waitUntilAllAreFree(queue, of: 5)
     }

@@ -189,8 +189,8 @@ import Testing
       try await storeError { try await queue.store.pop(key, 3) },
       try await storeError { try await queue.store.counts(key) },
     ] {
-      #expect(error.kind == .noQuorum && error.members == 1)
-      #expect(error.failures.map(\.member) == [queue.server.address])
+      #expect(error.kind == .noQuorum && error.memberCount == 1)
+      #expect(error.failures.map(\.address) == [queue.server.address])
       #expect(error.description.contains("WRONGTYPE") && error.description.contains("\(key)"))
     }
     try await queue.direct.command("DEL", "\(name)/\(key)")
