@@ -1,8 +1,8 @@
-/// Size and retention limits for buffered streams.
+/// Size and retention limits of the buffer that lets clients resume streamed responses.
 package struct BufferLimits: Sendable, Hashable {
   /// `SSE_BUFFER_TTL_SECONDS`: how long a stream is kept after its end.
   package var timeToLive = Duration.seconds(300)
-  /// `SSE_BUFFER_MAX_BYTES`: the limit for all streams in memory, or for all entries that Redis has
+  /// `SSE_BUFFER_MAX_BYTES`: the limit for all streams in memory, or for all events that Redis has
   /// not confirmed yet.
   package var totalBytes = 64 << 20
   /// The size limit of one stream. Its oldest events are evicted first.
@@ -18,7 +18,7 @@ package struct BufferLimits: Sendable, Hashable {
   package init() {}
 }
 
-/// A snapshot of a store, for metrics.
+/// A snapshot of that buffer (in memory or Redis), for metrics.
 package struct BufferStatistics: Sendable, Hashable {
   /// Streams that this process writes and has not finished.
   package var openStreams = 0

@@ -1,9 +1,10 @@
 package import ServiceLifecycle
 
-/// Stores the encrypted entries of streams until they expire.
+/// Buffers streamed responses in memory or Redis, so that clients can reconnect and resume them.
 ///
-/// A stream has one writer and any number of readers, on any replica that shares the store. Entries
-/// are numbered from 1 without gaps. A store evicts only the oldest entries of a stream.
+/// A stream has one writer and any number of readers, on any replica that shares the store. Its
+/// *entries* (encrypted events and an end marker) are numbered from 1 without gaps, and a reader's
+/// *position* is the last number it has received. A store evicts only a stream's oldest entries.
 package protocol EntryStore: Service {
   /// Creates a stream without blocking. Entries may be stored asynchronously.
   func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink
@@ -71,7 +72,7 @@ package struct EntryPage: Sendable {
   enum Writer: Sendable, Hashable {
     /// The writer is alive. Read again within `pollInterval`.
     case running(pollInterval: Duration)
-    /// The writer's lease has expired.
+    /// The writer has stopped sending heartbeats, so its replica may have died.
     case leaseExpired
     /// No entry will follow the last one stored.
     case ended

@@ -1,4 +1,4 @@
-/// A monotonic clock for leases and TTLs, which tests can replace.
+/// A monotonic clock for the timeouts and TTLs of buffered streams, which tests can replace.
 package protocol StreamClock: Sendable {
   /// The time since an arbitrary origin.
   var now: Duration { get }

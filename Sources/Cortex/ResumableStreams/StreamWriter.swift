@@ -1,6 +1,7 @@
 import Synchronization
 
-/// Encrypts and buffers the events of one stream.
+/// Encrypts a streamed response's events and writes them to the store (memory or Redis) for
+/// resuming.
 ///
 /// Appending never waits for the store. During an outage, events queue up to the per-stream limit;
 /// then the oldest are dropped and can no longer be resumed from. Releasing an unfinished writer
@@ -39,14 +40,14 @@ package final class StreamWriter: Sendable {
     max(0, Int(state.withLock { $0.last }) - Int(sink.pollReaderPosition()))
   }
 
-  /// Pins all future events, for a live client that is about to switch to reading from the store.
+  /// Protects all future events from eviction, for a client that is about to read from the store.
   ///
-  /// - Returns: A pin to hold until the client has started reading or disconnects.
+  /// - Returns: A token to keep until the client has started reading or disconnects.
   package func pin() -> (any ReaderPin)? {
     store.pin(in: cipher.name, after: state.withLock { $0.last })
   }
 
-  /// How many bytes a pinned client may lag behind. Apply backpressure beyond that to prevent event
+  /// How many bytes such a client may lag behind. Apply backpressure beyond that to prevent event
   /// loss.
   package var availableBytes: Int { store.availableBytes }
 

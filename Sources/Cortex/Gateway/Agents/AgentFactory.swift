@@ -7,12 +7,13 @@ import NIOCore
 import ServiceKit
 import WebTools
 
-/// Builds the agent and its tools for each request with `Cortex-Mode: true`.
+/// Builds an agent (a model that calls tools in a loop) for each request with the header
+/// `Cortex-Mode: true`.
 struct AgentFactory: Sendable {
   let remoteTools: RemoteTools
   /// The agent with the tools that all requests share.
   private let agent: Agent
-  private let browsers: BrowserEndpoint?
+  private let browserEndpoint: BrowserEndpoint?
   private let lookup: GuardedResolver
   /// Makes the tools that read pages, using the request's browser if there is one.
   private let pageTools: @Sendable (AgentBrowser?) -> [any AgentTool]
@@ -29,7 +30,7 @@ struct AgentFactory: Sendable {
       tools: ToolRegistry(try Self.search(configuration, proxies, eventLoopGroup)),
       instructions: configuration.instructions, limits: configuration.limits,
       store: EncryptedAgentStore(blobs: blobs), logger: logger, report: { metrics.count($0) })
-    browsers = configuration.browserURL.map {
+    browserEndpoint = configuration.browserURL.map {
       BrowserEndpoint($0, token: configuration.browserToken?.reveal)
     }
     lookup = GuardedResolver(addressGuard: AddressGuard(allowed: configuration.allowedNetworks))
@@ -52,7 +53,9 @@ struct AgentFactory: Sendable {
 
   /// Returns an agent for one request, with a browser session of its own.
   func makeAgent() async -> (agent: Agent, browser: AgentBrowser?) {
-    let browser = browsers.map { AgentBrowser($0, lookup: lookup, eventLoopGroup: eventLoopGroup) }
+    let browser = browserEndpoint.map {
+      AgentBrowser($0, lookup: lookup, eventLoopGroup: eventLoopGroup)
+    }
     var agent = agent
     agent.tools = ToolRegistry(pageTools(browser) + agent.tools.all + (await remoteTools.tools()))
     return (agent, browser)

@@ -3,12 +3,12 @@ import Core
 import LLMProtocols
 import WebTools
 
-/// One agent response, together with the browser session that lasts as long as it does.
+/// One response of an agent (a model that calls tools in a loop), with its browser session.
 struct AgentRun: EventSource {
   let agent: Agent
   let browser: AgentBrowser?
   let request: ChatCompletionRequest
-  /// Keeps the request counted in the byte budget, because every round sends it again.
+  /// Counts the request body against the memory limit, because every model call sends it again.
   let bodyReservation: ByteBudget.Reservation?
   let owner: String
   let model: ProviderModel
@@ -51,7 +51,7 @@ struct AgentRun: EventSource {
   }
 }
 
-/// Forwards chunks as events, except `[DONE]`, which must wait until usage is settled.
+/// Forwards chunks as events, except `[DONE]`, which must wait until the tokens are charged.
 private struct StreamedOutput<Sink: EventSink>: AgentOutput {
   var sink: Sink
 

@@ -2,14 +2,14 @@ import NIOCore
 import Redis
 import Synchronization
 
-/// Best-effort storage for encrypted values under opaque names.
+/// A best-effort cache for the encrypted data of agents, such as tool results, under opaque names.
 protocol BlobStore: Sendable {
   func read(_ name: String) async -> [UInt8]?
   func write(_ value: [UInt8], under name: String, for time: Duration) async
 }
 
 /// Stores values in Redis, for all replicas. It evicts the oldest itself, so that they do not
-/// displace streams and budgets. While Redis is unavailable, every read is a miss.
+/// displace buffered responses and token budgets. While Redis is unavailable, every read is a miss.
 struct RedisBlobStore: BlobStore {
   private static let timeout = Duration.seconds(1)
   /// A value is evicted once this many bytes have been written after it.
@@ -20,14 +20,14 @@ struct RedisBlobStore: BlobStore {
   private static let writeScript = RedisScript(
     name: "keep",
     source: """
-      local before = redis.call('ZRANGE', KEYS[2], -1, -1, 'WITHSCORES')[2] or 0
-      -- Includes Redis's overhead per key.
-      local written = before + #ARGV[1] + 256
+      local writtenBefore = redis.call('ZRANGE', KEYS[2], -1, -1, 'WITHSCORES')[2] or 0
+      -- 256 bytes approximates Redis's overhead per key.
+      local written = writtenBefore + #ARGV[1] + 256
       redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
       redis.call('ZADD', KEYS[2], written, KEYS[1])
-      for _, old in ipairs(redis.call('ZRANGEBYSCORE', KEYS[2], 0, written - \(limit))) do
-        redis.call('DEL', old)
-        redis.call('ZREM', KEYS[2], old)
+      for _, oldKey in ipairs(redis.call('ZRANGEBYSCORE', KEYS[2], 0, written - \(limit))) do
+        redis.call('DEL', oldKey)
+        redis.call('ZREM', KEYS[2], oldKey)
       end
       if redis.call('PTTL', KEYS[2]) < tonumber(ARGV[2]) then
         redis.call('PEXPIRE', KEYS[2], ARGV[2])

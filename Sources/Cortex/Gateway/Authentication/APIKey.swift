@@ -1,11 +1,13 @@
-/// One entry of the API keys file.
+/// A client's API key with its owner and limits, as listed in the `--api-keys-file`.
 struct APIKey: Sendable, Hashable {
-  /// The position in the file, starting at 1.
-  let entry: Int
-  let digest: SHA256Hash
+  /// The key's position in the file's list, starting at 1, for error messages.
+  let entryNumber: Int
+  /// The hash of the secret that the client sends. The secret itself is never stored.
+  let keyHash: SHA256Hash
   /// The user's name in metrics and logs.
   let owner: String
-  /// Tokens per interval for this key alone. Keys without a limit share their owner's budget.
+  /// The LLM tokens that this key may use per rate limit interval. If `nil`, the key shares the
+  /// default limit with its owner's other such keys.
   let tokenLimit: Int?
   /// The allowed models; `nil` allows all.
   let models: [ModelPattern]?
@@ -14,8 +16,8 @@ struct APIKey: Sendable, Hashable {
 
   func isExpired(at now: Int64) -> Bool { expiry.map { now >= $0 } ?? false }
 
-  /// Identifies the token budget. It does not change when the file is rewritten.
-  var budgetKey: String { tokenLimit == nil ? "owner:\(owner)" : "key:\(digest.text)" }
+  /// The ID under which the rate limiter counts this key's tokens. It survives edits of the file.
+  var budgetKey: String { tokenLimit == nil ? "owner:\(owner)" : "key:\(keyHash.text)" }
 }
 
 /// A model name, or a prefix of model names followed by `*`.

@@ -16,12 +16,12 @@ struct APIKeys: Sendable {
 
   /// The entries in file order.
   let all: [APIKey]
-  private let byDigest: [SHA256Hash: APIKey]
+  private let keysByHash: [SHA256Hash: APIKey]
 
   /// - Throws: Every problem in the file. No entry of an invalid file is used.
   init(parsing bytes: [UInt8]) throws(APIKeysError) {
-    byDigest = try APIKeysReader.read(bytes)
-    all = byDigest.values.sorted { $0.entry < $1.entry }
+    keysByHash = try APIKeysReader.read(bytes)
+    all = keysByHash.values.sorted { $0.entryNumber < $1.entryNumber }
   }
 
   /// Returns the entry for a key, even if it has expired.
@@ -30,7 +30,7 @@ struct APIKeys: Sendable {
   /// toward a match byte by byte.
   func find(_ key: String) -> APIKey? {
     guard !key.isEmpty, key.utf8.count <= Self.maximumKeyLength else { return nil }
-    return byDigest[SHA256Hash(of: key)]
+    return keysByHash[SHA256Hash(of: key)]
   }
 }
 
@@ -38,18 +38,18 @@ struct APIKeys: Sendable {
 struct APIKeysError: Error, Sendable, Hashable, CustomStringConvertible {
   struct Problem: Sendable, Hashable, CustomStringConvertible {
     /// The position of the entry, starting at 1; `nil` for the file as a whole.
-    let entry: Int?
+    let entryNumber: Int?
     let field: String?
     let message: String
 
-    init(entry: Int? = nil, field: String? = nil, _ message: String) {
-      self.entry = entry
+    init(entryNumber: Int? = nil, field: String? = nil, _ message: String) {
+      self.entryNumber = entryNumber
       self.field = field
       self.message = message
     }
 
     var description: String {
-      let prefix = entry.map { "entry \($0): " } ?? ""
+      let prefix = entryNumber.map { "entry \($0): " } ?? ""
       return prefix + (field.map { "\"\($0)\" " } ?? "") + message
     }
   }

@@ -16,7 +16,7 @@ struct APIKeysReader {
   static func read(_ bytes: [UInt8]) throws(APIKeysError) -> [SHA256Hash: APIKey] {
     var reader = APIKeysReader()
     for (index, node) in try entries(of: bytes).enumerated() {
-      reader.read(node, entry: index + 1)
+      reader.read(node, entryNumber: index + 1)
     }
     if !reader.problems.isEmpty { throw APIKeysError(problems: reader.problems) }
     return reader.keys
@@ -43,81 +43,84 @@ struct APIKeysReader {
     return entries
   }
 
-  private mutating func read(_ node: JSONNode, entry: Int) {
+  private mutating func read(_ node: JSONNode, entryNumber: Int) {
     let before = problems.count
-    var digest: SHA256Hash?
+    var keyHash: SHA256Hash?
     var owner: String?
     var tokenLimit: Int?
     var models: [ModelPattern]?
     var expiry: Int64?
-    if !node.isObject { return report(entry, nil, "must be an object") }
+    if !node.isObject { return report(entryNumber, nil, "must be an object") }
     var seen: Set<String> = []
     for (name, value) in node.members {
       if !seen.insert(name).inserted {
-        report(entry, Self.fields.contains(name) ? name : nil, "appears twice")
+        report(entryNumber, Self.fields.contains(name) ? name : nil, "appears twice")
         continue
       }
       switch name {
-      case "sha256": digest = sha256(value, entry)
-      case "owner": owner = ownerName(value, entry)
-      case "token_limit": tokenLimit = limit(value, entry)
-      case "models": models = patterns(value, entry)
-      case "expires": expiry = expiryTime(value, entry)
+      case "sha256": keyHash = sha256(value, entryNumber)
+      case "owner": owner = ownerName(value, entryNumber)
+      case "token_limit": tokenLimit = limit(value, entryNumber)
+      case "models": models = patterns(value, entryNumber)
+      case "expires": expiry = expiryTime(value, entryNumber)
       default:
         report(
-          entry, nil,
+          entryNumber, nil,
           "has an unknown field; allowed: \(Self.fields.joined(separator: ", "))")
       }
     }
-    for name in ["sha256", "owner"] where !seen.contains(name) { report(entry, name, "is missing") }
-    guard problems.count == before, let digest, let owner else { return }
-    if let other = keys[digest] {
-      return report(entry, "sha256", "duplicates entry \(other.entry)")
+    for name in ["sha256", "owner"] where !seen.contains(name) {
+      report(entryNumber, name, "is missing")
     }
-    keys[digest] = APIKey(
-      entry: entry, digest: digest, owner: owner, tokenLimit: tokenLimit, models: models,
+    guard problems.count == before, let keyHash, let owner else { return }
+    if let other = keys[keyHash] {
+      return report(entryNumber, "sha256", "duplicates entry \(other.entryNumber)")
+    }
+    keys[keyHash] = APIKey(
+      entryNumber: entryNumber, keyHash: keyHash, owner: owner, tokenLimit: tokenLimit,
+      models: models,
       expiry: expiry)
   }
 
   private static let fields = ["sha256", "owner", "token_limit", "models", "expires"]
 
-  private mutating func report(_ entry: Int, _ field: String?, _ message: String) {
-    problems.append(Problem(entry: entry, field: field, message))
+  private mutating func report(_ entryNumber: Int, _ field: String?, _ message: String) {
+    problems.append(Problem(entryNumber: entryNumber, field: field, message))
   }
 
   // MARK: Fields. Messages never quote a value, which could be a key pasted instead of its hash.
 
-  private mutating func sha256(_ value: JSONNode, _ entry: Int) -> SHA256Hash? {
-    guard let digest = value.string.flatMap(SHA256Hash.init(parsing:)) else {
-      report(entry, "sha256", "must be a string of 64 hexadecimal digits")
+  private mutating func sha256(_ value: JSONNode, _ entryNumber: Int) -> SHA256Hash? {
+    guard let keyHash = value.string.flatMap(SHA256Hash.init(parsing:)) else {
+      report(entryNumber, "sha256", "must be a string of 64 hexadecimal digits")
       return nil
     }
-    guard digest != SHA256Hash(of: "") else {
-      report(entry, "sha256", "is the hash of an empty key")
+    guard keyHash != SHA256Hash(of: "") else {
+      report(entryNumber, "sha256", "is the hash of an empty key")
       return nil
     }
-    return digest
+    return keyHash
   }
 
-  private mutating func ownerName(_ value: JSONNode, _ entry: Int) -> String? {
+  private mutating func ownerName(_ value: JSONNode, _ entryNumber: Int) -> String? {
     guard let name = value.string, Self.isName(name) else {
       report(
-        entry, "owner",
+        entryNumber, "owner",
         "must be a string of 1 to \(Self.maximumNameLength) bytes without control characters")
       return nil
     }
     return name
   }
 
-  private mutating func limit(_ value: JSONNode, _ entry: Int) -> Int? {
+  private mutating func limit(_ value: JSONNode, _ entryNumber: Int) -> Int? {
     guard let tokens = value.integer, (1...1_000_000_000_000_000).contains(tokens) else {
-      report(entry, "token_limit", "must be a whole number from 1 to 10^15, without quotes")
+      report(entryNumber, "token_limit", "must be a whole number from 1 to 10^15, without quotes")
       return nil
     }
     return tokens
   }
 
-  private mutating func patterns(_ value: JSONNode, _ entry: Int) -> [ModelPattern]? {
+  private mutating func patterns(_ value: JSONNode, _ entryNumber: Int) -> [ModelPattern]? {
     let elements = value.elements
     let patterns = elements.compactMap { element in
       element.string.flatMap { Self.isName($0) ? ModelPattern($0) : nil }
@@ -125,7 +128,7 @@ struct APIKeysReader {
     guard (1...Self.maximumModels).contains(elements.count), patterns.count == elements.count
     else {
       report(
-        entry, "models",
+        entryNumber, "models",
         "must be a list of names, each with at most one *, at its end; without the field all "
           + "models are allowed")
       return nil
@@ -133,10 +136,10 @@ struct APIKeysReader {
     return patterns
   }
 
-  private mutating func expiryTime(_ value: JSONNode, _ entry: Int) -> Int64? {
+  private mutating func expiryTime(_ value: JSONNode, _ entryNumber: Int) -> Int64? {
     guard let end = value.string.flatMap(Self.unixTime(endOf:)) else {
       report(
-        entry, "expires",
+        entryNumber, "expires",
         "must be a date such as 2027-01-31 or a timestamp such as "
           + "2027-01-31T12:00:00Z")
       return nil

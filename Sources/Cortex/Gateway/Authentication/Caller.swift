@@ -2,12 +2,12 @@
 struct Caller: Sendable {
   /// The user's name in metrics and logs.
   let name: String
-  /// Identifies the token budget and the owner of resumable streams. Its prefix keeps a mesh user
-  /// apart from a key owner of the same name.
+  /// The ID under which the user's LLM tokens are counted and streamed responses are buffered. Its
+  /// prefix keeps a service mesh user apart from an API key owner of the same name.
   let budgetKey: String
   /// The allowed models; `nil` allows all.
   var models: [ModelPattern]?
-  /// Tokens per interval; `nil` means the server's default.
+  /// LLM tokens per rate limit interval; `nil` means the server's default.
   var tokenLimit: Int?
 
   static let anonymous = Caller(name: "anonymous", budgetKey: "anonymous")

@@ -1,4 +1,4 @@
-/// A class of calls whose latencies are comparable.
+/// Groups provider calls with comparable latencies, so that the circuit breaker can spot slow ones.
 struct CallKind: Sendable, Hashable {
   /// Longer model and effort names are truncated.
   static let maximumNameBytes = 128

@@ -1,5 +1,5 @@
-/// Counts recent calls and slow calls in time slots. The effective window is up to one slot shorter
-/// than configured.
+/// The circuit breaker's sliding window of total and slow calls. It counts in slots (time buckets
+/// of equal length), so the effective window is up to one slot shorter than configured.
 struct CallWindow: Sendable, Hashable {
   struct Slot: Sendable, Hashable {
     /// The start time divided by the slot length.

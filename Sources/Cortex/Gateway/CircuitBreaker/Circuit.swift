@@ -1,12 +1,14 @@
-/// The state machine of a circuit breaker. `RedisCircuitScripts` implements the same rules in Lua.
+/// The state machine of the circuit breaker for calls to an LLM provider. `RedisCircuitScripts`
+/// implements the same rules in Lua.
 ///
 /// A closed circuit admits calls. Too many failures or slow calls open it, and it then rejects
-/// calls until it becomes half-open. A half-open circuit leases one call, the probe. If the probe
-/// succeeds the circuit closes; if it fails the circuit opens again.
+/// calls until it becomes half-open. A half-open circuit admits one trial call, the *probe*, which
+/// has an expiring lease in case its process dies. The probe's outcome closes or reopens the
+/// circuit.
 ///
-/// Each transition starts a new *epoch*, which works as a fencing token: an outcome counts only in
-/// the epoch that admitted its call. So old failures cannot reopen a circuit, and a probe whose
-/// lease was taken over is ignored.
+/// Each transition increases a version number, the *epoch*. An outcome counts only in the epoch
+/// that admitted its call. So old failures cannot reopen a circuit, and a probe whose lease was
+/// taken over is ignored.
 ///
 /// Times are nonnegative milliseconds from any origin. If a shared clock goes backward, no state
 /// lasts longer than its full duration from then on.
@@ -126,7 +128,7 @@ struct Circuit: Sendable {
       calls.count(isSlow: isSlow, at: now, slotMilliseconds: configuration.slotMilliseconds)
       let (total, slow) = calls.totals
       if total >= configuration.minimumSamples,
-        Double(slow) > configuration.slowShare * Double(total)
+        Double(slow) > configuration.slowCallRatio * Double(total)
       {
         open(at: now)
       }
@@ -185,7 +187,7 @@ struct Circuit: Sendable {
 
   // MARK: Shared state
 
-  /// Copies the state from a reply of the shared circuit.
+  /// Copies the state from a reply of the circuit that replicas share in Redis.
   mutating func adopt(_ reply: Reply, at now: Int64) {
     if (reply.state == .closed) != (openedAt == nil) { reset(at: now) }
     switch reply.state {

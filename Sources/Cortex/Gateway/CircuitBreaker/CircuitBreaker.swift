@@ -1,10 +1,12 @@
 import Logging
 import Synchronization
 
-/// A circuit breaker that is local to this process, or shared between replicas through a store.
+/// The circuit breaker for provider calls: local to this process, or shared through a store
+/// (Redis).
 ///
 /// Call `admit()` before each call, and `report(_:_:)` after each admitted one. Run the call inside
-/// `withProbeLease(_:_:)`, in case it is the probe.
+/// `withProbeLease(_:_:)`, in case it is the *probe*: the single trial call of a half-open circuit,
+/// whose exclusive lease must be renewed while it runs.
 ///
 /// While the store is unavailable, each process continues with a local circuit, seeded with the
 /// last shared state and its own calls, and may run its own probe. The outage and the recovery are
@@ -21,7 +23,7 @@ final class CircuitBreaker: Sendable {
   struct Ticket: Sendable, Hashable {
     /// Whether this is the call that decides if the circuit closes.
     let isProbe: Bool
-    /// `nil` if the local circuit issued the ticket.
+    /// The shared circuit's epoch (state version) at admission; `nil` if the local one decided.
     let sharedEpoch: Int64?
     let localEpoch: Int64
   }

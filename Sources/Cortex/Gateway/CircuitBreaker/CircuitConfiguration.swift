@@ -4,15 +4,16 @@ struct CircuitConfiguration: Sendable, Hashable {
   var failureThreshold = 3
   /// How far back failures and slow calls count.
   var window = Duration.seconds(120)
-  /// A call is slow if its robust z-score (`LatencySamples`) is above this.
-  var slowScore = 2.0
-  /// The circuit opens if more than this share of the classified calls within `window` are slow.
-  var slowShare = 0.5
-  /// The samples needed to classify a call, and the classified calls needed to apply `slowShare`.
+  /// A call is slow if its latency's z-score among similar calls (`LatencySamples`) is above this.
+  var slowZScore = 2.0
+  /// The circuit opens if more than this fraction of the calls within `window` are slow.
+  var slowCallRatio = 0.5
+  /// The latencies needed to judge a call as slow, and the judged calls needed for `slowCallRatio`.
   var minimumSamples = 10
   /// How long the circuit stays open before it becomes half-open.
   var openDuration = Duration.seconds(60)
-  /// How long a probe's lease lasts without renewal. After that, another call may probe.
+  /// How long the trial call (probe) of a half-open circuit excludes other calls, unless its
+  /// process renews this lease.
   var probeLease = Duration.seconds(30)
   /// The number of latencies kept per `CallKind`.
   var samplesPerKind = 64
@@ -21,6 +22,7 @@ struct CircuitConfiguration: Sendable, Hashable {
 
   // MARK: Clamped values, used both in memory and in Redis
 
+  /// The number of time buckets (slots) into which `window` is divided.
   static let slots: Int64 = 12
 
   var failures: Int { min(max(failureThreshold, 1), 1000) }

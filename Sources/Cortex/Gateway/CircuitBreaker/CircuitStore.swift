@@ -1,4 +1,4 @@
-/// Stores a circuit that several processes share.
+/// Stores the circuit breaker state that gateway replicas share, in Redis.
 protocol CircuitStore: Sendable {
   /// Applies a command atomically, using the store's clock.
   func apply(

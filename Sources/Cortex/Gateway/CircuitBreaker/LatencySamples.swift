@@ -1,4 +1,4 @@
-/// The latencies of recent successful calls of one kind, in milliseconds, oldest first.
+/// The circuit breaker's baseline for slow calls: recent latencies of similar calls, in ms.
 ///
 /// A call is classified by its robust z-score (Iglewicz and Hoaglin): its distance from the median,
 /// in units of 1.4826 times the median absolute deviation. Unlike a mean and standard deviation,
@@ -18,7 +18,7 @@ struct LatencySamples: Sendable, Hashable {
   /// Stores a latency and returns whether it is slow, or `nil` if there are too few samples.
   mutating func classify(_ latency: Int64, _ configuration: CircuitConfiguration) -> Bool? {
     let latency = Self.bounded(latency)
-    guard values.count >= configuration.minimumSamples, let limit = limit(configuration.slowScore)
+    guard values.count >= configuration.minimumSamples, let limit = limit(configuration.slowZScore)
     else {
       append(latency, configuration)
       return nil
@@ -53,7 +53,7 @@ struct LatencySamples: Sendable, Hashable {
 struct LatencyTable: Sendable, Hashable {
   struct Entry: Sendable, Hashable {
     /// The value of `uses` at the last access.
-    var used: Int64
+    var lastUse: Int64
     var samples: LatencySamples
   }
 
@@ -66,12 +66,12 @@ struct LatencyTable: Sendable, Hashable {
   {
     uses += 1
     if entries[kind] == nil, entries.count >= configuration.kinds,
-      let oldest = entries.min(by: { $0.value.used < $1.value.used })
+      let oldest = entries.min(by: { $0.value.lastUse < $1.value.lastUse })
     {
       entries[oldest.key] = nil
     }
-    var entry = entries[kind] ?? Entry(used: 0, samples: LatencySamples())
-    entry.used = uses
+    var entry = entries[kind] ?? Entry(lastUse: 0, samples: LatencySamples())
+    entry.lastUse = uses
     let isSlow = entry.samples.classify(latency, configuration)
     entries[kind] = entry
     return isSlow

@@ -1,4 +1,4 @@
-/// Serves one API whose requests can use tokens.
+/// Serves one of the gateway's APIs whose requests count against the user's LLM token budget.
 ///
 /// A request takes three steps. `BudgetMiddleware` runs between the first two. The parsed request
 /// and its body are freed before the third, because a response can take minutes.
@@ -9,7 +9,7 @@ protocol APIHandler: Sendable {
   /// Reads and validates the request.
   func parse(_ context: RequestContext) async throws -> (Request, RequestCost)
 
-  /// Performs an admitted request, usually until a provider has sent its response head.
+  /// Performs a request that is within budget, usually until a provider sends its response head.
   func execute(_ request: Request, context: RequestContext) async throws -> Output
 
   /// Builds the client's response from the result of `execute`.

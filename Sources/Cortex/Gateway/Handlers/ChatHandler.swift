@@ -1,6 +1,6 @@
 import LLMProtocols
 
-/// Serves `POST /v1/chat/completions`.
+/// Serves OpenAI's `POST /v1/chat/completions` by forwarding to an LLM provider.
 struct ChatHandler: APIHandler {
   let client: CompletionClient
   let responder: ProviderResponder

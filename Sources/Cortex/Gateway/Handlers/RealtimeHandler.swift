@@ -13,35 +13,35 @@ struct RealtimeHandler: APIHandler {
   func parse(_ context: RequestContext) throws -> (
     (WebSocketUpgradeRequest, RealtimeQuery), RequestCost
   ) {
-    let offer: WebSocketUpgradeRequest
+    let handshake: WebSocketUpgradeRequest
     do throws(WebSocketUpgradeRequest.ValidationError) {
-      offer = try WebSocketUpgradeRequest(context.exchange.request)
+      handshake = try WebSocketUpgradeRequest(context.exchange.request)
     } catch {
       throw APIError(
         status: error.status,
         ErrorObject("Invalid WebSocket handshake: \(error).", type: "invalid_request_error"))
     }
     let query = try RealtimeQuery(context.call.query)
-    return ((offer, query), .metered(model: query.model, promptTokens: 1))
+    return ((handshake, query), .metered(model: query.model, promptTokens: 1))
   }
 
   func execute(
     _ request: (WebSocketUpgradeRequest, RealtimeQuery), context: RequestContext
   ) async throws -> Response {
-    let (offer, query) = request
+    let (handshake, query) = request
     let provider = try providers.candidates(for: query.model)[0]
     context.log.provider = provider.name
     let channel: WebSocketChannel
     do throws(WebSocketError) {
       channel = try await provider.openRealtime(
-        query, subprotocols: RealtimeSubprotocols.forwarded(offer.subprotocols),
+        query, subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols),
         headers: providers.headers(forwarding: context.headers),
         on: context.exchange.channel.eventLoop)
     } catch {
       return try response(for: error, context)
     }
     var headers: HeaderList = [
-      ("upgrade", "websocket"), ("sec-websocket-accept", WebSocketKey.accept(offer.key)),
+      ("upgrade", "websocket"), ("sec-websocket-accept", WebSocketKey.accept(handshake.key)),
     ]
     if let name = channel.subprotocol { headers.append(("sec-websocket-protocol", name)) }
     return Response(
@@ -92,9 +92,10 @@ struct RealtimeHandler: APIHandler {
 
   /// Forwards the provider's rejection of the handshake, and throws for any other failure.
   private func response(for error: WebSocketError, _ context: RequestContext) throws -> Response {
-    if let refusal = error.response, refusal.status >= 400 {
+    if let rejection = error.response, rejection.status >= 400 {
       return .providerError(
-        status: refusal.status, headers: refusal.headers, body: ByteBuffer(string: refusal.body),
+        status: rejection.status, headers: rejection.headers,
+        body: ByteBuffer(string: rejection.body),
         context: context)
     }
     context.usage.update { $0.providerFailed = true }

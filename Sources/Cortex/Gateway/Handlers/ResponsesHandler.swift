@@ -1,7 +1,7 @@
 import JSON
 import LLMProtocols
 
-/// Serves `POST /v1/responses`.
+/// Serves OpenAI's Responses API, `POST /v1/responses`, by forwarding to an LLM provider.
 struct ResponsesHandler: APIHandler {
   let client: CompletionClient
   let responder: ProviderResponder

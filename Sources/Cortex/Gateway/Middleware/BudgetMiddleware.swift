@@ -1,6 +1,6 @@
 import LLMProtocols
 
-/// Checks that the caller may use the model, and reserves tokens from the caller's budget.
+/// Checks that the caller may use the model, and reserves LLM tokens under the caller's rate limit.
 ///
 /// The model and the prompt size are in the body. So this innermost layer wraps the selected
 /// handler, and runs between its `parse` and `execute` steps.

@@ -1,9 +1,9 @@
 import LLMProtocols
 
-/// Accounts for the tokens that a request uses, however the request ends.
+/// Charges the LLM tokens that a request uses to its user's budget, however the request ends.
 ///
-/// This layer also sends the handler's response, because usage must be settled first: a client
-/// that has received a complete response finds it counted on its next request.
+/// This layer also sends the handler's response, because the charge must come first: a client that
+/// has received a complete response finds it counted on its next request.
 struct UsageMiddleware: Middleware {
   let limiter: TokenLimiter
   let breaker: CircuitBreaker

@@ -4,7 +4,7 @@ import HTTPClient
 import ServiceKit
 import WebTools
 
-/// The tools, accounts and limits of agents.
+/// The tools, accounts and limits of agents: models that the gateway lets call tools in a loop.
 struct AgentConfiguration: Sendable {
   var limits = AgentLimits()
   /// The operator's addition to the system prompt.

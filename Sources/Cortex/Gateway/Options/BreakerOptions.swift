@@ -1,7 +1,7 @@
 package import ArgumentParser
 import ServiceKit
 
-/// Flags for the circuit breaker of `service_tier: flex`.
+/// Flags for the circuit breaker that guards `service_tier: flex`, OpenAI's cheaper, slower tier.
 package struct BreakerOptions: ParsableArguments {
   @Option(help: "The number of failures that opens the breaker (default: 3).")
   package var flexCircuitBreakerFailureThreshold: String?

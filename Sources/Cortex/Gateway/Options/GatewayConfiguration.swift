@@ -8,6 +8,7 @@ package struct GatewayConfiguration: Sendable {
   var address = ListenAddress.tcp(host: "127.0.0.1", port: 8080)
   var monitorAddress = ListenAddress.tcp(host: "127.0.0.1", port: 8081)
   var gracePeriod = Duration.seconds(10)
+  /// How long to keep accepting requests after SIGTERM.
   var lameDuck = Duration.seconds(1)
   /// How long a stream may be idle before the client gets a keep-alive comment.
   var keepAliveInterval = Duration.seconds(15)
@@ -31,9 +32,10 @@ package struct GatewayConfiguration: Sendable {
   var interval = Duration.seconds(3600)
   /// The limits of the buffer for resumable streams.
   var buffer = BufferLimits()
+  /// Limits on streamed responses that continue after their client disconnects.
   var unattended = UnattendedStreams.Limits()
   var breaker = CircuitConfiguration()
-  /// The tier that replaces `flex` while the breaker is open.
+  /// The service tier that replaces OpenAI's cheaper `flex` tier while the circuit breaker is open.
   var fallbackTier = "auto"
   /// `nil` keeps all state in memory.
   var redis: RedisConfiguration?
@@ -43,7 +45,7 @@ package struct GatewayConfiguration: Sendable {
   var maximumBodyBytesInFlight = 256 << 20
   var maximumConnections = 16_384
 
-  /// How long a token reservation lasts if it is never settled.
+  /// How long tokens stay reserved for a request whose usage is never reported.
   var maximumResponseTime: Duration {
     let timeouts = providers.map { $0.responseTimeout + $0.idleTimeout }
     return timeouts.max() ?? .seconds(900)

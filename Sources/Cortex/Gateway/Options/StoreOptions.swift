@@ -3,7 +3,7 @@ import Redis
 import ResumableStreams
 import ServiceKit
 
-/// Flags for Redis and the stream buffer.
+/// Flags for Redis, and for the buffer that lets a client resume a streamed response.
 package struct StoreOptions: ParsableArguments {
   @Option(help: "The Redis host for budgets, streams and the breaker (default: in memory).")
   package var redisHost: String?

@@ -2,12 +2,13 @@ import HTTPServer
 import Logging
 import ServiceLifecycle
 
-/// Runs the HTTP server and the generations, and drains them within the shutdown grace period.
+/// Runs the HTTP server and the *generations* (tasks that produce streamed responses, and can
+/// outlive their connection), and drains both within the shutdown grace period.
 ///
 /// Responses may finish normally until the last third of the grace period, or its last three
 /// seconds if that is shorter. Then all provider requests are aborted, which sends clients an
 /// error. Clients that do not read it are disconnected shortly after. The remaining time is for
-/// settling usage and flushing the stream buffer.
+/// charging token usage and flushing buffered events to Redis.
 struct DrainingServer: Service {
   let server: HTTPServer
   let generations: GenerationRunner

@@ -3,10 +3,11 @@ import CoreMetrics
 import Metrics
 import ResumableStreams
 
-/// Samples the gauges on each metrics scrape.
+/// Samples the gateway's Prometheus gauges on each scrape.
 struct GatewayGauges: Sendable {
   let breaker: CircuitBreaker
   let streams: ResumableStreams
+  /// Streamed responses that continue after their client disconnected.
   let unattendedStreams: UnattendedStreams
   let bodyBudget: ByteBudget
 

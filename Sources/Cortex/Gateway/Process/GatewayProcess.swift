@@ -12,7 +12,7 @@ package struct GatewayProcess: Sendable {
   package let address: ListenAddress
   /// The bound address of the metrics and health endpoints.
   package let monitorAddress: ListenAddress
-  private let parts: [ServiceRunner.Entry]
+  private let services: [ServiceRunner.Entry]
   private let readiness: Readiness
   private let configuration: GatewayConfiguration
   private let logger: Logger
@@ -98,13 +98,13 @@ package struct GatewayProcess: Sendable {
       streamsAreShared: configuration.redis != nil, gracePeriod: configuration.gracePeriod,
       logger: logger)
     // Services stop in reverse order, so each comes after those it depends on.
-    var parts = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
-    parts += stores.clients.map { .init($0, name: "redis") }
-    parts += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
-    parts.append(.init(agents.remoteTools, name: "MCP servers"))
-    if let keys { parts.append(.init(keys)) }
-    parts += [.init(monitor), .init(drainingServer, name: "server")]
-    self.parts = parts
+    var services = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
+    services += stores.clients.map { .init($0, name: "redis") }
+    services += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
+    services.append(.init(agents.remoteTools, name: "MCP servers"))
+    if let keys { services.append(.init(keys)) }
+    services += [.init(monitor), .init(drainingServer, name: "server")]
+    self.services = services
     address = socket.address
     monitorAddress = monitor.address
     self.readiness = readiness
@@ -121,7 +121,7 @@ package struct GatewayProcess: Sendable {
         "providers": "\(configuration.providers.map(\.name).joined(separator: ", "))",
       ])
     try await ServiceRunner(
-      parts, readiness: readiness, lameDuck: configuration.lameDuck,
+      services, readiness: readiness, lameDuck: configuration.lameDuck,
       grace: configuration.gracePeriod, logger: logger
     ).run()
   }

@@ -9,42 +9,42 @@ import NIOCore
 final class BufferedResponseReader: Sendable {
   /// Larger responses fail with status 502.
   static let maximumBytes = 64 << 20
-  /// Larger responses wait for a slot.
+  /// Larger responses wait for a permit, as with a semaphore.
   private static let smallResponseBytes = 1 << 20
 
-  private let freeSlots: Observed<Int>
+  private let freePermits: Observed<Int>
 
   /// - Parameter totalBytes: The memory for all large responses together.
-  init(totalBytes: Int) { freeSlots = Observed(max(1, totalBytes / Self.maximumBytes)) }
+  init(totalBytes: Int) { freePermits = Observed(max(1, totalBytes / Self.maximumBytes)) }
 
-  /// Reads the whole body and calls `process`. The slot is held until `process` returns.
+  /// Reads the whole body and calls `process`. The permit is held until `process` returns.
   func read<Result>(
     _ response: HTTPUpstreamResponse, _ process: (ByteBuffer) async throws -> Result
   ) async throws -> Result {
     var body = ByteBuffer()
-    var hasSlot = false
-    defer { if hasSlot { freeSlots.update { $0 += 1 } } }
+    var hasPermit = false
+    defer { if hasPermit { freePermits.update { $0 += 1 } } }
     while var chunk = try await response.next() {
       let length = body.readableBytes + chunk.readableBytes
       guard length <= Self.maximumBytes else {
         response.close()
         throw APIError.badGateway("The provider's response is too large.")
       }
-      if length > Self.smallResponseBytes, !hasSlot {
-        try await acquireSlot()
-        hasSlot = true
+      if length > Self.smallResponseBytes, !hasPermit {
+        try await acquirePermit()
+        hasPermit = true
       }
       if body.readableBytes == 0 { body = chunk } else { body.writeBuffer(&chunk) }
     }
     return try await process(body)
   }
 
-  private func acquireSlot() async throws {
+  private func acquirePermit() async throws {
     let tryAcquire: @Sendable (inout Int) -> Bool = { free in
       guard free > 0 else { return false }
       free -= 1
       return true
     }
-    while !freeSlots.update(tryAcquire) { _ = try await freeSlots.first { $0 > 0 ? $0 : nil } }
+    while !freePermits.update(tryAcquire) { _ = try await freePermits.first { $0 > 0 ? $0 : nil } }
   }
 }

@@ -1,7 +1,7 @@
 import LLMProtocols
 
-/// Sends completion requests, and moves those for the `flex` service tier to a fallback tier while
-/// the circuit breaker is open.
+/// Sends completion requests to LLM providers. Requests for `flex`, OpenAI's cheaper and less
+/// reliable service tier, move to a fallback tier while the circuit breaker is open.
 struct CompletionClient: Sendable {
   let providers: ProviderPool
   let breaker: CircuitBreaker

@@ -5,7 +5,7 @@ import NIOHTTP1
 import OTLP
 import Synchronization
 
-/// Sends requests to the providers in their configured order, with failover and retries.
+/// Sends requests to the upstream LLM providers in configured order, with failover and retries.
 final class ProviderPool: Sendable {
   private let providers: [Provider]
   private let monitor: ProviderMonitor
@@ -53,18 +53,18 @@ final class ProviderPool: Sendable {
   ) async throws -> ProviderReply {
     let candidates = try candidates(for: call.model)
     retryBudget.withLock { $0.callBegan(at: monotonicTime()) }
-    var number = 1
+    var attemptNumber = 1
     while true {
       let attempt = try await attempt(call, headers, candidates, body)
       guard call.allowsRetries, let retryAfter = attempt.minimumRetryDelay(call.endpoint),
         let delay = retryBudget.withLock({
-          $0.delay(afterAttempt: number, retryAfter: retryAfter, at: monotonicTime())
+          $0.delay(afterAttempt: attemptNumber, retryAfter: retryAfter, at: monotonicTime())
         })
       else { return try attempt.result() }
       monitor.recordRetry()
       attempt.close()
       try await Task.sleep(for: delay)
-      number += 1
+      attemptNumber += 1
     }
   }
 

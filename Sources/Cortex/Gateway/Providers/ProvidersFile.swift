@@ -3,7 +3,7 @@ import JSON
 import LLMProtocols
 import ServiceKit
 
-/// Parses the `--upstreams` file, which lists providers in failover order.
+/// Parses the `--upstreams` file: the LLM providers that the gateway calls, in failover order.
 ///
 /// The file is a JSON object with an array `upstreams`. Each entry has these fields:
 /// - `name`: A unique name for metrics and logs.
@@ -11,7 +11,7 @@ import ServiceKit
 /// - `key_file` or `key_env` (optional): Where to read the API key at startup.
 /// - `type` (optional): `openai` (the default), or `azure` together with `api_version`.
 /// - `models` (optional): The models it serves. A trailing `*` matches any suffix.
-/// - `names` (optional): Maps clients' model names to the provider's.
+/// - `names` (optional): Model aliases, from the name that clients send to the provider's name.
 /// - `ca_file` (optional): The PEM file of the CAs to trust.
 struct ProvidersFile {
   static let maximumBytes = 1 << 20
@@ -63,7 +63,7 @@ struct ProvidersFile {
   }
 
   private mutating func read(
-    _ node: JSONNode, _ entry: Int, _ defaults: ProviderConfiguration
+    _ node: JSONNode, _ entryNumber: Int, _ defaults: ProviderConfiguration
   ) -> ProviderConfiguration {
     var provider = defaults
     provider.key = nil
@@ -75,15 +75,15 @@ struct ProvidersFile {
       case "base_url":
         provider.baseURL = text ?? ""
         if HTTPOrigin.parse(provider.baseURL) == nil {
-          report(entry, name, "must be http://host:port/path or https://…")
+          report(entryNumber, name, "must be http://host:port/path or https://…")
         }
-      case "key_file": provider.key = key(inFile: text, entry)
+      case "key_file": provider.key = key(inFile: text, entryNumber)
       case "key_env":
         provider.key = text.flatMap { environment[$0] }.flatMap { $0.isEmpty ? nil : Secret($0) }
-        if provider.key == nil { report(entry, name, "must name a variable that is set") }
+        if provider.key == nil { report(entryNumber, name, "must name a variable that is set") }
       case "type":
         guard let style = text.flatMap(ProviderConfiguration.Style.init) else {
-          report(entry, name, "must be openai or azure")
+          report(entryNumber, name, "must be openai or azure")
           continue
         }
         provider.style = style
@@ -92,36 +92,36 @@ struct ProvidersFile {
       case "models":
         provider.models = value.elements.compactMap { $0.string.flatMap(ModelPattern.init) }
         if provider.models.isEmpty || provider.models.count != value.elements.count {
-          report(entry, name, "must be a list of names, each with at most one *, at its end")
+          report(entryNumber, name, "must be a list of names, each with at most one *, at its end")
         }
       case "names":
         for (clientName, upstreamName) in value.members {
           guard let upstreamName = upstreamName.string else {
-            report(entry, name, "must be an object of strings")
+            report(entryNumber, name, "must be an object of strings")
             break
           }
           provider.modelNames[clientName] = upstreamName
         }
       default:
-        report(entry, name, "is unknown; allowed: \(Self.fields.joined(separator: ", "))")
+        report(entryNumber, name, "is unknown; allowed: \(Self.fields.joined(separator: ", "))")
       }
     }
-    if provider.name.isEmpty { report(entry, "name", "is missing or empty") }
-    if node.member("base_url") == nil { report(entry, "base_url", "is missing") }
+    if provider.name.isEmpty { report(entryNumber, "name", "is missing or empty") }
+    if node.member("base_url") == nil { report(entryNumber, "base_url", "is missing") }
     return provider
   }
 
-  private mutating func key(inFile path: String?, _ entry: Int) -> Secret? {
+  private mutating func key(inFile path: String?, _ entryNumber: Int) -> Secret? {
     guard let path, let bytes = try? SmallFile.read(path, limit: 64 << 10) else {
-      report(entry, "key_file", "must name a file that can be read")
+      report(entryNumber, "key_file", "must name a file that can be read")
       return nil
     }
     let key = String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline }
-    if key.isEmpty { report(entry, "key_file", "names an empty file") }
+    if key.isEmpty { report(entryNumber, "key_file", "names an empty file") }
     return Secret(String(key))
   }
 
-  private mutating func report(_ entry: Int, _ field: String, _ message: String) {
-    problems.append("entry \(entry): \"\(field)\" \(message)")
+  private mutating func report(_ entryNumber: Int, _ field: String, _ message: String) {
+    problems.append("entry \(entryNumber): \"\(field)\" \(message)")
   }
 }

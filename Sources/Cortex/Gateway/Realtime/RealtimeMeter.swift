@@ -2,7 +2,8 @@ import LLMProtocols
 import NIOCore
 import WebSocket
 
-/// Adds up the usage that the events of a realtime session report. It buffers one bounded message.
+/// Adds up the token usage reported in a WebSocket session of OpenAI's Realtime API. It buffers at
+/// most one message, of bounded size.
 struct RealtimeMeter {
   /// Events with usage contain only text; larger messages are audio.
   static let maximumMessageBytes = 1 << 20
@@ -16,7 +17,7 @@ struct RealtimeMeter {
 
   /// The session's total, or `nil` if nothing was counted.
   private(set) var usage: TokenUsage?
-  /// The usage since the last `takeUnsettledUsage()`.
+  /// The usage not yet charged to the user's budget. `takeUnsettledUsage()` resets it.
   private var unsettled: TokenUsage?
   /// The estimated output of the response in progress.
   private var unfinishedTokens = 0

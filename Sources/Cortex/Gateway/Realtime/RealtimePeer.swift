@@ -1,7 +1,7 @@
 import NIOCore
 import WebSocket
 
-/// The framing and liveness state of one side of a realtime session.
+/// The framing and liveness state of one side (client or provider) of a relayed WebSocket.
 struct RealtimePeer {
   var scanner: WebSocketFrameScanner
   /// An incomplete frame header.

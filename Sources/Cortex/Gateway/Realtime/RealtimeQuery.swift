@@ -1,7 +1,7 @@
 import Core
 import LLMProtocols
 
-/// The query string of a realtime session: the model, and parameters that are only forwarded.
+/// The query string of `GET /v1/realtime`: the model, and parameters that are only forwarded.
 struct RealtimeQuery {
   /// The client's name for the model. Some sessions, such as transcriptions, name none.
   let model: String?

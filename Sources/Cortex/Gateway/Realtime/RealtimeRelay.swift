@@ -2,7 +2,7 @@ import LLMProtocols
 import NIOCore
 import WebSocket
 
-/// Relays WebSocket frames between a client and a provider.
+/// Relays the WebSocket frames of OpenAI's Realtime API between a client and an LLM provider.
 ///
 /// Frames are forwarded in the pieces in which they arrive. For backpressure, one side is not read
 /// while the other is not writable. The relay is confined to one event loop.
@@ -34,7 +34,7 @@ final class RealtimeRelay: WebSocketRelay {
   private var isAwaitingCloseHandshake = false
   private var timer: Scheduled<Void>?
   private var done: EventLoopPromise<Void>?
-  /// Yields when there is unsettled usage, and finishes when the client's connection closes.
+  /// Yields when there are tokens to charge, and finishes when the client's connection closes.
   let usageUpdates: AsyncStream<Void>
   private let usageContinuation: AsyncStream<Void>.Continuation
 

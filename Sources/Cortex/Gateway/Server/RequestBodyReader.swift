@@ -5,7 +5,7 @@ import LLMProtocols
 import NIOCore
 import NIOHTTP1
 
-/// Limits on request bodies, shared by all requests.
+/// Limits on request bodies: the size of each, and a memory budget that all of them share.
 ///
 /// A parsed body stays in memory until a provider has begun to respond, because failover may have
 /// to send it again. With its re-encoded copy it takes about twice the bytes that `budget` counts.

@@ -4,7 +4,8 @@ import NIOCore
 import NIOHTTP1
 import ResumableStreams
 
-/// Sends server-sent events to clients: directly, or through the buffer of resumable streams.
+/// Sends server-sent events to clients: directly, or also into a buffer from which a client that
+/// reconnects with `Last-Event-ID` can resume.
 struct EventStreamer: Sendable {
   /// `x-accel-buffering` stops nginx from buffering the events.
   private static let defaultHeaders: HeaderList = [
@@ -13,7 +14,9 @@ struct EventStreamer: Sendable {
   ]
 
   let streams: ResumableStreams
+  /// Runs the tasks that produce resumable responses.
   let generations: GenerationRunner
+  /// Limits how many of those continue after their client disconnects.
   let unattended: UnattendedStreams
   let bufferLimits: BufferLimits
   /// How long a stream may be idle before the client gets a keep-alive comment.
@@ -100,14 +103,14 @@ struct EventStreamer: Sendable {
     usage.detach()
     defer { feed.disconnect { unattended.acquire(owner) } }
     while true {
-      let part: LiveFeed.Part
+      let delivery: LiveFeed.Delivery
       do {
-        part = try await feed.next()
+        delivery = try await feed.next()
       } catch let error as APIError where !context.exchange.isResponseUnsent {
         // A keep-alive comment has sent the head, so the error can no longer become the status.
         return try await sendErrorEvent(error, context)
       }
-      switch part {
+      switch delivery {
       case .bytes(let bytes): try await context.exchange.write(ByteBuffer(bytes: bytes))
       case .behind(let id): return try await replay(after: id, feed: feed, context)
       case .end: return

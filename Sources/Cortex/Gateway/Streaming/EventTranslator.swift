@@ -92,7 +92,7 @@ struct ChatEventTranslator: EventTranslator {
 struct ResponsesEventTranslator: EventTranslator {
   private(set) var failure: ErrorObject?
   private var meter = UsageMeter()
-  private var lastNumber = -1
+  private var lastSequenceNumber = -1
   private(set) var isFinished = false
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
@@ -103,7 +103,7 @@ struct ResponsesEventTranslator: EventTranslator {
     } else {
       guard let parsed = try? ResponsesEvent(parsing: event.data) else { return false }
       meter.observe(parsed)
-      lastNumber = parsed.sequenceNumber ?? lastNumber + 1
+      lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
       if parsed.isLast { isFinished = true }
       failure = failure ?? parsed.error
     }
@@ -119,7 +119,7 @@ struct ResponsesEventTranslator: EventTranslator {
     output.append(
       ServerSentEvent(
         name: "error",
-        data: ResponsesEvent.encodeError(error, sequenceNumber: lastNumber + 1)))
+        data: ResponsesEvent.encodeError(error, sequenceNumber: lastSequenceNumber + 1)))
   }
 
   func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
@@ -166,8 +166,8 @@ struct PassthroughEventTranslator: EventTranslator {
 struct MessagesEventTranslator: EventTranslator {
   private var translator: MessagesStreamTranslator
 
-  init(_ expectations: MessagesResponse.Context) {
-    translator = MessagesStreamTranslator(for: expectations)
+  init(_ responseContext: MessagesResponse.Context) {
+    translator = MessagesStreamTranslator(for: responseContext)
   }
 
   private(set) var failure: ErrorObject?

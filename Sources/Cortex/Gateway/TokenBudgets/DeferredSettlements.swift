@@ -2,12 +2,13 @@ import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Settles reservations in the background, when the request's task is cancelled or the store is
-/// unavailable.
+/// Settles token reservations in the background, when the request's task is cancelled or the budget
+/// store (Redis) is unavailable. To *settle* is to charge the user for the LLM tokens that a
+/// request used, and release those that were reserved (held) for it.
 ///
-/// A reservation that holds tokens, or may do so once a stalled store resumes, is retried until its
-/// hold expires. Any other is retried for `retryTimeout`. Dropped settlements are counted, and the
-/// first of a series is logged as a warning.
+/// A reservation that holds tokens, or may do so once a stalled store resumes, is retried until it
+/// expires. Any other is retried for `retryTimeout`. Dropped settlements are counted, and the first
+/// of a series is logged as a warning.
 final class DeferredSettlements: Service {
   private struct Item: Sendable {
     let reservation: TokenReservation

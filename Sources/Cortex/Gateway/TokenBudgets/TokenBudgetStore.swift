@@ -1,4 +1,4 @@
-/// Stores the tokens that each user has used, and the *holds* for requests in flight.
+/// Stores each user's LLM token usage, and the *holds* (reserved tokens) of requests in flight.
 ///
 /// `admit` places a hold on a request's estimated tokens, and `settle` replaces it with the actual
 /// usage. If the process dies in between, the hold expires.

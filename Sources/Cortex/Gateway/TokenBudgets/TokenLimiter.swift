@@ -3,10 +3,11 @@ import Logging
 import Metrics
 import Synchronization
 
-/// Enforces each user's token budget.
+/// Enforces each user's token budget, a rate limit on LLM tokens. `admit` reserves an estimate
+/// before a request, and `settle` charges the real usage afterwards.
 ///
-/// It fails open: while the store is unavailable, requests are served without a limit, and the
-/// outage is logged once. Their usage is charged afterwards if the store recovers soon enough.
+/// It fails open: while the budget store (Redis) is unavailable, requests are served without a
+/// limit, and the outage is logged once. Their usage is charged if the store recovers soon enough.
 final class TokenLimiter: Sendable {
   struct Admission {
     var isRefused = false

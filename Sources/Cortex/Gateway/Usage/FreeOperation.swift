@@ -1,4 +1,4 @@
-/// Requests that use no tokens, and so need no budget.
+/// Recognizes API requests that use no LLM tokens, and so are exempt from the user's rate limit.
 enum FreeOperation {
   private static let paths: Set<String> = ["moderations", "responses/input_tokens"]
 

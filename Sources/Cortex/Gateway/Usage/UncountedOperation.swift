@@ -1,8 +1,9 @@
 import LLMProtocols
 import NIOHTTP1
 
-/// Requests whose usage the gateway cannot observe: asynchronous jobs, and ephemeral keys that let
-/// a client reach the provider directly. They need `--allow-uncounted`.
+/// Recognizes API requests that would bypass the user's rate limit, because the gateway never sees
+/// the LLM tokens that they use: asynchronous jobs, and requests for short-lived keys that let a
+/// client call the provider directly. They get status 403 unless `--allow-uncounted` is set.
 enum UncountedOperation {
   private static let prefixes = [
     "realtime/", "chatkit/sessions", "batches", "fine_tuning/", "evals", "videos",

@@ -2,7 +2,7 @@ import HTTPClient
 import HTTPServer
 import LLMProtocols
 
-/// The token usage and outcome of one admitted request.
+/// The LLM token usage and outcome of one request, for the rate limit, metrics and circuit breaker.
 struct UsageRecord: Sendable {
   let endpoint: Endpoint
   /// The client's name for the model; empty if the request names none.
@@ -19,7 +19,7 @@ struct UsageRecord: Sendable {
   var providerFailed = false
   /// Whether the client or the gateway gave up first, which says nothing about the provider.
   var isAbandoned = false
-  /// Set if the circuit breaker admitted the request to the `flex` service tier.
+  /// Set if the circuit breaker let the request use `flex`, OpenAI's cheaper service tier.
   var flex: (ticket: CircuitBreaker.Ticket, kind: CallKind)?
 
   /// Client errors do not count as provider failures, or any client could open the breaker.

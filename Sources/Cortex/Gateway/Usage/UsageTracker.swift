@@ -1,11 +1,12 @@
 import LLMProtocols
 import Synchronization
 
-/// Owns the token reservation and the `UsageRecord` of one request.
+/// Tracks one request's LLM tokens, from their reservation in the user's budget to the final
+/// charge.
 ///
 /// To *settle* a reservation is to charge the tokens used and release the rest. The private
 /// `settle(_:)` is the only place that does so, at most once per reservation. All methods do
-/// nothing for a request that was never admitted.
+/// nothing for a request that the rate limiter never admitted.
 final class UsageTracker: Sendable {
   private struct State {
     var record: UsageRecord?
@@ -40,7 +41,8 @@ final class UsageTracker: Sendable {
     }
   }
 
-  /// Runs `body`. If the request is the circuit breaker's probe, its lease is renewed meanwhile.
+  /// Runs `body`. If the request is the half-open circuit breaker's single trial call (its
+  /// *probe*), the lease that keeps other calls out is renewed meanwhile.
   func withProbeLease<Result>(_ body: () async throws -> Result) async rethrows -> Result {
     guard let flex = record?.flex else { return try await body() }
     return try await breaker.withProbeLease(flex.ticket, body)

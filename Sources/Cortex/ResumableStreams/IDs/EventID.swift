@@ -1,4 +1,4 @@
-/// The ID of an event, sent in its `id:` line and returned in `Last-Event-ID`.
+/// The ID of a server-sent event, sent in its `id:` line and returned in `Last-Event-ID`.
 ///
 /// It is 76 characters of base64url: a version byte, the stream's identifier (12 bytes) and key
 /// (32), the event number (4, big-endian) and a truncated HMAC (8) under a key derived from both.
@@ -25,8 +25,8 @@ struct EventID: Sendable, Hashable {
     secret = StreamSecret(
       identifier: Array(bytes[1..<identifierEnd]), key: Array(bytes[identifierEnd..<keyEnd]))
     number = bytes[keyEnd..<numberEnd].reduce(0) { $0 << 8 | UInt32($1) }
-    let check = Array(bytes[numberEnd...])
-    guard StreamCipher(secret).check(of: number) == check else { return nil }
+    let checksum = Array(bytes[numberEnd...])
+    guard StreamCipher(secret).checksum(of: number) == checksum else { return nil }
   }
 }
 

@@ -1,4 +1,5 @@
-/// A stream's key in a store: 24 characters of base64url, derived from its secret.
+/// The name under which a streamed response is buffered in memory or Redis: 24 characters of
+/// base64url, derived from the stream's encryption key.
 package struct StreamName: Sendable, Hashable {
   let text: String
 }
@@ -8,7 +9,7 @@ package struct OwnerTag: Sendable, Hashable {
   let bytes: [UInt8]
 }
 
-/// An encrypted event or end marker.
+/// A buffered server-sent event or end-of-stream marker, encrypted (sealed) with AES-GCM.
 package struct SealedEntry: Sendable, Hashable {
   /// The bookkeeping bytes charged per entry.
   static let overhead = 64

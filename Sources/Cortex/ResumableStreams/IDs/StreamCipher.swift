@@ -1,6 +1,7 @@
 import Crypto
 
-/// Derives a stream's event IDs, store name and owner tag, and encrypts its entries.
+/// Encrypts the buffered events (entries) of one streamed response. It also derives the stream's
+/// event IDs, its name in the buffer, and the keyed hash (tag) of the user who owns it.
 ///
 /// Each purpose has its own key, derived with HKDF-SHA256. Entries use AES-256-GCM. The nonce is
 /// the event number, which is unique because a stream has one writer. The stream, number and owner
@@ -11,7 +12,7 @@ struct StreamCipher: Sendable {
   private let identifier: [UInt8]
   private let entryKey: SymmetricKey
   private let ownerKey: SymmetricKey
-  private let checkKey: SymmetricKey
+  private let checksumKey: SymmetricKey
   /// The prefix shared by all IDs of the stream.
   private let idPrefix: String
 
@@ -25,7 +26,7 @@ struct StreamCipher: Sendable {
     identifier = secret.identifier
     entryKey = key(for: "entries")
     ownerKey = key(for: "owner")
-    checkKey = key(for: "ids")
+    checksumKey = key(for: "ids")
     idPrefix = ([EventID.version] + secret.identifier + secret.key).base64URL
     let name = HMAC<SHA256>.authenticationCode(
       for: secret.identifier, using: key(for: "name"))
@@ -34,12 +35,12 @@ struct StreamCipher: Sendable {
 
   /// Returns the encoded ID of an event.
   func id(_ number: UInt32) -> String {
-    idPrefix + (number.bigEndianBytes + check(of: number)).base64URL
+    idPrefix + (number.bigEndianBytes + checksum(of: number)).base64URL
   }
 
-  func check(of number: UInt32) -> [UInt8] {
+  func checksum(of number: UInt32) -> [UInt8] {
     Array(
-      HMAC<SHA256>.authenticationCode(for: number.bigEndianBytes, using: checkKey).prefix(8))
+      HMAC<SHA256>.authenticationCode(for: number.bigEndianBytes, using: checksumKey).prefix(8))
   }
 
   /// Returns a tag that identifies `owner` only to a holder of the stream's secret.

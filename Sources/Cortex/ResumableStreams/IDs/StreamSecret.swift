@@ -1,4 +1,5 @@
-/// A stream's key material. It exists only in event IDs and in process memory, never in a store.
+/// The key material that encrypts one buffered response stream. It exists only in the event IDs
+/// sent to the client and in process memory, never in Redis.
 struct StreamSecret: Sendable, Hashable {
   static let identifierLength = 12
   static let keyLength = 32

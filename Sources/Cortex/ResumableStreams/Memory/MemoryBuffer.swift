@@ -1,12 +1,17 @@
 import NIOCore
 
-/// The state and eviction policy of the in-memory store. Has no lock or clock of its own.
+/// The state and eviction policy of the in-memory buffer from which clients resume streamed
+/// responses. It has no lock or clock of its own.
+///
+/// An *entry* is an encrypted event. It is *pinned* while a connected reader has yet to receive it.
+/// A reader's *position* is the number of the last entry it has received.
 struct MemoryBuffer {
   private let limits: BufferLimits
   private var streams: [StreamName: MemoryStream] = [:]
   /// Finished streams, in the order they ended.
   private var finished = CircularBuffer<StreamName>()
   private var lastReaderID: UInt64 = 0
+  /// The size of all streams in bytes, including bookkeeping.
   private(set) var cost = 0
   /// The size of the entries that connected readers have not received yet.
   private(set) var pinnedBytes = 0

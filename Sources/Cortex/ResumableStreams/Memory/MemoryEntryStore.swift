@@ -1,7 +1,8 @@
 import ServiceLifecycle
 import Synchronization
 
-/// Stores streams in memory. They are local to one replica and lost when it exits.
+/// Buffers the encrypted events (entries) of streamed responses in memory, so that clients can
+/// resume them. They are local to one replica and lost when it exits.
 package final class MemoryEntryStore: EntryStore {
   private struct Sink: EntrySink {
     let name: StreamName
@@ -17,6 +18,7 @@ package final class MemoryEntryStore: EntryStore {
     func pollReaderPosition() -> UInt32 { store.buffer.withLock { $0.readPosition(of: name) } }
   }
 
+  /// Protects the entries that a reader has yet to receive from eviction, until it is released.
   private final class Pin: ReaderPin {
     private let reader: UInt64
     private let name: StreamName

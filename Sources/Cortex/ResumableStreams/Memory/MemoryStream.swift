@@ -1,18 +1,21 @@
 import NIOCore
 
-/// The entries and reader positions of one in-memory stream.
+/// The encrypted events (entries) of one streamed response in memory, and its readers' progress.
+///
+/// An entry's *cost* is its size in bytes, including bookkeeping. It is *pinned*, and so evicted
+/// last, while a connected reader has yet to receive it.
 struct MemoryStream {
   /// The bytes charged for an empty stream.
   static let overhead = 512
 
-  private struct Slot {
+  private struct StoredEntry {
     let entry: SealedEntry
     /// The total cost of all earlier entries, including evicted ones.
     let start: Int
   }
 
   let owner: OwnerTag
-  private var slots = CircularBuffer<Slot>()
+  private var storedEntries = CircularBuffer<StoredEntry>()
   /// The number of the oldest entry that is kept, or of the next one.
   private(set) var first: UInt32 = 1
   /// The total cost of all entries, including evicted ones.
@@ -35,12 +38,12 @@ struct MemoryStream {
   }
 
   var isOpen: Bool { expiry == nil }
-  var next: UInt32 { first + UInt32(slots.count) }
-  private var bytes: Int { end - (slots.first?.start ?? end) }
+  var next: UInt32 { first + UInt32(storedEntries.count) }
+  private var bytes: Int { end - (storedEntries.first?.start ?? end) }
   var cost: Int { Self.overhead + bytes }
   var unpinnedBytes: Int { bytes - pinnedBytes }
   var hasReaders: Bool { !readerPositions.isEmpty }
-  var entries: [SealedEntry] { slots.map(\.entry) }
+  var entries: [SealedEntry] { storedEntries.map(\.entry) }
 
   // MARK: Writing
 
@@ -48,13 +51,15 @@ struct MemoryStream {
   mutating func append(_ entry: SealedEntry, _ limits: BufferLimits) {
     guard isOpen, entry.number >= next else { return }
     if entry.number > next {
-      lostEvents += slots.count + Int(entry.number - next)
-      slots.removeAll(keepingCapacity: false)
+      lostEvents += storedEntries.count + Int(entry.number - next)
+      storedEntries.removeAll(keepingCapacity: false)
       first = entry.number
     }
-    slots.append(Slot(entry: entry, start: end))
+    storedEntries.append(StoredEntry(entry: entry, start: end))
     end += entry.cost
-    while cost > limits.streamBytes || slots.count > limits.streamEvents, !slots.isEmpty {
+    while cost > limits.streamBytes || storedEntries.count > limits.streamEvents,
+      !storedEntries.isEmpty
+    {
       dropFirst()
     }
     updatePinnedBytes()
@@ -63,7 +68,7 @@ struct MemoryStream {
   // MARK: Eviction
 
   private mutating func dropFirst() {
-    guard slots.popFirst() != nil else { return }
+    guard storedEntries.popFirst() != nil else { return }
     first += 1
     lostEvents += 1
   }
@@ -86,7 +91,7 @@ struct MemoryStream {
   func page(after position: UInt32, _ limits: BufferLimits) -> [SealedEntry] {
     var entries: [SealedEntry] = []
     var bytes = 0
-    for entry in slots.dropFirst(Int(position + 1 - first)).lazy.map(\.entry) {
+    for entry in storedEntries.dropFirst(Int(position + 1 - first)).lazy.map(\.entry) {
       bytes += entry.bytes.count
       if !entries.isEmpty, bytes > limits.pageBytes || entries.count == limits.pageEvents { break }
       entries.append(entry)
@@ -104,7 +109,7 @@ struct MemoryStream {
     // A reader that missed an entry cannot continue.
     let position = readerPositions.values.lazy.filter { [first] in $0 + 1 >= first }.min()
     guard let position, position + 1 < next else { return pinnedBytes = 0 }
-    let oldest = slots.index(slots.startIndex, offsetBy: Int(position + 1 - first))
-    pinnedBytes = end - slots[oldest].start
+    let oldest = storedEntries.index(storedEntries.startIndex, offsetBy: Int(position + 1 - first))
+    pinnedBytes = end - storedEntries[oldest].start
   }
 }

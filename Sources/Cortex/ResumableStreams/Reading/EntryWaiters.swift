@@ -1,6 +1,7 @@
 import Synchronization
 
-/// Readers that wait for the next entry of a stream.
+/// Suspends the readers of resumed response streams until the next event (entry) is buffered. A
+/// reader's *position* is the number of the last entry it has received.
 final class EntryWaiters: Sendable {
   private struct Waiter {
     let position: UInt32
@@ -33,7 +34,7 @@ final class EntryWaiters: Sendable {
 
   /// Waits for an entry after `position`, or until `deadline`. May return spuriously.
   ///
-  /// - Parameter isRemote: Whether ``remotePositions()`` includes this waiter.
+  /// - Parameter isRemote: Whether another replica writes the stream; see ``remotePositions()``.
   /// - Parameter isReady: Called after registration, so no wakeup is lost. True skips the wait.
   func wait(
     for name: StreamName, after position: UInt32, until deadline: Duration, isRemote: Bool = false,
@@ -45,7 +46,7 @@ final class EntryWaiters: Sendable {
     }
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
-        let isWaiting = state.withLock { state in
+        let isRegistered = state.withLock { state in
           // Checked under the lock: a later cancellation finds the registered waiter.
           if Task.isCancelled { return false }
           state.streams[name, default: [:]][id] = Waiter(
@@ -53,7 +54,7 @@ final class EntryWaiters: Sendable {
           state.count += 1
           return true
         }
-        if !isWaiting {
+        if !isRegistered {
           continuation.resume()
         } else if isReady() {
           resumeWaiters(name) { other, _ in other == id }

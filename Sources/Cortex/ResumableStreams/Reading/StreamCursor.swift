@@ -1,22 +1,25 @@
 import Core
 
-/// Reads and decrypts a stream page by page, retrying while the store is unavailable.
+/// Reads and decrypts the buffered events (entries) of a streamed response for a resuming client.
+/// It fetches them in pages, and retries while the store (Redis) is unavailable.
 struct StreamCursor: Sendable {
   /// How long to retry before the response has started.
   static let initialRetryTimeout = Duration.seconds(2)
   /// How long to retry after that: long enough for a Redis restart.
   static let retryTimeout = Duration.seconds(20)
-  /// How long to wait after the writer's lease expires. The same outage may have hit the writer.
+  /// How long to wait after the writing replica's lease (its heartbeat deadline) expires. The same
+  /// outage may have hit the writer.
   static let leaseGracePeriod = Duration.seconds(3)
 
   private let store: any EntryStore
   private let cipher: StreamCipher
   private let owner: OwnerTag
+  /// Protects the unread entries from eviction.
   private let pin: (any ReaderPin)?
   /// The number of the last entry returned.
   private var position: UInt32
   private var page: ArraySlice<SealedEntry> = []
-  private var hasEnded = false
+  private var isExhausted = false
   private var leaseExpiredAt: Duration?
 
   init(store: any EntryStore, cipher: StreamCipher, owner: OwnerTag, position: UInt32) {
@@ -43,7 +46,7 @@ struct StreamCursor: Sendable {
   /// The next event; nil at the end, and after an error.
   mutating func next() async throws(ResumeError) -> StoredEvent? {
     do throws(ResumeError) {
-      while !hasEnded {
+      while !isExhausted {
         if let entry = page.popFirst() {
           if let event = try open(entry) { return event }
           continue
@@ -52,7 +55,7 @@ struct StreamCursor: Sendable {
       }
       return nil
     } catch {
-      hasEnded = true
+      isExhausted = true
       page = []
       throw error
     }
@@ -67,7 +70,7 @@ struct StreamCursor: Sendable {
     case .event: return StoredEvent(id: cipher.id(entry.number), payload: payload)
     case .abandoned: throw .gone
     case .end:
-      hasEnded = true
+      isExhausted = true
       return nil
     }
   }

@@ -1,7 +1,7 @@
 import Core
 import NIOCore
 
-/// A state machine that batches the entries of one stream until Redis confirms them.
+/// Batches the encrypted events (entries) of one streamed response until Redis has stored them.
 ///
 /// One batch is in flight at a time, which preserves order. A failed batch is retried; the append
 /// script is idempotent.
@@ -18,7 +18,7 @@ struct AppendQueue {
     var activeReaderDelay: Duration
     /// How long a reader counts as active after a read.
     var readerTimeout: Duration
-    /// How often to renew the writer's lease.
+    /// How often to renew the lease that tells readers (resuming clients) that the writer is alive.
     var heartbeatInterval: Duration
     /// How long to retry after the stream has finished.
     var retryTimeout: Duration

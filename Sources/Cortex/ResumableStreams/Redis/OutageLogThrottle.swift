@@ -1,4 +1,4 @@
-/// Decides which outages and recoveries to log, so that a flapping store does not flood the log.
+/// Decides which Redis outages and recoveries to log, so that flapping does not flood the log.
 struct OutageLogThrottle {
   /// The minimum time between two logged outages.
   static let interval = Duration.seconds(60)

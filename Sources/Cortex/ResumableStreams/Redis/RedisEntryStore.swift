@@ -4,7 +4,8 @@ package import Redis
 import ServiceLifecycle
 import Synchronization
 
-/// Stores streams in Redis, shared by all replicas. With persistence, they survive a Redis restart.
+/// Buffers the encrypted events (entries) of streamed responses in Redis, so that a client (a
+/// reader) can resume on any replica. With persistence, they survive a Redis restart.
 ///
 /// **Writing.** Each stream has a bounded local queue; ``BufferLimits/totalBytes`` bounds their
 /// sum. Batches are sent at most every 20 ms while the stream has a reader, and otherwise every 200
@@ -36,7 +37,7 @@ package final class RedisEntryStore: EntryStore {
     package init() {}
   }
 
-  private static let tick = Duration.milliseconds(20)
+  private static let sendInterval = Duration.milliseconds(20)
 
   package let limits: BufferLimits
   package let clock: any StreamClock = SystemStreamClock()
@@ -65,7 +66,8 @@ package final class RedisEntryStore: EntryStore {
     keys = RedisStreamKeys(prefix: configuration.keyPrefix)
     queueConfiguration = AppendQueue.Configuration(
       maximumBytes: limits.streamBytes, batchBytes: 64 << 10, batchEntries: 256,
-      delay: .milliseconds(200), activeReaderDelay: Self.tick, readerTimeout: configuration.lease,
+      delay: .milliseconds(200), activeReaderDelay: Self.sendInterval,
+      readerTimeout: configuration.lease,
       heartbeatInterval: configuration.lease / 3,
       retryTimeout: .seconds(30))
     outbox = RedisOutbox(maximumBytes: limits.totalBytes, maximumBatches: 64)
@@ -284,7 +286,7 @@ package final class RedisEntryStore: EntryStore {
       group.addTask { await self.sweep() }
       for await _ in outbox.signals {
         while sendDueBatches(in: &group) {
-          await pause(Self.tick)
+          await pause(Self.sendInterval)
           if Task.isCancelled { break }
         }
       }
@@ -305,7 +307,7 @@ package final class RedisEntryStore: EntryStore {
   /// Waits for all queued entries to be stored, up to `flushTimeout`.
   private func flush() async {
     let deadline = clock.now + configuration.flushTimeout
-    while outbox.isBusy, clock.now < deadline, !Task.isCancelled { await pause(Self.tick) }
+    while outbox.isBusy, clock.now < deadline, !Task.isCancelled { await pause(Self.sendInterval) }
   }
 
   /// Sleeps, and returns early if the task is cancelled.

@@ -1,8 +1,8 @@
 import Synchronization
 
-/// Tracks the sinks that have data to send, and their total queued bytes.
+/// Tracks the sinks (per-response write queues) that have events to send to Redis, and their size.
 ///
-/// The store polls the outbox while any sink is scheduled, and otherwise waits for `signals`.
+/// `RedisEntryStore` polls it while any sink is scheduled, and otherwise waits for `signals`.
 final class RedisOutbox: Sendable {
   private struct State {
     var scheduled: [ObjectIdentifier: RedisSink] = [:]
@@ -10,7 +10,7 @@ final class RedisOutbox: Sendable {
   }
 
   private let state = Mutex(State())
-  private let pending = Atomic<Int>(0)
+  private let queuedBytes = Atomic<Int>(0)
   private let lost = Atomic<Int>(0)
   private let maximumBytes: Int
   private let maximumBatches: Int
@@ -24,7 +24,7 @@ final class RedisOutbox: Sendable {
     (signals, signal) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
-  var bytes: Int { pending.load(ordering: .relaxed) }
+  var bytes: Int { queuedBytes.load(ordering: .relaxed) }
   var lostEvents: Int { lost.load(ordering: .relaxed) }
   var isOverLimit: Bool { bytes > maximumBytes }
 
@@ -34,7 +34,7 @@ final class RedisOutbox: Sendable {
   }
 
   func record(bytes: Int, lostEvents: Int) {
-    if bytes != 0 { pending.add(bytes, ordering: .relaxed) }
+    if bytes != 0 { queuedBytes.add(bytes, ordering: .relaxed) }
     if lostEvents != 0 { lost.add(lostEvents, ordering: .relaxed) }
   }
 
@@ -50,14 +50,14 @@ final class RedisOutbox: Sendable {
   /// Returns the batches that are due, and whether any sink remains scheduled.
   func take(at now: Duration) -> (batches: [(RedisSink, AppendQueue.Batch)], hasMore: Bool) {
     // Clear the set first, so that sinks scheduled concurrently are not lost.
-    let (sinks, freeSlots) = state.withLock { state in
+    let (sinks, batchCapacity) = state.withLock { state in
       defer { state.scheduled = [:] }
       return (state.scheduled, maximumBatches - state.batchesInFlight)
     }
     var batches: [(RedisSink, AppendQueue.Batch)] = []
     var later: [ObjectIdentifier: RedisSink] = [:]
     for (id, sink) in sinks {
-      switch sink.take(at: now, canSend: batches.count < freeSlots) {
+      switch sink.take(at: now, canSend: batches.count < batchCapacity) {
       case .send(let batch): batches.append((sink, batch))
       case .later: later[id] = sink
       case .nothing: break

@@ -1,7 +1,8 @@
 import Core
 import Synchronization
 
-/// The write side of a stream in Redis: a thread-safe `AppendQueue`.
+/// Queues the encrypted events (entries) of one streamed response for Redis. It is a thread-safe
+/// `AppendQueue` that tells `outbox`, the scheduler of all such queues, when it has data to send.
 final class RedisSink: EntrySink {
   let name: StreamName
   let owner: OwnerTag

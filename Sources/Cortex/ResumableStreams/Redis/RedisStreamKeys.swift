@@ -1,4 +1,5 @@
-/// The Redis key layout. The two keys of a stream share a hash tag.
+/// The Redis keys of a buffered response stream: its events and its metadata. They share a hash
+/// tag.
 struct RedisStreamKeys: Sendable {
   let prefix: String
 

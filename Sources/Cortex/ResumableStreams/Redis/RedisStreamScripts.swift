@@ -1,8 +1,8 @@
 import Redis
 
-/// The atomic Lua scripts that operate on a stream. They use the server's clock.
+/// The atomic Lua scripts that buffer a streamed response in Redis, using the server's clock.
 ///
-/// KEYS: the entries (stream: `<number>-0` → field `e`, the sealed bytes) and their metadata
+/// KEYS: the entries (stream: `<number>-0` → field `e`, an encrypted event) and their metadata
 /// (hash), both with the same time to live:
 ///
 /// | field | |
@@ -10,10 +10,10 @@ import Redis
 /// | `owner` | keyed hash of the user |
 /// | `first`, `last` | numbers of the oldest entry kept and of the last one ever stored |
 /// | `bytes` | the size of the entries, including overhead |
-/// | `lease` | when the writer's lease expires, Unix time in ms |
+/// | `lease` | when the writing replica counts as dead without a renewal, Unix time in ms |
 /// | `ended` | 1 once the stream has ended |
 /// | `read` | the time of the last read, Unix time in ms |
-/// | `position` | the position of that read |
+/// | `position` | the number of the last entry that this reader had received |
 enum RedisStreamScripts {
   private static let prelude = """
     local entries, metadata = KEYS[1], KEYS[2]
@@ -70,8 +70,8 @@ enum RedisStreamScripts {
 
   /// Reads a page and records reader activity. ARGV: owner, position, byte limit, entry limit.
   ///
-  /// Returns {`unknown`}, {`foreign`}, {`gone`}, or {`open`, 1 if it has ended, ms left of the
-  /// writer's lease, ID, entry, ID, entry, …}.
+  /// Returns {`unknown`}, {`foreign`} (another user's stream), {`gone`} (entries evicted), or
+  /// {`open`, 1 if it has ended, ms left of the writer's lease, ID, entry, ID, entry, …}.
   static let read = RedisScript(
     name: "read",
     source: prelude + """

@@ -3,7 +3,7 @@ import NIOCore
 import Redis
 import Synchronization
 
-/// Wakes local readers when other replicas append to their streams.
+/// Wakes this replica's readers (clients resuming a response) when another replica appends events.
 ///
 /// One `XREAD BLOCK` on a dedicated connection watches all awaited streams and this replica's
 /// wakeup key. Writing to that key interrupts the call so that a stream can be added. Each call
@@ -17,7 +17,7 @@ final class RedisStreamWatcher: Sendable {
   }
 
   /// The `XREAD` timeout, which bounds the delay after a lost wakeup.
-  private static let block = Duration.seconds(2)
+  private static let blockTimeout = Duration.seconds(2)
   /// The delay between calls per watched stream. Limits the load on Redis.
   private static let pausePerStream = Duration.microseconds(10)
 
@@ -30,8 +30,8 @@ final class RedisStreamWatcher: Sendable {
   private let maximumStreams: Int
   private let clock: any StreamClock
   private let state = Mutex(State())
-  private let arrivals: AsyncStream<Void>
-  private let arrival: AsyncStream<Void>.Continuation
+  private let newReaderSignals: AsyncStream<Void>
+  private let newReaderSignal: AsyncStream<Void>.Continuation
   private let wakeups: AsyncStream<Void>
   private let wakeup: AsyncStream<Void>.Continuation
 
@@ -42,7 +42,7 @@ final class RedisStreamWatcher: Sendable {
   ) {
     var connection = connection
     connection.clientName += "-watch"
-    connection.stallTimeout = max(connection.stallTimeout, Self.block * 3)
+    connection.stallTimeout = max(connection.stallTimeout, Self.blockTimeout * 3)
     connection.unresponsiveTimeout = nil
     client = RedisClient(
       configuration: connection, eventLoopGroup: eventLoopGroup, logger: logger)
@@ -52,7 +52,8 @@ final class RedisStreamWatcher: Sendable {
     self.waiters = waiters
     self.maximumStreams = maximumStreams
     self.clock = clock
-    (arrivals, arrival) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    (newReaderSignals, newReaderSignal) = AsyncStream.makeStream(
+      bufferingPolicy: .bufferingNewest(1))
     (wakeups, wakeup) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
@@ -64,7 +65,7 @@ final class RedisStreamWatcher: Sendable {
       state.isWakeupPending = true
       return true
     }
-    if needsWakeup { wakeup.yield() } else { arrival.yield() }
+    if needsWakeup { wakeup.yield() } else { newReaderSignal.yield() }
   }
 
   func run() async {
@@ -81,17 +82,18 @@ final class RedisStreamWatcher: Sendable {
       // On failure, the `XREAD` soon times out anyway.
       _ = try? await sharedClient.evaluate(
         RedisStreamScripts.wakeup, keys: [wakeupKey], arguments: [.integer(60_000)],
-        timeout: Self.block)
+        timeout: Self.blockTimeout)
     }
   }
 
   private func watchStreams() async {
     var lastWakeupID = "0-0"
-    for await _ in arrivals {
+    for await _ in newReaderSignals {
       while !Task.isCancelled, let streams = beginRead() {
         do throws(RedisError) {
           let reply = try await client.send(
-            command(for: streams, lastWakeupID: lastWakeupID), timeout: Self.block + .seconds(3))
+            command(for: streams, lastWakeupID: lastWakeupID),
+            timeout: Self.blockTimeout + .seconds(3))
           endRead()
           lastWakeupID = wakeReaders(reply, of: streams) ?? lastWakeupID
           await pause(Self.pausePerStream * streams.count)
@@ -115,8 +117,8 @@ final class RedisStreamWatcher: Sendable {
       var streams = waiters.remotePositions()
       if streams.isEmpty { return nil }
       if streams.count > maximumStreams {
-        let some = streams.shuffled().prefix(maximumStreams)
-        streams = Dictionary(uniqueKeysWithValues: some.map { ($0.key, $0.value) })
+        let sample = streams.shuffled().prefix(maximumStreams)
+        streams = Dictionary(uniqueKeysWithValues: sample.map { ($0.key, $0.value) })
       }
       state.watched = streams
       return streams
@@ -132,9 +134,9 @@ final class RedisStreamWatcher: Sendable {
 
   private func command(for streams: [StreamName: UInt32], lastWakeupID: String) -> RESPCommand {
     // Block only briefly when watching a sample.
-    let block = streams.count < maximumStreams ? Self.block : .milliseconds(50)
+    let blockTimeout = streams.count < maximumStreams ? Self.blockTimeout : .milliseconds(50)
     var command = RESPCommand(
-      "XREAD", arguments: ["COUNT", 1, "BLOCK", .integer(block.milliseconds), "STREAMS"],
+      "XREAD", arguments: ["COUNT", 1, "BLOCK", .integer(blockTimeout.milliseconds), "STREAMS"],
       capacity: 64 + 80 * (streams.count + 1))
     command.append(wakeupKey)
     for name in streams.keys { command.append(keys.entries(of: name)) }

@@ -27,7 +27,7 @@ import Testing
       """)
     #expect(keys.all.map(\.owner) == ["team-b", "team-a"])
     let reader = try #require(keys.find("sk-reader"))
-    #expect(reader.entry == 2)
+    #expect(reader.entryNumber == 2)
     #expect(reader.tokenLimit == nil)
     #expect(reader.models == nil)
     #expect(!reader.isExpired(at: .max))

@@ -5,8 +5,12 @@ import Testing
 @testable import Gateway
 
 @Suite struct LiveFeedTests {
-  private func text(_ part: LiveFeed.Part) -> String {
-    if case .bytes(let bytes) = part { String(decoding: bytes, as: UTF8.self) } else { "\(part)" }
+  private func text(_ delivery: LiveFeed.Delivery) -> String {
+    if case .bytes(let bytes) = delivery {
+      String(decoding: bytes, as: UTF8.self)
+    } else {
+      "\(delivery)"
+    }
   }
 
   @Test func batchesEventsWithTheirIDs() async throws {
@@ -21,9 +25,9 @@ import Testing
 
   @Test func wakesAWaitingConsumer() async throws {
     let feed = LiveFeed()
-    async let part = feed.next()
+    async let delivery = feed.next()
     feed.offer("1", Array("data: a\n\n".utf8))
-    #expect(text(try await part) == "id: 1\ndata: a\n\n")
+    #expect(text(try await delivery) == "id: 1\ndata: a\n\n")
   }
 
   @Test func slowClientSwitchesToTheBuffer() async throws {

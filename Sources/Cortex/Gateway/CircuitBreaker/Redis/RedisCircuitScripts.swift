@@ -1,14 +1,24 @@
 import Redis
 
-/// The Lua version of `Circuit`. Each script is atomic and uses the server's clock.
+/// The circuit breaker's state machine (`Circuit`) in Lua, so that gateway replicas share one
+/// breaker through Redis. Each script is atomic and uses the server's clock.
+///
+/// A half-open circuit admits one trial call, the *probe*, and blocks others until the probe ends
+/// or its lease expires. The *epoch* is a version number that grows with each state change; the
+/// outcome of a call from an older epoch is ignored.
 ///
 /// KEYS are two hashes, which expire two days after their last change:
-/// - The circuit: `era` (the epoch), `opened` and `probe` (in ms, or empty), `failures` (times),
-///   and `calls` (`slot:total:slow` items).
-/// - The latencies: per call kind, its last use and its samples; `uses` is the use counter.
+/// - The circuit. Field `era` stores the epoch, `opened` the opening time, `probe` the expiry of
+///   the probe's lease (both in ms, or empty), and `failures` the times of recent failures. `calls`
+///   has one `index:total:slow` item of call counts per slot (a time bucket of the sliding window).
+/// - The latencies. Per call kind (model and options), its last use and its recent latencies. Field
+///   `uses` is the counter that orders the kinds for LRU eviction.
 ///
-/// ARGV starts with the time in ms (empty except in tests), the open duration and the probe lease.
-/// Every script returns a `Circuit.Reply` as `{decision, epoch, state, wait}`.
+/// ARGV 1 to 3 are the time (empty except in tests), how long the circuit stays open, and the
+/// probe's lease duration, all in ms. Every script returns `{decision, epoch, state, wait}`:
+/// - decision, the argument of `reply`: 0 rejected, 1 accepted, 2 accepted as the probe.
+/// - state: 0 closed, 1 half-open, 2 open.
+/// - wait: The ms until the circuit is half-open or the probe's lease expires.
 enum RedisCircuitScripts {
   /// Loads the state and defines:
   /// - `save(field, value, …)`: Writes the state and any further fields.
@@ -20,37 +30,39 @@ enum RedisCircuitScripts {
       now = time[1] * 1000 + math.floor(time[2] / 1000)
     end
     local openDuration, leaseDuration = tonumber(ARGV[2]), tonumber(ARGV[3])
-    local known = redis.call('HMGET', KEYS[1], 'era', 'opened', 'probe')
-    local epoch, opened, probe =
-      tonumber(known[1] or '') or 0, tonumber(known[2] or ''), tonumber(known[3] or '')
-    local ttl = 172800000
+    local stored = redis.call('HMGET', KEYS[1], 'era', 'opened', 'probe')
+    local epoch, openedAt, probeExpiry =
+      tonumber(stored[1] or '') or 0, tonumber(stored[2] or ''), tonumber(stored[3] or '')
+    local ttl = 172800000 -- Two days in ms.
     local function text(number) return number and string.format('%.0f', number) or '' end
     local function save(...)
       redis.call(
-        'HSET', KEYS[1], 'era', text(epoch), 'opened', text(opened), 'probe', text(probe), ...)
+        'HSET', KEYS[1], 'era', text(epoch), 'opened', text(openedAt),
+        'probe', text(probeExpiry), ...)
       redis.call('PEXPIRE', KEYS[1], ttl)
     end
     local function nextEpoch() epoch = math.max(epoch + 1, now) end
     local function transition(at)
       nextEpoch()
-      opened, probe = at, nil
+      openedAt, probeExpiry = at, nil
       save('failures', '', 'calls', '')
     end
     local function reply(decision)
-      if not opened then return {decision, epoch, 0, 0} end
-      local wait = math.min(opened, now) + openDuration - now
+      if not openedAt then return {decision, epoch, 0, 0} end
+      local wait = math.min(openedAt, now) + openDuration - now
       if wait > 0 then return {decision, epoch, 2, wait} end
-      local lease = probe and math.min(probe, now + leaseDuration) - now or 0
+      local lease = probeExpiry and math.min(probeExpiry, now + leaseDuration) - now or 0
       return {decision, epoch, 1, math.max(lease, 0)}
     end
 
     """
 
   /// Defines the latency statistics:
-  /// - `classify()`: Mirrors `LatencyTable.classify`.
+  /// - `classify()`: Stores the call's latency, and returns whether it is slow for its kind, or
+  ///   `nil` if there are too few samples. Mirrors `LatencyTable.classify`.
   /// - `count(isSlow)`: Mirrors `CallWindow.count`, and returns the encoded slots and their totals.
   static let statistics = """
-    local minimum = tonumber(ARGV[10])
+    local minimumSamples = tonumber(ARGV[10])
 
     local function medianAndDeviation(values)
       local sorted = {unpack(values)}
@@ -92,8 +104,10 @@ enum RedisCircuitScripts {
       local texts, values = string.match(entry or '', afterFirst) or '', {}
       for value in string.gmatch(texts, '%d+') do values[#values + 1] = tonumber(value) end
       local latency, isSlow = tonumber(ARGV[16]), nil
-      if #values > 0 and #values >= minimum then
+      if #values > 0 and #values >= minimumSamples then
         local median, deviation = medianAndDeviation(values)
+        -- 1.4826 scales the median absolute deviation to a standard deviation. The limit is at
+        -- most one hour in ms.
         local unit = math.max(1.4826 * deviation, 0.1 * median, 1)
         local limit = math.min(median + tonumber(ARGV[12]) * unit, 3600000)
         isSlow = latency > limit
@@ -108,10 +122,10 @@ enum RedisCircuitScripts {
 
     local function count(isSlow)
       local current = math.floor(now / tonumber(ARGV[8]))
-      local known = redis.call('HGET', KEYS[1], 'calls') or ''
-      known = known .. ' ' .. text(current) .. ':1:' .. (isSlow and 1 or 0)
+      local stored = redis.call('HGET', KEYS[1], 'calls') or ''
+      stored = stored .. ' ' .. text(current) .. ':1:' .. (isSlow and 1 or 0)
       local slots, total, slow = {}, 0, 0
-      for index, calls, slowCalls in string.gmatch(known, '(%d+):(%d+):(%d+)') do
+      for index, calls, slowCalls in string.gmatch(stored, '(%d+):(%d+):(%d+)') do
         index, calls, slowCalls = tonumber(index), tonumber(calls), tonumber(slowCalls)
         if index > current - tonumber(ARGV[9]) then
           index = math.min(index, current)
@@ -133,46 +147,51 @@ enum RedisCircuitScripts {
 
     """
 
-  /// A closed circuit admits calls without a write.
+  /// Decides whether a call may be made. A closed circuit admits calls without a write.
   static let admit = RedisScript(
     name: "admit",
     source: prelude + """
-      if not opened then return reply(1) end
-      local latest = now + leaseDuration
-      if opened > now or (probe and probe > latest) then
-        opened = math.min(opened, now)
-        probe = probe and math.min(probe, latest)
+      if not openedAt then return reply(1) end
+      local leaseEnd = now + leaseDuration
+      if openedAt > now or (probeExpiry and probeExpiry > leaseEnd) then
+        openedAt = math.min(openedAt, now)
+        probeExpiry = probeExpiry and math.min(probeExpiry, leaseEnd)
         save()
       end
       local status = reply(0)
       if status[4] > 0 then return status end
       nextEpoch()
-      probe = latest
+      probeExpiry = leaseEnd
       save()
       return reply(2)
       """)
 
-  /// Further ARGV: the epoch.
+  /// Extends the probe's lease. ARGV 4 is the probe's epoch.
   static let renew = RedisScript(
     name: "renew",
     source: prelude + """
-      if not (opened and probe and epoch == tonumber(ARGV[4])) then return reply(0) end
-      probe = now + leaseDuration
+      if not (openedAt and probeExpiry and epoch == tonumber(ARGV[4])) then return reply(0) end
+      probeExpiry = now + leaseDuration
       save()
       return reply(1)
       """)
 
   static let currentState = RedisScript(name: "status", source: prelude + "return reply(0)")
 
-  /// Further ARGV: the epoch; `success`, `failure` or `abandoned`; the window length, failure
-  /// threshold, slot length, slot count, minimum samples, slow share, slow score, samples per kind
-  /// and maximum kinds; and for a success, its kind and its latency in ms.
+  /// Records how a call ended. Further ARGV:
+  /// - 4, 5: The call's epoch, and `success`, `failure` or `abandoned`.
+  /// - 6, 7: The window length in ms, and the number of failures in it that opens the circuit.
+  /// - 8, 9: The slot length in ms, and the number of slots.
+  /// - 10, 11: The minimum samples, and the fraction of slow calls above which the circuit opens.
+  /// - 12: The z-score above which a latency is slow.
+  /// - 13, 14: The maximum latencies per call kind, and the maximum number of kinds.
+  /// - 15, 16: For a success, the call's kind and its latency in ms.
   static let report = RedisScript(
     name: "report",
     source: prelude + RedisCircuitScripts.statistics + """
-      if epoch ~= tonumber(ARGV[4]) or (opened and not probe) then return reply(0) end
+      if epoch ~= tonumber(ARGV[4]) or (openedAt and not probeExpiry) then return reply(0) end
       local outcome = ARGV[5]
-      if opened then
+      if openedAt then
         if outcome == 'success' then
           classify()
           transition(nil)
@@ -180,7 +199,7 @@ enum RedisCircuitScripts {
           transition(now)
         else
           nextEpoch()
-          probe = nil
+          probeExpiry = nil
           save()
         end
       elseif outcome == 'failure' then
@@ -199,7 +218,7 @@ enum RedisCircuitScripts {
         local isSlow = classify()
         if isSlow ~= nil then
           local calls, total, slow = count(isSlow)
-          if total >= minimum and slow > tonumber(ARGV[11]) * total then
+          if total >= minimumSamples and slow > tonumber(ARGV[11]) * total then
             transition(now)
           else
             save('calls', calls)

@@ -1,6 +1,6 @@
 import Redis
 
-/// Keeps a circuit in Redis, shared by all processes that use the same name.
+/// Keeps a circuit breaker's state in Redis, shared by all replicas that use the same name.
 ///
 /// The caller runs the client. If the server loses its data, the circuit is closed.
 struct RedisCircuitStore: CircuitStore {
@@ -69,8 +69,8 @@ extension Circuit.Command {
         .integer(epoch), "", .integer(configuration.windowMilliseconds),
         .integer(Int64(configuration.failures)),
         .integer(configuration.slotMilliseconds), .integer(CircuitConfiguration.slots),
-        .integer(Int64(configuration.minimumSamples)), "\(configuration.slowShare)",
-        "\(configuration.slowScore)",
+        .integer(Int64(configuration.minimumSamples)), "\(configuration.slowCallRatio)",
+        "\(configuration.slowZScore)",
         .integer(Int64(configuration.samples)), .integer(Int64(configuration.kinds)),
       ]
       switch outcome {

@@ -3,7 +3,7 @@ import LLMProtocols
 import NIOCore
 import NIOHTTP1
 
-/// Forwards every other request under `/v1/`, such as embeddings, images, audio and files.
+/// Forwards `/v1/` requests without a dedicated handler (embeddings, images, audio) to a provider.
 struct PassthroughHandler: APIHandler {
   enum Body {
     /// No body (`nil`), or an empty one, as in a request to cancel a job.
@@ -17,6 +17,7 @@ struct PassthroughHandler: APIHandler {
 
   let providers: ProviderPool
   let responder: ProviderResponder
+  /// Whether to forward requests whose token usage the gateway cannot see, such as batch jobs.
   let allowsUncounted: Bool
 
   func parse(_ context: RequestContext) async throws -> (Body, RequestCost) {

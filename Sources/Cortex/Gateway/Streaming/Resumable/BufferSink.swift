@@ -2,13 +2,14 @@ import LLMProtocols
 import NIOCore
 import ResumableStreams
 
-/// Writes events to the stream buffer, and to the live feed while the client is connected.
+/// Writes a streamed response's events to the buffer from which clients resume, and to the *live
+/// feed*, the direct queue to the original client, while that client is connected.
 struct BufferSink: EventSink {
   let writer: StreamWriter
   let feed: LiveFeed
   private let maximumLag: Int
   private(set) var isUnsent = true
-  /// The buffer cost of each event since the disconnect that no reader is known to have read.
+  /// The buffered size of each event since the disconnect that no client is known to have read.
   private var unread = CircularBuffer<Int>(initialCapacity: 0)
   private var unreadBytes = 0
 

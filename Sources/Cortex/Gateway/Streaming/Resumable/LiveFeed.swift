@@ -3,15 +3,16 @@ import LLMProtocols
 import ResumableStreams
 import Synchronization
 
-/// Passes events from a generation directly to its original client, while that client is connected
-/// and keeps up. Other readers use the stream buffer.
+/// Passes events from a *generation* (the task that produces a streamed response) directly to the
+/// original client. A client that falls behind or reconnects reads from the stream buffer instead,
+/// which stores the recent events in memory or Redis.
 ///
 /// There is one producer task and one consumer task.
 final class LiveFeed: Sendable {
   /// A client with more bytes pending switches to the buffer.
   private static let maximumBytes = 128 << 10
 
-  enum Part: Sendable {
+  enum Delivery: Sendable {
     /// Encoded events, ready to send.
     case bytes([UInt8])
     /// The client is too slow and must read the events after this ID from the buffer.
@@ -30,7 +31,7 @@ final class LiveFeed: Sendable {
     /// The ID of the last event added to `bytes`.
     var lastID: String?
     var isBehind = false
-    /// The buffer cost of the events that a slow client has yet to replay.
+    /// The buffered size of the events that a slow client has yet to replay.
     var lag = 0
     /// Keeps the buffer from evicting events until the slow client starts reading there.
     var pin: (any ReaderPin)?
@@ -146,9 +147,9 @@ final class LiveFeed: Sendable {
   /// Waits for the next part.
   ///
   /// - Throws: `CancellationError`, or `APIError` if the generation failed before its first event.
-  func next() async throws -> Part {
+  func next() async throws -> Delivery {
     while true {
-      if let part = try take() { return part }
+      if let delivery = try take() { return delivery }
       try Task.checkCancellation()
       await withTaskCancellationHandler {
         await withCheckedContinuation { continuation in
@@ -165,8 +166,8 @@ final class LiveFeed: Sendable {
     }
   }
 
-  private func take() throws(APIError) -> Part? {
-    try state.withLock { state throws(APIError) -> Part? in
+  private func take() throws(APIError) -> Delivery? {
+    try state.withLock { state throws(APIError) -> Delivery? in
       if !state.bytes.isEmpty { return .bytes(exchange(&state.bytes, with: [])) }
       if state.isBehind, let lastID = state.lastID { return .behind(after: lastID) }
       if case .failed(let error) = state.end { throw error }
@@ -187,7 +188,7 @@ final class LiveFeed: Sendable {
 
   /// Reports that the client has disconnected.
   ///
-  /// - Parameter mayContinue: Decides whether an unfinished generation continues unattended.
+  /// - Parameter mayContinue: Decides whether an unfinished generation continues without a client.
   /// - Returns: `false` if the generation is abandoned.
   @discardableResult
   func disconnect(mayContinue: () -> Bool) -> Bool {

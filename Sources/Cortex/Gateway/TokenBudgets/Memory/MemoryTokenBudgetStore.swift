@@ -1,7 +1,8 @@
 import HeapModule
 import Synchronization
 
-/// Keeps token budgets in memory, for a single replica.
+/// Keeps each user's LLM token budget in memory, for a single replica: a sliding window of usage,
+/// and *holds*, the tokens reserved for requests in flight until `settle` charges their real usage.
 ///
 /// Users with an empty window are evicted. At the user limit, new users get an error; existing
 /// budgets are never discarded.

@@ -1,10 +1,11 @@
-/// The sliding window of one user's budget. Times are milliseconds on one clock.
+/// The sliding-window rate limiter for one user's LLM tokens. Times are milliseconds on one clock.
 ///
-/// `BudgetScripts` implements the same steps in Lua.
+/// `admit` reserves a request's estimated tokens in a *hold*. `settle` charges the real usage and
+/// releases the hold. `BudgetScripts` implements the same steps in Lua.
 struct TokenWindow: Sendable {
   /// The tokens used in one time slice, numbered from the clock's origin.
   struct Bucket: Sendable, Hashable {
-    var number: Int64
+    var index: Int64
     var tokens: Int
   }
 
@@ -36,11 +37,11 @@ struct TokenWindow: Sendable {
 
   /// The earliest time at which the window can become empty without a settlement.
   var occupiedUntil: Int64 {
-    max(buckets.last.map { expiry($0.number) } ?? 0, holds.isEmpty ? 0 : earliestExpiry)
+    max(buckets.last.map { expiry($0.index) } ?? 0, holds.isEmpty ? 0 : earliestExpiry)
   }
 
   /// The time at which a bucket leaves the window.
-  func expiry(_ number: Int64) -> Int64 { (number + 1) * bucketMilliseconds + windowMilliseconds }
+  func expiry(_ index: Int64) -> Int64 { (index + 1) * bucketMilliseconds + windowMilliseconds }
 
   enum Decision { case admitted(expiresAt: Int64), refused(TokenRefusal.Reason) }
 
@@ -90,18 +91,18 @@ struct TokenWindow: Sendable {
 
   private mutating func charge(_ tokens: Int, now: Int64) {
     guard tokens > 0 else { return }
-    let number = now / bucketMilliseconds
+    let index = now / bucketMilliseconds
     used += tokens
-    if buckets.last?.number == number {
+    if buckets.last?.index == index {
       buckets[buckets.count - 1].tokens += tokens
     } else {
-      buckets.append(Bucket(number: number, tokens: tokens))
+      buckets.append(Bucket(index: index, tokens: tokens))
     }
   }
 
   /// Removes expired buckets and holds.
   mutating func removeExpired(now: Int64) {
-    let expired = buckets.prefix { expiry($0.number) <= now }
+    let expired = buckets.prefix { expiry($0.index) <= now }
     used -= expired.reduce(0) { $0 + $1.tokens }
     buckets.removeFirst(expired.count)
     if now >= earliestExpiry {
@@ -116,7 +117,7 @@ struct TokenWindow: Sendable {
   /// Call `removeExpired(now:)` first.
   func status(_ limit: TokenLimit, now: Int64) -> BudgetStatus {
     // Assume that the held tokens are used now.
-    let latest = held > 0 ? now / bucketMilliseconds : buckets.last?.number
+    let latest = held > 0 ? now / bucketMilliseconds : buckets.last?.index
     return BudgetStatus(
       limit: limit, used: used, held: held,
       timeUntilAvailable: timeUntilAvailable(1, limit, now: now),
@@ -126,10 +127,10 @@ struct TokenWindow: Sendable {
   /// The time until `tokens` fit in the budget, ignoring holds; `nil` if they never will.
   func timeUntilAvailable(_ tokens: Int, _ limit: TokenLimit, now: Int64) -> Duration? {
     if tokens > limit.tokens { return nil }
-    var left = used
-    for bucket in buckets where left + tokens > limit.tokens {
-      left -= bucket.tokens
-      if left + tokens <= limit.tokens { return .milliseconds(expiry(bucket.number) - now) }
+    var stillUsed = used
+    for bucket in buckets where stillUsed + tokens > limit.tokens {
+      stillUsed -= bucket.tokens
+      if stillUsed + tokens <= limit.tokens { return .milliseconds(expiry(bucket.index) - now) }
     }
     return .zero
   }

@@ -1,4 +1,4 @@
-/// A failure of the token budget store.
+/// A failure of the store (Redis or memory) that counts each user's LLM tokens.
 struct BudgetError: Error, Sendable, CustomStringConvertible {
   enum Kind: Sendable, Hashable {
     /// The store is unreachable or replied with an error.
@@ -15,7 +15,8 @@ struct BudgetError: Error, Sendable, CustomStringConvertible {
   let message: String
   /// Whether the store may have applied the operation, or may still apply it.
   let mayHaveRun: Bool
-  /// The reservation to settle: the one passed in, or a new one if the admission failed.
+  /// The token reservation that must still be settled (charged and released): the one passed in, or
+  /// a new one if reserving failed.
   var reservation: TokenReservation
 
   init(

@@ -1,6 +1,7 @@
-/// The store's decision on a request for tokens.
+/// The rate limiter's decision on a request. Admitting it places a *hold*: a reservation of its
+/// estimated LLM tokens in the user's budget.
 enum TokenAdmission: Sendable, Hashable {
-  /// The request may proceed, and must be settled afterwards.
+  /// The request may proceed. Afterwards it must be settled: charged for its real usage.
   case admitted(TokenReservation, BudgetStatus)
   case refused(TokenRefusal)
 

@@ -1,4 +1,4 @@
-/// The number of tokens that a user may use in a sliding interval.
+/// A rate limit: the number of LLM tokens that a user may use in a sliding interval.
 ///
 /// Usage is counted in buckets, so memory does not grow with the number of requests. A bucket
 /// expires when all of it has left the window. A token therefore counts for `interval` plus at most

@@ -1,4 +1,6 @@
-/// The hold for one request, and how much of it has been charged. Settling returns an updated copy.
+/// The LLM tokens reserved for one request in its user's budget (a *hold*), and how many are
+/// charged. *Settling* charges the real usage in the store (Redis or memory), and returns an
+/// updated copy.
 struct TokenReservation: Sendable, Hashable {
   let id = RandomID()
   let user: SHA256Hash

@@ -1,17 +1,23 @@
 import Redis
 
-/// The Lua version of `TokenWindow`. Each script is atomic, uses the server's clock, and has a cost
-/// that does not grow with the number of past requests.
+/// The sliding-window rate limiter for one user's LLM tokens (`TokenWindow`), in Lua for Redis.
+/// Each script is atomic, uses the server's clock, and has a cost that does not grow with past
+/// requests.
 ///
-/// ARGV starts with the interval and bucket length in ms, the limit, and the reservation ID. Both
+/// `admit` reserves a request's estimated tokens in a *hold*. `settle` charges the real usage to
+/// the current time bucket and releases the hold. KEYS are a hash of tokens by bucket number, a
+/// hash of holds (`"tokens charged"`) by reservation ID, and a sorted set of those IDs by expiry.
+///
+/// ARGV 1 to 4 are the interval and bucket length in ms, the limit, and the reservation ID. Both
 /// scripts return: decision, used, held, ms until one token fits (or -1), ms until reset, ms until
 /// the request fits (or -1), charged, expiry of the hold, and generation of the holds.
 struct BudgetScripts: Sendable {
-  /// Further ARGV: tokens, hold duration in ms, and the maximum number of holds. The decision is 1
+  /// ARGV 5 to 7: tokens, hold duration in ms, and the maximum number of holds. The decision is 1
   /// (admitted), 0 (exhausted), -1 (too large) or -2 (too many in flight).
   let admit: RedisScript
-  /// Further ARGV: used, the reservation's `charged` and `expiresAt`, ms to keep the remainder (or
-  /// -1), and the reservation's `generation` and `tombstoneMilliseconds`. The decision is always 1.
+  /// ARGV 5 to 10: the tokens used, the tokens already charged, the hold's expiry, ms to keep the
+  /// remainder (or -1), the hold's generation, and the tombstone's TTL in ms. The decision is
+  /// always 1.
   let settle: RedisScript
 
   static let atServerTime = BudgetScripts(
@@ -32,20 +38,20 @@ struct BudgetScripts: Sendable {
   /// - `text(number)`: Formats an integer without Lua's rounding.
   /// - `used`, `first`, `last`: The sum and the range of the buckets. They are stored, so that most
   ///   calls need to read only the current `bucket`.
-  /// - `held`, `record`: The total of all holds, and this request's hold.
-  /// - `generation`: A number chosen with the first hold; `nil` if there are no holds.
+  /// - `held`, `ownHold`: The total of all holds, and this request's hold.
+  /// - `generation`: A random ID of the holds hash, which reveals data loss; `nil` without holds.
   private static let prelude = """
-    local usage, holds, ends = KEYS[1], KEYS[2], KEYS[3]
-    local interval, width = tonumber(ARGV[1]), tonumber(ARGV[2])
+    local usage, holds, expiries = KEYS[1], KEYS[2], KEYS[3]
+    local interval, bucketLength = tonumber(ARGV[1]), tonumber(ARGV[2])
     local limit, id = tonumber(ARGV[3]), ARGV[4]
-    local current = math.floor(now / width)
+    local current = math.floor(now / bucketLength)
     local function text(number) return string.format('%.0f', number) end
-    local function expiry(number) return (number + 1) * width + interval end
-    local known = redis.call('HMGET', usage, 'used', 'first', 'last', text(current))
-    local used, bucket = tonumber(known[1] or '0'), tonumber(known[4] or '0')
-    local first, last = tonumber(known[2]), tonumber(known[3])
-    known = redis.call('HMGET', holds, 'held', id, 'generation')
-    local held, record, generation = tonumber(known[1] or '0'), known[2], tonumber(known[3])
+    local function expiry(number) return (number + 1) * bucketLength + interval end
+    local stored = redis.call('HMGET', usage, 'used', 'first', 'last', text(current))
+    local used, bucket = tonumber(stored[1] or '0'), tonumber(stored[4] or '0')
+    local first, last = tonumber(stored[2]), tonumber(stored[3])
+    stored = redis.call('HMGET', holds, 'held', id, 'generation')
+    local held, ownHold, generation = tonumber(stored[1] or '0'), stored[2], tonumber(stored[3])
 
     """
 
@@ -66,7 +72,7 @@ struct BudgetScripts: Sendable {
           'HSET', usage, text(current), text(bucket), 'used', text(used), 'first', text(first),
           'last', text(last))
         -- Outlasts every token that this bucket can receive.
-        redis.call('PEXPIRE', usage, text(interval + 2 * width))
+        redis.call('PEXPIRE', usage, text(interval + 2 * bucketLength))
       end
     end
     if last and (last > current or expiry(first) <= now) then
@@ -93,40 +99,41 @@ struct BudgetScripts: Sendable {
       end
       charge(future)
     end
+    -- Release expired holds, 1000 at a time because `unpack` has a size limit.
     repeat
-      local ended = redis.call('ZRANGEBYSCORE', ends, '-inf', text(now), 'LIMIT', 0, 1000)
+      local ended = redis.call('ZRANGEBYSCORE', expiries, '-inf', text(now), 'LIMIT', 0, 1000)
       if #ended > 0 then
         local released = 0
         for index, hold in ipairs(redis.call('HMGET', holds, unpack(ended))) do
           local tokens, charged = string.match(hold or '', '^(%d+) (%d+)$')
           if tokens then released = released + math.max(0, tokens - charged) end
-          if ended[index] == id then record = false end
+          if ended[index] == id then ownHold = false end
         end
         -- Delete first: once a script has written, Redis no longer rejects its commands for OOM.
-        redis.call('ZREM', ends, unpack(ended))
+        redis.call('ZREM', expiries, unpack(ended))
         redis.call('HDEL', holds, unpack(ended))
         if released > 0 then held = redis.call('HINCRBY', holds, 'held', text(-released)) end
       end
     until #ended < 1000
-    local inFlight = redis.call('ZCARD', ends)
+    local inFlight = redis.call('ZCARD', expiries)
     if held ~= 0 and inFlight == 0 then
       -- One of the keys was evicted or deleted.
       redis.call('DEL', holds)
-      held, record, generation = 0, false, nil
+      held, ownHold, generation = 0, false, nil
     end
 
     """
 
   /// Defines:
-  /// - `hold(record, ttl)`: Stores the request's hold and `held`. Both keys get the same expiry, at
-  ///   most a minute after that of the longest hold.
+  /// - `hold(ownHold, ttl)`: Stores the request's hold and `held`. Both keys get the same expiry,
+  ///   at most a minute after that of the longest hold.
   /// - `waitFor(tokens)`: The ms until the tokens fit, ignoring holds; -1 means never.
   private static let helpers = """
-    local function hold(record, ttl)
-      redis.call('ZADD', ends, text(now + ttl), id)
-      redis.call('HSET', holds, id, record, 'held', text(held))
-      if inFlight == 0 or not generation or redis.call('PTTL', ends) < ttl then
-        redis.call('PEXPIRE', ends, text(ttl + 60000))
+    local function hold(ownHold, ttl)
+      redis.call('ZADD', expiries, text(now + ttl), id)
+      redis.call('HSET', holds, id, ownHold, 'held', text(held))
+      if inFlight == 0 or not generation or redis.call('PTTL', expiries) < ttl then
+        redis.call('PEXPIRE', expiries, text(ttl + 60000))
         redis.call('PEXPIRE', holds, text(ttl + 60000))
       end
       if not generation then
@@ -137,11 +144,11 @@ struct BudgetScripts: Sendable {
     end
     local function waitFor(tokens)
       if tokens > limit then return -1 end
-      local left = used
-      if left + tokens <= limit then return 0 end
+      local stillUsed = used
+      if stillUsed + tokens <= limit then return 0 end
       for number = first, last do
-        left = left - tonumber(redis.call('HGET', usage, text(number)) or '0')
-        if left + tokens <= limit then return expiry(number) - now end
+        stillUsed = stillUsed - tonumber(redis.call('HGET', usage, text(number)) or '0')
+        if stillUsed + tokens <= limit then return expiry(number) - now end
       end
       return 0
     end
@@ -149,10 +156,10 @@ struct BudgetScripts: Sendable {
       local latest, reset = last, 0
       if held > 0 then latest = current end
       if latest then reset = expiry(latest) - now end
-      local soon = waitFor(1)
-      local wait = soon
+      local oneTokenWait = waitFor(1)
+      local wait = oneTokenWait
       if tokens ~= 1 then wait = waitFor(tokens) end
-      return {decision, used, held, soon, reset, wait, charged, expiresAt, generation or 0}
+      return {decision, used, held, oneTokenWait, reset, wait, charged, expiresAt, generation or 0}
     end
 
     """
@@ -160,7 +167,7 @@ struct BudgetScripts: Sendable {
   private static let admitting = """
     local tokens, ttl = tonumber(ARGV[5]), tonumber(ARGV[6])
     -- The admission arrived after its own settlement; the caller has already timed out.
-    if record then return reply(1, 1, 0, 0) end
+    if ownHold then return reply(1, 1, 0, 0) end
     if tokens > limit then return reply(-1, tokens, 0, 0) end
     if inFlight >= tonumber(ARGV[7]) then return reply(-2, tokens, 0, 0) end
     if used + held + tokens > limit then return reply(0, tokens, 0, 0) end
@@ -170,16 +177,16 @@ struct BudgetScripts: Sendable {
     """
 
   private static let settling = """
-    local amount, known = tonumber(ARGV[5]), tonumber(ARGV[6])
+    local amount, priorCharge = tonumber(ARGV[5]), tonumber(ARGV[6])
     local expiresAt, ttl = tonumber(ARGV[7]), tonumber(ARGV[8])
     local tombstone = tonumber(ARGV[10])
-    if not record and tombstone > 0 then record = '0 ' .. text(known) end
-    if not record then
+    if not ownHold and tombstone > 0 then ownHold = '0 ' .. text(priorCharge) end
+    if not ownHold then
       -- Charge if the hold expired or the server lost it. Otherwise this is a repetition.
-      if now >= expiresAt or generation ~= tonumber(ARGV[9]) then charge(amount - known) end
-      return reply(1, 1, math.max(known, amount), 0)
+      if now >= expiresAt or generation ~= tonumber(ARGV[9]) then charge(amount - priorCharge) end
+      return reply(1, 1, math.max(priorCharge, amount), 0)
     end
-    local tokens, charged = string.match(record, '^(%d+) (%d+)$')
+    local tokens, charged = string.match(ownHold, '^(%d+) (%d+)$')
     local before = math.max(0, tokens - charged)
     local sum = math.max(charged, amount)
     expiresAt, held = 0, held - before
@@ -190,7 +197,7 @@ struct BudgetScripts: Sendable {
       -- Leave a tombstone: the admission may still arrive, and this settlement may be repeated.
       hold('0 ' .. text(sum), tombstone)
     else
-      redis.call('ZREM', ends, id)
+      redis.call('ZREM', expiries, id)
       redis.call('HDEL', holds, id)
       redis.call('HSET', holds, 'held', text(held))
     end

@@ -1,8 +1,10 @@
 import Core
 import Redis
 
-/// Keeps token budgets on a Redis server (version 6 or later) that all replicas share.
+/// Keeps each user's LLM token budget on a Redis server (version 6 or later) that all replicas
+/// share.
 ///
+/// `admit` reserves a request's estimated tokens in a *hold*, and `settle` charges the real usage.
 /// Every key has a TTL, times come from the server's clock, and user names are hashed. Evicting
 /// keys loses usage, so configure `maxmemory-policy noeviction`.
 final class RedisTokenBudgetStore: TokenBudgetStore {
@@ -92,7 +94,7 @@ struct BudgetKeys: Sendable {
   /// - `used`: A hash of tokens by bucket number, with their sum `used` and the `first` and `last`
   ///   bucket numbers.
   /// - `holds`: A hash of `"tokens charged"` by reservation ID, with their outstanding total `held`
-  ///   and the hash's `generation`.
+  ///   and a random `generation` that changes if the hash is lost.
   /// - `ends`: A sorted set of reservation IDs by expiry, in Unix milliseconds.
   let all: [String]
 
@@ -155,7 +157,7 @@ private struct BudgetReply: Sendable {
 
 extension BudgetError {
   /// Error codes with which Redis rejects a command, or a script's first write, before any change.
-  private static let refusals: Set<Substring> = [
+  private static let rejectionCodes: Set<Substring> = [
     "ASK", "BUSY", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "MISCONF", "MOVED", "NOREPLICAS", "OOM",
     "READONLY", "TRYAGAIN",
   ]
@@ -169,15 +171,15 @@ extension BudgetError {
       }
     self.init(
       kind, "token budgets: cannot \(script.name): \(error)",
-      mayHaveRun: error.mayHaveRun && !Self.isRefusal(error), reservation: reservation)
+      mayHaveRun: error.mayHaveRun && !Self.isRejection(error), reservation: reservation)
   }
 
-  private static func isRefusal(_ error: RedisError) -> Bool {
+  private static func isRejection(_ error: RedisError) -> Bool {
     guard case .server(let code) = error.kind else { return false }
-    if refusals.contains(code[...]) { return true }
+    if rejectionCodes.contains(code[...]) { return true }
     // Redis 6 wraps errors inside scripts: `ERR Error running script (…): …: -OOM command not …`.
     return error.message.split(separator: " ").contains {
-      $0.first == "-" && refusals.contains($0.dropFirst())
+      $0.first == "-" && rejectionCodes.contains($0.dropFirst())
     }
   }
 }

@@ -175,8 +175,8 @@ import Testing
     var configuration = CircuitConfiguration()
     configuration.failureThreshold = 0
     configuration.window = .zero
-    configuration.slowShare = 1
-    configuration.slowScore = .nan
+    configuration.slowCallRatio = 1
+    configuration.slowZScore = .nan
     circuit = Circuit(configuration)
     #expect(apply(.report(epoch: 0, .failure)).state == .open)
   }

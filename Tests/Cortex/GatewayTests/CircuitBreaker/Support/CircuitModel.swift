@@ -66,7 +66,7 @@ struct CircuitModel {
       let slot = (windowMilliseconds + 11) / 12
       let late = total.filter { now / slot - $0.at / slot < 12 }
       let share = Double(late.filter { $0.isSlow }.count) / Double(late.count)
-      if late.count >= configuration.minimumSamples, share > configuration.slowShare {
+      if late.count >= configuration.minimumSamples, share > configuration.slowCallRatio {
         begin(now, openedAt: now)
       }
     }
@@ -81,7 +81,7 @@ struct CircuitModel {
       let median = known.sorted()[(known.count - 1) / 2]
       let distances = known.map { abs($0 - median) }.sorted()
       let unit = max(1.4826 * Double(distances[(known.count - 1) / 2]), 0.1 * Double(median), 1)
-      let limit = min(Double(median) + configuration.slowScore * unit, 3_600_000)
+      let limit = min(Double(median) + configuration.slowZScore * unit, 3_600_000)
       decision = Double(value) > limit
       value = min(value, Int64(limit))
     }

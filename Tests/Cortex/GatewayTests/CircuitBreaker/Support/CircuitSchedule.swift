@@ -32,8 +32,8 @@ struct CircuitSchedule {
     configuration.window = .milliseconds(Int.random(in: 20...3000, using: &random))
     configuration.openDuration = .milliseconds(Int.random(in: 20...2000, using: &random))
     configuration.probeLease = .milliseconds(Int.random(in: 20...1000, using: &random))
-    configuration.slowScore = Double.random(in: 0.5...4, using: &random)
-    configuration.slowShare = [0, 0.25, 0.5, 0.9].randomElement(using: &random) ?? 0.5
+    configuration.slowZScore = Double.random(in: 0.5...4, using: &random)
+    configuration.slowCallRatio = [0, 0.25, 0.5, 0.9].randomElement(using: &random) ?? 0.5
     configuration.minimumSamples = Int.random(in: 2...6, using: &random)
     configuration.samplesPerKind = Int.random(in: 6...20, using: &random)
     configuration.maximumKinds = Int.random(in: 1...3, using: &random)
