@@ -5,7 +5,8 @@ import NIOPosix
 package import ServiceKit
 import ServiceLifecycle
 
-/// Wires the merger to its HTTP server and runs it.
+/// Runs exporter-merger: an HTTP server that serves the metrics of several Prometheus exporters
+/// (its sources) as one response.
 package struct MergerProcess: Sendable {
   private let socket: ListenSocket
   private let configuration: MergerConfiguration
@@ -36,7 +37,7 @@ package struct MergerProcess: Sendable {
       merger, timeout: ScrapeTimeout(configured: configuration.timeout), logger: logger)
     var limits = HTTPServerLimits()
     limits.connections = 256
-    // A scraper that disconnects must release its slot without waiting for the sources.
+    // Concurrent scrapes are limited, so one whose client disconnects must end at once.
     limits.allowsHalfClosure = false
     limits.keepsAlive = configuration.keepsAlive
     let server = HTTPServer(

@@ -8,6 +8,7 @@ struct Program {
   static func main() async { await CommandLineProgram.main(MergeCommand.self) }
 }
 
+/// The `exporter-merger` command, which serves several Prometheus exporters' metrics as one.
 struct MergeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "exporter-merger",

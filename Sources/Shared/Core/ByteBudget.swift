@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Limits the bytes that concurrent requests buffer in total. It refuses and never waits.
+/// Limits the bytes that concurrent requests buffer in total. It fails instead of waiting.
 ///
 /// ```swift
 /// let reservation = budget.makeReservation()

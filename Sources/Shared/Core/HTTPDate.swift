@@ -133,7 +133,8 @@ package enum HTTPDate {
   }
 }
 
-/// A Gregorian date. See https://howardhinnant.github.io/date_algorithms.html.
+/// A Gregorian date. An era is a cycle of 400 years or 146,097 days, and 719,468 days lie between 1
+/// March of year 0 and 1970. See https://howardhinnant.github.io/date_algorithms.html.
 private struct CivilDate {
   let year: Int
   let month: Int

@@ -7,7 +7,7 @@ import Synchronization
 package final class Observed<State: Sendable>: Sendable {
   private struct Waiter: Sendable {
     /// Returns a closure that resumes the waiter if the state matches.
-    let offer: @Sendable (State) -> (@Sendable () -> Void)?
+    let resumeIfMatching: @Sendable (State) -> (@Sendable () -> Void)?
     let cancel: @Sendable () -> Void
   }
 
@@ -32,7 +32,7 @@ package final class Observed<State: Sendable>: Sendable {
       let result = change(&storage.state)
       var resumptions: [@Sendable () -> Void] = []
       for (id, waiter) in storage.waiters {
-        guard let resume = waiter.offer(storage.state) else { continue }
+        guard let resume = waiter.resumeIfMatching(storage.state) else { continue }
         resumptions.append(resume)
         storage.waiters[id] = nil
       }
@@ -59,7 +59,7 @@ package final class Observed<State: Sendable>: Sendable {
           if Task.isCancelled { return .failure(CancellationError()) }
           if let value = match(storage.state) { return .success(value) }
           storage.waiters[id] = Waiter(
-            offer: { state in
+            resumeIfMatching: { state in
               guard let value = match(state) else { return nil }
               return { continuation.resume(returning: value) }
             },

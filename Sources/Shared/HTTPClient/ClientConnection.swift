@@ -2,8 +2,8 @@ import NIOCore
 import NIOHTTP1
 import NIOTLS
 
-/// A client connection, which carries one exchange at a time. It is confined to the event loop of
-/// its `ConnectionPool`.
+/// A pooled HTTP/1.1 connection, which carries one exchange (a request and its response) at a time.
+/// It is confined to the event loop of its `ConnectionPool`.
 final class ClientConnection: ChannelInboundHandler {
   typealias InboundIn = HTTPClientResponsePart
   typealias OutboundOut = HTTPClientRequestPart
@@ -32,7 +32,7 @@ final class ClientConnection: ChannelInboundHandler {
   private let pool: ConnectionPool
   private let configuration: HTTPUpstreamConfiguration
   private let socket: SocketProgressHandler
-  private let input: InputObserver
+  private let responseProgress: ResponseProgressHandler
   private let waitsForTLS: Bool
   private var context: ChannelHandlerContext?
   private var phase = Phase.opening
@@ -62,13 +62,13 @@ final class ClientConnection: ChannelInboundHandler {
 
   init(
     pool: ConnectionPool, configuration: HTTPUpstreamConfiguration, socket: SocketProgressHandler,
-    input: InputObserver,
+    responseProgress: ResponseProgressHandler,
     waitsForTLS: Bool
   ) {
     self.pool = pool
     self.configuration = configuration
     self.socket = socket
-    self.input = input
+    self.responseProgress = responseProgress
     self.waitsForTLS = waitsForTLS
   }
 
@@ -128,7 +128,7 @@ final class ClientConnection: ChannelInboundHandler {
     else { return false }
     phase = .busy(exchange)
     (isRequestSent, hasResponseHead, keepsAlive, wantsRead) = (false, false, false, true)
-    (isHeadSent, requestEnd, input.hasReceived) = (false, nil, false)
+    (isHeadSent, requestEnd, responseProgress.hasReceivedBytes) = (false, nil, false)
     pausedSince = nil
     let sent = context.eventLoop.makePromise(of: Void.self)
     sent.futureResult.assumeIsolated().whenSuccess { [self] in isHeadSent = true }
@@ -161,7 +161,7 @@ final class ClientConnection: ChannelInboundHandler {
             "a response", within: exchange.request.responseTimeout ?? configuration.responseTimeout)
         if let limit = exchange.request.deadline { deadline = min(deadline ?? limit, limit) }
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
-        requestEnd = socket.written
+        requestEnd = socket.writtenBytes
       }
     }
   }
@@ -187,7 +187,7 @@ final class ClientConnection: ChannelInboundHandler {
     case (.end, .busy(let exchange)) where hasResponseHead:
       // A close-delimited body is complete only after a clean close, not after a reset or TLS
       // truncation.
-      guard hasFraming || (input.hasEnded && closeError == nil) else {
+      guard hasFraming || (responseProgress.wasClosedCleanly && closeError == nil) else {
         phase = .closed
         return handleConnectionLoss(exchange)
       }
@@ -247,14 +247,14 @@ final class ClientConnection: ChannelInboundHandler {
   }
 
   /// Whether reading has been paused for so long that the connection may be evicted.
-  func isPaused(at now: NIODeadline) -> Bool {
+  func hasStalledReader(at now: NIODeadline) -> Bool {
     guard case .busy = phase, let pausedSince, let limit = configuration.stalledReaderTimeout else {
       return false
     }
     return pausedSince + TimeAmount(limit) <= now
   }
 
-  /// Closes the connection to free its pool slot for waiting requests.
+  /// Closes the connection to make room in the pool for waiting requests.
   func evict() {
     guard case .busy(let exchange) = phase else { return }
     end(exchange, .evicted, "was evicted: its reader stalled while other requests waited")
@@ -348,9 +348,10 @@ final class ClientConnection: ChannelInboundHandler {
   ///   A server that crashed while processing it, or sent a reset, does not get it again.
   /// - Retry once, on a new connection.
   private func handleConnectionLoss(_ exchange: ClientExchange) {
-    let hasResponse = hasResponseHead || input.hasReceived || closeError is HTTPParserError
+    let hasResponse =
+      hasResponseHead || responseProgress.hasReceivedBytes || closeError is HTTPParserError
     if !hasResponse, exchange.detach(wasUndelivered: isRequestUndelivered, wasStale: isReused) {
-      return pool.restart(exchange)
+      return pool.retry(exchange)
     }
     if closeError is HTTPParserError, !hasResponseHead {
       exchange.fail(
@@ -365,8 +366,8 @@ final class ClientConnection: ChannelInboundHandler {
   /// Whether the server cannot have received the whole request.
   private var isRequestUndelivered: Bool {
     if !isHeadSent { return true }
-    guard let received = socket.received else { return false }
-    return received < requestEnd ?? .max
+    guard let deliveredBytes = socket.deliveredBytes else { return false }
+    return deliveredBytes < requestEnd ?? .max
   }
 }
 

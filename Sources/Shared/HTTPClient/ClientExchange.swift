@@ -2,7 +2,8 @@ import NIOCore
 import NIOHTTP1
 import Synchronization
 
-/// One request and its response, shared between the calling task and the connection.
+/// One request of the HTTP client and its response, shared between the calling task and the
+/// connection. Bodies pass through it in parts: one `ByteBuffer` at a time.
 ///
 /// The task may run on any thread, and the connection on its event loop. Shared state is behind a
 /// lock, and continuations are resumed outside it.
@@ -12,8 +13,8 @@ final class ClientExchange: Sendable {
     var connection: NIOLoopBound<ClientConnection>?
     /// Whether a connection has started it, so that the server may have seen it.
     var wasSent = false
-    /// Whether it has been retried after a stale connection.
-    var wasRestarted = false
+    /// Whether it has been retried because the server closed a reused connection.
+    var wasRetried = false
     /// The request body, for as long as a retry is possible.
     var retainedBody: [ByteBuffer] = []
 
@@ -23,7 +24,7 @@ final class ClientExchange: Sendable {
     var writer: CheckedContinuation<Void, Never>?
 
     var head: HTTPResponseHead?
-    var parts = CircularBuffer<ByteBuffer>()
+    var responseChunks = CircularBuffer<ByteBuffer>()
     var bufferedBytes = 0
     /// Whether the connection has stopped reading for backpressure.
     var isPaused = false
@@ -42,7 +43,7 @@ final class ClientExchange: Sendable {
     mutating func take(limit: Int) -> (ReadResult, Bool) {
       // Data received before a failure is still delivered, unless the caller cancelled.
       if let failure, failure.kind == .cancelled { return (.failure(failure), false) }
-      if let part = parts.popFirst() {
+      if let part = responseChunks.popFirst() {
         bufferedBytes -= part.readableBytes
         let resumes = isPaused && bufferedBytes <= limit / 2
         if resumes { isPaused = false }
@@ -176,11 +177,11 @@ final class ClientExchange: Sendable {
   func detach(wasUndelivered: Bool, wasStale: Bool) -> Bool {
     state.withLock { state in
       state.connection = nil
-      guard !state.wasRestarted, !state.isFinished, state.head == nil else { return false }
+      guard !state.wasRetried, !state.isFinished, state.head == nil else { return false }
       if wasUndelivered { state.wasSent = false }
       if case .stream = request.body { return false }
       guard wasStale, wasUndelivered || request.isIdempotent else { return false }
-      state.wasRestarted = true
+      state.wasRetried = true
       state.outgoing = CircularBuffer(state.retainedBody)
       state.retainedBody = []
       return true
@@ -226,7 +227,7 @@ final class ClientExchange: Sendable {
       case .failure(let error): throw error
       case .pending: break
       }
-      await wait(with: \.reader) { !$0.parts.isEmpty || $0.isFinished }
+      await wait(with: \.reader) { !$0.responseChunks.isEmpty || $0.isFinished }
     }
   }
 
@@ -245,7 +246,7 @@ final class ClientExchange: Sendable {
   func receive(_ part: ByteBuffer) -> Bool {
     let (reader, hasCapacity) = state.withLock { state in
       guard !state.isFinished else { return (nil as CheckedContinuation<Void, Never>?, true) }
-      state.parts.append(part)
+      state.responseChunks.append(part)
       state.bufferedBytes += part.readableBytes
       state.isPaused = state.bufferedBytes >= limit
       defer { state.reader = nil }
@@ -287,7 +288,7 @@ final class ClientExchange: Sendable {
   /// Discards the rest of the response.
   func abandon(_ policy: ClientConnection.DrainPolicy = .drainIfShort) {
     fail(error(.cancelled, "was cancelled"))
-    state.withLock { $0.parts.removeAll() }
+    state.withLock { $0.responseChunks.removeAll() }
     detachReader(policy)
   }
 
@@ -309,14 +310,14 @@ final class ClientExchange: Sendable {
 
   /// Suspends unless `isReady`, which runs under the lock. Task cancellation fails the exchange.
   private func wait(
-    with slot: sending WritableKeyPath<State, CheckedContinuation<Void, Never>?>,
+    with continuationPath: sending WritableKeyPath<State, CheckedContinuation<Void, Never>?>,
     until isReady: @Sendable (State) -> Bool
   ) async {
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
         let isReady = state.withLock { state in
           if isReady(state) { return true }
-          state[keyPath: slot] = continuation
+          state[keyPath: continuationPath] = continuation
           return false
         }
         if isReady { continuation.resume() }

@@ -1,20 +1,22 @@
 import NIOCore
 
-/// One event loop's connections to a server, and the requests that are waiting for one.
+/// One event loop's HTTP connections to a server, and the exchanges (a request and its response)
+/// that are waiting for one.
 ///
 /// Idle connections are reused last in, first out, so that surplus ones reach their idle timeout.
 final class ConnectionPool: Sendable {
   private struct Waiter {
     let exchange: ClientExchange
     let deadline: NIODeadline
-    /// Set for a retry after a stale connection, because other idle connections may be stale too.
+    /// Set for a retry after the server closed an idle connection. It may be closing the others
+    /// too.
     var needsNewConnection = false
   }
 
   private struct State {
     var connections: [ObjectIdentifier: ClientConnection] = [:]
     var idle: [ClientConnection] = []
-    var opening = 0
+    var openingCount = 0
     var waiting = CircularBuffer<Waiter>()
     var nextSweep: (at: NIODeadline, task: Scheduled<Void>)?
     var isShutDown = false
@@ -88,7 +90,7 @@ final class ConnectionPool: Sendable {
   }
 
   /// Retries an exchange on a new connection.
-  func restart(_ exchange: ClientExchange) {
+  func retry(_ exchange: ClientExchange) {
     state.value.waiting.prepend(
       Waiter(exchange: exchange, deadline: waitDeadline(of: exchange), needsNewConnection: true))
     openAsNeeded()
@@ -100,14 +102,14 @@ final class ConnectionPool: Sendable {
   }
 
   private func openAsNeeded() {
-    while state.value.opening < state.value.waiting.count,
-      state.value.connections.count + state.value.opening < configuration.maximumConnections
+    while state.value.openingCount < state.value.waiting.count,
+      state.value.connections.count + state.value.openingCount < configuration.maximumConnections
     {
-      state.value.opening += 1
+      state.value.openingCount += 1
       connector.open(for: self)
     }
     // Only retries wait while connections are idle. Close one to make room for a new one.
-    if state.value.opening < state.value.waiting.count, !state.value.idle.isEmpty {
+    if state.value.openingCount < state.value.waiting.count, !state.value.idle.isEmpty {
       state.value.idle.removeFirst().closeIfIdle()
     }
     sweepSoon()
@@ -122,7 +124,7 @@ final class ConnectionPool: Sendable {
 
   /// Called when a new connection is ready.
   func opened(_ connection: ClientConnection) {
-    state.value.opening -= 1
+    state.value.openingCount -= 1
     release(connection)
   }
 
@@ -152,7 +154,7 @@ final class ConnectionPool: Sendable {
 
   /// Fails the longest-waiting request. The others keep waiting for further attempts.
   func connectFailed(_ error: any Error) {
-    state.value.opening -= 1
+    state.value.openingCount -= 1
     while let next = state.value.waiting.popFirst() {
       if next.exchange.isFinished { continue }
       // The error's `mayHaveBeenProcessed` can be true, if this was a retry.
@@ -179,21 +181,21 @@ final class ConnectionPool: Sendable {
     state.value.nextSweep = nil
     let now = eventLoop.now
     var expired: [ClientExchange] = []
-    state.value.waiting.removeAll { entry in
-      if entry.exchange.isFinished { return true }
-      guard entry.deadline <= now else { return false }
-      expired.append(entry.exchange)
+    state.value.waiting.removeAll { waiter in
+      if waiter.exchange.isFinished { return true }
+      guard waiter.deadline <= now else { return false }
+      expired.append(waiter.exchange)
       return true
     }
     for exchange in expired {
       exchange.fail(exchange.error(.busy, "timed out waiting for a connection"))
     }
-    var needed = state.value.waiting.count - state.value.opening
+    var missingConnections = state.value.waiting.count - state.value.openingCount
     for connection in state.value.connections.values {
       if let deadline = connection.deadline, deadline <= now {
         connection.expire()
-      } else if needed > 0, connection.isPaused(at: now) {
-        needed -= 1
+      } else if missingConnections > 0, connection.hasStalledReader(at: now) {
+        missingConnections -= 1
         connection.evict()
       }
     }

@@ -3,7 +3,8 @@ import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
-/// Opens connections to one server.
+/// Opens the connections of an HTTP client's pool: TCP, an optional proxy tunnel, then optional
+/// TLS.
 struct HTTPConnector: Sendable {
   let configuration: HTTPUpstreamConfiguration
   let tls: NIOSSLContext?
@@ -97,8 +98,8 @@ struct HTTPConnector: Sendable {
               NIOSSLClientHandler(
                 context: tls, serverHostname: origin.isIPAddress ? nil : origin.host))
           }
-          let input = InputObserver(socket)
-          try pipeline.addHandler(input)
+          let responseProgress = ResponseProgressHandler(socket)
+          try pipeline.addHandler(responseProgress)
           var limits = NIOHTTPDecoderLimitConfiguration()
           limits.maxHeaderFieldSize = configuration.maximumHeadBytes
           limits.maxHeaderListSize = configuration.maximumHeadBytes
@@ -112,7 +113,8 @@ struct HTTPConnector: Sendable {
                 limitConfiguration: limits)))
           try pipeline.addHandler(
             ClientConnection(
-              pool: pool, configuration: configuration, socket: socket, input: input,
+              pool: pool, configuration: configuration, socket: socket,
+              responseProgress: responseProgress,
               waitsForTLS: tls != nil))
         }
       }

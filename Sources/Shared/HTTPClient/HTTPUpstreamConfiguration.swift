@@ -1,4 +1,4 @@
-/// The server, pool limits and timeouts of an ``HTTPUpstream``.
+/// The server, pool limits and timeouts of the HTTP client ``HTTPUpstream``.
 package struct HTTPUpstreamConfiguration: Sendable {
   package var origin: HTTPOrigin
   /// An already resolved IP address to connect to. The origin's host is still used for certificate

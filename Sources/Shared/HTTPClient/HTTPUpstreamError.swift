@@ -1,4 +1,4 @@
-/// The reason why a request got no response, or an incomplete one.
+/// The reason why an outgoing HTTP request got no response, or an incomplete one.
 package struct HTTPUpstreamError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     /// The configuration is unusable, such as a certificate file. Retrying does not help.

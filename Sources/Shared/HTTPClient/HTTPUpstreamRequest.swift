@@ -1,13 +1,13 @@
 package import NIOCore
 package import NIOHTTP1
 
-/// A request for ``HTTPUpstream``.
+/// An outgoing request, which the HTTP client ``HTTPUpstream`` sends.
 package struct HTTPUpstreamRequest: Sendable {
   package enum Body: Sendable {
     case none
     /// A body that is completely in memory.
     case bytes([ByteBuffer])
-    /// A body read from a source. Without a length it is sent chunked.
+    /// A body read from an ``HTTPBodySource``. Without a length it is sent chunked.
     case stream(length: Int?)
   }
 

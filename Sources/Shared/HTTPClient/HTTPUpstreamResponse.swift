@@ -1,7 +1,8 @@
 package import NIOCore
 package import NIOHTTP1
 
-/// A response whose head has arrived. Only one task at a time may read its body.
+/// A response to the HTTP client, whose status and headers have arrived. Only one task at a time
+/// may read its body.
 ///
 /// It occupies a connection until the body is read or the response is closed or deallocated. An
 /// unread remainder is drained if it is known to be short; otherwise the connection is closed.

@@ -18,10 +18,10 @@ final class SocketProgressHandler: ChannelDuplexHandler {
   private let isBelowTLS: Bool
   private var context: ChannelHandlerContext?
   /// The bytes written so far, after encryption.
-  private(set) var written = 0
+  private(set) var writtenBytes = 0
   /// The bytes that the server had received when it closed; `nil` if it has not, or that is
   /// unknown.
-  private(set) var received: Int?
+  private(set) var deliveredBytes: Int?
 
   init(isBelowTLS: Bool) { self.isBelowTLS = isBelowTLS }
 
@@ -29,7 +29,7 @@ final class SocketProgressHandler: ChannelDuplexHandler {
   func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
 
   func write(context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?) {
-    written += unwrapOutboundIn(data).readableBytes
+    writtenBytes += unwrapOutboundIn(data).readableBytes
     context.write(data, promise: promise)
   }
 
@@ -51,7 +51,9 @@ final class SocketProgressHandler: ChannelDuplexHandler {
 
   /// Records that the server has just closed its side. Only the first call counts.
   func recordPeerClose() {
-    guard received == nil, let unacknowledged = context?.channel.unacknowledgedBytes else { return }
-    received = written - unacknowledged
+    guard deliveredBytes == nil, let unacknowledged = context?.channel.unacknowledgedBytes else {
+      return
+    }
+    deliveredBytes = writtenBytes - unacknowledged
   }
 }

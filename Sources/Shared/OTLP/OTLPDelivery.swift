@@ -8,7 +8,7 @@ import ServiceKit
 import ServiceLifecycle
 import Synchronization
 
-/// Posts encoded batches to the collector, with retries.
+/// Posts encoded batches of spans to the OpenTelemetry collector, with retries.
 final class OTLPDelivery: Sendable {
   enum Result: Sendable {
     case accepted

@@ -46,7 +46,7 @@ struct OTLPEncoder {
 
   private mutating func span(_ span: SpanRecord) {
     writer.beginObject()
-    identity(span.context)
+    traceFields(span.context)
     if let parent = span.parent { writer.field("parentSpanId", parent.description) }
     writer.field("name", span.name)
     writer.field("kind", Self.number(of: span.kind))
@@ -62,7 +62,7 @@ struct OTLPEncoder {
     writer.endObject()
   }
 
-  private mutating func identity(_ trace: TraceContext) {
+  private mutating func traceFields(_ trace: TraceContext) {
     writer.field("traceId", trace.traceID.description)
     writer.field("spanId", trace.spanID.description)
     if !trace.state.isEmpty { writer.field("traceState", trace.state.header) }
@@ -87,7 +87,7 @@ struct OTLPEncoder {
     for link in links {
       guard let trace = link.context.traceContext else { continue }
       writer.beginObject()
-      identity(trace)
+      traceFields(trace)
       attributes(link.attributes)
       writer.endObject()
     }

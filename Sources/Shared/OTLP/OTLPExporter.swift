@@ -56,13 +56,13 @@ package final class OTLPExporter: Service, CustomStringConvertible {
     // A graceful shutdown ends the loop but not a request in flight.
     await withGracefulShutdownHandler {
       while !Task.isCancelled, !Task.isShuttingDownGracefully {
-        try? await queue.arrived.wait()
+        try? await queue.becameNonEmpty.wait()
         if !queue.isEmpty { await exportBatches() }
       }
       // Spans may have arrived before the loop started or after its last check.
       if !queue.isEmpty { await exportBatches() }
     } onGracefulShutdown: { [queue] in
-      queue.arrived.signal()
+      queue.becameNonEmpty.signal()
       queue.batchReady.signal()
     }
   }
@@ -71,7 +71,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
   private func exportBatches() async {
     let delivery = OTLPDelivery(configuration, logger: logger)
     while !Task.isCancelled, !Task.isShuttingDownGracefully {
-      if queue.isEmpty { try? await queue.arrived.wait() }
+      if queue.isEmpty { try? await queue.becameNonEmpty.wait() }
       if queue.isEmpty { continue }
       await waitForBatch()
       let spans = queue.take()

@@ -9,7 +9,7 @@ final class SpanQueue: Sendable {
   private let onDrop: @Sendable () -> Void
 
   /// Signalled when the queue becomes non-empty.
-  let arrived = WakeupSignal()
+  let becameNonEmpty = WakeupSignal()
   /// Signalled when the queue holds a full batch.
   let batchReady = WakeupSignal()
 
@@ -30,7 +30,7 @@ final class SpanQueue: Sendable {
     }
     switch count {
     case nil: onDrop()
-    case 1?: arrived.signal()
+    case 1?: becameNonEmpty.signal()
     default: break
     }
     if count == batchSize { batchReady.signal() }

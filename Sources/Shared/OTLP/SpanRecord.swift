@@ -1,6 +1,6 @@
 import Tracing
 
-/// The exported data of a span.
+/// The data of a trace span that is exported to the OpenTelemetry collector.
 struct SpanRecord: Sendable {
   /// The limit on a span's attributes, events and links (the specification's default). The excess
   /// is only counted.

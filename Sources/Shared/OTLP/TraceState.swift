@@ -2,7 +2,7 @@
 ///
 /// See https://www.w3.org/TR/trace-context/#tracestate-header.
 package struct TraceState: Hashable, Sendable {
-  /// The members, most recent first, as they go into the header.
+  /// The `key=value` list members, most recent first, as they go into the header.
   private var members: [Substring] = []
 
   /// Section 3.3.1.1.

@@ -1,24 +1,27 @@
 import Prometheus
 
-/// Samples of one input that belong to one family of the response.
-struct FamilyMember {
+/// Samples from one scraped Prometheus exporter that belong to one metric family of the merged
+/// response.
+struct InputSamples {
+  /// A run of consecutive samples of one family in the exporter's response.
   let part: ExpositionPart
-  let input: Int
+  let inputIndex: Int
+  /// Selects samples of `part` by the suffix of their name, such as `_sum`.
   var suffixes: SampleSuffixes
   /// The type that the samples have in the response format.
   var kind: FamilyKind
 
   /// The samples with one suffix, as plain values of type `kind`.
-  func only(_ suffix: SampleSuffix, as kind: FamilyKind) -> FamilyMember {
-    FamilyMember(part: part, input: input, suffixes: SampleSuffixes(suffix), kind: kind)
+  func only(_ suffix: SampleSuffix, as kind: FamilyKind) -> InputSamples {
+    InputSamples(part: part, inputIndex: inputIndex, suffixes: SampleSuffixes(suffix), kind: kind)
   }
 }
 
-/// A metric family of the response, while samples from the inputs are being added to it.
+/// A metric family of the response, while the exporters' samples are being added to it.
 struct FamilyGroup {
   /// The family's name, type, help and unit. The name is already escaped.
   private(set) var head: FamilyMetadata
-  private(set) var members: [FamilyMember] = []
+  private(set) var members: [InputSamples] = []
   /// Whether no single type describes all members.
   private(set) var hasConflict = false
   /// The name of the family and the names of its samples.
@@ -30,7 +33,7 @@ struct FamilyGroup {
   }
 
   /// Adds samples. The first help text and the first unit are used.
-  mutating func add(_ member: FamilyMember, for output: NegotiatedFormat) {
+  mutating func add(_ member: InputSamples, for output: NegotiatedFormat) {
     if let kind = Self.commonKind(head.kind, member.kind) {
       head.kind = kind
     } else {
@@ -68,7 +71,7 @@ struct FamilyGroup {
   /// verbatim from the source. That happens if the source separates the samples from their `# TYPE`
   /// line.
   private static func wouldChangeBounds(
-    of member: FamilyMember, for output: NegotiatedFormat
+    of member: InputSamples, for output: NegotiatedFormat
   ) -> Bool {
     guard output.normalizesBounds, output.format != .protobuf,
       let label = member.kind.normalizedLabel

@@ -1,7 +1,12 @@
 import Prometheus
 
-/// Sorts samples into the families of a response. No sample is dropped or renamed: where types or
-/// names collide, the samples become untyped families under their own names.
+/// Sorts the samples of several sources (scraped Prometheus exporters) into the metric families of
+/// the merged response. No sample is dropped or renamed: where types or names collide, the samples
+/// become untyped families under their own names.
+///
+/// A part is a run of consecutive samples of one family in a source's response, and a member is
+/// what one part contributes to a merged family. A simple type is one with a single value per
+/// series, unlike a histogram or summary.
 struct FamilyGroups {
   private struct Key: Hashable {
     /// The escaped family name.
@@ -15,9 +20,10 @@ struct FamilyGroups {
 
   init(_ output: NegotiatedFormat) { self.output = output }
 
-  /// Adds the samples of `part`, which input number `input` sent in `format`.
-  mutating func add(_ part: ExpositionPart, of input: Int, format: ExpositionFormat) {
-    var member = FamilyMember(part: part, input: input, suffixes: part.suffixes, kind: part.kind)
+  /// Adds the samples of `part`, which the source at `inputIndex` sent in `format`.
+  mutating func add(_ part: ExpositionPart, of inputIndex: Int, format: ExpositionFormat) {
+    var member = InputSamples(
+      part: part, inputIndex: inputIndex, suffixes: part.suffixes, kind: part.kind)
     if part.kind == .gaugeHistogram, format != output.format {
       // Text 0.0.4 has no such type, and Prometheus names the sum and count of the other two
       // formats differently.
@@ -35,12 +41,12 @@ struct FamilyGroups {
   }
 
   private mutating func add(
-    _ member: FamilyMember, only suffix: SampleSuffix, as kind: FamilyKind
+    _ member: InputSamples, only suffix: SampleSuffix, as kind: FamilyKind
   ) {
     add(member.only(suffix, as: kind), name: output.name(of: member.part, suffix))
   }
 
-  private mutating func add(_ member: FamilyMember, name: String) {
+  private mutating func add(_ member: InputSamples, name: String) {
     let key = Key(name: ByteExactString(name), variant: variant(of: member))
     let output = output
     // Mutate in place, because a source may split one family into very many parts.
@@ -50,12 +56,12 @@ struct FamilyGroups {
   /// A native histogram has no untyped form, so in protobuf each composite type gets a message of
   /// its own. So do native and classic histograms: Prometheus 3.5 reads a classic histogram that
   /// follows a native one in the same message as native, and then rejects the whole response.
-  private func variant(of member: FamilyMember) -> Int {
+  private func variant(of member: InputSamples) -> Int {
     guard output.format == .protobuf, !member.kind.isSimple else { return 0 }
     var layout = member.part.isNative ? 1 : 0
     // Prometheus 2 accepts a mixed message, so it gets the one that it would get from the source.
     let isPrometheus2 = !output.normalizesBounds
-    if member.part.isFromMixedFamily, isPrometheus2 { layout = 2 + member.input }
+    if member.part.isFromMixedFamily, isPrometheus2 { layout = 2 + member.inputIndex }
     return layout * FamilyKind.allCases.count + Int(member.kind.rawValue)
   }
 
@@ -63,7 +69,7 @@ struct FamilyGroups {
   ///
   /// - Returns: The members that lost their type to a conflict. Counters and infos that only
   ///   OpenMetrics cannot name are not among them.
-  mutating func resolveConflicts() -> [FamilyMember] {
+  mutating func resolveConflicts() -> [InputSamples] {
     var conflicting = Set(groups.filter { $0.value.hasConflict }.keys)
     var unnameable: Set<Key> = []
     if output.format != .protobuf {
@@ -79,12 +85,12 @@ struct FamilyGroups {
     let conflictingMembers = conflicting.flatMap { groups[$0]?.members ?? [] }.filter {
       $0.kind != .unknown
     }
-    var members: [FamilyMember] = []
+    var members: [InputSamples] = []
     for key in conflicting.union(unnameable) {
       members += groups.removeValue(forKey: key)?.members ?? []
     }
     members.sort {
-      ($0.input, $0.part.records.lowerBound) < ($1.input, $1.part.records.lowerBound)
+      ($0.inputIndex, $0.part.records.lowerBound) < ($1.inputIndex, $1.part.records.lowerBound)
     }
     // A family that has one of these names is simple, or it would have been removed as well.
     for member in members {
@@ -109,7 +115,7 @@ struct FamilyGroups {
   /// - Returns: The families whose stem, or the name of whose `_created` samples, is taken. Of two
   ///   families with one stem, the one from the earlier source keeps it.
   private func familiesWithoutFreeStem(_ useCounts: [ByteExactString: Int]) -> Set<Key> {
-    var candidates: [(input: Int, key: Key, stem: ByteExactString)] = []
+    var candidates: [(inputIndex: Int, key: Key, stem: ByteExactString)] = []
     var unnameable: Set<Key> = []
     for (key, group) in groups {
       guard let text = group.head.kind.stem(of: group.head.name) else { continue }
@@ -117,12 +123,12 @@ struct FamilyGroups {
       if useCounts[stem] != nil || Self.isShared(group, useCounts) {
         unnameable.insert(key)
       } else {
-        candidates.append((input: group.members.first?.input ?? 0, key: key, stem: stem))
+        candidates.append((inputIndex: group.members.first?.inputIndex ?? 0, key: key, stem: stem))
       }
     }
-    candidates.sort { ($0.input, $0.key.name) < ($1.input, $1.key.name) }
-    var claimed: Set<ByteExactString> = []
-    for candidate in candidates where !claimed.insert(candidate.stem).inserted {
+    candidates.sort { ($0.inputIndex, $0.key.name) < ($1.inputIndex, $1.key.name) }
+    var usedStems: Set<ByteExactString> = []
+    for candidate in candidates where !usedStems.insert(candidate.stem).inserted {
       unnameable.insert(candidate.key)
     }
     return unnameable

@@ -1,12 +1,12 @@
 package import Core
 package import Prometheus
 
-/// The metrics of one source, as input to a ``MergePlan``.
+/// The parsed metrics of one scraped Prometheus exporter, as input to a ``MergePlan``.
 package struct MergeInput: Sendable {
   package var exposition: Exposition
   /// The label added to each sample; `nil` for the merger's own metrics.
   package let label: SeriesLabel?
-  /// Keeps the exposition's bytes charged to the budget.
+  /// Counts the exposition's bytes toward the memory limit that all scrapes share.
   let reservation: ByteBudget.Reservation?
 
   package init(

@@ -1,7 +1,8 @@
 import Core
 package import Prometheus
 
-/// The metric families of a response, in order, and the input samples that each contains.
+/// The metric families of the merged response, in order, and the samples that each takes from the
+/// inputs. An input is the parsed metrics of one source (a scraped Prometheus exporter).
 ///
 /// - A family uses the first help text and unit, in source order.
 /// - Untyped samples join a counter or gauge of the same name.
@@ -12,33 +13,36 @@ package struct MergePlan: Sendable {
   /// For each input, the number of samples that lost their type to a conflict.
   package private(set) var conflicts: [Int]
 
-  /// Keeps the bytes that the selections refer to charged to the budget while the plan lives.
+  /// Counts the inputs' bytes toward the memory limit of all scrapes while the plan lives.
   private let reservations: [ByteBudget.Reservation]
 
   package init(_ inputs: [MergeInput], for output: NegotiatedFormat) {
     conflicts = inputs.map { _ in 0 }
     reservations = inputs.compactMap(\.reservation)
     var groups = FamilyGroups(output)
-    for (number, input) in inputs.enumerated() {
+    for (index, input) in inputs.enumerated() {
       for part in input.exposition.parts {
-        groups.add(part, of: number, format: input.exposition.format)
+        groups.add(part, of: index, format: input.exposition.format)
       }
     }
-    for member in groups.resolveConflicts() { conflicts[member.input] += count(inputs, member) }
+    for member in groups.resolveConflicts() {
+      conflicts[member.inputIndex] += count(inputs, member)
+    }
     families = groups.ordered().map { group in
       MergedFamily(
         head: group.head,
         selections: group.members.map { member in
           SampleSelection(
-            member.part, of: inputs[member.input].exposition, suffixes: member.suffixes,
-            sourceLabel: inputs[member.input].label)
+            member.part, of: inputs[member.inputIndex].exposition, suffixes: member.suffixes,
+            sourceLabel: inputs[member.inputIndex].label)
         })
     }
   }
 }
 
-private func count(_ inputs: [MergeInput], _ member: FamilyMember) -> Int {
+private func count(_ inputs: [MergeInput], _ member: InputSamples) -> Int {
   SampleSelection(
-    member.part, of: inputs[member.input].exposition, suffixes: member.suffixes, sourceLabel: nil
+    member.part, of: inputs[member.inputIndex].exposition, suffixes: member.suffixes,
+    sourceLabel: nil
   ).sampleCount
 }

@@ -1,7 +1,8 @@
 package import Prometheus
 import Synchronization
 
-/// The `exporter_merger_source_*` metrics, which describe the scrapes of each source.
+/// The `exporter_merger_source_*` metrics, which describe the scrapes of each source (a Prometheus
+/// exporter whose metrics are merged).
 package final class SourceStatistics: Sendable {
   private struct Totals {
     var errors: [ScrapeFailure.Reason: Int] = [:]
@@ -86,9 +87,9 @@ private struct FamilyBuilder {
     family = MetricFamily(self.name, kind, help: help)
   }
 
-  mutating func add(_ source: String, _ value: Double, _ more: (String, String)? = nil) {
+  mutating func add(_ source: String, _ value: Double, _ extraLabel: (String, String)? = nil) {
     var labels = [MetricLabel(sanitizing: labelName, source)]
-    if let (name, value) = more { labels.append(MetricLabel(sanitizing: name, value)) }
+    if let (name, value) = extraLabel { labels.append(MetricLabel(sanitizing: name, value)) }
     family.samples.append(Sample(name, labels: labels, value: value))
   }
 }

@@ -2,7 +2,8 @@ package import ArgumentParser
 import Prometheus
 package import ServiceKit
 
-/// The merger's command-line options, except those for logging.
+/// The command-line options of exporter-merger, except those for logging. A source is a Prometheus
+/// exporter whose metrics it merges.
 package struct MergerOptions: ParsableArguments {
   @Option(help: "The port to serve /metrics and /healthz on; also MERGER_PORT (default: 8080).")
   package var port: String?

@@ -1,6 +1,6 @@
 import ServiceKit
 
-/// Reads the bearer token of a source.
+/// Reads the bearer token with which exporter-merger authenticates to an exporter.
 enum BearerToken {
   private static let maximumBytes = 64 * 1024
 

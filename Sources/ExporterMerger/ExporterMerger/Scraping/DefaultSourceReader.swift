@@ -8,7 +8,7 @@ import NIOPosix
 import Prometheus
 import ServiceKit
 
-/// Reads a source over HTTP or from a file, depending on its address.
+/// Fetches the metrics of a source (a Prometheus exporter to merge) over HTTP or from a file.
 ///
 /// Each request has a connection of its own, so a source that hangs delays no other.
 struct DefaultSourceReader: SourceReader {

@@ -2,7 +2,7 @@ import Glibc
 import Prometheus
 import ServiceKit
 
-/// Reads `file:` sources.
+/// Reads Prometheus metrics from a local file, for a scrape target (source) with a `file:` URL.
 enum FileSourceReader {
   static func read(
     _ path: String, _ request: SourceRequest

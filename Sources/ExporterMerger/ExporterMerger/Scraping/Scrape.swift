@@ -1,12 +1,12 @@
 import Core
 package import Prometheus
 
-/// The result of scraping one source once.
+/// The result of scraping one source (a Prometheus exporter to merge) once.
 package struct Scrape: Sendable {
   package let source: Source
   /// In seconds, including parsing.
   package let duration: Double
   package let result: Result<Exposition, ScrapeFailure>
-  /// Keeps the exposition's bytes charged to the budget.
+  /// Counts the response's bytes toward the memory limit that all scrapes share.
   let reservation: ByteBudget.Reservation
 }

@@ -1,4 +1,4 @@
-/// The reason why a source's metrics are missing from a response.
+/// The reason why an exporter's metrics are missing from the merged response.
 package struct ScrapeFailure: Error, Hashable, Sendable {
   /// The values of the `reason` label.
   package enum Reason: String, Hashable, Sendable, CaseIterable {
@@ -12,7 +12,7 @@ package struct ScrapeFailure: Error, Hashable, Sendable {
     case tooLarge = "too_large"
     /// The content encoding is unsupported, or the data is corrupt.
     case encoding
-    /// The body is not a valid exposition.
+    /// The body is not in a valid Prometheus exposition format.
     case syntax
     /// A metrics file or bearer token file cannot be read.
     case file

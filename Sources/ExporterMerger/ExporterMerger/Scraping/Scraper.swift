@@ -2,7 +2,7 @@ import Core
 import Prometheus
 import ServiceKit
 
-/// Reads and parses all sources concurrently.
+/// Fetches and parses the metrics of all sources (the Prometheus exporters to merge) concurrently.
 struct Scraper: Sendable {
   let sources: [Source]
   private let reader: any SourceReader

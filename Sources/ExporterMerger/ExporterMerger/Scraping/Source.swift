@@ -1,4 +1,4 @@
-/// An exporter whose metrics are merged.
+/// A scrape target: a Prometheus exporter whose metrics exporter-merger merges with others.
 package struct Source: Hashable, Sendable {
   package let address: SourceAddress
   /// Identifies the source uniquely in labels and logs.

@@ -1,7 +1,7 @@
 import Core
 import FoundationEssentials
 
-/// The location of one exporter's metrics.
+/// Where to fetch the metrics of a source: a Prometheus exporter that exporter-merger scrapes.
 package enum SourceAddress: Hashable, Sendable {
   /// An HTTP URL without user info and fragment. `authorization` is the secret header value derived
   /// from the user info.

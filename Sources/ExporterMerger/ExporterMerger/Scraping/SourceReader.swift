@@ -1,7 +1,7 @@
 import Core
 package import Prometheus
 
-/// The parameters for reading one source once.
+/// The parameters for scraping one source (a Prometheus exporter to merge) once.
 package struct SourceRequest: Sendable {
   /// The `Accept` header.
   package let accept: String
@@ -10,7 +10,7 @@ package struct SourceRequest: Sendable {
   let reservation: ByteBudget.Reservation
   let timeout: Duration
 
-  /// Charges bytes to the budget that all scrapes share. Call it before buffering them.
+  /// Counts bytes toward the memory limit that all scrapes share. Call it before buffering them.
   package func reserve(_ bytes: Int) throws(ScrapeFailure) {
     guard reservation.add(bytes) else {
       throw ScrapeFailure(

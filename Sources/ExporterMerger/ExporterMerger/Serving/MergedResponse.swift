@@ -2,16 +2,17 @@ import Gzip
 import NIOCore
 import Prometheus
 
-/// A response body that is encoded chunk by chunk, as the scraper reads it.
+/// The merged metrics of several exporters, encoded chunk by chunk as Prometheus reads them.
 actor MergedResponse {
   private let plan: MergePlan
   private var writer: FamilyWriter
   private let gzip: GzipWriter?
 
   private var familyIndex = 0
+  /// The current selection: a run of samples that one exporter contributes to the current family.
   private var selectionIndex = 0
   /// Where to resume within the current selection; `nil` at its start.
-  private var record: Int?
+  private var resumePosition: Int?
   private var hasBegunFamily = false
   private var isFinished = false
 
@@ -45,8 +46,8 @@ actor MergedResponse {
         hasBegunFamily = true
       }
       while selectionIndex < current.selections.count {
-        record = writer.append(current.selections[selectionIndex], from: record)
-        if record == nil { selectionIndex += 1 }
+        resumePosition = writer.append(current.selections[selectionIndex], from: resumePosition)
+        if resumePosition == nil { selectionIndex += 1 }
         if writer.isFull { return }
       }
       writer.end()

@@ -3,7 +3,7 @@ package import Logging
 package import Prometheus
 import ServiceKit
 
-/// Scrapes all sources and merges their metrics.
+/// Scrapes several Prometheus exporters (the sources) and merges their metrics into one response.
 package struct Merger: Sendable {
   private let scraper: Scraper
   private let statistics: SourceStatistics
@@ -47,10 +47,10 @@ package struct Merger: Sendable {
     let duplicates = markDuplicates(&inputs, from: firstSource)
     let plan = MergePlan(inputs, for: output)
     var hasNewCounts = false
-    for (number, source) in sources.enumerated() {
-      let conflicts = plan.conflicts[firstSource + number]
-      if conflicts == 0, duplicates[number] == 0 { continue }
-      statistics.record(conflicts: conflicts, duplicates: duplicates[number], of: source)
+    for (index, source) in sources.enumerated() {
+      let conflicts = plan.conflicts[firstSource + index]
+      if conflicts == 0, duplicates[index] == 0 { continue }
+      statistics.record(conflicts: conflicts, duplicates: duplicates[index], of: source)
       hasNewCounts = true
     }
     guard hasNewCounts, firstSource > 0, let ownMetrics = ownMetrics(scrapes) else { return plan }

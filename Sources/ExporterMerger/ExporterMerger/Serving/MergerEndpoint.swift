@@ -6,7 +6,8 @@ import NIOHTTP1
 import Prometheus
 import Synchronization
 
-/// Serves `GET /metrics` and `GET /healthz`.
+/// Serves `GET /healthz`, and `GET /metrics` with the merged metrics of all sources (the Prometheus
+/// exporters that exporter-merger scrapes).
 package final class MergerEndpoint: Sendable {
   /// Each scrape holds the bodies of all sources in memory.
   static let maximumConcurrentScrapes = 4
@@ -80,7 +81,7 @@ package final class MergerEndpoint: Sendable {
   }
 
   /// Writes each chunk while the next is encoded. The connection is closed at `end`, so that slow
-  /// readers cannot occupy all scrape slots.
+  /// readers cannot use up the limit on concurrent scrapes.
   private func write(
     _ response: MergedResponse, _ exchange: HTTPExchange, until end: ContinuousClock.Instant
   ) async throws {

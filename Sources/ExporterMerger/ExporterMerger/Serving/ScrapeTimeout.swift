@@ -1,4 +1,5 @@
-/// Derives timeouts from the configuration and from the scraper's own timeout.
+/// Derives exporter-merger's timeouts from its configuration and from the timeout of the scraper
+/// (Prometheus). A source is an exporter that the merger scrapes in turn.
 package struct ScrapeTimeout: Sendable {
   /// The request header that carries the scraper's timeout.
   package static let header = "X-Prometheus-Scrape-Timeout-Seconds"

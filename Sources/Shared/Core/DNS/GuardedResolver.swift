@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Resolves a host name and keeps only the addresses that the SSRF guard allows.
+/// Resolves a host name and keeps only public or explicitly allowed addresses, to prevent SSRF.
 ///
 /// Connect to the returned addresses, never to the name, to prevent DNS rebinding.
 package struct GuardedResolver: Sendable {
@@ -36,17 +36,17 @@ package struct GuardedResolver: Sendable {
   package func allowedAddresses(among addresses: [IPAddress]) throws -> [IPAddress] {
     // Block this host's own addresses even if they are public: they bypass its firewall.
     let rules = addressGuard.blocking(InterfaceAddresses.current(), as: "this host")
-    var refusal: AddressGuard.BlockedAddressError?
+    var blockedError: AddressGuard.BlockedAddressError?
     let reachable = addresses.filter { address in
       do throws(AddressGuard.BlockedAddressError) {
         try rules.check(address)
         return true
       } catch {
-        refusal = error
+        blockedError = error
         return false
       }
     }
     guard reachable.isEmpty else { return reachable }
-    throw refusal ?? NameResolutionError(reason: "the DNS response is empty") as any Error
+    throw blockedError ?? NameResolutionError(reason: "the DNS response is empty") as any Error
   }
 }

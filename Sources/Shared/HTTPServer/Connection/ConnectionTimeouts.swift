@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Decides when a client has taken too long.
+/// Decides when a client of the HTTP server has taken too long to send or to read.
 ///
 /// A connection has one periodic timer, and I/O only records timestamps. A request therefore never
 /// schedules or cancels a timer.
@@ -9,7 +9,8 @@ struct ConnectionTimeouts {
   enum Wait {
     /// Send the first byte of a request.
     case request(isFirst: Bool)
-    /// Complete a head. The first head is timed from the start of the connection.
+    /// Complete the request line and headers. The first request is timed from the connection's
+    /// start.
     case head(since: NIODeadline, isFirst: Bool)
     case body
     /// Read the response.

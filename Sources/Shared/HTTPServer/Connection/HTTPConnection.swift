@@ -2,7 +2,7 @@ import Logging
 import NIOCore
 import NIOHTTP1
 
-/// An accepted connection, which one task serves from start to end.
+/// A connection that the HTTP server has accepted, which one task serves from start to end.
 struct HTTPConnection: Sendable {
   let channel: any Channel
   private let handler: NIOLoopBound<HTTPConnectionHandler>

@@ -26,8 +26,12 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   var tlsContext: ChannelHandlerContext?
   private(set) var state: HTTPConnectionStateMachine
 
-  private let entry: ConnectionRegistry.Entry
+  /// Tells the server whether this connection is idle or stalled, and so may be closed to make
+  /// room.
+  private let registryEntry: ConnectionRegistry.Entry
+  /// Limits the size of the request line and headers, and records when they began.
   private let meter: HTTPHeadMeter
+  /// Called for each error response that is sent without calling the request handler.
   private let onRefusal: @Sendable (HTTPResponseStatus) -> Void
   private var context: ChannelHandlerContext?
   private var timeouts: ConnectionTimeouts
@@ -42,11 +46,11 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private var writeWaiter: CheckedContinuation<Void, any Error>?
 
   init(
-    _ channel: any Channel, limits: HTTPServerLimits, entry: ConnectionRegistry.Entry,
+    _ channel: any Channel, limits: HTTPServerLimits, registryEntry: ConnectionRegistry.Entry,
     meter: HTTPHeadMeter, onRefusal: @escaping @Sendable (HTTPResponseStatus) -> Void
   ) {
     self.channel = channel
-    self.entry = entry
+    self.registryEntry = registryEntry
     self.meter = meter
     self.onRefusal = onRefusal
     state = HTTPConnectionStateMachine(limits: limits)
@@ -104,7 +108,11 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
       state.quiesce()
       resumeReader()
     case let eviction as ConnectionRegistry.Eviction:
-      if entry.isEvictable(headStart: meter.start) { closeSocket() } else { eviction.decline() }
+      if registryEntry.isEvictable(headStart: meter.start) {
+        closeSocket()
+      } else {
+        eviction.decline()
+      }
     default: context.fireUserInboundEventTriggered(event)
     }
   }
@@ -155,8 +163,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     case .wait:
       let now = NIODeadline.now()
       timeouts.recordRead(at: now)
-      entry.markStalled(since: now)
-      defer { entry.clearStalled() }
+      registryEntry.markStalled(since: now)
+      defer { registryEntry.clearStalled() }
       return try await withCheckedThrowingContinuation { bodyWaiter = $0 }
     }
   }
@@ -180,7 +188,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private func perform(_ action: HTTPConnectionStateMachine.RequestAction) -> HTTPRequestHead? {
     switch action {
     case .handle(let head):
-      entry.markBusy()
+      registryEntry.markBusy()
       resumeInput()
       return head
     case .reject(let status, let includesBody): reject(status, includesBody: includesBody)
@@ -200,8 +208,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   /// An idle connection can be evicted, so it is idle only once the previous response is flushed.
   private func markIdleOnceFlushed() {
     guard requestWaiter != nil, !state.isClosed else { return }
-    if channel.bufferedBytes == 0 { return entry.markIdle(since: timeouts.lastActivity) }
-    entry.markStalled(since: timeouts.writeStalledSince)
+    if channel.bufferedBytes == 0 { return registryEntry.markIdle(since: timeouts.lastActivity) }
+    registryEntry.markStalled(since: timeouts.writeStalledSince)
     if isDraining { return }
     isDraining = true
     writeAndFlush(nil) { [self] in
@@ -284,14 +292,14 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private func waitUntilWritable() async throws {
     if channel.isWritable || state.isClosed { return }
     markWriteStalled()
-    defer { entry.clearStalled() }
+    defer { registryEntry.clearStalled() }
     try await withCheckedThrowingContinuation { writeWaiter = $0 }
   }
 
   private func markWriteStalled() {
     let now = NIODeadline.now()
     timeouts.recordWrite(at: now)
-    entry.markStalled(since: now)
+    registryEntry.markStalled(since: now)
   }
 
   private func writeAndFlush(_ bytes: ByteBuffer) {

@@ -1,7 +1,8 @@
 import NIOCore
 import NIOHTTP1
 
-/// The HTTP/1.1 protocol state of one server connection.
+/// The HTTP/1.1 protocol state of one server connection. The responder is the application's request
+/// handler.
 ///
 /// It performs no I/O and reads no timers: `HTTPConnectionHandler` reports events and carries out
 /// the returned actions.
@@ -76,7 +77,7 @@ struct HTTPConnectionStateMachine {
   var lingerStart: NIODeadline? { if case .lingering(let start) = output { start } else { nil } }
 
   /// Backpressure: `false` while the responder has enough buffered input.
-  var wantsInput: Bool { buffer.bodyBytes < limits.bufferedBytes && buffer.heads == 0 }
+  var wantsInput: Bool { buffer.bodyBytes < limits.bufferedBytes && buffer.headCount == 0 }
 
   // MARK: Channel events
 

@@ -1,7 +1,8 @@
 package import NIOCore
 package import NIOHTTP1
 
-/// One request and its response. Use it only in the responder's task, until the response ends.
+/// One request to the HTTP server and the means to respond to it. Use it only in the task of the
+/// request handler, until the response ends.
 package struct HTTPExchange {
   package let request: HTTPRequestHead
   private let connection: HTTPConnectionHandler

@@ -1,29 +1,30 @@
 import NIOCore
 import NIOHTTP1
 
-/// The request parts that have been parsed but not yet consumed by the connection's task.
+/// The request parts (head, body chunks, end) that the HTTP server has parsed on one connection,
+/// and that the task which responds has not consumed yet.
 struct RequestBuffer {
   /// Consecutive body chunks are coalesced up to this size.
   private static let coalescedBytes = 4096
 
   private var parts = CircularBuffer<HTTPServerRequestPart>(initialCapacity: 4)
-  private var ends = 0
-  private(set) var heads = 0
+  private var endCount = 0
+  private(set) var headCount = 0
   private(set) var bodyBytes = 0
 
   var isEmpty: Bool { parts.isEmpty }
-  var containsRequestEnd: Bool { ends > 0 }
+  var containsRequestEnd: Bool { endCount > 0 }
 
   mutating func append(_ part: HTTPServerRequestPart) {
     switch part {
     case .head:
-      heads += 1
+      headCount += 1
       parts.append(part)
     case .body(let chunk):
       bodyBytes += chunk.readableBytes
       parts.append(.body(coalescingWithLastChunk(chunk)))
     case .end:
-      ends += 1
+      endCount += 1
       parts.append(.end(nil))
     }
   }
@@ -31,9 +32,9 @@ struct RequestBuffer {
   mutating func popFirst() -> HTTPServerRequestPart? {
     let part = parts.popFirst()
     switch part {
-    case .head: heads -= 1
+    case .head: headCount -= 1
     case .body(let chunk): bodyBytes -= chunk.readableBytes
-    case .end: ends -= 1
+    case .end: endCount -= 1
     case nil: break
     }
     return part
@@ -41,7 +42,7 @@ struct RequestBuffer {
 
   mutating func removeAll() {
     parts.removeAll()
-    (heads, bodyBytes, ends) = (0, 0, 0)
+    (headCount, bodyBytes, endCount) = (0, 0, 0)
   }
 
   /// Removes the last chunk and joins it with `chunk`, if both are small. Otherwise a client that

@@ -8,6 +8,6 @@ package enum HTTPServerError: Error, Sendable, Hashable {
   case malformed
   /// The client sent nothing for too long.
   case timedOut
-  /// The response body is longer or shorter than declared. This is a bug in the responder.
+  /// The response body is longer or shorter than declared. This is a bug in the request handler.
   case lengthMismatch
 }

@@ -1,7 +1,8 @@
 import NIOCore
 import Synchronization
 
-/// Tracks a server's open connections, enforces their limit and shuts them down.
+/// Tracks an HTTP server's open connections and shuts them down. At the connection limit it evicts
+/// (closes) idle or stalled connections to make room for new ones.
 final class ConnectionRegistry: Sendable {
   /// One connection's activity. Its event loop writes it, and any thread may read it.
   final class Entry: Sendable {
@@ -35,7 +36,7 @@ final class ConnectionRegistry: Sendable {
 
     /// Whether the connection is idle, or its client has stalled for the eviction time.
     ///
-    /// - Parameter headStart: When the first byte of an incomplete head arrived.
+    /// - Parameter headStart: When the first byte of an incomplete request head arrived.
     func isEvictable(headStart: NIODeadline?) -> Bool {
       let cutoff = NIODeadline.now() - evictionTime
       if let headStart { return headStart <= cutoff }

@@ -97,7 +97,7 @@ package struct HTTPServer: Service {
 
   /// Registers the connection before it has a task, because during shutdown it may never get one.
   private func configure(_ channel: any Channel) throws -> HTTPConnection {
-    guard let entry = connections.add(channel) else {
+    guard let registryEntry = connections.add(channel) else {
       channel.close(promise: nil)
       throw ChannelError.ioOnClosedChannel
     }
@@ -111,7 +111,7 @@ package struct HTTPServer: Service {
     decoding.maxHeaderListSize = limits.headBytes
     let meter = HTTPHeadMeter(limit: limits.headBytes + HTTPServerLimits.readBytes)
     let handler = HTTPConnectionHandler(
-      channel, limits: limits, entry: entry, meter: meter, onRefusal: onRefusal)
+      channel, limits: limits, registryEntry: registryEntry, meter: meter, onRefusal: onRefusal)
     let pipeline = channel.pipeline.syncOperations
     if let tlsHandler = tls?() {
       try pipeline.addHandler(tlsHandler)

@@ -9,8 +9,9 @@ package struct HTTPServerLimits: Sendable {
   package var evictionTime: TimeAmount = .seconds(10)
   /// The maximum size of the request line and headers.
   package var headBytes = 64 * 1024
-  /// The time to complete a head, from the start of the connection or from the first byte of a
-  /// later request. A new, silent connection is closed after this or ``idleTimeout``.
+  /// The time to send the request line and headers, from the start of the connection or from the
+  /// first byte of a later request. A new, silent connection is closed after this or
+  /// ``idleTimeout``.
   package var headTimeout: TimeAmount = .seconds(30)
   /// The time between two requests, and the time that a body or response may make no progress. A
   /// slow client that does make progress is not disconnected.

@@ -3,7 +3,7 @@ import Synchronization
 
 /// A bound, listening socket that no server accepts from yet.
 ///
-/// It is closed on deallocation, unless ``take()`` has transferred the descriptor.
+/// It is closed on deallocation, unless ``takeDescriptor()`` has transferred the descriptor.
 package final class ListenSocket: Sendable {
   /// The bound address, with port 0 replaced by the port that the kernel chose.
   package let address: ListenAddress

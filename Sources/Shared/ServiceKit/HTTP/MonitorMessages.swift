@@ -1,6 +1,6 @@
 package import NIOHTTP1
 
-/// A request to a ``MonitorServer``. Its body is discarded.
+/// A request to a ``MonitorServer``, which serves health probes and metrics. Its body is discarded.
 package struct MonitorRequest: Sendable {
   package let method: HTTPMethod
 

@@ -1,7 +1,8 @@
 import NIOHTTP1
 package import Prometheus
 
-/// Routes the GET and HEAD requests of a ``MonitorServer`` by path. Other methods get 405.
+/// Routes the GET and HEAD requests of a ``MonitorServer``, which serves health probes and metrics,
+/// by path. Other methods get 405.
 package struct MonitorRoutes: Sendable {
   /// Returns the response, or `nil` for 404.
   package typealias Handler = @Sendable (MonitorRequest) async -> MonitorResponse?

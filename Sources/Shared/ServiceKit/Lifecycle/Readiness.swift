@@ -33,8 +33,8 @@ package final class Readiness: Sendable {
 
   /// Returns the `process_ready` gauge.
   ///
-  /// - Parameter timeout: A slower check counts as not ready. A store that hangs must not fail the
-  ///   scrape, which is most needed then.
+  /// - Parameter timeout: A slower check counts as not ready. A dependency that hangs must not fail
+  ///   the scrape, which is most needed then.
   func metricFamily(timeout: Duration = .seconds(2)) async -> MetricFamily {
     let health = try? await withDeadline(.now + timeout) { await self.health() }
     let name = MetricName(sanitizing: "process_ready")

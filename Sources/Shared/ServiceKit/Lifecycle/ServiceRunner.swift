@@ -88,16 +88,18 @@ package struct ServiceRunner: Sendable {
     let group = ServiceGroup(
       configuration: configuration(outcome) { continuation.yield(.serviceEnded) })
     // Trap signals before any service starts, so that an early one is not lost.
-    let caught = await UnixSignalsSequence(trapping: signals)
+    let caughtSignals = await UnixSignalsSequence(trapping: signals)
     await withGracefulShutdownHandler {
       await withTaskGroup(of: Void.self) { tasks in
-        tasks.addTask { for await signal in caught { continuation.yield(.stop("\(signal)")) } }
-        let (overrun, cancelServices) = AsyncStream.makeStream(of: Void.self)
+        tasks.addTask {
+          for await signal in caughtSignals { continuation.yield(.stop("\(signal)")) }
+        }
+        let (gracePeriodExpiry, cancelServices) = AsyncStream.makeStream(of: Void.self)
         tasks.addTask { await supervise(events, group, outcome) { cancelServices.finish() } }
         await withTaskGroup(of: Void.self) { running in
           // `SupervisedService` has already recorded any error.
           running.addTask { try? await group.run() }
-          running.addTask { for await _ in overrun {} }
+          running.addTask { for await _ in gracePeriodExpiry {} }
           await running.next()
           running.cancelAll()
         }

@@ -57,6 +57,7 @@ struct LogLine {
     }
   }
 
+  /// Writes a key and its value, if the key fits. JSON escaping expands a byte to at most 6.
   private mutating func member(_ key: String, _ value: Logger.Metadata.Value, depth: Int) {
     guard key.utf8.count * 6 + 8 <= budget else {
       isTruncated = true

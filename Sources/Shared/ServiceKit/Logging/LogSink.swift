@@ -14,7 +14,7 @@ package struct LogSink: Sendable {
   /// free for the results of commands such as `status`.
   package static let standardError = LogSink(NonBlockingLineWriter(STDERR_FILENO))
 
-  init(_ descriptor: NonBlockingLineWriter) { output = { descriptor.write($0) } }
+  init(_ writer: NonBlockingLineWriter) { output = { writer.write($0) } }
 
   func write(_ line: [UInt8]) { output(line) }
 }

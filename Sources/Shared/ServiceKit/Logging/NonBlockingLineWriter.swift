@@ -1,11 +1,12 @@
 import Glibc
 import Synchronization
 
-/// Writes JSON lines to a file descriptor without blocking on a stalled reader.
+/// Writes JSON log lines to a file descriptor without blocking on a stalled reader.
 ///
-/// Logging happens on event loops and just before fencing, so it must not wait. A line that finds
-/// the pipe full is dropped, and the next one written reports the count (`"lines_dropped":3`). Only
-/// a line longer than 4096 bytes can be written in part; its rest is dropped after `timeout`.
+/// Logging must not wait: it happens on event loops, and just before a Pod that lost its lock is
+/// stopped. A line that finds the pipe full is dropped, and the next one written reports the count
+/// (`"lines_dropped":3`). Only a line longer than 4096 bytes can be written in part; its rest is
+/// dropped after `timeout`.
 ///
 /// `O_NONBLOCK` is not used because it would affect other processes that share the open file. A
 /// pipe that polls writable accepts `PIPE_BUF` bytes without blocking (pipe(7)), unless another

@@ -2,8 +2,8 @@ package import Prometheus
 
 /// The `hippocampus_build_info` metric, which identifies the program for PromQL joins.
 ///
-/// Programs share metric names: both hooks have `admissions_total`. A label on every series would
-/// be wasteful and could clash with target labels
+/// Programs share metric names: both admission webhooks have `admissions_total`. A label on
+/// every series would be wasteful and could clash with target labels
 /// (https://prometheus.io/docs/instrumenting/writing_exporters/#target-labels-not-static-scraped-labels).
 package enum BuildInfo {
   /// Returns the metric. `component` names the program or its role.

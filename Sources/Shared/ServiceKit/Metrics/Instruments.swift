@@ -1,7 +1,7 @@
 import CoreMetrics
 import Synchronization
 
-/// The storage of one time series.
+/// The storage of one Prometheus time series, which swift-metrics handles write to.
 protocol MetricInstrument: AnyObject, Sendable {
   /// The current value of a counter or gauge.
   var value: Double { get }

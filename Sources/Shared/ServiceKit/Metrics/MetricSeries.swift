@@ -1,6 +1,6 @@
 import Prometheus
 
-/// All series of one metric in the registry.
+/// All time series of one Prometheus metric. Each keeps its value in an instrument.
 struct MetricSeries {
   let kind: MetricFamily.Kind
 

@@ -12,7 +12,7 @@ import Synchronization
 /// another type gets a handle that is not exposed, and is counted in
 /// `metrics_conflicts_total{metric}`.
 package final class PrometheusRegistry: Sendable {
-  /// Bounds in seconds that suit requests and store operations: 0.5 ms to 10 s.
+  /// Bounds in seconds that suit requests and database calls: 0.5 ms to 10 s.
   package static let defaultBuckets: [Double] = [
     0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
   ]
@@ -86,7 +86,7 @@ package final class PrometheusRegistry: Sendable {
     let labels = Self.labels(dimensions, isHistogram: kind == .histogram)
     return state.withLock { state in
       let bounds = state.descriptions[name]?.buckets ?? Self.defaultBuckets
-      if let known = state.metrics[name]?.kind, known != kind {
+      if let existingKind = state.metrics[name]?.kind, existingKind != kind {
         Self.count(name, in: Self.conflicts, &state)
         return make(bounds)
       }

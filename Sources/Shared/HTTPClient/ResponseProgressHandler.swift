@@ -1,23 +1,25 @@
 import NIOCore
 
-/// Records whether any response bytes arrived, and whether the server closed the connection
-/// cleanly.
+/// Tells an HTTP client connection whether the response has begun to arrive, and whether the server
+/// closed cleanly. The first rules out a retry; the second shows that a body without a length is
+/// complete.
 ///
 /// A clean close is a TCP FIN, or with TLS a `close_notify` alert (RFC 8446, section 6.1). A
 /// connection that is reset or truncated on the way has neither.
-final class InputObserver: ChannelInboundHandler {
+final class ResponseProgressHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
 
+  /// The handler next to the socket, which measures how much of the request reached the server.
   private let socket: SocketProgressHandler
-  /// Whether bytes have arrived since this was last reset.
-  var hasReceived = false
-  private(set) var hasEnded = false
+  /// Whether response bytes have arrived. The connection resets it for each request.
+  var hasReceivedBytes = false
+  private(set) var wasClosedCleanly = false
 
   init(_ socket: SocketProgressHandler) { self.socket = socket }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    hasReceived = true
+    hasReceivedBytes = true
     context.fireChannelRead(data)
   }
 
@@ -25,7 +27,7 @@ final class InputObserver: ChannelInboundHandler {
     guard case ChannelEvent.inputClosed = event else {
       return context.fireUserInboundEventTriggered(event)
     }
-    hasEnded = true
+    wasClosedCleanly = true
     socket.recordPeerClose()
     // A half-closed connection is of no further use.
     context.close(promise: nil)
