@@ -1,7 +1,7 @@
 package import NIOCore
 package import ServiceLifecycle
 
-/// A key-value store with atomic writes and consistent reads.
+/// The storage backend of http-kvs (S3, files or memory), with atomic writes and consistent reads.
 ///
 /// Values are streamed in both directions, with only a few buffers in memory. Every wait for the
 /// disk or the network has a timeout, but a transfer may take any time while it makes progress. If

@@ -1,6 +1,6 @@
 import ServiceLifecycle
 
-/// The part of another store whose keys begin with a prefix, presented without that prefix.
+/// Wraps a storage backend and adds a prefix to every key, as for `--store s3://bucket/prefix`.
 package struct PrefixedObjectStore: ObjectStore {
   private let base: any ObjectStore
   private let prefix: String

@@ -11,6 +11,7 @@ struct Program {
   static func main() async { await CommandLineProgram.main(HTTPKVS.self) }
 }
 
+/// The `http-kvs` command: reads the options, opens the storage backend and runs the server.
 struct HTTPKVS: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "http-kvs",

@@ -1,11 +1,15 @@
-/// Resolves the escapes of a JSON string that has already been validated.
+/// Decodes the backslash escapes of a JSON string (RFC 8259, section 7).
 enum JSONEscapes {
-  static func resolve(_ contents: ArraySlice<UInt8>) -> String {
+  /// Returns the text that a JSON string stands for. An unpaired surrogate becomes U+FFFD.
+  ///
+  /// - Parameter stringContents: The bytes between the quotes, which the parser has already
+  ///   validated.
+  static func unescape(_ stringContents: ArraySlice<UInt8>) -> String {
     var output: [UInt8] = []
-    output.reserveCapacity(contents.count)
-    var rest = contents
-    while let byte = rest.popFirst() {
-      guard byte == UInt8(ascii: "\\"), let escape = rest.popFirst() else {
+    output.reserveCapacity(stringContents.count)
+    var remaining = stringContents
+    while let byte = remaining.popFirst() {
+      guard byte == UInt8(ascii: "\\"), let escape = remaining.popFirst() else {
         output.append(byte)
         continue
       }
@@ -15,7 +19,7 @@ enum JSONEscapes {
       case UInt8(ascii: "n"): output.append(0x0A)
       case UInt8(ascii: "r"): output.append(0x0D)
       case UInt8(ascii: "t"): output.append(0x09)
-      case UInt8(ascii: "u"): output.append(contentsOf: String(scalar(&rest)).utf8)
+      case UInt8(ascii: "u"): output.append(contentsOf: String(readScalar(&remaining)).utf8)
       default: output.append(escape)
       }
     }
@@ -23,23 +27,25 @@ enum JSONEscapes {
   }
 
   /// Reads the digits after `\u`, and the second half of a surrogate pair.
-  private static func scalar(_ rest: inout ArraySlice<UInt8>) -> Unicode.Scalar {
+  private static func readScalar(_ remaining: inout ArraySlice<UInt8>) -> Unicode.Scalar {
     let replacement: Unicode.Scalar = "\u{FFFD}"
-    let unit = codeUnit(&rest)
+    let unit = readCodeUnit(&remaining)
     if let scalar = Unicode.Scalar(unit) { return scalar }
-    guard UTF16.isLeadSurrogate(unit), rest.starts(with: [UInt8(ascii: "\\"), UInt8(ascii: "u")])
+    guard UTF16.isLeadSurrogate(unit),
+      remaining.starts(with: [UInt8(ascii: "\\"), UInt8(ascii: "u")])
     else { return replacement }
-    var ahead = rest.dropFirst(2)
-    let trail = codeUnit(&ahead)
-    guard UTF16.isTrailSurrogate(trail) else { return replacement }
-    rest = ahead
-    let value = 0x10000 + (UInt32(unit - 0xD800) << 10) + UInt32(trail - 0xDC00)
+    var lookahead = remaining.dropFirst(2)
+    let trailSurrogate = readCodeUnit(&lookahead)
+    guard UTF16.isTrailSurrogate(trailSurrogate) else { return replacement }
+    remaining = lookahead
+    let value = 0x10000 + (UInt32(unit - 0xD800) << 10) + UInt32(trailSurrogate - 0xDC00)
     return Unicode.Scalar(value) ?? replacement
   }
 
-  private static func codeUnit(_ rest: inout ArraySlice<UInt8>) -> UInt16 {
-    let digits = rest.prefix(4)
-    rest = rest.dropFirst(4)
+  /// Reads four hexadecimal digits as a UTF-16 code unit.
+  private static func readCodeUnit(_ remaining: inout ArraySlice<UInt8>) -> UInt16 {
+    let digits = remaining.prefix(4)
+    remaining = remaining.dropFirst(4)
     return digits.reduce(0) { $0 << 4 | UInt16(Character(Unicode.Scalar($1)).hexDigitValue ?? 0) }
   }
 }

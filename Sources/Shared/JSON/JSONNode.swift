@@ -1,4 +1,6 @@
 /// A value in a ``JSONDocument``. An accessor for a different JSON type returns nil.
+///
+/// It is an index into the document's tape: a flat array with the byte range of each key and value.
 package struct JSONNode: Sendable {
   let storage: JSONStorage
   let index: Int
@@ -19,12 +21,12 @@ package struct JSONNode: Sendable {
   /// The byte offset of the value in the input, for error messages.
   package var offset: Int { Int(entry.start) }
 
-  /// The string with its escapes resolved; a lone surrogate becomes U+FFFD, as in Go.
+  /// The string with its escapes decoded; a lone surrogate becomes U+FFFD, as in Go.
   package var string: String? {
     guard entry.kind == .string else { return nil }
     let contents = rawBytes.dropFirst().dropLast()
     return entry.isEscaped
-      ? JSONEscapes.resolve(contents) : String(decoding: contents, as: UTF8.self)
+      ? JSONEscapes.unescape(contents) : String(decoding: contents, as: UTF8.self)
   }
 
   package var bool: Bool? {

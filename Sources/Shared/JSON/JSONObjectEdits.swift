@@ -36,7 +36,8 @@ package struct JSONObjectEdits: Sendable {
     }
   }
 
-  /// Returns the bytes of the edited object.
+  /// Returns the bytes of the edited object. It finds members through the document's `tape`, which
+  /// holds the byte range of each key and value.
   ///
   /// - Throws: ``JSONError/Kind/duplicateKey(_:)`` if a changed member occurs twice.
   package func applied() throws(JSONError) -> [UInt8] {

@@ -1,4 +1,5 @@
-/// Validates a JSON text and records its tape in one pass.
+/// Validates a JSON text and, in the same pass, records its tape: a flat array with the byte range
+/// of each key and value, as in simdjson.
 ///
 /// It uses an explicit stack instead of recursion, so deep nesting cannot overflow the call stack.
 struct JSONScanner {

@@ -1,4 +1,5 @@
-/// Eight bytes of a JSON string, tested at once. This speeds up long prompts and base64 images.
+/// Eight bytes of a JSON string in one 64-bit word, so that the parser can test them at once. This
+/// speeds up long strings, such as LLM prompts and base64 images.
 ///
 /// The tests are "Determine if a word has a zero byte" and "... a byte less than n" from Sean Eron
 /// Anderson's "Bit Twiddling Hacks". A false match can only follow a true one.

@@ -1,4 +1,4 @@
-/// A metric with its type, help text and samples.
+/// A Prometheus metric that this process exports, with its type, help text and samples.
 package struct MetricFamily: Hashable, Sendable {
   package enum Kind: String, Hashable, Sendable, CaseIterable {
     case counter, gauge, histogram, summary, untyped
@@ -39,7 +39,7 @@ package struct MetricFamily: Hashable, Sendable {
   }
 }
 
-/// One line of an exposition: a series and its value.
+/// One line of a `/metrics` response: a series and its value.
 package struct Sample: Hashable, Sendable {
   /// The family's name, with a suffix such as `_bucket` where one applies.
   package var name: MetricName

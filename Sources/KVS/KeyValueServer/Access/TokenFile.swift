@@ -3,7 +3,8 @@ import Metrics
 package import ServiceKit
 import ServiceLifecycle
 
-/// The tokens file. It is reloaded when it changes, and when a client presents an unknown token.
+/// The `--tokens-file`, which maps access tokens to grants (permissions on key prefixes). It is
+/// reloaded when it changes, and when a client presents an unknown token.
 package final class TokenFile: Service, CustomStringConvertible {
   private let file: ReloadingFile<TokenTable>
 

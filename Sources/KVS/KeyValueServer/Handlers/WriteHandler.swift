@@ -3,7 +3,7 @@ import NIOCore
 import NIOHTTP1
 import ObjectStore
 
-/// Serves `PUT`, `POST` and `DELETE` of a key.
+/// Serves `PUT`, `POST` and `DELETE` of a key, respecting OpenTofu and Terraform state locks.
 struct WriteHandler {
   let store: any ObjectStore
   let access: AccessControl
@@ -71,7 +71,7 @@ struct WriteHandler {
   }
 
   /// Fails a request with `Expect: 100-continue` before the client uploads the body. The
-  /// store checks the condition again when it commits the value.
+  /// storage backend checks the condition again when it commits the value.
   private func checkConditionBeforeBody(_ key: ObjectKey, _ condition: WriteCondition) async throws
   {
     if case .none = condition { return }

@@ -1,6 +1,7 @@
 import ObjectStore
 
-/// Lists the keys of a store without the records of ``StateLocks``.
+/// Lists the keys in the storage backend for clients. It hides lock records: the internal objects
+/// in which ``StateLocks`` keeps OpenTofu and Terraform locks.
 struct KeyListing {
   /// Sorts after every lock record.
   private static let endOfRecords = StateLocks.directory + "/~"

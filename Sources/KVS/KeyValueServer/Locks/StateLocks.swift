@@ -3,15 +3,17 @@ import NIOCore
 import NIOHTTP1
 import ObjectStore
 
-/// Exclusive locks on keys, kept in the store so that all replicas share them.
+/// The state locks of OpenTofu and Terraform: exclusive locks on keys. Each is kept as two small
+/// objects ("records") in the storage backend, so that all replicas share them.
 ///
 /// | record | content |
 /// | --- | --- |
 /// | `.kvslocks/key-<SHA-256 of the key>` | the holder's ``LockInfo``, or a marker if released |
 /// | `.kvslocks/id-<SHA-256 of the lock ID>` | the locked key, while the lock is held |
 ///
-/// A lock is acquired and released only by conditional writes, because some stores ignore the condition of a
-/// delete. The second record serves clients whose lock address is not their state address.
+/// A lock is acquired and released only by conditional writes, because some backends ignore the
+/// condition of a delete. The second record serves clients whose `lock_address` is not the URL of
+/// their state.
 struct StateLocks: Sendable {
   /// The first segment of the records' keys. Clients cannot use keys that begin with it.
   static let directory = ".kvslocks"
@@ -127,7 +129,9 @@ struct StateLocks: Sendable {
         throw ObjectStoreError(.corrupt, "\(name) is too large for a lock record")
       }
       var bytes: [UInt8] = []
-      while let part = try await content.next() { bytes.append(contentsOf: part.readableBytesView) }
+      while let chunk = try await content.next() {
+        bytes.append(contentsOf: chunk.readableBytesView)
+      }
       return Record(bytes: bytes, etag: info.etag)
     }
   }

@@ -24,7 +24,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   /// The size limit of a directory, in bytes.
   var maximumBytes: Int?
 
-  /// The size limit, from which lock records are exempt.
+  /// The size limit, from which OpenTofu and Terraform state locks are exempt.
   var sizeLimit: SizeLimit? {
     maximumBytes.map { bytes in
       SizeLimit(bytes: bytes, exemptDirectory: StateLocks.directory) { Self.evictions.increment() }

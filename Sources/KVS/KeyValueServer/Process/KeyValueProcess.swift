@@ -8,12 +8,13 @@ package import ObjectStore
 package import ServiceKit
 import ServiceLifecycle
 
-/// Runs all services of http-kvs: the store, the HTTP server, and the metrics and health endpoints.
+/// Runs all services of http-kvs: the storage backend, the HTTP server, and the metrics and health
+/// endpoints.
 package struct KeyValueProcess: Sendable {
   /// The bound address. A configured port 0 is replaced by the port that the kernel chose.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
-  private let parts: [ServiceRunner.Entry]
+  private let services: [ServiceRunner.Entry]
   private let readiness: Readiness
   private let configuration: KeyValueConfiguration
   private let logger: Logger
@@ -58,11 +59,11 @@ package struct KeyValueProcess: Sendable {
           try await service.respond(to: exchange).map { Int($0.code) }
         }
       })
-    var parts = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
-    parts.append(.init(store, name: "store"))
-    if let tokens { parts.append(.init(tokens)) }
-    parts += [.init(monitor), .init(server, name: "server")]
-    self.parts = parts
+    var services = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
+    services.append(.init(store, name: "store"))
+    if let tokens { services.append(.init(tokens)) }
+    services += [.init(monitor), .init(server, name: "server")]
+    self.services = services
     address = socket.address
     monitorAddress = monitor.address
     self.readiness = readiness
@@ -80,7 +81,7 @@ package struct KeyValueProcess: Sendable {
       ])
     defer { if case .unix(let path) = address { unlink(path) } }
     try await ServiceRunner(
-      parts, readiness: readiness, lameDuck: configuration.lameDuck,
+      services, readiness: readiness, lameDuck: configuration.lameDuck,
       grace: configuration.gracePeriod, logger: logger
     ).run()
   }

@@ -3,7 +3,7 @@ import ObjectStore
 import ServiceKit
 import Synchronization
 
-/// The readiness check of the store.
+/// The readiness check of the store: the storage backend (S3, files or memory).
 ///
 /// The readiness endpoint is unauthenticated, so it reports only the kind of error. The full
 /// message is logged once per change, because an unready Pod gets no requests that would log it.

@@ -53,7 +53,8 @@ struct ErrorResponse: Error, Sendable, Hashable {
     return response
   }
 
-  /// Maps a store error to a response. Server names, paths and accounts go only to the log.
+  /// Maps a storage backend error to a response. Server names, paths and accounts go only to the
+  /// log.
   init(_ error: ObjectStoreError, maximumValueBytes: Int) {
     self =
       switch error.kind {

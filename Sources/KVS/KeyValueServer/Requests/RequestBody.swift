@@ -4,7 +4,7 @@ import HTTPServer
 import NIOCore
 import ObjectStore
 
-/// A request body as the source of a write, with lookahead.
+/// Streams a request body to the storage backend (the store), with lookahead.
 final class RequestBody: ObjectSource {
   private let exchange: HTTPExchange
   /// The chunks that ``peek(_:)`` has read and ``next()`` has not yet returned.
@@ -25,12 +25,12 @@ final class RequestBody: ObjectSource {
   func peek(_ count: Int) async throws -> [UInt8] {
     var bytes: [UInt8] = []
     while bytes.count < count {
-      guard let part = try await receive() else {
+      guard let chunk = try await receive() else {
         isAtEnd = true
         break
       }
-      bytes.append(contentsOf: part.readableBytesView.prefix(count - bytes.count))
-      peeked.append(part)
+      bytes.append(contentsOf: chunk.readableBytesView.prefix(count - bytes.count))
+      peeked.append(chunk)
     }
     return bytes
   }

@@ -27,13 +27,13 @@ struct RequestHeaders: Hashable {
     for (name, value) in headers {
       guard let header = Self.header(named: name) else { continue }
       let path = header.path
-      guard let known = self[keyPath: path] else {
+      guard let earlierValue = self[keyPath: path] else {
         self[keyPath: path] = value
         continue
       }
       // Duplicates are ambiguous: a proxy may have used a different one than this server would.
       guard header.isList else { throw .badRequest("the header \(name) appears more than once") }
-      self[keyPath: path] = "\(known), \(value)"
+      self[keyPath: path] = "\(earlierValue), \(value)"
     }
   }
 
@@ -45,7 +45,7 @@ struct RequestHeaders: Hashable {
   }
 
   /// Indexed by the length of the name, which rules out most other headers without a comparison.
-  private static let knownByLength: [[Header]] = {
+  private static let headersByNameLength: [[Header]] = {
     let all = [
       Header(name: "accept", path: \.accept, isList: true),
       Header(name: "authorization", path: \.authorization),
@@ -70,8 +70,8 @@ struct RequestHeaders: Hashable {
 
   private static func header(named name: String) -> Header? {
     let length = name.utf8.count
-    guard length < knownByLength.count else { return nil }
-    return knownByLength[length].first { $0.name.equalsIgnoringCase(name) }
+    guard length < headersByNameLength.count else { return nil }
+    return headersByNameLength[length].first { $0.name.equalsIgnoringCase(name) }
   }
 
   /// Returns the preconditions and the range of a `GET` or `HEAD`.
@@ -101,7 +101,7 @@ struct RequestHeaders: Hashable {
     return request
   }
 
-  /// Returns the precondition of a write or delete. One that stores cannot check is rejected,
+  /// Returns the precondition of a write or delete. One that the backends cannot check is rejected,
   /// because ignoring it could overwrite another client's value.
   func writeCondition() throws(ErrorResponse) -> WriteCondition {
     guard ifUnmodifiedSince == nil else {

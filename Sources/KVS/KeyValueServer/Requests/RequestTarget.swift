@@ -43,8 +43,8 @@ enum RequestTarget: Hashable {
     }
   }
 
-  /// Returns the `ID` parameter of a request target: the lock that the client holds. Other
-  /// parameters of a key are ignored.
+  /// Returns the `ID` parameter of a request target: the OpenTofu or Terraform state lock that the
+  /// client holds. Other parameters of a key are ignored.
   static func lockID(in target: String) throws(ErrorResponse) -> String? {
     let query = target.utf8.drop { $0 != UInt8(ascii: "?") }.dropFirst()
     let pairs = query.split(separator: UInt8(ascii: "&")).filter { $0.starts(with: "ID=".utf8) }

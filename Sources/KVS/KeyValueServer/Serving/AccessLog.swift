@@ -4,7 +4,8 @@ import NIOHTTP1
 import ObjectStore
 import ServiceKit
 
-/// Logs store errors and, optionally, every request. It never logs values, tokens or headers.
+/// Logs storage backend errors and, optionally, every request. Never logs values, tokens or
+/// headers.
 struct AccessLog: Sendable {
   let logger: Logger
   /// Whether requests are logged at info level instead of debug level.

@@ -39,7 +39,7 @@ struct KeyValueMetrics: Sendable {
     self.storeErrors = storeErrors
   }
 
-  /// The kinds that are failures of the store, unlike a failed precondition, for example.
+  /// The kinds that are failures of the storage backend, unlike a failed precondition, for example.
   private static let kinds: [ObjectStoreError.Kind] = [
     .full, .denied, .unavailable, .busy, .corrupt, .cancelled,
   ]

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Reads the source of a write, and enforces the declared length or the maximum length.
+/// Reads a write's source (the streamed request body), and enforces its declared or maximum length.
 ///
 /// Only the writing task may use it.
 package struct LengthCheckedSource {
@@ -8,7 +8,7 @@ package struct LengthCheckedSource {
   private let request: WriteRequest
   private var rest = ByteBuffer()
   private var received = 0
-  private var hasEnded = false
+  private var isAtEnd = false
 
   package init(_ source: any ObjectSource, _ request: WriteRequest) {
     self.source = source
@@ -30,7 +30,7 @@ package struct LengthCheckedSource {
         rest = next
       }
       let count = min(rest.readableBytes, size - buffer.readableBytes)
-      if var part = rest.readSlice(length: count) { buffer.writeBuffer(&part) }
+      if var slice = rest.readSlice(length: count) { buffer.writeBuffer(&slice) }
     }
     if rest.readableBytes == 0 { rest = ByteBuffer() }
     return true
@@ -47,7 +47,7 @@ package struct LengthCheckedSource {
   }
 
   private mutating func nextChunk() async throws(ObjectStoreError) -> ByteBuffer? {
-    if hasEnded { return nil }
+    if isAtEnd { return nil }
     if Task.isCancelled { throw .cancelled }
     let buffer: ByteBuffer?
     do {
@@ -58,7 +58,7 @@ package struct LengthCheckedSource {
         .sourceFailed, "the body was interrupted after \(received) bytes", cause: error)
     }
     guard let buffer else {
-      hasEnded = true
+      isAtEnd = true
       if let length = request.length, length != received {
         throw ObjectStoreError(.sourceFailed, "the body ended after \(received) of \(length) bytes")
       }

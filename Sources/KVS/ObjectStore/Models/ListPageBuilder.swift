@@ -1,4 +1,5 @@
-/// Builds a page from keys in byte order: it groups them by the delimiter and applies the limit.
+/// Builds one page of a key listing from keys in byte order. As in S3, keys that are equal through
+/// the delimiter are grouped into one common prefix.
 package struct ListPageBuilder {
   private let prefix: [UInt8]
   private let delimiter: [UInt8]

@@ -1,4 +1,4 @@
-/// The parameters of one page of a listing.
+/// The parameters of a request for one page of keys.
 package struct ListRequest: Sendable, Hashable {
   /// The maximum number of entries in a page.
   package static let maximumLimit = 1000

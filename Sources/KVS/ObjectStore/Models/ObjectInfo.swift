@@ -1,4 +1,4 @@
-/// The metadata of a value.
+/// The metadata of a value in the key-value store.
 package struct ObjectInfo: Sendable, Hashable {
   /// In bytes.
   package var size: Int

@@ -1,16 +1,16 @@
-/// An error of a store operation.
+/// An error of the store: the storage backend of http-kvs (S3, files or memory).
 package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     /// The condition of a write does not hold. Nothing was changed.
     case conditionFailed
-    /// The source of a write threw, or did not have the declared length. Nothing was changed.
+    /// Reading the body of a write threw, or did not have the declared length. Nothing was changed.
     case sourceFailed
     /// The value exceeds a size limit. Nothing was changed.
     case tooLarge
     /// The store cannot hold this key. Nothing was changed. The message is meant for the client.
     case invalidKey
-    /// The store cannot hold this key together with an existing one. Nothing was changed. The message
-    /// is meant for the client.
+    /// The store cannot hold this key together with an existing one. Nothing was changed. The
+    /// message is meant for the client.
     case conflict
     /// The store cannot perform the operation safely. Nothing was changed. The message is meant for
     /// the client.

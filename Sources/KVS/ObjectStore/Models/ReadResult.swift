@@ -1,4 +1,4 @@
-/// The result of a read.
+/// The result of reading a key from the storage backend.
 package enum ReadResult {
   case content(ObjectInfo, ReadPart, any ObjectContent)
   case notModified(ObjectInfo)

@@ -1,8 +1,8 @@
-/// The length, metadata and precondition of a write.
+/// The length, metadata and precondition of a write to the storage backend.
 package struct WriteRequest: Sendable, Hashable {
-  /// The length in bytes, if it is known. The write fails if the source has fewer or more.
+  /// The length in bytes, if it is known. The write fails if the body has fewer or more.
   package var length: Int?
-  /// The limit in bytes for a source of unknown length.
+  /// The limit in bytes for a body of unknown length.
   package var maximumLength: Int
   package var contentType: String?
   /// In seconds since 1970. Nil means never.

@@ -1,7 +1,8 @@
-/// Encodes metric families in the negotiated format, in chunks.
+/// Encodes scraped metric families in the format that the scraper requested, in chunks.
 ///
-/// For each family, call ``begin(_:)``, then ``append(_:from:)`` for each selection until it
-/// returns nil, then ``end()``. Call ``finish()`` last. Drain ``sink`` whenever ``isFull`` is true.
+/// For each family, call ``begin(_:)``, then ``append(_:from:)`` for each selection of scraped
+/// samples until it returns nil, then ``end()``. Call ``finish()`` last. Drain ``sink`` whenever
+/// ``isFull`` is true.
 package struct FamilyWriter {
   /// The output that the caller has not drained yet.
   package let sink: ByteSink
@@ -31,9 +32,10 @@ package struct FamilyWriter {
     }
   }
 
-  /// Writes samples until the sink is full, starting at `record`, or at the first one if it is nil.
+  /// Writes samples until the sink is full, starting at the sample index `record`, or at the first
+  /// sample if it is nil.
   ///
-  /// - Returns: The record to resume at, or nil if the selection is complete.
+  /// - Returns: The sample index to resume at, or nil if the selection is complete.
   package mutating func append(_ selection: SampleSelection, from record: Int?) -> Int? {
     guard output.format != .protobuf else {
       protobufWriter.append(selection)

@@ -1,4 +1,5 @@
-/// Copies a protobuf `Metric` message with rewritten labels. Unknown fields are preserved.
+/// Copies a scraped protobuf `Metric` message with rewritten labels. Unknown fields are preserved.
+/// Field numbers are from Prometheus' `metrics.proto`.
 struct LabelRewriter {
   enum Message {
     case metric, counter, histogram, bucket, exemplar
@@ -16,7 +17,8 @@ struct LabelRewriter {
   }
 
   let rules: LabelRules
-  let source: SeriesLabel?
+  /// The label to add, which identifies the scrape target.
+  let sourceLabel: SeriesLabel?
 
   func copy(
     _ range: Range<Int>, of bytes: UnsafeBufferPointer<UInt8>, as message: Message
@@ -39,8 +41,10 @@ struct LabelRewriter {
       }
       start = reader.position
     }
-    let added = message == .metric ? source : nil
-    for label in hasLabels ? rules.labels(labels, source: added) : [] { copy.writeLabel(1, label) }
+    let added = message == .metric ? sourceLabel : nil
+    for label in hasLabels ? rules.labels(labels, sourceLabel: added) : [] {
+      copy.writeLabel(1, label)
+    }
     return copy
   }
 }

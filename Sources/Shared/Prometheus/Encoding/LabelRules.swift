@@ -1,28 +1,29 @@
-/// Computes the output labels of a sample.
+/// Computes the labels with which a scraped sample is written to a merged response.
 ///
-/// The source label comes first. An existing label with that name gets the prefix `exported_`.
-/// Names are escaped, and made unique if escaping causes a collision.
+/// The source label, which identifies the scrape target, comes first. An existing label with that
+/// name gets the prefix `exported_`. Names are escaped, and made unique if escaping causes a
+/// collision.
 struct LabelRules {
   let escaping: EscapingScheme
 
-  /// Returns the output labels. The names in `own` must be unique.
-  func labels(_ own: [SeriesLabel], source: SeriesLabel?) -> [SeriesLabel] {
-    if own.allSatisfy({ isUnchanged($0.name, source: source) }) {
-      return source.map { [$0] + own } ?? own
+  /// Returns the output labels. The names in `originalLabels` must be unique.
+  func labels(_ originalLabels: [SeriesLabel], sourceLabel: SeriesLabel?) -> [SeriesLabel] {
+    if originalLabels.allSatisfy({ isUnchanged($0.name, sourceLabel: sourceLabel) }) {
+      return sourceLabel.map { [$0] + originalLabels } ?? originalLabels
     }
     var names: Set<ByteExactString> = []
     var result: [SeriesLabel] = []
-    result.reserveCapacity(own.count + 1)
-    if let source {
-      names.insert(ByteExactString(source.name))
-      result.append(source)
+    result.reserveCapacity(originalLabels.count + 1)
+    if let sourceLabel {
+      names.insert(ByteExactString(sourceLabel.name))
+      result.append(sourceLabel)
     }
-    let taken = Set(own.map { ByteExactString($0.name) })
+    let taken = Set(originalLabels.map { ByteExactString($0.name) })
     // Counting collisions per name avoids quadratic time when many names escape to the same one.
     var collisions: [ByteExactString: Int] = [:]
-    for label in own {
+    for label in originalLabels {
       var name = ByteExactString(label.name)
-      if let source, name == ByteExactString(source.name) {
+      if let sourceLabel, name == ByteExactString(sourceLabel.name) {
         repeat { name = ByteExactString("exported_" + name.text) } while taken.contains(name)
       }
       let escaped = ByteExactString(escaping.escape(label: name.text))
@@ -37,9 +38,9 @@ struct LabelRules {
     return result
   }
 
-  private func isUnchanged(_ name: String, source: SeriesLabel?) -> Bool {
+  private func isUnchanged(_ name: String, sourceLabel: SeriesLabel?) -> Bool {
     (escaping == .allowUTF8 || LegacyName.accepts(name.utf8, allowsColon: false))
-      && source.map { ByteExactString($0.name) != ByteExactString(name) } ?? true
+      && sourceLabel.map { ByteExactString($0.name) != ByteExactString(name) } ?? true
   }
 
   private static func exported(_ name: ByteExactString, _ collision: Int) -> ByteExactString {
@@ -48,7 +49,7 @@ struct LabelRules {
     return ByteExactString(prefix + name.text)
   }
 
-  /// The escaped sample name that a scraper expects for this family and suffix.
+  /// The escaped sample name that a scraper expects for the metric family of `part` and a suffix.
   func name(of part: ExpositionPart, _ suffix: SampleSuffix) -> String {
     switch suffix {
     case .none, .total, .info: escaping.escape(metric: part.base + suffix.text)

@@ -1,4 +1,5 @@
-/// Assembles text lines into points for protobuf output, such as a histogram from its buckets.
+/// Assembles scraped text lines into points for protobuf output. A point holds all values of one
+/// series, such as a histogram with its buckets, sum and count.
 ///
 /// Lines that fit no point are collected in ``ungrouped``.
 struct PointAssembler {
@@ -39,7 +40,7 @@ struct PointAssembler {
     return nil
   }
 
-  /// Removes and returns the pending point. Call this before samples of another source follow.
+  /// Removes and returns the pending point. Call this before another scrape target's samples.
   mutating func takePending() -> MetricPoint? {
     defer { pending = nil }
     return pending.flatMap { $0.hasValue ? $0.point : nil }
@@ -158,7 +159,8 @@ struct PointAssembler {
     return points.count - 1
   }
 
-  /// Removes the label with a bound; `spelling` is set if protobuf would change the label's value.
+  /// Removes the `le` or `quantile` label; `spelling` is set if protobuf would change the label's
+  /// value.
   private static func take(
     _ name: String, from labels: inout [SeriesLabel]
   ) -> (value: Double, spelling: String?)? {

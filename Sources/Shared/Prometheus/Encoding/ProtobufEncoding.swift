@@ -9,33 +9,37 @@ extension ByteSink {
     append(UInt8(truncatingIfNeeded: value))
   }
 
-  private func writeKey(_ number: UInt64, _ type: UInt64) { writeVarint(number << 3 | type) }
+  /// Writes a field's tag. The wire `type` is 0 for a varint, 1 for 64 bits, 2 for
+  /// length-delimited.
+  private func writeKey(_ fieldNumber: UInt64, _ type: UInt64) {
+    writeVarint(fieldNumber << 3 | type)
+  }
 
-  func writeField(_ number: UInt64, _ value: UInt64) {
-    writeKey(number, 0)
+  func writeField(_ fieldNumber: UInt64, _ value: UInt64) {
+    writeKey(fieldNumber, 0)
     writeVarint(value)
   }
 
-  func writeField(_ number: UInt64, _ value: Double) {
-    writeKey(number, 1)
+  func writeField(_ fieldNumber: UInt64, _ value: Double) {
+    writeKey(fieldNumber, 1)
     for shift in 0..<8 { append(UInt8(truncatingIfNeeded: value.bitPattern >> (shift * 8))) }
   }
 
-  func writeField(_ number: UInt64, _ text: String) {
-    writeKey(number, 2)
+  func writeField(_ fieldNumber: UInt64, _ text: String) {
+    writeKey(fieldNumber, 2)
     writeVarint(UInt64(text.utf8.count))
     append(text)
   }
 
-  func writeField(_ number: UInt64, _ message: ByteSink) {
-    writeKey(number, 2)
+  func writeField(_ fieldNumber: UInt64, _ message: ByteSink) {
+    writeKey(fieldNumber, 2)
     writeVarint(UInt64(message.count))
     append(message)
   }
 
   /// Writes the key and length of an embedded message. The caller appends its `count` bytes.
-  func beginMessage(_ number: UInt64, count: Int) {
-    writeKey(number, 2)
+  func beginMessage(_ fieldNumber: UInt64, count: Int) {
+    writeKey(fieldNumber, 2)
     writeVarint(UInt64(count))
   }
 }
@@ -48,11 +52,11 @@ extension ByteSink {
     return sink
   }
 
-  func writeLabel(_ number: UInt64, _ label: SeriesLabel) {
+  func writeLabel(_ fieldNumber: UInt64, _ label: SeriesLabel) {
     let name = label.name.utf8.count
     let value = label.value.utf8.count
     beginMessage(
-      number,
+      fieldNumber,
       count: 2 + Self.varintLength(name) + name + Self.varintLength(value) + value)
     writeField(1, label.name)
     writeField(2, label.value)
@@ -62,7 +66,8 @@ extension ByteSink {
     max(1, (64 - UInt64(value).leadingZeroBitCount + 6) / 7)
   }
 
-  /// Writes a `Metric` message.
+  /// Writes the labels and values of one series as a `Metric` message of Prometheus'
+  /// `metrics.proto`, which defines the field numbers here.
   func writeMetric(_ point: MetricPoint, _ kind: FamilyKind) {
     for label in point.labels { self.writeLabel(1, label) }
     switch point.content {

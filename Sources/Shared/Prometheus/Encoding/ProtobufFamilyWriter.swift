@@ -1,4 +1,9 @@
-/// Writes `MetricFamily` messages. Each is buffered whole, because its length comes first.
+/// Writes scraped samples as protobuf `MetricFamily` messages, with the field numbers of
+/// Prometheus' `metrics.proto`. Each message is buffered whole, because its length comes first.
+///
+/// The input is a parsed scrape response (`exposition`). A `part` is a run of its samples of one
+/// family, a `record` locates one sample in its bytes, and a `point` holds the values of one
+/// series.
 struct ProtobufFamilyWriter {
   private let rules: LabelRules
   private let normalizesBounds: Bool
@@ -7,7 +12,7 @@ struct ProtobufFamilyWriter {
   private var metadata = FamilyMetadata(name: "", kind: .unknown)
   private let family = ByteSink()
   private var metrics = 0
-  /// Collects the family's text samples from all sources.
+  /// Collects the family's text samples from all scrape targets.
   private var assembler = PointAssembler(.unknown)
 
   init(_ output: NegotiatedFormat, sink: ByteSink) {
@@ -74,7 +79,8 @@ struct ProtobufFamilyWriter {
     sink.append(family)
   }
 
-  /// Copies messages and adds the source's label; the order of labels has no meaning.
+  /// Copies messages and adds the label that identifies the scrape target. Label order is
+  /// irrelevant.
   private mutating func copyMetrics(_ selection: SampleSelection) {
     let exposition = selection.exposition
     let added = ByteSink(capacity: 256)
@@ -101,7 +107,7 @@ struct ProtobufFamilyWriter {
 
   /// Re-encodes the labels of a message and its exemplars, and copies its other fields.
   private func rewrite(_ record: SampleRecord, _ selection: SampleSelection) {
-    let rewriter = LabelRewriter(rules: rules, source: selection.sourceLabel)
+    let rewriter = LabelRewriter(rules: rules, sourceLabel: selection.sourceLabel)
     selection.exposition.bytes.withUnsafeBufferPointer { bytes in
       family.writeField(4, rewriter.copy(record.range, of: bytes, as: .metric))
     }
@@ -120,9 +126,9 @@ struct ProtobufFamilyWriter {
       if normalizesBounds, let name = selection.part.normalizedLabel {
         BoundLabel.normalize(name, in: &line.labels)
       }
-      line.labels = rules.labels(line.labels, source: selection.sourceLabel)
+      line.labels = rules.labels(line.labels, sourceLabel: selection.sourceLabel)
       if let exemplar = line.exemplar {
-        line.exemplar?.labels = rules.labels(exemplar.labels, source: nil)
+        line.exemplar?.labels = rules.labels(exemplar.labels, sourceLabel: nil)
       }
       let isValue = record.suffix == .created && !isCreationTime
       let suffix: SampleSuffix = isValue ? .none : record.suffix
@@ -146,7 +152,7 @@ struct ProtobufFamilyWriter {
           single.labels.append(SeriesLabel(name, BoundLabel.text(of: bound)))
         }
         single.content = .value(line.value, exemplar: nil, created: nil)
-        single.labels = rules.labels(single.labels, source: selection.sourceLabel)
+        single.labels = rules.labels(single.labels, sourceLabel: selection.sourceLabel)
         append(single)
       }
     }

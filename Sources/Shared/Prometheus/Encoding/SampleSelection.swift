@@ -1,10 +1,12 @@
-/// The samples of one ``ExpositionPart`` to write into an output family, selected by suffix.
+/// The scraped samples to write into one output metric family, selected by name suffix.
 package struct SampleSelection: Sendable {
+  /// The parsed scrape response.
   package let exposition: Exposition
+  /// A run of consecutive samples of one family. Its `records` are their indices in the response.
   package let part: ExpositionPart
   package let suffixes: SampleSuffixes
 
-  /// The label to add to each sample.
+  /// The label to add to each sample, which identifies the scrape target.
   package let sourceLabel: SeriesLabel?
 
   package init(

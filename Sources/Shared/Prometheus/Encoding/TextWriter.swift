@@ -1,4 +1,8 @@
-/// Writes text 0.0.4 or OpenMetrics 1.0.
+/// Writes scraped samples in the Prometheus text format 0.0.4 or OpenMetrics 1.0.
+///
+/// The input is a parsed scrape response (`exposition`). A `part` is a run of its samples of one
+/// family, a `record` locates one sample in its bytes, and a `point` is a decoded protobuf
+/// `Metric`. The source label is added to each sample to identify its scrape target.
 struct TextWriter {
   private let output: NegotiatedFormat
   private let rules: LabelRules
@@ -24,7 +28,7 @@ struct TextWriter {
       sink.append(UInt8(ascii: "\n"))
     }
     writeComment("# TYPE ", name)
-    sink.append(metadata.kind(in: output).word(in: format))
+    sink.append(metadata.kind(in: output).typeName(in: format))
     sink.append(UInt8(ascii: "\n"))
     if isOpenMetrics, metadata.hasUnit(atEndOf: name) {
       writeComment("# UNIT ", name)
@@ -59,7 +63,7 @@ struct TextWriter {
     }
     if let exemplar, isOpenMetrics {
       sink.append(" # {")
-      writeLabels(rules.labels(exemplar.labels, source: nil), isFirst: true)
+      writeLabels(rules.labels(exemplar.labels, sourceLabel: nil), isFirst: true)
       sink.append("} ")
       sink.append(exemplar.value)
       if let timestamp = exemplar.timestamp {
@@ -107,7 +111,7 @@ struct TextWriter {
     TextEscapes.escape(text, quotes: quotes) { sink.append($0) }
   }
 
-  /// Writes samples until the sink holds `limit` bytes, and returns the record to resume at.
+  /// Writes samples until the sink holds `limit` bytes, and returns the index to resume at.
   func writeSamples(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
     if selection.exposition.format == .protobuf {
       return writePoints(selection, from: start, limit: limit)
@@ -115,7 +119,7 @@ struct TextWriter {
     return writeLines(selection, from: start, limit: limit)
   }
 
-  /// Copies lines, with the source's label between the name and the other labels.
+  /// Copies lines, with the source label between the name and the other labels.
   private func writeLines(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
     let exposition = selection.exposition
     var needsEncoding: SampleRecord.Flags = [.irregular, .reservedLabel, .quotedNames, .duplicate]
@@ -148,13 +152,14 @@ struct TextWriter {
     }
   }
 
-  /// The label that the scraper would normalize in the source, but not in the current family.
+  /// The label (`le` or `quantile`) whose number format the scraper would normalize if it scraped
+  /// the target directly, but not in the family that is being written.
   private func labelToNormalize(in part: ExpositionPart) -> String? {
     guard output.normalizesBounds, part.normalizedLabel != kind.normalizedLabel else { return nil }
     return part.normalizedLabel
   }
 
-  /// Whether a regular line contains `name` followed by `=`.
+  /// Whether a line in canonical form contains `name` followed by `=`.
   private static func mayHaveLabel(
     _ name: [UInt8], _ record: SampleRecord, _ bytes: UnsafePointer<UInt8>
   ) -> Bool {
@@ -198,7 +203,7 @@ struct TextWriter {
     guard canEncode(milliseconds) else { return }
     writeLine(
       name: rules.name(of: selection.part, record.suffix),
-      labels: rules.labels(line.labels, source: selection.sourceLabel), value: line.value,
+      labels: rules.labels(line.labels, sourceLabel: selection.sourceLabel), value: line.value,
       timestamp: isFromOpenMetrics && isOpenMetrics
         ? line.timestamp : milliseconds.map(text(ofTime:)),
       exemplar: line.exemplar)
@@ -220,7 +225,7 @@ struct TextWriter {
       guard !record.flags.contains(.duplicate),
         let point = selection.exposition.point(record), canEncode(point.timestamp)
       else { continue }
-      let labels = rules.labels(point.labels, source: selection.sourceLabel)
+      let labels = rules.labels(point.labels, sourceLabel: selection.sourceLabel)
       let timestamp = point.timestamp.map(text(ofTime:))
       for line in point.lines(of: selection.part)
       where selection.suffixes.contains(line.suffix) {

@@ -1,5 +1,7 @@
-/// Samples that protobuf output must write as separate values, such as a bucket without a bound or
-/// a summary without a count. In a message, a missing field would be read as 0.
+/// Scraped text samples that protobuf output must write as separate values, such as a bucket
+/// without a bound or a summary without a count. In a message, a missing field would be read as 0.
+///
+/// Each is kept as a ``MetricPoint``: the labels and value of one series.
 struct UngroupedSamples {
   private var points: [SampleSuffix: [MetricPoint]] = [:]
 

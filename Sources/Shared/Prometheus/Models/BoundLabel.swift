@@ -1,4 +1,5 @@
-/// The spelling of `le` and `quantile` values.
+/// Parses and formats bounds: the `le` label of histogram buckets and the `quantile` label of
+/// summaries.
 ///
 /// Prometheus stores the OpenMetrics spelling (`1.0`, `1e+06`) for bounds that it reads from
 /// protobuf. Prometheus 3 also normalizes bounds in text, but only after a `# TYPE` line that says

@@ -1,15 +1,17 @@
-/// A validated scrape response: the original bytes and the location of each sample in them.
+/// A validated scrape response (the body of `GET /metrics`, which Prometheus calls an exposition):
+/// the original bytes and the location of each sample in them.
 ///
 /// Only family metadata is copied out. A sample is parsed again if it must be re-encoded.
 package struct Exposition: Sendable {
   package let format: ExpositionFormat
-  /// The runs of samples in input order. None is empty.
+  /// The runs of consecutive samples of one metric family, in input order. None is empty.
   package internal(set) var parts: [ExpositionPart]
   /// The number of samples that repeat an earlier name, labels and timestamp. They are not written.
   package internal(set) var duplicates = 0
 
   /// The input, followed by ``ByteWords/padding`` bytes.
   let bytes: [UInt8]
+  /// The location and hash of each sample in `bytes`.
   var records: [SampleRecord]
 
   /// The number of samples that will be written. A protobuf histogram or summary counts as several.
@@ -62,7 +64,7 @@ package struct Exposition: Sendable {
     sampleCount = expanded - duplicates
   }
 
-  /// Decodes the protobuf message of a record.
+  /// Decodes the protobuf `Metric` message of a sample.
   func point(_ record: SampleRecord) -> MetricPoint? {
     bytes.withUnsafeBufferPointer { buffer in
       var limits = ExpositionLimits()
@@ -71,7 +73,7 @@ package struct Exposition: Sendable {
     }
   }
 
-  /// The labels of a protobuf record.
+  /// The labels of a protobuf sample.
   func labels(_ record: SampleRecord) -> [SeriesLabel] { point(record)?.labels ?? [] }
 
   /// Marks samples as duplicates if their series would collide with one of `other` in a response.
@@ -89,9 +91,9 @@ package struct Exposition: Sendable {
     for part in overlapping {
       for index in part.records where !records[index].flags.contains(.duplicate) {
         let record = records[index]
-        let own = format == .protobuf ? labels(record) : line(record).labels
+        let originalLabels = format == .protobuf ? labels(record) : line(record).labels
         let name = format == .protobuf ? part.name : part.base + record.suffix.text
-        if taken.contains(Series(name, rules.labels(own, source: label))) {
+        if taken.contains(Series(name, rules.labels(originalLabels, sourceLabel: label))) {
           records[index].flags.insert(.duplicate)
           count += lineCount(index)
         }
@@ -107,10 +109,10 @@ package struct ExpositionPart: Sendable {
   package let name: String
   /// The common prefix of the sample names: `name` without `_total` or `_info`.
   package let base: String
-  /// The family name as the source declared it.
+  /// The family name as the scrape target declared it.
   let declared: String
   package let kind: FamilyKind
-  /// The label that Prometheus 3 normalizes in these samples when it reads them from the source.
+  /// The label that Prometheus 3 normalizes in these samples when it scrapes the target directly.
   ///
   /// In text this depends on the last `# TYPE` line, even if that line is about another family.
   package let normalizedLabel: String?

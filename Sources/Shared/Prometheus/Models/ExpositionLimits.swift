@@ -1,6 +1,7 @@
 /// Limits on parsing one scrape response.
 package struct ExpositionLimits: Hashable, Sendable {
-  /// The maximum number of families. Each separate run of a family's samples counts.
+  /// The maximum number of metric families. A family whose samples are not adjacent counts
+  /// repeatedly.
   package var families = 200_000
   package var samples = 4_000_000
   package var labelsPerSample = 256

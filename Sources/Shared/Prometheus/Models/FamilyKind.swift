@@ -1,11 +1,11 @@
-/// The type of a metric family. The cases are the union of the types of all formats.
+/// The type of a Prometheus metric family, in any of the text, OpenMetrics and protobuf formats.
 package enum FamilyKind: UInt8, Hashable, Sendable, CaseIterable {
   case unknown, counter, gauge, histogram, summary, gaugeHistogram, info, stateSet
 
   /// Parses the type in a `# TYPE` line. Fails if the format does not define it.
-  init?(_ word: String, in format: ExpositionFormat) {
+  init?(_ typeName: String, in format: ExpositionFormat) {
     let isOpenMetrics = format == .openMetrics
-    switch word {
+    switch typeName {
     case "counter": self = .counter
     case "gauge": self = .gauge
     case "histogram": self = .histogram
@@ -20,7 +20,7 @@ package enum FamilyKind: UInt8, Hashable, Sendable, CaseIterable {
   }
 
   /// The type in a `# TYPE` line. Types that text 0.0.4 lacks are written as gauges.
-  func word(in format: ExpositionFormat) -> StaticString {
+  func typeName(in format: ExpositionFormat) -> StaticString {
     switch self {
     case .counter: "counter"
     case .gauge: "gauge"

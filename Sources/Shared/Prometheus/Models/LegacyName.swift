@@ -1,5 +1,5 @@
-/// The name syntax before Prometheus 3 allowed UTF-8: `[a-zA-Z_:][a-zA-Z0-9_:]*`. Label names may
-/// not contain `:`.
+/// Validates metric and label names by the syntax before Prometheus 3 allowed UTF-8:
+/// `[a-zA-Z_:][a-zA-Z0-9_:]*`. Label names may not contain `:`.
 enum LegacyName {
   static func accepts(_ name: some Sequence<UInt8>, allowsColon: Bool) -> Bool {
     var isFirst = true

@@ -1,4 +1,6 @@
-/// The values of one series at one time. It corresponds to a protobuf `Metric` message.
+/// The values of one series at one time, such as a whole histogram. OpenMetrics calls this a
+/// MetricPoint, and protobuf a `Metric` message. Conversions between text and protobuf go through
+/// it.
 struct MetricPoint: Sendable {
   struct Exemplar: Sendable {
     var labels: [SeriesLabel] = []
@@ -9,7 +11,7 @@ struct MetricPoint: Sendable {
   struct Quantile: Sendable {
     var quantile = 0.0
     var value = 0.0
-    /// The label value in the source, if protobuf would change it.
+    /// The label value as it was scraped, if protobuf would change it.
     var spelling: String?
   }
 
@@ -25,7 +27,7 @@ struct MetricPoint: Sendable {
     /// The cumulative count.
     var count = 0.0
     var exemplar: Exemplar?
-    /// The label value in the source, if protobuf would change it.
+    /// The label value as it was scraped, if protobuf would change it.
     var spelling: String?
   }
 
@@ -97,7 +99,7 @@ struct MetricPoint: Sendable {
   }
 
   /// The samples that Prometheus stores for this point; a native histogram has only its count and
-  /// sum. Creation times are not samples in protobuf.
+  /// sum. Creation times are not samples in protobuf. `part` supplies the family's name.
   func lines(of part: ExpositionPart) -> [Line] {
     switch content {
     case .value(let value, let exemplar, _):

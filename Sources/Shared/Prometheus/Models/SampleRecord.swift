@@ -1,12 +1,12 @@
-/// The location of one sample in the input: a text line without its newline, or a protobuf `Metric`
-/// message.
+/// The location of one sample in a scrape response: a text line without its newline, or a protobuf
+/// `Metric` message. The parser creates one per sample, so that output can copy the original bytes.
 struct SampleRecord: Sendable {
   struct Flags: OptionSet, Sendable {
     let rawValue: UInt8
 
     /// The line is not canonical: it has extra whitespace, a trailing comma or an unknown escape.
     static let irregular = Flags(rawValue: 1)
-    /// The sample already has the label that will be added.
+    /// The sample already has the label that will be added to identify its scrape target.
     static let reservedLabel = Flags(rawValue: 2)
     /// The sample has names that the text formats must quote.
     static let quotedNames = Flags(rawValue: 4)

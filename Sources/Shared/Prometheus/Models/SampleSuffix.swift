@@ -1,4 +1,5 @@
-/// The suffix that a sample name adds to the base name of its family.
+/// The suffix that a Prometheus sample name adds to the name of its metric family, such as
+/// `_bucket`.
 package enum SampleSuffix: UInt8, Hashable, Sendable, CaseIterable {
   case none, total, bucket, sum, count, created, info, gaugeSum, gaugeCount
 

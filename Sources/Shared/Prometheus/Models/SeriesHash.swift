@@ -1,4 +1,5 @@
-/// Fast hashes of names, label values and series. They are not collision-resistant, so
+/// Fast hashes of metric names, labels and series, for finding duplicate series in scrape
+/// responses. Input is read as 64-bit words. The hashes are not collision-resistant, so
 /// ``SeriesTable`` confirms every match.
 enum SeriesHash {
   /// Random per process. Names and values use different seeds, so `{a="b"}` and `{b="a"}` differ.
@@ -6,13 +7,14 @@ enum SeriesHash {
     name: UInt64.random(in: .min ... .max), value: UInt64.random(in: .min ... .max)
   )
 
+  /// Mixes eight bytes into the hash. The multiplier is 2^64 divided by the golden ratio.
   @inline(__always)
   static func fold(_ hash: UInt64, _ word: UInt64) -> UInt64 {
     let (high, low) = (hash ^ word).multipliedFullWidth(by: 0x9E37_79B9_7F4A_7C15)
     return high ^ low
   }
 
-  /// Hashes `count` bytes, which must be followed by padding.
+  /// Hashes `count` bytes, which must be followed by ``ByteWords/padding`` readable bytes.
   @inline(__always)
   static func name(_ bytes: UnsafePointer<UInt8>, count: Int, seed: UInt64) -> UInt64 {
     var hash = seed

@@ -1,4 +1,4 @@
-/// A label whose name may be any UTF-8. Labels are compared byte by byte.
+/// A label of a scraped Prometheus series. Names may be any UTF-8. Comparison is byte by byte.
 package struct SeriesLabel: Hashable, Sendable, Comparable {
   package var name: String
   package var value: String

@@ -1,24 +1,28 @@
-/// An open-addressing hash table that finds duplicate series.
+/// An open-addressing hash table that finds duplicate series in scrape responses, so that a merged
+/// response contains each series only once.
 ///
-/// It starts with the parser's fast hashes. A source could choose labels that collide, so after too
-/// many probes all records are rehashed with Swift's SipHash and the search restarts.
+/// An ``Exposition`` is one parsed scrape response, and its `records` hold the location and hash of
+/// each sample. The search starts with the parser's fast hashes. A scrape target could choose
+/// labels that collide, so after too many collisions all samples are rehashed with Swift's SipHash
+/// and the search restarts.
 package struct SeriesTable {
-  /// A reference to a sample. `record` is its index plus one; 0 marks a free slot.
+  /// A table entry, which refers to one sample of one response.
   private struct Slot {
-    var record: UInt32 = 0
-    var exposition: UInt16 = 0
-    /// The upper bits of the hash, which rule out most slots without reading their record.
-    var tag: UInt16 = 0
+    /// The sample's index plus one; 0 if the entry is empty.
+    var sampleNumber: UInt32 = 0
+    var expositionIndex: UInt16 = 0
+    /// The upper bits of the hash, which rule out most entries without reading their sample.
+    var upperHashBits: UInt16 = 0
   }
 
   private var slots: [Slot]
   private let mask: Int
-  /// The number of probes left before the search gives up on the fast hashes.
+  /// The number of linear probing steps left before the search gives up on the fast hashes.
   private var probeBudget: Int
 
-  private init(samples: Int, probeBudget: Int) {
+  private init(sampleCount: Int, probeBudget: Int) {
     var size = 16
-    while size < samples * 2 { size *= 2 }
+    while size < sampleCount * 2 { size *= 2 }
     slots = Array(repeating: Slot(), count: size)
     mask = size - 1
     self.probeBudget = probeBudget
@@ -36,63 +40,69 @@ package struct SeriesTable {
     return counts[0]
   }
 
-  /// Marks samples whose series occurs in an earlier exposition. Use it when no label distinguishes
-  /// the sources.
+  /// Marks samples whose series occurs in an earlier response. Use it when no label distinguishes
+  /// the scrape targets.
   ///
-  /// - Returns: The number of marked samples per exposition.
+  /// - Returns: The number of marked samples per response.
   package static func markDuplicates(
     across expositions: inout [Exposition], _ limits: ExpositionLimits = ExpositionLimits()
   ) throws(ExpositionError) -> [Int] {
-    let samples = expositions.reduce(0) { $0 + $1.records.count }
-    var found: [[Int]]
-    if let fast = try duplicates(in: expositions, samples, probeBudget: 1000 + samples * 16, limits)
+    let sampleCount = expositions.reduce(0) { $0 + $1.records.count }
+    var duplicateIndices: [[Int]]
+    if let fast = try duplicates(
+      in: expositions, sampleCount, probeBudget: 1000 + sampleCount * 16, limits)
     {
-      found = fast
+      duplicateIndices = fast
     } else {
-      for number in expositions.indices { try expositions[number].rehash(limits) }
-      found = try duplicates(in: expositions, samples, probeBudget: .max, limits) ?? []
+      for expositionIndex in expositions.indices { try expositions[expositionIndex].rehash(limits) }
+      duplicateIndices =
+        try duplicates(in: expositions, sampleCount, probeBudget: .max, limits) ?? []
     }
     var counts: [Int] = []
-    for (number, found) in found.enumerated() {
-      counts.append(found.reduce(0) { $0 + expositions[number].lineCount($1) })
-      for index in found { expositions[number].records[index].flags.insert(.duplicate) }
+    for (expositionIndex, duplicateIndices) in duplicateIndices.enumerated() {
+      counts.append(duplicateIndices.reduce(0) { $0 + expositions[expositionIndex].lineCount($1) })
+      for index in duplicateIndices {
+        expositions[expositionIndex].records[index].flags.insert(.duplicate)
+      }
     }
     return counts
   }
 
   /// Returns the indices of the duplicates per exposition, or nil after too many collisions.
   private static func duplicates(
-    in expositions: [Exposition], _ samples: Int, probeBudget: Int, _ limits: ExpositionLimits
+    in expositions: [Exposition], _ sampleCount: Int, probeBudget: Int, _ limits: ExpositionLimits
   ) throws(ExpositionError) -> [[Int]]? {
-    var table = SeriesTable(samples: samples, probeBudget: probeBudget)
-    var found: [[Int]] = []
-    for number in expositions.indices {
-      guard let next = try table.duplicates(in: expositions, number, limits) else { return nil }
-      found.append(next)
+    var table = SeriesTable(sampleCount: sampleCount, probeBudget: probeBudget)
+    var duplicateIndices: [[Int]] = []
+    for expositionIndex in expositions.indices {
+      guard let next = try table.duplicates(in: expositions, expositionIndex, limits) else {
+        return nil
+      }
+      duplicateIndices.append(next)
     }
-    return found
+    return duplicateIndices
   }
 
   /// Inserts one exposition's samples. Returns its duplicates, or nil after too many collisions.
   private mutating func duplicates(
-    in expositions: [Exposition], _ number: Int, _ limits: ExpositionLimits
+    in expositions: [Exposition], _ expositionIndex: Int, _ limits: ExpositionLimits
   ) throws(ExpositionError) -> [Int]? {
-    let exposition = expositions[number]
-    var found: [Int] = []
+    let exposition = expositions[expositionIndex]
+    var duplicateIndices: [Int] = []
     for index in exposition.records.indices {
       if index & 0x3FF == 0 { try limits.checkDeadline() }
       let record = exposition.records[index]
       if record.flags.contains(.duplicate) { continue }
-      let tag = UInt16(truncatingIfNeeded: record.hash >> 16)
+      let upperHashBits = UInt16(truncatingIfNeeded: record.hash >> 16)
       var position = Int(record.hash) & mask
-      while slots[position].record != 0 {
+      while slots[position].sampleNumber != 0 {
         let slot = slots[position]
-        if slot.tag == tag {
-          let other = Int(slot.exposition)
-          let otherIndex = Int(slot.record) - 1
-          if expositions[other].records[otherIndex].hash == record.hash {
-            if exposition.series(index) == expositions[other].series(otherIndex) {
-              found.append(index)
+        if slot.upperHashBits == upperHashBits {
+          let otherExposition = Int(slot.expositionIndex)
+          let otherIndex = Int(slot.sampleNumber) - 1
+          if expositions[otherExposition].records[otherIndex].hash == record.hash {
+            if exposition.series(index) == expositions[otherExposition].series(otherIndex) {
+              duplicateIndices.append(index)
               break
             }
             // A full comparison costs about as much as 100 probes.
@@ -103,12 +113,14 @@ package struct SeriesTable {
         if probeBudget < 0 { return nil }
         position = (position + 1) & mask
       }
-      if slots[position].record == 0 {
+      if slots[position].sampleNumber == 0 {
         slots[position] = Slot(
-          record: UInt32(index) + 1, exposition: UInt16(truncatingIfNeeded: number), tag: tag)
+          sampleNumber: UInt32(index) + 1,
+          expositionIndex: UInt16(truncatingIfNeeded: expositionIndex), upperHashBits: upperHashBits
+        )
       }
     }
-    return found
+    return duplicateIndices
   }
 }
 
@@ -118,7 +130,8 @@ struct Series: Hashable {
   /// The labels in sorted order, without those that have an empty value.
   let labels: [SeriesLabel]
   let timestamp: String?
-  /// Set for a histogram or summary in protobuf, whose samples have other names than a value's.
+  /// Set for a protobuf histogram or summary. Its samples are named `x_sum`, `x_count` and so on,
+  /// so it is not a duplicate of a single value named `x`.
   var compositeKind: FamilyKind?
 
   init(_ name: String, _ labels: [SeriesLabel], timestamp: String? = nil) {
@@ -129,14 +142,15 @@ struct Series: Hashable {
 }
 
 extension Exposition {
+  /// Parses the name, labels and timestamp of the sample at `index`.
   func series(_ index: Int) -> Series {
     let record = records[index]
     guard format != .protobuf else {
-      let message = point(record)
+      let metric = point(record)
       let family = part(of: index)
       var series = Series(
-        family?.name ?? "", message?.labels ?? [],
-        timestamp: message?.timestamp.map { String($0) })
+        family?.name ?? "", metric?.labels ?? [],
+        timestamp: metric?.timestamp.map { String($0) })
       if let kind = family?.kind, !kind.isSimple { series.compositeKind = kind }
       return series
     }
@@ -144,7 +158,8 @@ extension Exposition {
     return Series(line.name, line.labels, timestamp: line.timestamp)
   }
 
-  /// The number of lines that a record has in the text formats.
+  /// The number of text lines for the sample at `index`; several for a protobuf histogram or
+  /// summary.
   func lineCount(_ index: Int) -> Int {
     format == .protobuf ? point(records[index])?.lineCount ?? 0 : 1
   }
@@ -157,7 +172,7 @@ extension Exposition {
     }
   }
 
-  /// Finds the part that contains a record, by binary search.
+  /// Finds the run of same-family samples that contains the sample at `index`, by binary search.
   private func part(of index: Int) -> ExpositionPart? {
     var (low, high) = (0, parts.count)
     while low < high {

@@ -8,8 +8,8 @@ package struct NegotiatedFormat: Hashable, Sendable {
   /// Whether the scraper normalizes `le` and `quantile` values in text, as Prometheus 3 does.
   package var normalizesBounds: Bool
 
-  /// The `Accept` header for sources: the entries of the scraper's header that can be parsed here,
-  /// unchanged, so that each source responds as it would to the scraper.
+  /// The `Accept` header to send to scrape targets: the entries of the scraper's header that can be
+  /// parsed here, unchanged, so that each target responds as it would to the scraper.
   package private(set) var sourceAccept = "text/plain;version=0.0.4,*/*;q=0.1"
 
   /// The format version that the scraper requested, or nil for the default.
@@ -92,7 +92,7 @@ package struct NegotiatedFormat: Hashable, Sendable {
     }
   }
 
-  /// The escaped name of the samples of `part` that have `suffix`.
+  /// The escaped name of the samples that have `suffix` in `part`, a run of one family's samples.
   package func name(of part: ExpositionPart, _ suffix: SampleSuffix) -> String {
     LabelRules(escaping: escaping).name(of: part, suffix)
   }

@@ -1,6 +1,8 @@
-/// Decodes and validates a protobuf `Metric` message and the messages inside it.
+/// Decodes and validates the `Metric` messages of a protobuf scrape response. Each becomes a
+/// ``MetricPoint``: the labels and values of one series.
 ///
-/// See https://github.com/prometheus/client_model/blob/master/io/prometheus/client/metrics.proto.
+/// The field numbers are from
+/// https://github.com/prometheus/client_model/blob/master/io/prometheus/client/metrics.proto.
 enum MetricDecoder {
   /// Decodes a `Metric` message.
   ///
@@ -12,11 +14,13 @@ enum MetricDecoder {
     var reader = ProtobufReader(bytes, range)
     var point = MetricPoint(content: .value(0, exemplar: nil, created: nil))
     var hasContent = false
-    while let (number, value) = try reader.next() {
-      if let kind, (2...5).contains(number) || number == 7, number != kind.protobufField {
+    while let (fieldNumber, value) = try reader.next() {
+      if let kind, (2...5).contains(fieldNumber) || fieldNumber == 7,
+        fieldNumber != kind.protobufField
+      {
         throw ProtobufError(reason: "the value of a metric is not of the family's type")
       }
-      switch number {
+      switch fieldNumber {
       case 1:
         guard point.labels.count < limits.labelsPerSample else {
           throw ProtobufError(reason: "more than \(limits.labelsPerSample) labels")
@@ -44,8 +48,8 @@ enum MetricDecoder {
   ) throws(ProtobufError) -> SeriesLabel {
     var reader = ProtobufReader(bytes, range)
     var label = SeriesLabel("", "")
-    while let (number, value) = try reader.next() {
-      switch number {
+    while let (fieldNumber, value) = try reader.next() {
+      switch fieldNumber {
       case 1: label.name = try reader.text(value.range())
       case 2: label.value = try reader.text(value.range())
       default: break
@@ -62,8 +66,8 @@ enum MetricDecoder {
     var result = 0.0
     var found: MetricPoint.Exemplar?
     var created: UnixTime?
-    while let (number, value) = try reader.next() {
-      switch number {
+    while let (fieldNumber, value) = try reader.next() {
+      switch fieldNumber {
       case 1: result = try value.double()
       case 2: found = try exemplar(bytes, value.range())
       case 3: created = try time(bytes, value.range())
@@ -78,16 +82,16 @@ enum MetricDecoder {
   ) throws(ProtobufError) -> MetricPoint.Summary {
     var reader = ProtobufReader(bytes, range)
     var summary = MetricPoint.Summary()
-    while let (number, value) = try reader.next() {
-      switch number {
+    while let (fieldNumber, value) = try reader.next() {
+      switch fieldNumber {
       case 1: summary.count = try value.unsigned()
       case 2: summary.sum = try value.double()
       case 3:
         var fields = ProtobufReader(bytes, try value.range())
         var quantile = MetricPoint.Quantile()
-        while let (number, value) = try fields.next() {
-          if number == 1 { quantile.quantile = try value.double() }
-          if number == 2 { quantile.value = try value.double() }
+        while let (fieldNumber, value) = try fields.next() {
+          if fieldNumber == 1 { quantile.quantile = try value.double() }
+          if fieldNumber == 2 { quantile.value = try value.double() }
         }
         summary.quantiles.append(quantile)
       case 4: summary.created = try time(bytes, value.range())
@@ -102,8 +106,8 @@ enum MetricDecoder {
   ) throws(ProtobufError) -> MetricPoint.Exemplar {
     var reader = ProtobufReader(bytes, range)
     var exemplar = MetricPoint.Exemplar()
-    while let (number, value) = try reader.next() {
-      switch number {
+    while let (fieldNumber, value) = try reader.next() {
+      switch fieldNumber {
       case 1: exemplar.labels.append(try label(bytes, value.range()))
       case 2: exemplar.value = try value.double()
       case 3: exemplar.timestamp = try time(bytes, value.range())
@@ -119,8 +123,8 @@ enum MetricDecoder {
   ) throws(ProtobufError) -> UnixTime {
     var reader = ProtobufReader(bytes, range)
     var time = UnixTime()
-    while let (number, value) = try reader.next() {
-      switch number {
+    while let (fieldNumber, value) = try reader.next() {
+      switch fieldNumber {
       case 1: time.seconds = try value.signed()
       case 2: time.nanoseconds = Int32(truncatingIfNeeded: try value.signed())
       default: break
@@ -141,8 +145,8 @@ enum MetricDecoder {
     var reader = ProtobufReader(bytes, range)
     var histogram = MetricPoint.Histogram()
     var native = NativeHistogramValidator()
-    while let (number, value) = try reader.next() {
-      switch number {
+    while let (fieldNumber, value) = try reader.next() {
+      switch fieldNumber {
       case 1:
         native.count = try value.unsigned()
         histogram.count = histogram.count ?? Double(native.count)
@@ -151,7 +155,7 @@ enum MetricDecoder {
       case 4:
         native.floatCount = try value.double()
         histogram.count = native.floatCount
-      case 5...14: try native.read(number, value, bytes)
+      case 5...14: try native.read(fieldNumber, value, bytes)
       case 16: histogram.nativeExemplars.append(try exemplar(bytes, value.range()))
       case 15: histogram.created = try time(bytes, value.range())
       default: break
@@ -168,8 +172,8 @@ enum MetricDecoder {
   ) throws(ProtobufError) -> MetricPoint.Bucket {
     var reader = ProtobufReader(bytes, range)
     var bucket = MetricPoint.Bucket()
-    while let (number, value) = try reader.next() {
-      switch number {
+    while let (fieldNumber, value) = try reader.next() {
+      switch fieldNumber {
       case 1: bucket.count = Double(try value.unsigned())
       case 2: bucket.upperBound = try value.double()
       case 3: bucket.exemplar = try exemplar(bytes, value.range())

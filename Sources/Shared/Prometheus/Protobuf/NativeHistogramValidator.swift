@@ -1,6 +1,7 @@
-/// Validates a native histogram by the rules that Prometheus applies when it stores one.
+/// Validates a scraped native histogram by the rules that Prometheus applies when it stores one.
 ///
-/// The fields are forwarded unchanged, and an invalid histogram would fail the whole scrape.
+/// The fields are forwarded unchanged, and an invalid histogram would fail the whole scrape. Field
+/// numbers are those of `Histogram` in Prometheus' `metrics.proto`.
 struct NativeHistogramValidator {
   /// The negative or the positive buckets.
   private struct Side {
@@ -40,9 +41,9 @@ struct NativeHistogramValidator {
   }
 
   mutating func read(
-    _ number: UInt64, _ value: ProtobufReader.Value, _ bytes: UnsafeBufferPointer<UInt8>
+    _ fieldNumber: UInt64, _ value: ProtobufReader.Value, _ bytes: UnsafeBufferPointer<UInt8>
   ) throws(ProtobufError) {
-    switch number {
+    switch fieldNumber {
     case 5: schema = Self.signed(try value.unsigned())
     case 6: zeroThreshold = try value.double()
     case 7: zeroCount = try value.unsigned()
@@ -68,9 +69,9 @@ struct NativeHistogramValidator {
     var reader = ProtobufReader(bytes, try value.range())
     var offset: Int64 = 0
     var length: UInt64 = 0
-    while let (number, value) = try reader.next() {
-      if number == 1 { offset = signed(try value.unsigned()) }
-      if number == 2 { length = try value.unsigned() }
+    while let (fieldNumber, value) = try reader.next() {
+      if fieldNumber == 1 { offset = signed(try value.unsigned()) }
+      if fieldNumber == 2 { length = try value.unsigned() }
     }
     guard Int32(exactly: offset) != nil, UInt32(exactly: length) != nil else { throw tooLarge }
     guard !side.hasSpans || offset >= 0 else {

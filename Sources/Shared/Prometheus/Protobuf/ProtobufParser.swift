@@ -1,4 +1,7 @@
-/// Parses and validates a sequence of length-delimited `MetricFamily` messages.
+/// Parses and validates a protobuf scrape response: length-delimited `MetricFamily` messages.
+///
+/// The result has a record (location and hash) for each `Metric` message, and a part for each run
+/// of consecutive metrics of one family. Field numbers are from Prometheus' `metrics.proto`.
 struct ProtobufParser {
   struct Result {
     var parts: [ExpositionPart] = []
@@ -19,10 +22,11 @@ struct ProtobufParser {
 
   private let bytes: UnsafeBufferPointer<UInt8>
   private let count: Int
-  private let reserved: String
+  /// The name of the label that will be added to identify the scrape target, or empty.
+  private let reservedLabelName: String
   private let limits: ExpositionLimits
   private var result = Result()
-  private var number = 0
+  private var familyNumber = 0
 
   init(
     _ bytes: UnsafeBufferPointer<UInt8>, count: Int, reservedLabel: String,
@@ -30,20 +34,20 @@ struct ProtobufParser {
   ) {
     self.bytes = bytes
     self.count = count
-    reserved = reservedLabel
+    reservedLabelName = reservedLabel
     self.limits = limits
   }
 
   mutating func parse() throws(ExpositionError) -> Result {
     var reader = ProtobufReader(bytes, 0..<count)
     while !reader.isAtEnd {
-      number += 1
+      familyNumber += 1
       try limits.checkDeadline()
       let family: Family
       do throws(ProtobufError) {
         family = try self.family(try reader.lengthDelimited())
       } catch {
-        throw ExpositionError(location: .family(number), reason: error.reason)
+        throw ExpositionError(location: .family(familyNumber), reason: error.reason)
       }
       if !family.metrics.isEmpty { try add(family) }
     }
@@ -57,8 +61,8 @@ struct ProtobufParser {
     var reader = ProtobufReader(bytes, range)
     var family = Family()
     var type: UInt64 = 0
-    while let (number, value) = try reader.next() {
-      switch number {
+    while let (fieldNumber, value) = try reader.next() {
+      switch fieldNumber {
       case 1: family.name = try reader.text(value.range())
       case 2: family.help = try reader.text(value.range())
       case 3: type = try value.unsigned()
@@ -96,7 +100,7 @@ struct ProtobufParser {
         }
         try add(point, range, of: family, nameHash: nameHash)
       } catch {
-        throw ExpositionError(location: .family(number), reason: error.reason)
+        throw ExpositionError(location: .family(familyNumber), reason: error.reason)
       }
       let last = result.parts.count - 1
       let records = result.parts[last].records.lowerBound..<result.records.count
@@ -139,7 +143,7 @@ struct ProtobufParser {
     }
     var hash = UInt64(bitPattern: point.timestamp ?? 0)
     for label in point.labels {
-      if label.name == reserved { flags.insert(.reservedLabel) }
+      if label.name == reservedLabelName { flags.insert(.reservedLabel) }
       hash = hash &+ SeriesHash.label(label)
     }
     result.sampleCount += point.lineCount

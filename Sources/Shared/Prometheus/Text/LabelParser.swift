@@ -1,11 +1,13 @@
-/// Validates and hashes the labels between the braces of a sample or an exemplar, without copying.
+/// Validates and hashes the labels between the braces of a sample or an exemplar in a Prometheus
+/// text response, without copying. The flag `irregular` marks a line that must be re-encoded on
+/// output.
 struct LabelParser {
   typealias Flags = SampleRecord.Flags
 
   private let isOpenMetrics: Bool
   private let limits: ExpositionLimits
-  /// The name of the label that the merger will add; empty if there is none.
-  private let reserved: [UInt8]
+  /// The name of the label that will be added to identify the scrape target, or empty.
+  private let reservedLabelName: [UInt8]
   /// A copy of the process-wide seeds, which is faster to reach.
   private let seeds = SeriesHash.seeds
   /// The hashes of the current sample's label names.
@@ -16,7 +18,7 @@ struct LabelParser {
   init(format: ExpositionFormat, reservedLabel: String, limits: ExpositionLimits) {
     isOpenMetrics = format == .openMetrics
     self.limits = limits
-    reserved = Array(reservedLabel.utf8)
+    reservedLabelName = Array(reservedLabel.utf8)
     labelNames = ContiguousArray(repeating: 0, count: limits.labelsPerSample)
   }
 
@@ -71,7 +73,7 @@ struct LabelParser {
     if scanner.bytes[start] == UInt8(ascii: "\"") {
       flags.insert(.quotedNames)
       let name = try scanner.readQuotedName()
-      if name.utf8.elementsEqual(reserved) { flags.insert(.reservedLabel) }
+      if name.utf8.elementsEqual(reservedLabelName) { flags.insert(.reservedLabel) }
       guard name != "__name__" else { throw scanner.error("a label must not be named __name__") }
       nameHash = SeriesHash.name(name, seed: seeds.name)
     } else {
@@ -83,7 +85,7 @@ struct LabelParser {
         throw scanner.error("expected the name of a label")
       }
       guard count <= limits.nameBytes else { throw scanner.error("a name is too long") }
-      if count == reserved.count { flagIfReserved(scanner.bytes + start, &flags) }
+      if count == reservedLabelName.count { flagIfReserved(scanner.bytes + start, &flags) }
       if scanner.bytes[start] == UInt8(ascii: "_"), count == 8,
         scanner.text(start..<scanner.position) == "__name__"
       {
@@ -186,7 +188,7 @@ struct LabelParser {
 
   private mutating func unescapedHash(_ value: UnsafeBufferPointer<UInt8>) -> UInt64 {
     unescaped.removeAll(keepingCapacity: true)
-    TextEscapes.resolve(value, into: &unescaped)
+    TextEscapes.unescape(value, into: &unescaped)
     let count = unescaped.count
     unescaped.append(contentsOf: repeatElement(0, count: ByteWords.padding))
     return unescaped.withUnsafeBufferPointer { buffer in
@@ -196,8 +198,8 @@ struct LabelParser {
 
   @inline(__always)
   private func flagIfReserved(_ name: UnsafePointer<UInt8>, _ flags: inout Flags) {
-    for index in reserved.indices where name[index] != reserved[index] { return }
-    if !reserved.isEmpty { flags.insert(.reservedLabel) }
+    for index in reservedLabelName.indices where name[index] != reservedLabelName[index] { return }
+    if !reservedLabelName.isEmpty { flags.insert(.reservedLabel) }
   }
 
   /// Rejects a repeated label name, which would make Prometheus reject the whole response.

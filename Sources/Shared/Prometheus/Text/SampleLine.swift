@@ -1,4 +1,5 @@
-/// A fully parsed text sample. It is needed only when a line cannot be copied unchanged.
+/// A fully parsed sample line of a Prometheus text response. It is needed only when a line cannot
+/// be copied to the output unchanged.
 struct SampleLine {
   struct Exemplar {
     var labels: [SeriesLabel]
@@ -24,7 +25,7 @@ struct SampleLine {
 }
 
 extension Exposition {
-  /// Parses the line of a record again.
+  /// Parses the line at the location that `record` holds.
   func line(_ record: SampleRecord) -> SampleLine {
     bytes.withUnsafeBufferPointer { buffer in
       var reader = LineReader(rest: UnsafeBufferPointer(rebasing: buffer[record.range])[...])
@@ -106,7 +107,7 @@ private struct LineReader {
     }
     let contents = rest[..<min(end, rest.endIndex)]
     rest = rest[contents.endIndex...].dropFirst()
-    return TextEscapes.resolve(UnsafeBufferPointer(rebasing: contents))
+    return TextEscapes.unescape(UnsafeBufferPointer(rebasing: contents))
   }
 
   private mutating func token(until end: UInt8 = UInt8(ascii: " ")) -> String {

@@ -1,4 +1,4 @@
-/// The escapes `\\`, `\"` and `\n` of the text formats. Any other backslash is literal.
+/// The escapes `\\`, `\"` and `\n` of Prometheus' text formats. Any other backslash is literal.
 ///
 /// Pass `quotes: false` where quotes are not escaped, as in the help text of format 0.0.4.
 enum TextEscapes {
@@ -19,16 +19,16 @@ enum TextEscapes {
   }
 
   /// Returns the unescaped text. `bytes` must be valid UTF-8.
-  static func resolve(_ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true) -> String {
+  static func unescape(_ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true) -> String {
     guard bytes.contains(UInt8(ascii: "\\")) else { return String(decoding: bytes, as: UTF8.self) }
     var result: [UInt8] = []
     result.reserveCapacity(bytes.count)
-    resolve(bytes, quotes: quotes, into: &result)
+    unescape(bytes, quotes: quotes, into: &result)
     return String(decoding: result, as: UTF8.self)
   }
 
   /// Appends the unescaped bytes to `result`.
-  static func resolve(
+  static func unescape(
     _ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true, into result: inout [UInt8]
   ) {
     var index = 0

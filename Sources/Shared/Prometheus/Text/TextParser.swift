@@ -1,8 +1,12 @@
-/// Parses the Prometheus text format 0.0.4 and OpenMetrics 1.0 in one pass.
+/// Parses a scrape response in the Prometheus text format 0.0.4 or OpenMetrics 1.0, in one pass.
+///
+/// The result has a record (location and hash) for each sample line, and a part for each run of
+/// consecutive samples of one metric family.
 ///
 /// It accepts what Prometheus accepts, within ``ExpositionLimits``, and is more lenient about
-/// whitespace, line endings and line order. Such lines are flagged and re-encoded on output. It
-/// rejects input that would make Prometheus reject the whole merged response.
+/// whitespace, line endings and line order. Such lines are flagged `irregular` and re-encoded on
+/// output. It rejects input that would make Prometheus reject a whole response merged from several
+/// targets.
 struct TextParser {
   struct Result {
     var parts: [ExpositionPart] = []

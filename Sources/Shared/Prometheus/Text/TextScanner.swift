@@ -1,4 +1,4 @@
-/// A cursor over a text exposition that reads its tokens: names, numbers, timestamps and help text.
+/// Reads the tokens of a Prometheus text response: names, numbers, timestamps and help text.
 ///
 /// Reads are not bounds-checked. Every loop stops at a newline, and the input must be followed by
 /// one, within ``ByteWords/padding`` extra bytes.
@@ -77,7 +77,7 @@ struct TextScanner {
       throw error("a name is not UTF-8")
     }
     position += 1
-    return TextEscapes.resolve(UnsafeBufferPointer(start: bytes + start, count: range.count))
+    return TextEscapes.unescape(UnsafeBufferPointer(start: bytes + start, count: range.count))
   }
 
   mutating func readHelp(until lineEnd: Int) throws(ExpositionError) -> String {
@@ -85,7 +85,7 @@ struct TextScanner {
     guard UTF8Validator.accepts(bytes + position, count: contents.count) else {
       throw error("the help of a metric is not UTF-8")
     }
-    return TextEscapes.resolve(contents, quotes: isOpenMetrics)
+    return TextEscapes.unescape(contents, quotes: isOpenMetrics)
   }
 
   func expectEnd(_ lineEnd: Int) throws(ExpositionError) {

@@ -5,12 +5,12 @@ final class DirectoryStream {
   private let stream: OpaquePointer
 
   init(_ parent: Descriptor, _ path: String) throws(FileError) {
-    let number = try retryingInterrupts {
-      openat(parent.number, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    let fileDescriptor = try retryingInterrupts {
+      openat(parent.rawValue, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     }
-    guard let stream = fdopendir(number) else {
+    guard let stream = fdopendir(fileDescriptor) else {
       let error = FileError(code: errno)
-      close(number)
+      close(fileDescriptor)
       throw error
     }
     self.stream = stream

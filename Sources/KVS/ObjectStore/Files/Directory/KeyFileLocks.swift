@@ -20,8 +20,8 @@ final class KeyFileLocks: Sendable {
   /// Creates all lock files up front, so that deletes still work on a full disk.
   init(_ directory: Descriptor) throws(FileError) {
     var locks: [Lock] = []
-    for number in 0..<Self.count {
-      locks.append(Lock(try Descriptor(in: directory.number, "\(number)", O_RDWR | O_CREAT)))
+    for lockIndex in 0..<Self.count {
+      locks.append(Lock(try Descriptor(in: directory.rawValue, "\(lockIndex)", O_RDWR | O_CREAT)))
     }
     self.locks = locks
   }
@@ -33,8 +33,8 @@ final class KeyFileLocks: Sendable {
   func tryWithLock<Value: Sendable>(
     _ key: ObjectKey, _ body: () throws(ObjectStoreError) -> Value
   ) throws(ObjectStoreError) -> Value? {
-    let number = StableHash.of(key.text.utf8) % UInt64(Self.count)
-    let lock = locks[Int(number)]
+    let lockIndex = StableHash.of(key.text.utf8) % UInt64(Self.count)
+    let lock = locks[Int(lockIndex)]
     return try lock.file.withLock { (file) throws(ObjectStoreError) -> Value? in
       let isLocked = try withStoreError("cannot lock a key") { () throws(FileError) in
         try file.tryLock()

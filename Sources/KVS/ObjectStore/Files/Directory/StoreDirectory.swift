@@ -1,6 +1,6 @@
 import Glibc
 
-/// The on-disk layout of a file store, which all its processes share:
+/// The on-disk layout of the file storage backend, which all its processes share:
 ///
 /// | path | content |
 /// | --- | --- |
@@ -8,7 +8,7 @@ import Glibc
 /// | `temporary/<process>/` | writes in progress; locked for as long as the process lives |
 /// | `locks/` | lock files; see ``KeyFileLocks`` |
 /// | `expiring` | a marker: a value with an expiry was stored at some time |
-/// | `usage` | the ``UsageLedger`` of a store with a size limit |
+/// | `usage` | the disk space in use, if there is a size limit; see ``UsageLedger`` |
 final class StoreDirectory: Sendable {
   let root: Descriptor
   let values: Descriptor
@@ -31,7 +31,7 @@ final class StoreDirectory: Sendable {
     (processDirectory, processDirectoryName) = try Self.makeProcessDirectory(in: temporary)
   }
 
-  deinit { unlinkat(temporary.number, processDirectoryName, AT_REMOVEDIR) }
+  deinit { unlinkat(temporary.rawValue, processDirectoryName, AT_REMOVEDIR) }
 
   /// Removes the temporary files of dead processes.
   func removeOrphanedFiles() throws(FileError) { try Self.removeOrphanedFiles(in: temporary) }
@@ -39,13 +39,13 @@ final class StoreDirectory: Sendable {
   private static func removeOrphanedFiles(in temporary: Descriptor) throws(FileError) {
     for name in try DirectoryStream(temporary, ".").all() {
       // Skip directories that were just removed, and those that a live process has locked.
-      guard let directory = try? Descriptor(in: temporary.number, name, O_RDONLY | O_DIRECTORY),
+      guard let directory = try? Descriptor(in: temporary.rawValue, name, O_RDONLY | O_DIRECTORY),
         try directory.tryLock()
       else { continue }
       for file in try DirectoryStream(directory, ".").all() {
-        _ = unlinkat(directory.number, file, 0)
+        _ = unlinkat(directory.rawValue, file, 0)
       }
-      _ = unlinkat(temporary.number, name, AT_REMOVEDIR)
+      _ = unlinkat(temporary.rawValue, name, AT_REMOVEDIR)
     }
   }
 
@@ -54,12 +54,12 @@ final class StoreDirectory: Sendable {
   ) {
     while true {
       let name = ETag.random().text
-      try retryingInterrupts { mkdirat(temporary.number, name, 0o700) }
+      try retryingInterrupts { mkdirat(temporary.rawValue, name, 0o700) }
       // Until the directory is locked, a starting process may remove it as orphaned.
       do throws(FileError) {
-        let directory = try Descriptor(in: temporary.number, name, O_RDONLY | O_DIRECTORY)
+        let directory = try Descriptor(in: temporary.rawValue, name, O_RDONLY | O_DIRECTORY)
         var named = stat()
-        if try directory.tryLock(), fstatat(temporary.number, name, &named, 0) == 0,
+        if try directory.tryLock(), fstatat(temporary.rawValue, name, &named, 0) == 0,
           try directory.status().st_ino == named.st_ino
         {
           return (directory, name)
@@ -73,8 +73,8 @@ final class StoreDirectory: Sendable {
   private static func directory(
     _ name: String, in root: Descriptor
   ) throws(FileError) -> Descriptor {
-    try makeDirectory(name, in: root.number)
-    return try Descriptor(in: root.number, name, O_RDONLY | O_DIRECTORY)
+    try makeDirectory(name, in: root.rawValue)
+    return try Descriptor(in: root.rawValue, name, O_RDONLY | O_DIRECTORY)
   }
 
   /// Creates a directory and its missing parents, and syncs them.
@@ -105,19 +105,19 @@ final class StoreDirectory: Sendable {
 
   private static let expiryMarker = "expiring"
 
-  /// Whether a value with an expiry was ever stored. If not, the sweep can skip its scan.
-  var hasExpiryMarker: Bool { faccessat(root.number, Self.expiryMarker, F_OK, 0) == 0 }
+  /// Whether a value with an expiry was ever stored. If not, no scan for expired values is needed.
+  var hasExpiryMarker: Bool { faccessat(root.rawValue, Self.expiryMarker, F_OK, 0) == 0 }
 
   func markExpiring() throws(FileError) {
-    _ = try Descriptor(in: root.number, Self.expiryMarker, O_WRONLY | O_CREAT)
+    _ = try Descriptor(in: root.rawValue, Self.expiryMarker, O_WRONLY | O_CREAT)
     try root.sync()
   }
 
   /// Probes whether the file system supports reads with `RWF_NOWAIT`.
   func supportsNonblockingReads() throws(FileError) -> Bool {
     let name = "probe"
-    defer { unlinkat(processDirectory.number, name, 0) }
-    return FileReader(try Descriptor(in: processDirectory.number, name, O_RDWR | O_CREAT))
+    defer { unlinkat(processDirectory.rawValue, name, 0) }
+    return FileReader(try Descriptor(in: processDirectory.rawValue, name, O_RDWR | O_CREAT))
       .supportsNonblockingReads
   }
 }

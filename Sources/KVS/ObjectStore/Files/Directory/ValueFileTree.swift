@@ -1,6 +1,6 @@
 import Glibc
 
-/// Places and removes the files of values durably. All methods block.
+/// Durably places and removes the files in which values are stored. All methods block.
 ///
 /// Any process may remove an empty directory at any time, so a writer recreates missing directories
 /// and retries. A new directory is durable only once its parent is synced. The process that synced
@@ -29,13 +29,13 @@ struct ValueFileTree: Sendable {
     // A retry fails only if another process has just removed one of the directories.
     for attempt in 0... {
       do throws(FileError) {
-        try retryingInterrupts { renameat(directory.number, name, root.number, path.text) }
+        try retryingInterrupts { renameat(directory.rawValue, name, root.rawValue, path.text) }
         return
       } catch {
         if error.code != ENOENT || attempt == Self.maximumAttempts { throw error }
       }
       // Give up if the source file is what is missing.
-      try retryingInterrupts { faccessat(directory.number, name, F_OK, 0) }
+      try retryingInterrupts { faccessat(directory.rawValue, name, F_OK, 0) }
       for directory in path.directories.reversed() { try makeDirectory(directory) }
     }
   }
@@ -43,7 +43,7 @@ struct ValueFileTree: Sendable {
   /// Removes a file if it exists, and the directories that this leaves empty.
   func remove(_ path: ValuePath) throws(FileError) {
     do throws(FileError) {
-      try retryingInterrupts { unlinkat(root.number, path.text, 0) }
+      try retryingInterrupts { unlinkat(root.rawValue, path.text, 0) }
     } catch {
       if !error.isMissing { throw error }
     }
@@ -53,7 +53,7 @@ struct ValueFileTree: Sendable {
   /// Removes directories, given deepest first, up to the first that is not empty.
   func prune(_ directories: [String]) {
     for directory in directories {
-      let isGone = unlinkat(root.number, directory, AT_REMOVEDIR) == 0 || errno == ENOENT
+      let isGone = unlinkat(root.rawValue, directory, AT_REMOVEDIR) == 0 || errno == ENOENT
       if !isGone { return }
     }
   }
@@ -73,14 +73,14 @@ struct ValueFileTree: Sendable {
       try parent?.sync()
       // Use the descriptor, because the name may have been reused. If this is not permitted, the
       // next write syncs the parent again.
-      _ = fchmod(directory.number, mode & 0o7777 | S_ISVTX)
+      _ = fchmod(directory.rawValue, mode & 0o7777 | S_ISVTX)
     }
     if !hasSynced { try root.sync() }
   }
 
   private func openIfExists(_ directory: String) throws(FileError) -> Descriptor? {
     do throws(FileError) {
-      return try Descriptor(in: root.number, directory, O_RDONLY | O_DIRECTORY)
+      return try Descriptor(in: root.rawValue, directory, O_RDONLY | O_DIRECTORY)
     } catch {
       if error.isMissing { return nil }
       throw error
@@ -89,7 +89,7 @@ struct ValueFileTree: Sendable {
 
   private func makeDirectory(_ directory: String) throws(FileError) {
     do throws(FileError) {
-      try retryingInterrupts { mkdirat(root.number, directory, 0o700) }
+      try retryingInterrupts { mkdirat(root.rawValue, directory, 0o700) }
     } catch {
       // The parent may have been removed again. The caller's next attempt recreates it.
       if error.code != EEXIST && error.code != ENOENT { throw error }

@@ -1,11 +1,12 @@
 import Glibc
 import Synchronization
 
-/// Keeps a file store within its ``SizeLimit``. All methods block.
+/// Keeps a file store within its size limit by deleting the least recently used values. Blocks.
 ///
 /// A file's modification time is the time of its last use, so the order survives restarts and is
-/// the same for all processes. Files are placed and removed only while the ``UsageLedger`` is
-/// locked, which also keeps an eviction from removing a value that has just been replaced.
+/// the same for all processes. Files are placed and removed only while the ledger (a shared file
+/// with the total size) is locked, which also keeps an eviction from removing a value that has just
+/// been replaced.
 final class LRUEvictor: Sendable {
   private let limit: SizeLimit
   private let tree: ValueFileTree
@@ -25,7 +26,7 @@ final class LRUEvictor: Sendable {
     // The kernel's own time stamps advance only every few milliseconds.
     var now = timespec()
     clock_gettime(CLOCK_REALTIME, &now)
-    _ = utimensat(tree.root.number, path.text, [now, now], 0)
+    _ = utimensat(tree.root.rawValue, path.text, [now, now], 0)
   }
 
   /// Runs `change`, which places or removes the file at `path`, and records the difference.
@@ -80,13 +81,13 @@ final class LRUEvictor: Sendable {
   /// - Returns: False if the file is still a candidate, because another process has made room.
   private func evict(_ file: FileUsage) throws(ObjectStoreError) -> Bool {
     // Freeing the blocks of a large file is slow. This defers it until the ledger is unlocked.
-    let descriptor = try? Descriptor(in: tree.root.number, file.path, O_RDONLY)
+    let descriptor = try? Descriptor(in: tree.root.rawValue, file.path, O_RDONLY)
     defer { withExtendedLifetime(descriptor) {} }
     return try ledger.update { (totals) throws(ObjectStoreError) -> Bool in
       guard totals.used > limit.bytes else { return false }
       guard let current = FileUsage(file.path, in: tree.root), current.lastUse == file.lastUse
       else { return true }
-      guard unlinkat(tree.root.number, file.path, 0) == 0 else {
+      guard unlinkat(tree.root.rawValue, file.path, 0) == 0 else {
         throw FileError(code: errno).storeError("cannot evict a value")
       }
       tree.prune(ValuePath.directories(of: file.path))

@@ -1,10 +1,11 @@
 import Glibc
 import Synchronization
 
-/// The disk space that values use, kept in a file that all processes of a store share.
+/// The disk space that stored values use, for enforcing the size limit. It is kept in a file that
+/// all processes with the same data directory share.
 ///
-/// The file is not synced, and a process can be killed between changing a file and recording it. Each scan of
-/// the directory therefore corrects the total.
+/// The file is not synced, and a process can be killed between changing a file and recording it.
+/// Each scan of the directory therefore corrects the total.
 final class UsageLedger: Sendable {
   /// The content of the file, in bytes of disk space.
   struct Totals: BitwiseCopyable, Equatable {
@@ -36,7 +37,7 @@ final class UsageLedger: Sendable {
 
   /// - Parameter timeout: How long to wait for another process that has locked the ledger.
   init(in root: Descriptor, timeout: Duration) throws(FileError) {
-    file = Mutex(try Descriptor(in: root.number, "usage", O_RDWR | O_CREAT))
+    file = Mutex(try Descriptor(in: root.rawValue, "usage", O_RDWR | O_CREAT))
     self.timeout = timeout
   }
 
@@ -52,11 +53,11 @@ final class UsageLedger: Sendable {
       defer { file.unlock() }
       let size = MemoryLayout<Totals>.size
       var totals = Totals()
-      if pread(file.number, &totals, size, 0) != size { totals = Totals() }
+      if pread(file.rawValue, &totals, size, 0) != size { totals = Totals() }
       let before = totals
       let value = try body(&totals)
       // Deleting must work on a full disk. The next scan corrects an entry that was not saved.
-      if totals != before { _ = pwrite(file.number, &totals, size, 0) }
+      if totals != before { _ = pwrite(file.rawValue, &totals, size, 0) }
       return value
     }
   }

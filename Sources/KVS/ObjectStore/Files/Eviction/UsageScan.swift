@@ -16,7 +16,7 @@ struct FileUsage: Sendable {
   /// Returns nil if there is no such file.
   init?(_ path: String, in root: Descriptor) {
     var status = stat()
-    guard fstatat(root.number, path, &status, AT_SYMLINK_NOFOLLOW) == 0 else { return nil }
+    guard fstatat(root.rawValue, path, &status, AT_SYMLINK_NOFOLLOW) == 0 else { return nil }
     self.path = path
     isDirectory = status.st_mode & S_IFMT == S_IFDIR
     size = (Int(status.st_size) + Self.blockSize - 1) / Self.blockSize * Self.blockSize

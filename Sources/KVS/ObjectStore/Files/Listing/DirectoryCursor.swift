@@ -1,4 +1,5 @@
-/// Reads the entries of a directory in key order, one batch at a time.
+/// Reads a directory of stored values in the order of the keys that its file names encode, one
+/// batch at a time.
 ///
 /// A directory may not fit in memory, so it is scanned again for each batch.
 struct DirectoryCursor {
@@ -25,7 +26,8 @@ struct DirectoryCursor {
     return children[nextIndex]
   }
 
-  /// Reads the next batch of entries that satisfy `isIncluded`. A missing directory counts as empty.
+  /// Reads the next batch of entries that satisfy `isIncluded`. A missing directory counts as
+  /// empty.
   mutating func read(
     from root: Descriptor, _ cancellation: CancellationFlag,
     isIncluded: (FileName.Kind, _ keyPrefix: [UInt8]) -> Bool

@@ -1,4 +1,4 @@
-/// Builds one page of a listing by walking the directory tree in key order. Blocks.
+/// Builds one page of a key listing by walking a file store's directories in key order. Blocks.
 struct FileListing {
   private let files: BlockingFileStore
   private let cancellation: CancellationFlag

@@ -1,6 +1,6 @@
 import Core
 
-/// Encodes the segments of keys as file names, and decodes them.
+/// Encodes the slash-separated segments of keys as file names, and decodes them.
 ///
 /// Unsafe bytes are percent-encoded. A value's file ends in `=`, and `%` alone is an empty segment.
 /// A segment that is too long for one name is split into chunks, and continues in a subdirectory.

@@ -114,7 +114,7 @@ final class BlockingFileStore: Sendable {
   ) throws(ObjectStoreError) -> Bool {
     let path = ValuePath(key)
     // Keeping the old file open defers the slow freeing of its blocks until the lock is released.
-    let previous = try? Descriptor(in: directory.values.number, path.text, O_RDONLY)
+    let previous = try? Descriptor(in: directory.values.rawValue, path.text, O_RDONLY)
     _ = try? previous?.status()
     defer { withExtendedLifetime(previous) {} }
     let done = try locks.tryWithLock(key) { () throws(ObjectStoreError) in

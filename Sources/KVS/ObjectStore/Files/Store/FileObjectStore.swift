@@ -2,7 +2,7 @@ package import Logging
 import NIOCore
 import ServiceLifecycle
 
-/// A store that keeps each value as a file. Several processes on one machine can share it.
+/// A storage backend that keeps each value as a file. Processes on one machine can share it.
 ///
 /// A value is written to a temporary file, synced, and renamed into place. Readers see the old
 /// value or the new one, even after a crash. `StoreDirectory` describes the layout, `ValuePath` the

@@ -1,4 +1,4 @@
-/// Scans all values once, and removes the expired ones. Blocks.
+/// One pass over a file store's directory tree that removes expired values. Blocks the thread.
 struct FileSweep {
   struct Outcome: Sendable {
     var removed = 0

@@ -14,7 +14,7 @@ final class FileReader: Sendable {
 
   /// Tells the kernel to read ahead.
   func adviseSequentialAccess() {
-    _ = posix_fadvise(descriptor.number, 0, 0, POSIX_FADV_SEQUENTIAL)
+    _ = posix_fadvise(descriptor.rawValue, 0, 0, POSIX_FADV_SEQUENTIAL)
   }
 
   /// Reads at most `count` bytes. The result is empty only at the end of the file.
@@ -27,14 +27,14 @@ final class FileReader: Sendable {
       return buffer
     }
     buffer.clear(minimumCapacity: count)
-    let number = descriptor.number
+    let fileDescriptor = descriptor.rawValue
     do throws(FileError) {
       try buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count) {
         bytes throws(FileError) in
         try retryingInterrupts {
           blocking
-            ? pread(number, bytes.baseAddress, count, off_t(offset))
-            : linux_pread_nowait(number, bytes.baseAddress, count, Int64(offset))
+            ? pread(fileDescriptor, bytes.baseAddress, count, off_t(offset))
+            : linux_pread_nowait(fileDescriptor, bytes.baseAddress, count, Int64(offset))
         }
       }
     } catch {
@@ -50,7 +50,7 @@ final class FileReader: Sendable {
   /// Whether the file system supports `RWF_NOWAIT`. Most that do not are in memory anyway.
   var supportsNonblockingReads: Bool {
     var byte: UInt8 = 0
-    return linux_pread_nowait(descriptor.number, &byte, 1, 0) >= 0
+    return linux_pread_nowait(descriptor.rawValue, &byte, 1, 0) >= 0
       || !Self.unsupportedCodes.contains(errno)
   }
 

@@ -68,7 +68,7 @@ final class FileWrite: Sendable {
     return file
   }
 
-  /// Reads the whole source and writes all blocks but the last, which ``finish(_:)`` writes.
+  /// Reads the whole request body and writes all blocks but the last, which ``finish(_:)`` writes.
   ///
   /// - Parameters:
   ///   - headerLength: The number of bytes to reserve before the content.

@@ -13,7 +13,7 @@ final class TemporaryFile: Sendable {
     self.directory = directory
     descriptor = try withStoreError("cannot create a temporary file") {
       [name] () throws(FileError) in
-      try Descriptor(in: directory.number, name, O_WRONLY | O_CREAT | O_EXCL)
+      try Descriptor(in: directory.rawValue, name, O_WRONLY | O_CREAT | O_EXCL)
     }
   }
 
@@ -24,7 +24,7 @@ final class TemporaryFile: Sendable {
         while written < bytes.count {
           let rest = UnsafeRawBufferPointer(rebasing: bytes[written...])
           written += try retryingInterrupts {
-            pwrite(descriptor.number, rest.baseAddress, rest.count, off_t(offset + written))
+            pwrite(descriptor.rawValue, rest.baseAddress, rest.count, off_t(offset + written))
           }
         }
       }
@@ -33,7 +33,7 @@ final class TemporaryFile: Sendable {
 
   /// Starts writeback of a range, so that ``sync()`` has less to wait for.
   func beginSync(of range: Range<Int>) {
-    _ = linux_begin_writing(descriptor.number, Int64(range.lowerBound), Int64(range.count))
+    _ = linux_begin_writing(descriptor.rawValue, Int64(range.lowerBound), Int64(range.count))
   }
 
   func sync() throws(ObjectStoreError) {
@@ -41,5 +41,5 @@ final class TemporaryFile: Sendable {
   }
 
   /// Removes the file. Does nothing if it has been renamed.
-  func discard() { unlinkat(directory.number, name, 0) }
+  func discard() { unlinkat(directory.rawValue, name, 0) }
 }

@@ -25,7 +25,7 @@ struct ValueFile: Sendable {
     _ key: ObjectKey, at path: ValuePath, in root: Descriptor, blocking: Bool
   ) throws(ObjectStoreError) -> OpenResult {
     do throws(FileError) {
-      let descriptor = try Descriptor(in: root.number, path.text, O_RDONLY)
+      let descriptor = try Descriptor(in: root.rawValue, path.text, O_RDONLY)
       return try open(key, FileReader(descriptor), blocking: blocking)
     } catch {
       if error.isMissing { return .missing }
@@ -63,15 +63,15 @@ struct ValueFile: Sendable {
   static let smallSize = 64 << 10
 
   /// Reads a small range in full. Returns nil if `blocking` is false and the read would block.
-  func read(_ part: Range<Int>, blocking: Bool) throws(ObjectStoreError) -> ByteBuffer? {
-    if let slice = prefix(of: part), slice.readableBytes == part.count { return slice }
+  func read(_ range: Range<Int>, blocking: Bool) throws(ObjectStoreError) -> ByteBuffer? {
+    if let slice = prefix(of: range), slice.readableBytes == range.count { return slice }
     var bytes = ByteBuffer()
     do throws(FileError) {
-      while bytes.readableBytes < part.count {
-        let offset = contentStart + part.lowerBound + bytes.readableBytes
+      while bytes.readableBytes < range.count {
+        let offset = contentStart + range.lowerBound + bytes.readableBytes
         guard
           var next = try reader.read(
-            at: offset, count: part.count - bytes.readableBytes, blocking: blocking)
+            at: offset, count: range.count - bytes.readableBytes, blocking: blocking)
         else { return nil }
         if next.readableBytes == 0 { throw .corrupt }
         bytes.writeBuffer(&next)
@@ -83,18 +83,18 @@ struct ValueFile: Sendable {
   }
 
   /// Returns a stream of a large range.
-  func content(_ part: Range<Int>) -> FileContent {
+  func content(_ range: Range<Int>) -> FileContent {
     reader.adviseSequentialAccess()
-    let first = prefix(of: part) ?? ByteBuffer()
-    let start = contentStart + part.lowerBound + first.readableBytes
+    let first = prefix(of: range) ?? ByteBuffer()
+    let start = contentStart + range.lowerBound + first.readableBytes
     return FileContent(
-      header.key, first: first, rest: start..<(contentStart + part.upperBound), reader: reader)
+      header.key, first: first, rest: start..<(contentStart + range.upperBound), reader: reader)
   }
 
   /// Returns the leading bytes of a range that have already been read.
-  private func prefix(of part: Range<Int>) -> ByteBuffer? {
-    let known = part.clamped(to: 0..<first.readableBytes)
-    guard known.lowerBound == part.lowerBound else { return nil }
-    return first.getSlice(at: first.readerIndex + known.lowerBound, length: known.count)
+  private func prefix(of range: Range<Int>) -> ByteBuffer? {
+    let buffered = range.clamped(to: 0..<first.readableBytes)
+    guard buffered.lowerBound == range.lowerBound else { return nil }
+    return first.getSlice(at: first.readerIndex + buffered.lowerBound, length: buffered.count)
   }
 }

@@ -9,7 +9,7 @@ import NIOCore
 /// | 0 | 8 | `hkvs` and the version of the format, 1 |
 /// | 8 | 8 | checksum of the rest of the header |
 /// | 16 | 8 | size of the content |
-/// | 24 | 16 | the two words of the ETag |
+/// | 24 | 16 | the ETag, as two 64-bit integers |
 /// | 40 | 8 | modification time, in seconds since 1970 |
 /// | 48 | 8 | expiry; `Int64.max` means never |
 /// | 56 | 2 | length of the key |

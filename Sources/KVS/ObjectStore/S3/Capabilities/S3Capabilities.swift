@@ -1,10 +1,11 @@
-/// The parts of S3's behavior that a server implements. Compatible servers differ in all of them.
+/// The S3 features that a server implements. Compatible servers differ in all of them.
 package struct S3Capabilities: Sendable, Hashable {
   /// `PutObject` honors `If-Match` and `If-None-Match`.
   var conditionalWrites = true
   /// `CompleteMultipartUpload` honors them too. Ceph's gateway 16.2 does not.
   var conditionalUploads = true
-  /// `DeleteObject` honors `If-Match`. MinIO does not (https://github.com/minio/minio/issues/21677).
+  /// `DeleteObject` honors `If-Match`. MinIO does not
+  /// (https://github.com/minio/minio/issues/21677).
   var conditionalDeletes = true
   /// `a` and `a/b` can both be stored and listed.
   var nestedKeys = true
@@ -14,7 +15,8 @@ package struct S3Capabilities: Sendable, Hashable {
   var hasDirectories = false
   /// The kinds of keys that the server refuses, rewrites or hides.
   var keyRestrictions: [S3KeyRestriction] = []
-  /// False if the other properties are assumptions, because no probe could write.
+  /// False if the other properties are assumptions, because the startup probe could not write test
+  /// objects.
   var isVerified = true
 
   /// The behavior of Amazon S3.

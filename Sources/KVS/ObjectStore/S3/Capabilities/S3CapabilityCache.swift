@@ -2,7 +2,9 @@ import Core
 import Logging
 import Synchronization
 
-/// Holds a server's capabilities, and runs one probe at a time until they are known.
+/// Holds an S3 server's capabilities: the S3 features that it implements. Until they are known, it
+/// runs one probe at a time, which writes test objects. If it may not write, the result is
+/// "unverified": a set of safe assumptions.
 final class S3CapabilityCache: Sendable {
   private struct State {
     var capabilities: S3Capabilities?
@@ -14,10 +16,10 @@ final class S3CapabilityCache: Sendable {
   private let lock: KeyedLock
 
   /// - Parameters:
-  ///   - known: The capabilities, if no probe is needed.
+  ///   - preset: The capabilities, if no probe is needed.
   ///   - timeout: How long a request waits for a probe that another task runs.
-  init(known: S3Capabilities?, timeout: Duration) {
-    state = Mutex(State(capabilities: known))
+  init(preset: S3Capabilities?, timeout: Duration) {
+    state = Mutex(State(capabilities: preset))
     lock = KeyedLock(timeout: timeout)
   }
 

@@ -1,10 +1,12 @@
 import NIOCore
 import NIOHTTP1
 
-/// Finds a server's capabilities by writing, listing and deleting a few small objects.
+/// Finds which S3 features a server implements, by writing, listing and deleting a few small
+/// objects.
 ///
 /// Each probe uses a random directory, so replicas can probe at the same time. Its objects are
-/// written as already expired: clients never see them, and the sweep removes any that are left.
+/// written as already expired: clients never see them, and the sweep (the periodic removal of
+/// expired objects) deletes any that are left.
 struct S3Probe {
   private static let body = "probe"
   /// The order of the last two differs between byte order and directory order.

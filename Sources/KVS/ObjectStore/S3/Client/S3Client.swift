@@ -178,18 +178,19 @@ final class S3Client: Sendable {
     for call: S3Call, _ credentials: AWSCredentials, deadline: NIODeadline
   ) -> HTTPUpstreamRequest {
     let signature = signer(for: credentials)
-    let payload =
-      call.body == nil ? SignatureV4.emptyPayload : SignatureV4.unsignedPayload
+    let payloadHash =
+      call.body == nil ? SignatureV4.emptyPayloadHash : SignatureV4.unsignedPayload
     var headers = call.headers
     headers.append(("host", endpoint.host))
-    headers.append(("x-amz-content-sha256", payload))
+    headers.append(("x-amz-content-sha256", payloadHash))
     headers.append(("x-amz-date", signature.time))
     if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
     let path = endpoint.path(of: call.key)
     let query = SignatureV4.canonicalQuery(call.query)
     let authorization = signature.authorization(
       for: SignatureV4.Request(
-        method: call.method.rawValue, path: path, query: query, headers: headers, payload: payload))
+        method: call.method.rawValue, path: path, query: query, headers: headers,
+        payloadHash: payloadHash))
     headers.append(("authorization", authorization))
     return HTTPUpstreamRequest(
       call.method, query.isEmpty ? path : "\(path)?\(query)", headers: HTTPHeaders(headers),

@@ -15,10 +15,10 @@ package struct S3Configuration: Sendable {
   /// Defaults to ``CredentialChain``.
   package var credentials: (any AWSCredentialSource)?
   package var environment = AWSEnvironment.process
-  /// What the server supports. If nil, every server but Amazon S3 is probed.
+  /// What the server supports. If nil, every server but Amazon S3 is tested at startup.
   package var capabilities: S3Capabilities?
-  /// The common prefix of all keys that the caller uses. Probes, checks and the sweep stay below
-  /// it, because the credentials may be limited to it.
+  /// The common prefix of all keys that the caller uses. Test objects, health checks and scans for
+  /// expired values stay below it, because the credentials may be limited to it.
   package var keyPrefix = ""
 
   /// The bytes that all uploads together may buffer so that requests can be retried. Further
@@ -48,7 +48,7 @@ package struct S3Configuration: Sendable {
   /// The maximum number of consecutive times that a read resumes without making progress.
   package var maximumResumes = 8
 
-  /// The delay between sweeps for expired values, or nil to disable periodic sweeps.
+  /// The delay between sweeps (scans that delete expired values), or nil to disable them.
   ///
   /// A sweep costs one list request per 1,000 objects and one `HeadObject` per object, because
   /// listings lack metadata. A lifecycle rule is free if all values can have the same lifetime.

@@ -21,13 +21,13 @@ struct ContainerCredentials: AWSCredentialSource {
     var headers = HTTPHeaders()
     headers.add(name: "Accept", value: "application/json")
     if let token = try token() { headers.add(name: "Authorization", value: token) }
-    let source = "the container credentials endpoint at \(origin)"
+    let serviceName = "the container credentials endpoint at \(origin)"
     let response = try await httpClient.send(
-      origin, HTTPUpstreamRequest(.GET, target, headers: headers), source: source)
+      origin, HTTPUpstreamRequest(.GET, target, headers: headers), serviceName: serviceName)
     guard response.status == 200 else {
-      throw AWSCredentialError("\(source) responded with status \(response.status)")
+      throw AWSCredentialError("\(serviceName) responded with status \(response.status)")
     }
-    return try CredentialHTTPClient.parse(response.body, source: source)
+    return try CredentialHTTPClient.parse(response.body, serviceName: serviceName)
   }
 
   private func address() throws(AWSCredentialError) -> (HTTPOrigin, String)? {

@@ -18,9 +18,9 @@ final class CredentialHTTPClient: Sendable {
 
   /// Sends a request and returns its body, of up to 256 KiB. Retries network errors and 5xx.
   ///
-  /// - Parameter source: The name of the service, for error messages.
+  /// - Parameter serviceName: The name of the service, for error messages.
   func send(
-    _ origin: HTTPOrigin, _ request: HTTPUpstreamRequest, source: String, attempts: Int = 3
+    _ origin: HTTPOrigin, _ request: HTTPUpstreamRequest, serviceName: String, attempts: Int = 3
   ) async throws(AWSCredentialError) -> (status: Int, body: [UInt8]) {
     var backoff = Backoff(.milliseconds(200) ... .seconds(1))
     var failure: HTTPUpstreamError?
@@ -37,11 +37,11 @@ final class CredentialHTTPClient: Sendable {
         failure = error
       }
     }
-    throw AWSCredentialError("\(source) is not responding", cause: failure)
+    throw AWSCredentialError("\(serviceName) is not responding", cause: failure)
   }
 
   private func client(for origin: HTTPOrigin) throws(HTTPUpstreamError) -> HTTPUpstream {
-    if let known = clients.withLock({ $0[origin] }) { return known }
+    if let cached = clients.withLock({ $0[origin] }) { return cached }
     var configuration = HTTPUpstreamConfiguration(origin: origin, caFile: authorityFile)
     configuration.maximumConnections = 2
     configuration.connectTimeout = .seconds(1)
@@ -54,21 +54,24 @@ final class CredentialHTTPClient: Sendable {
   }
 
   /// Parses the JSON credentials of the container endpoint and of instance metadata.
-  static func parse(_ body: [UInt8], source: String) throws(AWSCredentialError) -> AWSCredentials {
+  static func parse(_ body: [UInt8], serviceName: String) throws(AWSCredentialError)
+    -> AWSCredentials
+  {
     do {
       let root = try JSONDocument(
         parsing: body, limits: JSONDocument.Limits(bytes: 256 << 10, depth: 8, values: 256)
       ).root
       if let code = try root.field("Code")?.string, code != "Success" {
-        throw AWSCredentialError("\(source) has no credentials: error code \(code.prefix(100))")
+        throw AWSCredentialError(
+          "\(serviceName) has no credentials: error code \(code.prefix(100))")
       }
       guard let id = try root.field("AccessKeyId")?.string,
         let secret = try root.field("SecretAccessKey")?.string
-      else { throw AWSCredentialError("\(source) responded without access keys") }
+      else { throw AWSCredentialError("\(serviceName) responded without access keys") }
       let expiration = try root.field("Expiration")?.string
       let expires = expiration.flatMap(AWSTime.seconds(iso8601:))
       if expiration != nil, expires == nil {
-        throw AWSCredentialError("\(source) responded with an invalid Expiration")
+        throw AWSCredentialError("\(serviceName) responded with an invalid Expiration")
       }
       return AWSCredentials(
         accessKeyID: id, secretAccessKey: secret, sessionToken: try root.field("Token")?.string,
@@ -76,7 +79,7 @@ final class CredentialHTTPClient: Sendable {
     } catch let error as AWSCredentialError {
       throw error
     } catch {
-      throw AWSCredentialError("\(source) responded with invalid JSON")
+      throw AWSCredentialError("\(serviceName) responded with invalid JSON")
     }
   }
 }

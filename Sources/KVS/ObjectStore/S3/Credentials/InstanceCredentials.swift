@@ -22,14 +22,15 @@ struct InstanceCredentials: AWSCredentialSource {
     guard let (origin, base) = HTTPOrigin.parse(address) else {
       throw AWSCredentialError("AWS_EC2_METADATA_SERVICE_ENDPOINT is not an HTTP or HTTPS URL")
     }
-    let source = "the instance metadata service at \(origin)"
+    let serviceName = "the instance metadata service at \(origin)"
     let token: [UInt8]
     do throws(AWSCredentialError) {
       let response = try await httpClient.send(
         origin,
         HTTPUpstreamRequest(
           .PUT, "\(base)/latest/api/token",
-          headers: ["X-aws-ec2-metadata-token-ttl-seconds": "21600"]), source: source, attempts: 2)
+          headers: ["X-aws-ec2-metadata-token-ttl-seconds": "21600"]), serviceName: serviceName,
+        attempts: 2)
       // The server at this address is not IMDS.
       guard response.status == 200 else { return nil }
       token = response.body
@@ -40,20 +41,22 @@ struct InstanceCredentials: AWSCredentialSource {
     let sessionToken = String(decoding: token.filter { $0 > 0x20 && $0 < 0x7f }, as: UTF8.self)
     let headers: HTTPHeaders = ["X-aws-ec2-metadata-token": sessionToken]
     let roles = try await httpClient.send(
-      origin, HTTPUpstreamRequest(.GET, base + Self.path, headers: headers), source: source)
+      origin, HTTPUpstreamRequest(.GET, base + Self.path, headers: headers),
+      serviceName: serviceName)
     // The instance has no role.
     if roles.status == 404 { return nil }
     guard roles.status == 200,
       let role = String(decoding: roles.body, as: UTF8.self)
         .split(whereSeparator: \.isNewline).first.map({ String($0).trimmingWhitespace() })
-    else { throw AWSCredentialError("\(source) returned no role: status \(roles.status)") }
+    else { throw AWSCredentialError("\(serviceName) returned no role: status \(roles.status)") }
     let response = try await httpClient.send(
       origin,
       HTTPUpstreamRequest(
-        .GET, base + Self.path + PercentEncoding.encode(role), headers: headers), source: source)
+        .GET, base + Self.path + PercentEncoding.encode(role), headers: headers),
+      serviceName: serviceName)
     guard response.status == 200 else {
-      throw AWSCredentialError("\(source) refused the role \(role): status \(response.status)")
+      throw AWSCredentialError("\(serviceName) refused the role \(role): status \(response.status)")
     }
-    return try CredentialHTTPClient.parse(response.body, source: source)
+    return try CredentialHTTPClient.parse(response.body, serviceName: serviceName)
   }
 }

@@ -11,7 +11,7 @@ enum SmallTextFile {
       let file = try Descriptor(path, O_RDONLY)
       var buffer = [UInt8](repeating: 0, count: 16 << 10)
       while true {
-        let count = try retryingInterrupts { Glibc.read(file.number, &buffer, buffer.count) }
+        let count = try retryingInterrupts { Glibc.read(file.rawValue, &buffer, buffer.count) }
         if count == 0 { break }
         bytes += buffer[..<count]
         if bytes.count > limit { throw FileError(code: EFBIG) }

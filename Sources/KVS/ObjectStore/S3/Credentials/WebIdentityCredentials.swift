@@ -41,7 +41,8 @@ struct WebIdentityCredentials: AWSCredentialSource {
       HTTPUpstreamRequest(
         .POST, path + "/",
         headers: ["Content-Type": "application/x-www-form-urlencoded", "Accept": "text/xml"],
-        body: .bytes([ByteBuffer(string: form)]), isIdempotent: true), source: "STS at \(origin)")
+        body: .bytes([ByteBuffer(string: form)]), isIdempotent: true),
+      serviceName: "STS at \(origin)")
     return try read(response.body, status: response.status, origin: origin, role: role)
   }
 

@@ -1,6 +1,7 @@
 import Synchronization
 
-/// The names that SeaweedFS may still delete as empty directories after this process's deletes.
+/// The names that SeaweedFS, an S3-compatible server, may still delete as empty directories after
+/// this process's deletes.
 ///
 /// After `a/b/c` is deleted, SeaweedFS 4.18 removes `a/b` and `a`. One cleanup cycle later it
 /// deletes the name `a` again, even if that is a value by then.

@@ -3,7 +3,8 @@ import Synchronization
 /// Coordinates this process's changes to each key. Across processes, S3's preconditions do that.
 ///
 /// Conditional writes of a key run one at a time, because all but the first of a race would only
-/// fail. Unconditional writes run concurrently. The sweep of a key excludes all writes.
+/// fail. Unconditional writes run concurrently. The sweep (the background removal of an expired
+/// value) excludes all writes of its key.
 final class KeyedLock: Sendable {
   enum Mode: Sendable {
     case write, conditionalWrite

@@ -5,15 +5,16 @@ import NIOCore
 import NIOHTTP1
 import Synchronization
 
-/// A bucket on an S3 server: its client, its capabilities, and the basic read-only operations.
+/// A bucket on an S3 server: its client, its capabilities (the S3 features that the server
+/// implements, which a probe finds by writing test objects), and the basic read-only operations.
 ///
-/// The other parts of ``S3ObjectStore`` are built on this type. It knows nothing about expiry.
+/// The other components of ``S3ObjectStore`` are built on this type. It knows nothing about expiry.
 final class S3Bucket: Sendable {
   /// One page of a `ListObjectsV2` response, in byte order, and the token for the next page.
   typealias Page = (entries: [ListPage.Entry], continuation: String?)
 
   /// The maximum age of a cached list permission, in seconds.
-  private static let permissionLifetime: Int64 = 60
+  private static let permissionCacheSeconds: Int64 = 60
 
   let configuration: S3Configuration
   let client: S3Client
@@ -33,7 +34,7 @@ final class S3Bucket: Sendable {
     let isAmazon = client.endpoint.origin.host.hasSuffix(".amazonaws.com")
     let isStandard = configuration.endpoint == nil || isAmazon
     capabilityCache = S3CapabilityCache(
-      known: configuration.capabilities ?? (isStandard ? .standard : nil),
+      preset: configuration.capabilities ?? (isStandard ? .standard : nil),
       timeout: configuration.retries.timeout)
   }
 
@@ -106,7 +107,7 @@ final class S3Bucket: Sendable {
       guard let stream = response.stream else { throw storeError(for: call, response) }
       do {
         var document = S3ListDocument()
-        while let part = try await stream.next() { try document.append(part.readableBytesView) }
+        while let chunk = try await stream.next() { try document.append(chunk.readableBytesView) }
         try document.finish()
         return document
       } catch let error as XMLError {
@@ -137,7 +138,7 @@ final class S3Bucket: Sendable {
       if response.status == 403, response.error.code != "AccessDenied" {
         throw storeError(for: call, response)
       }
-      let permission = (response.isSuccess, clock.now + Self.permissionLifetime)
+      let permission = (response.isSuccess, clock.now + Self.permissionCacheSeconds)
       listPermission.withLock { $0 = permission }
       return response.isSuccess
     }

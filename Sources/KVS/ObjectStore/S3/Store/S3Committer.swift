@@ -2,10 +2,11 @@ import Crypto
 import NIOCore
 import NIOHTTP1
 
-/// Sends the request that makes a value visible, and enforces the write's condition.
+/// Sends the S3 request that makes a value visible, and enforces the client's write condition.
 ///
 /// That request is `PutObject` or `CompleteMultipartUpload`. The condition is translated into an
-/// ``S3Precondition``, which the server checks atomically.
+/// ``S3Precondition``, which the server checks atomically. The translation may need a `HeadObject`
+/// lookup, which returns the object's metadata (`record`), or `hidden` after a 403.
 struct S3Committer: Sendable {
   /// The maximum number of attempts when other writers change the key concurrently.
   private static let maximumAttempts = 16
@@ -55,7 +56,8 @@ struct S3Committer: Sendable {
   /// Returns the precondition for a write, or nil if the write's own condition does not hold.
   ///
   /// Without conditional deletes, an unconditional write also needs one unless it replaces a live
-  /// value: it must not replace the marker of ``S3Deleter/removeExpired(_:_:)``.
+  /// value: it must not replace the placeholder that ``S3Deleter/removeExpired(_:_:)`` is about to
+  /// delete.
   private func makePrecondition(
     for write: S3Write, by call: S3Call, after lookup: S3Lookup
   ) async throws(ObjectStoreError) -> S3Precondition? {

@@ -1,7 +1,7 @@
 import HTTPClient
 import NIOCore
 
-/// Streams an object's content, and resumes with a range request if the connection breaks.
+/// Streams an S3 object's content, and resumes with a range request if the connection breaks.
 final class S3Content: ObjectContent {
   private let key: ObjectKey
   private let etag: ETag
@@ -28,26 +28,26 @@ final class S3Content: ObjectContent {
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
     while !remaining.isEmpty {
-      let part: ByteBuffer?
+      let chunk: ByteBuffer?
       do throws(HTTPUpstreamError) {
-        part = try await stream.next()
+        chunk = try await stream.next()
       } catch {
         if error.kind == .cancelled { throw .cancelled }
         try await resume(after: error)
         continue
       }
-      guard let part else {
+      guard let chunk else {
         // The response ended normally, but before the end of the range.
         try await resume(after: nil)
         continue
       }
-      if part.readableBytes == 0 { continue }
-      guard part.readableBytes <= remaining.count else {
+      if chunk.readableBytes == 0 { continue }
+      guard chunk.readableBytes <= remaining.count else {
         throw corrupt("S3 sent more bytes than the value has")
       }
-      remaining = (remaining.lowerBound + part.readableBytes)..<remaining.upperBound
-      received += part.readableBytes
-      return part
+      remaining = (remaining.lowerBound + chunk.readableBytes)..<remaining.upperBound
+      received += chunk.readableBytes
+      return chunk
     }
     return nil
   }

@@ -1,7 +1,12 @@
 import NIOCore
 import NIOHTTP1
 
-/// Deletes values and expired objects, with or without server support for conditional deletes.
+/// Deletes values and expired objects from S3, with or without server support for conditional
+/// deletes.
+///
+/// A removal marker is a placeholder object that makes writers wait while an expired value is
+/// deleted. A `record` is an object's metadata, and a `hidden` lookup is one that S3 denied with
+/// 403.
 struct S3Deleter: Sendable {
   private static let maximumAttempts = 8
   /// The seconds for which a removal marker blocks writers if its process crashes.

@@ -1,4 +1,4 @@
-/// Iterates over the entries of a listing in byte order, each once, whatever order the server uses.
+/// Iterates over an S3 listing in byte order, each entry once, whatever order the server uses.
 ///
 /// A server that lists directory by directory returns `app/1` before `app-web/1`, although `-`
 /// sorts before `/`. The cursor reads such a server one directory at a time, and holds each
@@ -19,7 +19,7 @@ struct S3ListCursor {
     }
   }
 
-  /// One listing of the server, in progress.
+  /// A `ListObjectsV2` listing in progress. The cursor stacks one for each directory that it is in.
   private struct Level {
     var request: ListRequest
     var continuation: String?

@@ -1,4 +1,5 @@
-/// Lists keys, leaving out expired values at the cost of one `HeadObject` request per entry.
+/// Lists the keys in an S3 bucket, leaving out values whose time to live has expired. That costs
+/// one `HeadObject` request per entry, which returns the object's metadata (its `record`).
 struct S3Lister: Sendable {
   /// The maximum number of concurrent requests with which one listing checks for expiry.
   private static let maximumChecks = 16

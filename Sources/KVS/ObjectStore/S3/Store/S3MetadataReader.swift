@@ -1,6 +1,7 @@
 import Core
 
-/// Looks up the metadata of keys, and reports the expired objects that it comes across.
+/// Looks up the metadata (`record`) of S3 objects, and reports those whose time to live has expired
+/// to the sweeper, which deletes them in the background.
 struct S3MetadataReader: Sendable {
   let bucket: S3Bucket
   /// Receives expired objects that are due for removal; ``S3Sweeper`` consumes them.
@@ -40,7 +41,8 @@ struct S3MetadataReader: Sendable {
     return isLive(record, key) ? record : nil
   }
 
-  /// Returns whether an object has not expired, and reports it to the sweeper if its removal is due.
+  /// Returns whether an object has not expired, and reports it to the sweeper if its removal is
+  /// due.
   func isLive(_ record: S3ObjectRecord, _ key: ObjectKey) -> Bool {
     guard record.info.isExpired(at: bucket.clock.now) else { return true }
     if let object = S3ExpiredObject(key, record), isDueForRemoval(object) {
@@ -49,7 +51,7 @@ struct S3MetadataReader: Sendable {
     return false
   }
 
-  /// Whether the sweep delay has passed since the object expired.
+  /// Whether the configured delay between an object's expiry and its removal has passed.
   func isDueForRemoval(_ object: S3ExpiredObject) -> Bool {
     let (time, overflows) = object.expires.addingReportingOverflow(bucket.configuration.sweepDelay)
     return !overflows && bucket.clock.now >= time

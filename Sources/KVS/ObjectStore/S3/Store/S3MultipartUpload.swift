@@ -2,7 +2,8 @@ import Logging
 import NIOCore
 import NIOHTTP1
 
-/// Uploads a value in concurrent parts. The key keeps its old value until the upload completes.
+/// Sends a large value as an S3 multipart upload, several parts at a time. The key keeps its old
+/// value until the upload completes.
 ///
 /// A failed or cancelled upload is aborted, so that S3 does not keep and bill its parts. If the
 /// abort fails too, only an `AbortIncompleteMultipartUpload` lifecycle rule removes them.
@@ -21,7 +22,7 @@ struct S3MultipartUpload {
 
   private var bucket: S3Bucket { uploader.bucket }
 
-  /// Throws `tooLarge` if the value needs parts that are larger than the part memory.
+  /// Throws `tooLarge` if the value needs parts that are larger than `--part-memory`.
   init(_ write: S3Write, uploader: S3Uploader) throws(ObjectStoreError) {
     self.write = write
     self.uploader = uploader
@@ -33,27 +34,28 @@ struct S3MultipartUpload {
     }
   }
 
-  /// Uploads the already buffered `first` part, which this method closes, and the rest of `source`.
+  /// Uploads the already buffered `first` part, which this method closes, and the rest of the
+  /// request body (`source`).
   func run(
     _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    let upload = try await begin()
+    let uploadID = try await begin()
     do throws(ObjectStoreError) {
-      let (parts, size) = try await send(upload, first, &source)
-      return try await complete(upload, parts, size)
+      let (parts, size) = try await send(uploadID, first, &source)
+      return try await complete(uploadID, parts, size)
     } catch {
-      await abort(upload)
+      await abort(uploadID)
       throw error
     }
   }
 
   /// Uploads a fully buffered value as a single part.
   func run(_ value: ByteBuffer) async throws(ObjectStoreError) -> ObjectInfo {
-    let upload = try await begin()
+    let uploadID = try await begin()
     do throws(ObjectStoreError) {
-      return try await complete(upload, [try await send(upload, 1, value)], value.readableBytes)
+      return try await complete(uploadID, [try await send(uploadID, 1, value)], value.readableBytes)
     } catch {
-      await abort(upload)
+      await abort(uploadID)
       throw error
     }
   }
@@ -89,17 +91,17 @@ struct S3MultipartUpload {
     call.headers = write.headers
     let response = try await bucket.client.perform(call)
     guard response.isSuccess else { throw bucket.storeError(for: call, response) }
-    guard let upload = (try? XMLFields(response.body))?["UploadId"], !upload.isEmpty else {
+    guard let uploadID = (try? XMLFields(response.body))?["UploadId"], !uploadID.isEmpty else {
       throw ObjectStoreError(.corrupt, "S3 started an upload without returning its ID")
     }
-    return upload
+    return uploadID
   }
 
   private func send(
-    _ upload: String, _ number: Int, _ body: ByteBuffer
+    _ uploadID: String, _ number: Int, _ body: ByteBuffer
   ) async throws(ObjectStoreError) -> Part {
     var call = S3Call(.PUT, write.key)
-    call.query = [("partNumber", String(number)), ("uploadId", upload)]
+    call.query = [("partNumber", String(number)), ("uploadId", uploadID)]
     call.body = body
     let response = try await bucket.client.perform(call)
     guard response.isSuccess else { throw bucket.storeError(for: call, response) }
@@ -110,7 +112,7 @@ struct S3MultipartUpload {
   }
 
   /// Returns the `CompleteMultipartUpload` request for an upload.
-  static func completion(of key: ObjectKey, _ upload: String, _ parts: [Part]) -> S3Call {
+  static func completion(of key: ObjectKey, _ uploadID: String, _ parts: [Part]) -> S3Call {
     var xml = "<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">"
     for part in parts {
       let etag = part.etag.filter { $0 != "\"" && $0 != "<" && $0 != "&" }
@@ -118,7 +120,7 @@ struct S3MultipartUpload {
     }
     xml += "</CompleteMultipartUpload>"
     var call = S3Call(.POST, key)
-    call.query = [("uploadId", upload)]
+    call.query = [("uploadId", uploadID)]
     call.headers = [("content-type", "application/xml")]
     call.body = ByteBuffer(string: xml)
     call.mayFailInBody = true
@@ -126,9 +128,9 @@ struct S3MultipartUpload {
   }
 
   private func complete(
-    _ upload: String, _ parts: [Part], _ size: Int
+    _ uploadID: String, _ parts: [Part], _ size: Int
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    var call = Self.completion(of: write.key, upload, parts)
+    var call = Self.completion(of: write.key, uploadID, parts)
     call.responseTimeout = bucket.configuration.completionTimeout
     let stored = try await uploader.committer.commit(write, by: call)
     var etag: ETag?
@@ -145,9 +147,9 @@ struct S3MultipartUpload {
   }
 
   /// Aborts the upload with short timeouts, and only logs a failure.
-  private func abort(_ upload: String) async {
+  private func abort(_ uploadID: String) async {
     var call = S3Call(.DELETE, write.key)
-    call.query = [("uploadId", upload)]
+    call.query = [("uploadId", uploadID)]
     call.attempts = 3
     call.responseTimeout = .seconds(5)
     let (client, logger) = (bucket.client, bucket.logger)
@@ -170,7 +172,7 @@ struct S3MultipartUpload {
 
   /// Uploads all parts, within the limits on concurrency and memory.
   private func send(
-    _ upload: String, _ first: PartBuffer, _ source: inout LengthCheckedSource
+    _ uploadID: String, _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ([Part], size: Int) {
     var parts: [Part] = []
     var size = 0
@@ -190,7 +192,7 @@ struct S3MultipartUpload {
           group.addTask { [next, number] in
             defer { next.close() }
             do throws(ObjectStoreError) {
-              return .success(try await send(upload, number, next.bytes))
+              return .success(try await send(uploadID, number, next.bytes))
             } catch {
               return .failure(error)
             }

@@ -1,7 +1,7 @@
 import HTTPClient
 import NIOHTTP1
 
-/// The metadata of an S3 object, including the headers that this store adds.
+/// The metadata of an S3 object, including the headers that http-kvs adds.
 ///
 /// - `x-amz-meta-kvs-expires`: the expiry, in seconds since 1970.
 /// - `x-amz-meta-kvs-write-id`: identifies the write, in case its response is lost.

@@ -4,19 +4,20 @@ import ServiceLifecycle
 
 /// A store that keeps each value as an object in Amazon S3 or an S3-compatible server.
 ///
-/// An object's name is always its key. The store probes the server at startup, and rejects the keys
-/// and conditions that the server would mishandle. Objects written by other tools are ordinary
-/// values.
+/// An object's name is always its key. The store tests ("probes") the server at startup, and
+/// rejects the keys and conditions that the server would mishandle. Objects written by other tools
+/// are ordinary values.
 ///
 /// S3 derives the ETag from the content and compares nothing else, so rewriting a value with the
 /// same content does not create a new version. That matters when several clients create the same
 /// value over an expired one. The store then forces a different ETag: it uses a multipart upload
 /// with one part, or, for a large value, first replaces the expired object with a marker.
 ///
-/// One race remains. If another process rewrites an expired value with the same content between this
-/// process's lookup and its delete or replace request, that write is lost. To make this unlikely,
-/// expired values are removed only after ``S3Configuration/sweepDelay``, and never while this
-/// process writes the key. A bucket lifecycle rule instead of the sweep avoids the race.
+/// One race remains. If another process rewrites an expired value with the same content between
+/// this process's lookup and its delete or replace request, that write is lost. To make this
+/// unlikely, expired values are removed only after ``S3Configuration/sweepDelay``, and never while
+/// this process writes the key. A bucket lifecycle rule instead of that background removal avoids
+/// the race.
 package final class S3ObjectStore: ObjectStore {
   let bucket: S3Bucket
   let sweeper: S3Sweeper

@@ -1,7 +1,8 @@
 import Synchronization
 
-/// Keeps keys from being created above or below other keys, on servers that cannot hold both `a`
-/// and `a/b`. MinIO would hide `a/b` from listings, and SeaweedFS would make `a` read-only.
+/// Keeps keys from being created above or below other keys, on S3-compatible servers that cannot
+/// hold both `a` and `a/b`. MinIO would hide `a/b` from listings, and SeaweedFS would make `a`
+/// read-only.
 ///
 /// The check is atomic within a process. Two processes that create both keys within one round trip
 /// can both succeed; both values are then readable.
@@ -47,8 +48,8 @@ final class S3PathGuard: Sendable {
     }
     if mayHaveChildren, bytes.last != Self.slash {
       try await clear(below: key)
-      // SeaweedFS removes an empty directory later, by name. Removing it here and storing a value in
-      // its place would let the server delete that value.
+      // SeaweedFS removes an empty directory later, by name. Removing it here and storing a value
+      // in its place would let the server delete that value.
       if try await deleter.metadata.lookUp(key).isDirectory { throw .nestedKey }
     }
     if deleter.cleanups.isPending(for: key) { throw .nestedKey }

@@ -1,6 +1,6 @@
 /// The precondition header that S3 checks atomically with a write.
 ///
-/// S3 does not know about expiry, `If-Match: *` or lists of ETags. The store evaluates those
+/// S3 does not know about expiry, `If-Match: *` or lists of ETags. http-kvs evaluates those
 /// against the current object, and makes the write conditional on that object being unchanged.
 enum S3Precondition: Sendable, Hashable {
   case none
@@ -25,8 +25,8 @@ enum S3Precondition: Sendable, Hashable {
     }
   }
 
-  /// Returns nil if the condition does not hold. An expired `record` counts as missing, and the
-  /// write replaces it.
+  /// Returns nil if the condition does not hold. `record` is the current object's metadata. An
+  /// expired object counts as missing, and the write replaces it.
   init?(_ condition: WriteCondition, for record: S3ObjectRecord?, at now: Int64) {
     let isExpired = record?.info.isExpired(at: now) ?? false
     guard condition.holds(for: isExpired ? nil : record?.info) else { return nil }

@@ -2,7 +2,7 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// Reads values, applying ranges, preconditions and expiry.
+/// Reads values from S3, applying ranges, preconditions and expiry.
 struct S3Reader: Sendable {
   /// The maximum number of attempts when the value changes between the `HEAD` and the `GET`.
   private static let maximumAttempts = 8
@@ -32,8 +32,8 @@ struct S3Reader: Sendable {
     throw ObjectStoreError(.busy, "the value changes faster than it can be read")
   }
 
-  /// Throws for an ambiguous key, but returns false for one that ends in a slash, because clients
-  /// request such paths to look for directories.
+  /// Throws for a key that the server might confuse with another one. Returns false instead if it
+  /// ends in a slash, because clients request such paths to look for directories.
   private func mayExist(_ key: ObjectKey) async throws(ObjectStoreError) -> Bool {
     guard let restriction = try await metadata.ambiguousKeyRestriction(of: key) else { return true }
     guard restriction == .trailingSlash else { throw restriction.error }

@@ -1,6 +1,7 @@
 import Logging
 
-/// Removes expired objects in the background. Reads check expiry themselves and do not rely on it.
+/// Removes S3 objects whose time to live has expired, in the background. A sweep is one pass over
+/// the bucket that checks each object's metadata (`record`). Reads check expiry themselves.
 struct S3Sweeper: Sendable {
   let bucket: S3Bucket
   let metadata: S3MetadataReader

@@ -1,7 +1,8 @@
 import NIOCore
 import NIOHTTP1
 
-/// Uploads a value with one `PutObject` request if it fits in a part, or else as a multipart upload.
+/// Uploads a value to S3: with one `PutObject` request if it is no larger than one part of a
+/// multipart upload, or else as a multipart upload. `source` is the client's streamed request body.
 struct S3Uploader: Sendable {
   private static let blockBytes = 64 << 10
 

@@ -56,7 +56,7 @@ struct IndependentSignatureTests {
       let authorization = signer.authorization(
         for: SignatureV4.Request(
           method: method, path: path, query: text, headers: headers,
-          payload: SignatureV4.unsignedPayload))
+          payloadHash: SignatureV4.unsignedPayload))
       signatures.append(String(authorization.suffix(64)))
       lines.append(
         ([method, text.isEmpty ? path : "\(path)?\(text)"]

@@ -10,7 +10,7 @@ struct SignatureVector: Sendable, CustomTestStringConvertible {
   var path = "/"
   var query: [(name: String, value: String)] = []
   var headers: [(name: String, value: String)] = []
-  var payload = SignatureV4.emptyPayload
+  var payloadHash = SignatureV4.emptyPayloadHash
   var signature: String
 
   var testDescription: String { name }
@@ -82,7 +82,7 @@ extension SignatureVector {
     SignatureVector(
       name: "post-x-www-form-urlencoded", method: "POST",
       headers: [("Content-Type", "application/x-www-form-urlencoded")],
-      payload: hash("Param1=value1"),
+      payloadHash: hash("Param1=value1"),
       signature: "ff11897932ad3f4e8b18135d722051e5ac45fc38421b1da7b9d196a0fe09473a"),
     SignatureVector(
       name: "post-sts-header-before", method: "POST",
@@ -99,7 +99,7 @@ extension SignatureVector {
       name: "PUT Object", method: "PUT", path: "/test$file.text",
       headers: [
         ("Date", "Fri, 24 May 2013 00:00:00 GMT"), ("x-amz-storage-class", "REDUCED_REDUNDANCY"),
-      ], payload: hash("Welcome to Amazon S3."),
+      ], payloadHash: hash("Welcome to Amazon S3."),
       signature: "98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd"),
     SignatureVector(
       name: "GET Bucket Lifecycle", query: [("lifecycle", "")],

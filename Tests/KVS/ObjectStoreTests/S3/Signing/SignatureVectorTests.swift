@@ -31,7 +31,7 @@ struct SignatureVectorTests {
       for: request(
         vector,
         [
-          ("Host", "examplebucket.s3.amazonaws.com"), ("x-amz-content-sha256", vector.payload),
+          ("Host", "examplebucket.s3.amazonaws.com"), ("x-amz-content-sha256", vector.payloadHash),
           ("x-amz-date", signature.time),
         ]))
     #expect(authorization.hasSuffix("Signature=\(vector.signature)"))
@@ -43,6 +43,6 @@ struct SignatureVectorTests {
     SignatureV4.Request(
       method: vector.method, path: PercentEncoding.encode(vector.path, keepsSlash: true),
       query: SignatureV4.canonicalQuery(vector.query), headers: vector.headers + headers,
-      payload: vector.payload)
+      payloadHash: vector.payloadHash)
   }
 }
