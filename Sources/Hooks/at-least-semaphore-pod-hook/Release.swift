@@ -3,7 +3,7 @@ import Coordination
 import PodHook
 import ServiceKit
 
-/// The `release` command, which returns a permit to the queue manually.
+/// The `release` command, which manually frees a semaphore permit in Redis or etcd.
 struct Release: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Releases a Pod's permit manually.",

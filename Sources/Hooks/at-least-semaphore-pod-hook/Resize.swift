@@ -3,7 +3,7 @@ import Coordination
 import PodHook
 import ServiceKit
 
-/// The `resize` command, which changes the number of permits.
+/// The `resize` command, which changes the number of permits of a semaphore in Redis or etcd.
 struct Resize: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Changes the number of permits of a semaphore.",
@@ -25,8 +25,10 @@ struct Resize: AsyncParsableCommand {
   func run() async throws {
     var reader = OptionReader()
     let semaphoreKey = NamespacedKey.read(key, &reader)
-    let number = Int(length).flatMap { PermitClaimProvider.lengthRange.contains($0) ? $0 : nil }
-    if number == nil {
+    let permitCount = Int(length).flatMap {
+      PermitClaimProvider.lengthRange.contains($0) ? $0 : nil
+    }
+    if permitCount == nil {
       reader.rejectArgument(
         "LENGTH", value: length,
         allowed: "a whole number from \(PermitClaimProvider.lengthRange.lowerBound) to "
@@ -34,9 +36,9 @@ struct Resize: AsyncParsableCommand {
     }
     let runner = InspectionRunner(store, queue, logging, &reader)
     try reader.finish()
-    guard let semaphoreKey, let number else { return }
-    let counts = try await runner.run { try await $0.resize(semaphoreKey, to: number) }
-    let permits = "\(number) \(number == 1 ? "permit" : "permits")"
+    guard let semaphoreKey, let permitCount else { return }
+    let counts = try await runner.run { try await $0.resize(semaphoreKey, to: permitCount) }
+    let permits = "\(permitCount) \(permitCount == 1 ? "permit" : "permits")"
     print("\(semaphoreKey): \(permits), \(counts.inFlight) in flight, \(counts.free) free")
   }
 }

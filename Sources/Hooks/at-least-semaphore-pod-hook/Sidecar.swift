@@ -4,7 +4,8 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
-/// The `sidecar` command, which the webhook injects into each annotated Pod.
+/// The `sidecar` command, which the webhook injects into each annotated Pod to hold its semaphore
+/// permit. The store (Redis or etcd) keeps the free permits in a queue.
 struct Sidecar: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Holds the permit of the Pod that it runs in.",

@@ -3,7 +3,7 @@ import Coordination
 import PodHook
 import ServiceKit
 
-/// The `status` command, which prints the holders and waiters of semaphores.
+/// The `status` command, which prints the holders and waiters of semaphores in Redis or etcd.
 struct Status: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the permit holders of one semaphore or of all semaphores.")

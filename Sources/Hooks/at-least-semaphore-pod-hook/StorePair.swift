@@ -5,8 +5,8 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
-/// The configuration of this hook's two stores: the permits, and the locks that protect the permit
-/// queues.
+/// The configuration of this hook's two stores (Redis or etcd): one for each semaphore's queue of
+/// free permits, and one for the locks that protect those queues.
 struct StorePair {
   let locks: StoreConfiguration
   let queue: QueueConfiguration

@@ -6,7 +6,8 @@ import OTLP
 import PodHook
 import ServiceKit
 
-/// The `webhook` command, which serves the mutating admission webhook for semaphores.
+/// The `webhook` command, a mutating admission webhook. It acquires a semaphore permit in Redis or
+/// etcd for each annotated Pod (a *claim*), and injects a sidecar that takes it over.
 struct Webhook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Admits annotated Pods while permits are free and injects the sidecar.")

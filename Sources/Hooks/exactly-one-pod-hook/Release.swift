@@ -5,7 +5,7 @@ import ServiceKit
 
 import func Glibc.fflush
 
-/// The `release` command, which releases a lock manually.
+/// The `release` command, which releases a lock in Redis or etcd manually.
 struct Release: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the holder of a lock and releases the lock manually.",

@@ -4,7 +4,8 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
-/// The `sidecar` command, which the webhook injects into each annotated Pod.
+/// The `sidecar` command, which the webhook injects into each annotated Pod to hold its lock in the
+/// store (Redis or etcd).
 struct Sidecar: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Holds the lock of the Pod that it runs in.",

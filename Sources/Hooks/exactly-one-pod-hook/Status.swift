@@ -5,7 +5,7 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
-/// The `status` command, which prints the holders and waiters of locks.
+/// The `status` command, which prints the holders and waiters of locks in Redis or etcd.
 struct Status: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the holder of one lock or of all held locks.")

@@ -5,7 +5,8 @@ import OTLP
 import PodHook
 import ServiceKit
 
-/// The `webhook` command, which serves the mutating admission webhook for locks.
+/// The `webhook` command, a mutating admission webhook. It acquires a lock in Redis or etcd for
+/// each annotated Pod (a *claim*), and injects a sidecar that takes it over.
 struct Webhook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Admits one annotated Pod per key and injects the sidecar.")

@@ -1,11 +1,13 @@
-/// The result of an admission. The raw value appears in logs and as the `outcome` metric label.
+/// The result of a Pod's admission by the lock or semaphore webhook. The raw value appears in logs
+/// and as the `outcome` metric label.
 package enum AdmissionOutcome: String, CaseIterable, Sendable {
   /// The request does not create a Pod with this hook's annotation.
   case notGuarded = "not_guarded"
   case granted
-  /// Admitted without a lock or permit, to wait for one (`policy: wait`).
+  /// Nothing was free, so the Pod is created and its sidecar waits (`policy: wait`).
   case waiting
-  /// The API server called the webhook again for a Pod that already has the sidecar and its claim.
+  /// The API server called the webhook again for a Pod that already has its sidecar and lock or
+  /// permit.
   case reinvoked
   case dryRun = "dry_run"
   case invalidKey = "invalid_key"
@@ -20,7 +22,7 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case taken
   /// No permit is free.
   case exhausted
-  /// The other hook uses the same keys in the same store.
+  /// The lock and semaphore webhooks use the same keys in the same Redis or etcd.
   case misconfigured
   case storeUnavailable = "store_unavailable"
 

@@ -1,6 +1,6 @@
 package import Coordination
 
-/// Acquires locks or semaphore permits for Pods during admission.
+/// Acquires locks or semaphore permits in the store (Redis or etcd) for Pods during admission.
 ///
 /// A Pod has no UID at admission, so the webhook acquires a *claim*: a lock or permit that the
 /// Pod's sidecar later takes over and binds to the UID. A claim that is never taken over expires.
@@ -38,7 +38,7 @@ package protocol ClaimProvider: Sendable {
 
 /// The result of trying to acquire a claim.
 package enum ClaimResult: Sendable {
-  /// Permits have no fencing token.
+  /// The fencing token increases with each acquisition of a lock. Permits have none.
   case granted(Token, fencingToken: UInt64?)
   /// The lock is held or no permit is free. The string is the message for the user.
   case refused(AdmissionOutcome, String)

@@ -2,8 +2,8 @@ import Coordination
 import JSON
 import Kubernetes
 
-/// Admits or refuses one Pod with valid hook annotations: acquires a claim (a lock or permit for
-/// the sidecar to take over) and builds the patch.
+/// Admits or refuses one Pod with valid hook annotations: acquires a claim (a lock or permit in
+/// Redis or etcd, for the sidecar to take over) and builds the patch.
 struct GuardedPodAdmission {
   let admission: PodAdmission
   let request: AdmissionRequest

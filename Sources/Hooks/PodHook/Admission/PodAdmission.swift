@@ -10,18 +10,19 @@ struct PodAdmission: Sendable {
   struct Verdict: Sendable {
     let response: AdmissionResponse
     let outcome: AdmissionOutcome
-    /// The requested key; `nil` if the Pod is not guarded or its annotations are invalid.
+    /// The requested key; `nil` if the Pod has not opted in or its annotations are invalid.
     let key: NamespacedKey?
     /// The Pod's name, or its `generateName` prefix.
     let pod: String
-    /// The claim acquired for this Pod. Release it if the response cannot be delivered.
+    /// The claim: the lock or permit acquired for this Pod. Release it if the response cannot be
+    /// delivered.
     let claim: Token?
   }
 
   let identity: HookIdentity
   let template: SidecarTemplate
   let claims: any ClaimProvider
-  /// Overrides the fence of the template.
+  /// Overrides the template's fence: how a Pod that loses its lock or permit is stopped.
   var fenceDetector: FenceDetector?
   /// Tracks each granted claim, in case its Pod is never created.
   var claimCollector: OrphanedClaimCollector?
@@ -38,7 +39,7 @@ struct PodAdmission: Sendable {
 
   /// Reviews a request. Errors become refusals, so the webhook fails closed.
   ///
-  /// - Parameter deadline: The deadline for store operations, on the store's clock.
+  /// - Parameter deadline: The deadline for Redis or etcd operations, on the monotonic clock.
   func review(_ request: AdmissionRequest, deadline: Duration) async -> Verdict {
     var pod = ""
     var key: NamespacedKey?

@@ -1,6 +1,6 @@
 import JSON
 
-/// The parsed and validated hook annotations of a Pod.
+/// The parsed and validated annotations with which a Pod requests a lock or semaphore permit.
 package struct PodAnnotations: Sendable, Hashable {
   /// What to do with a Pod when the lock is held or no permit is free.
   enum Policy: String, CaseIterable, Sendable {

@@ -1,6 +1,6 @@
 import Coordination
 
-/// Builds the messages that users see when a Pod is refused.
+/// Builds the messages that users see when a Pod is refused because no lock or permit is free.
 enum RefusalMessage {
   /// - Parameters:
   ///   - podOwner: The owner of the refused Pod, as `Kind/name`.

@@ -5,7 +5,7 @@ import ServiceLifecycle
 import Synchronization
 
 /// Implements `--fence auto`: periodically reads the API server's version and picks the strongest
-/// supported way to stop a Pod that has lost its lock.
+/// supported fence, that is, the way to stop a Pod that has lost its lock.
 final class FenceDetector: Service {
   /// The first Kubernetes version that accepts `RestartAllContainers`.
   static let restartAllVersion = KubernetesVersion(major: 1, minor: 36)
@@ -56,10 +56,10 @@ final class FenceDetector: Service {
 
   func run() async throws {
     try? await cancelWhenGracefulShutdown {
-      var isKnown = self.detected.withLock { $0 } != nil
+      var hasVersion = self.detected.withLock { $0 } != nil
       while true {
-        try await self.time.sleep(for: isKnown ? Self.interval : Self.retryInterval)
-        isKnown = await self.refresh()
+        try await self.time.sleep(for: hasVersion ? Self.interval : Self.retryInterval)
+        hasVersion = await self.refresh()
       }
     }
   }

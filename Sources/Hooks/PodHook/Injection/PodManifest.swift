@@ -1,6 +1,6 @@
 import JSON
 
-/// The fields of a Pod that injection needs, read in place from the API server's JSON.
+/// The fields of a Pod that sidecar injection needs, read in place from the API server's JSON.
 struct PodManifest {
   /// A container and its position in the Pod spec.
   struct Container {

@@ -1,13 +1,13 @@
 import Coordination
 import JSON
 
-/// Writes the JSON of the sidecar container for one Pod.
+/// Writes the JSON of the injected container that holds one Pod's lock or semaphore permit.
 struct SidecarContainer {
   let identity: HookIdentity
   let template: SidecarTemplate
   let key: NamespacedKey
   let token: Token
-  /// The token's public ID.
+  /// A non-secret ID derived from `token`, which proves ownership of the lock or permit.
   let lockID: String
   /// The arguments derived from the Pod's annotations.
   let extraArguments: [String]
@@ -120,10 +120,10 @@ struct SidecarContainer {
     } else {
       probe.object("exec") { exec in
         exec.array("command") { list in
-          for word in [
+          for argument in [
             identity.executable, "sidecar", "check", "--probe-address", probeAddress,
             "--path", path,
-          ] { list.string(word) }
+          ] { list.string(argument) }
         }
       }
     }
@@ -149,7 +149,7 @@ struct SidecarContainer {
     return list.bytes
   }()
 
-  /// The rule that implements the `restart-all` fence.
+  /// Restarts all containers when the sidecar exits after losing its lock or permit.
   private static let restartPolicyRules: [UInt8] = {
     var rules = JSONWriter()
     rules.beginArray()

@@ -2,7 +2,8 @@ import Coordination
 import JSON
 import Kubernetes
 
-/// Computes the minimal JSON Patch that injects the sidecar into a Pod.
+/// Computes the minimal JSON Patch that injects the sidecar, which holds the Pod's lock or
+/// semaphore permit, and the fence, which stops the application if that is lost.
 struct SidecarInjection {
   let identity: HookIdentity
   let template: SidecarTemplate
@@ -14,7 +15,7 @@ struct SidecarInjection {
     let token: Token
     /// Additional sidecar arguments.
     let arguments: [String]
-    /// `nil` for a permit, and for a Pod that is admitted to wait.
+    /// Increases with each lock acquisition. `nil` for a permit or if the Pod must still wait.
     let fencingToken: UInt64?
   }
 
@@ -51,7 +52,7 @@ struct SidecarInjection {
     return result
   }
 
-  /// Adds the probe port and the store's ports to Istio's excluded ports, keeping existing entries.
+  /// Adds the probe port and the Redis or etcd ports to Istio's excluded ports.
   func writeIstioAnnotations(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
     guard try pod.isInIstioMesh() else { return }
     let lists = [
@@ -154,9 +155,9 @@ struct SidecarInjection {
   /// The configured probe port, or the next lower port that no other container uses.
   private func freePort(beside others: [PodManifest.Container]) throws(JSONError) -> Int {
     var used: Set<Int> = []
-    let ids = try Self.lockIDs(servedBy: others)
+    let activeLockIDs = try Self.lockIDs(servedBy: others)
     for container in others {
-      let isStale = try Self.hasStaleFence(container, others: ids)
+      let isStale = try Self.hasStaleFence(container, activeLockIDs: activeLockIDs)
       used.formUnion(
         try PodManifest.ports(
           of: container.node, probes: isStale ? ["startupProbe", "readinessProbe"] : nil))
@@ -181,11 +182,11 @@ struct SidecarInjection {
         "fence liveness needs a port: the containers of this hostNetwork Pod are not stopped "
           + "when the lock is lost")
     }
-    let ids = try Self.lockIDs(servedBy: others)
+    let activeLockIDs = try Self.lockIDs(servedBy: others)
     for container in others where container.list == .containers {
       let pointer = JSONPointer(
         "spec", container.list.rawValue, String(container.index), "livenessProbe")
-      let isStale = try Self.hasStaleFence(container, others: ids)
+      let isStale = try Self.hasStaleFence(container, activeLockIDs: activeLockIDs)
       if usesLivenessFence, sidecar.port != nil {
         let hasOwn = try container.node.field("livenessProbe").map { !$0.isNull } ?? false
         if isStale || !hasOwn {
@@ -203,28 +204,28 @@ struct SidecarInjection {
 
   /// Whether a container's liveness probe targets a lock that no sidecar in this Pod holds.
   private static func hasStaleFence(
-    _ container: PodManifest.Container, others ids: Set<String>
+    _ container: PodManifest.Container, activeLockIDs: Set<String>
   ) throws(JSONError) -> Bool {
     guard let path = try container.node.field("livenessProbe", "httpGet", "path")?.string,
       path.hasPrefix(fencePath)
     else { return false }
     let id = path.dropFirst(fencePath.count)
     let isID = id.utf8.count == 16 && id.utf8.allSatisfy { "0123456789abcdef".utf8.contains($0) }
-    return isID && !ids.contains(String(id))
+    return isID && !activeLockIDs.contains(String(id))
   }
 
   /// The public IDs of the tokens that other hooks' sidecars hold.
   private static func lockIDs(
     servedBy containers: [PodManifest.Container]
   ) throws(JSONError) -> Set<String> {
-    var ids: Set<String> = []
+    var activeLockIDs: Set<String> = []
     for container in containers {
       let arguments = try container.node.field("args")?.elements.compactMap(\.string) ?? []
       if arguments.count > 2, arguments[0] == "sidecar" {
-        ids.insert(Token(arguments[2]).publicID)
+        activeLockIDs.insert(Token(arguments[2]).publicID)
       }
     }
-    return ids
+    return activeLockIDs
   }
 }
 

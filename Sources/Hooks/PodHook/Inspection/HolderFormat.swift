@@ -1,7 +1,7 @@
 import Coordination
 import JSON
 
-/// Formats holders and waiters for `status`.
+/// Formats the Pods that hold or wait for a lock or permit, for `status`. `Holder` describes both.
 ///
 /// `now` is always Unix time in seconds. Ages rely on the clock of the process that acquired the
 /// lock or permit, so they are only informational.

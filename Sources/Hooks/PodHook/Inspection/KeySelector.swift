@@ -1,10 +1,10 @@
 package import Coordination
 package import ServiceKit
 
-/// Selects the keys that `status` shows.
+/// Selects the locks or semaphores, by key, that `status` shows.
 package enum KeySelector: Sendable {
   case all
-  /// One key, which is shown even if the store does not have it.
+  /// One key, which is shown even if Redis or etcd does not have it.
   case one(NamespacedKey)
   /// The keys that match a glob pattern, in which `*` matches any text.
   case pattern(String)
@@ -38,10 +38,10 @@ package enum KeySelector: Sendable {
       } else if patternIndex < pattern.count, pattern[patternIndex] == text[textIndex] {
         patternIndex += 1
         textIndex += 1
-      } else if let last = star {
-        star = (last.patternIndex, last.textIndex + 1)
-        patternIndex = last.patternIndex + 1
-        textIndex = last.textIndex + 1
+      } else if let lastStar = star {
+        star = (lastStar.patternIndex, lastStar.textIndex + 1)
+        patternIndex = lastStar.patternIndex + 1
+        textIndex = lastStar.textIndex + 1
       } else {
         return false
       }

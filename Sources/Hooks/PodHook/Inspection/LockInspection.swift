@@ -1,7 +1,7 @@
 package import Coordination
 import ServiceKit
 
-/// Implements the `status` and `release` commands for locks.
+/// Implements the `status` and `release` commands for locks in Redis or etcd.
 package struct LockInspection: Sendable {
   private let store: any LockStore
   private let time: any MonotonicTime
@@ -52,18 +52,18 @@ package struct LockInspection: Sendable {
     let deadline = time.now + Self.timeout
     guard var record = report.snapshot.owner?.record else { return .free }
     guard token == nil || token == record.token else { return .tokenMismatch(record) }
-    for _ in 0..<Self.attempts {
+    for _ in 0..<Self.maximumAttempts {
       let isReleased = try await store.release(
         report.key, token: record.token, podUID: record.holder?.podUID, deadline: deadline)
       if isReleased { return .released(record) }
       let latest = try await self.report(report.key, deadline)
-      guard let present = latest.snapshot.owner?.record else { return .free }
-      guard present.token == record.token else { return .taken(present) }
-      // The same holder's sidecar has just taken over the claim. Retry with its UID.
-      record = present
+      guard let currentRecord = latest.snapshot.owner?.record else { return .free }
+      guard currentRecord.token == record.token else { return .taken(currentRecord) }
+      // The holder's sidecar has just bound the lock to its Pod. Retry with its UID.
+      record = currentRecord
     }
     throw FatalError("not released: \(report.key) keeps changing, try again")
   }
 
-  private static let attempts = 3
+  private static let maximumAttempts = 3
 }

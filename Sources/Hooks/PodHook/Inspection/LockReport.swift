@@ -17,7 +17,7 @@ package struct LockReport: StatusReport {
 
   /// The waiting Pods, in queue order.
   var waiters: [Holder] { snapshot.waiters }
-  /// `nil` if no fencing token has been issued.
+  /// A number that increases with each acquisition; `nil` if none has been issued.
   var fencingToken: UInt64? { snapshot.fencingToken == 0 ? nil : snapshot.fencingToken }
 
   package var state: State {

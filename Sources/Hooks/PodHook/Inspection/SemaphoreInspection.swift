@@ -1,14 +1,14 @@
 package import Coordination
 import ServiceKit
 
-/// Implements the `status`, `release` and `resize` commands for semaphores.
+/// Implements the `status`, `release` and `resize` commands for semaphores in Redis or etcd.
 package struct SemaphoreInspection: Sendable {
   private let semaphore: Semaphore
   private let time: any MonotonicTime
 
   /// The timeout for a whole operation.
   private static let timeout = Duration.seconds(10)
-  /// The TTL of the lock that protects the permit queue, in case the command crashes.
+  /// The TTL of the lock that protects the queue of free permits, in case the command crashes.
   private static let lockTTL = Duration.seconds(10)
 
   package init(semaphore: Semaphore, time: any MonotonicTime = SystemTime()) {
@@ -40,26 +40,26 @@ package struct SemaphoreInspection: Sendable {
   /// The result of a manual release.
   package enum Release: Sendable {
     case released(Permit)
-    /// There is no such permit in flight.
+    /// No Pod holds such a permit.
     case unknown
   }
 
   /// Returns a permit to the queue.
   package func release(_ key: NamespacedKey, token: Token) async throws -> Release {
     let deadline = time.now + Self.timeout
-    for _ in 0..<Self.attempts {
+    for _ in 0..<Self.maximumAttempts {
       guard let permit = try await store.permit(key, token: token, deadline: deadline) else {
         return .unknown
       }
       let isReleased = try await store.release(
         key, token: token, podUID: permit.holder?.podUID, deadline: deadline)
       if isReleased { return .released(permit) }
-      // The same holder's sidecar has just taken over the claim. Retry with its UID.
+      // The holder's sidecar has just bound the permit to its Pod. Retry with its UID.
     }
     throw FatalError("not released: \(key) keeps changing, try again")
   }
 
-  private static let attempts = 3
+  private static let maximumAttempts = 3
 
   /// Returns all permits of the named Pod to the queue.
   package func release(_ key: NamespacedKey, pod: String) async throws -> [Release] {

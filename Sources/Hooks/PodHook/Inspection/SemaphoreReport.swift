@@ -1,11 +1,14 @@
 package import Coordination
 package import JSON
 
-/// The state of one semaphore, as `status` prints it.
+/// The state of one semaphore, as `status` prints it. Its *length* is the number of permits, which
+/// are free (in the *queue*) or held (*in flight*). *Stale* permits have missed their heartbeats
+/// and get *reclaimed*; they count as *lost* if the holder was still alive. *Over length* is the
+/// time during which too many Pods ran.
 package struct SemaphoreReport: StatusReport {
   package struct State: Hashable {
     let key: NamespacedKey
-    let numbers: [Int?]
+    let permitCounts: [Int?]
     let holders: [Token: Holder?]
     let waiters: [Holder]
   }
@@ -24,7 +27,7 @@ package struct SemaphoreReport: StatusReport {
   package var state: State {
     State(
       key: key,
-      numbers: [
+      permitCounts: [
         counts.length, counts.free, counts.inFlight, counts.stale, counts.reclaimed, counts.lost,
       ],
       holders: Dictionary(permits.map { ($0.token, $0.holder) }, uniquingKeysWith: { $1 }),

@@ -1,7 +1,8 @@
 package import Coordination
 import ServiceKit
 
-/// Prints the output of `status`, either once or on every change (`--watch`).
+/// Prints the locks or semaphores that `status` selects, either once or on every change
+/// (`--watch`).
 package struct StatusPrinter: Sendable {
   private let format: OutputFormat
   private let isWatching: Bool
@@ -24,7 +25,7 @@ package struct StatusPrinter: Sendable {
     self.wallClock = wallClock
   }
 
-  /// - Parameter fetch: Reads from the store. When watching, only the first call must succeed;
+  /// - Parameter fetch: Reads from Redis or etcd. When watching, only the first call must succeed;
   ///   later store errors are retried.
   package func run<Report: StatusReport>(
     _ fetch: @escaping @Sendable () async throws -> StatusResult<Report>

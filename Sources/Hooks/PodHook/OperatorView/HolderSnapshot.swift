@@ -1,14 +1,14 @@
 import Coordination
 
-/// The holders of every key at one instant. Comparing two snapshots reveals the releases between
-/// them.
+/// The Pods that hold each lock or semaphore at one instant, for the status page. Comparing two
+/// snapshots reveals the releases between them.
 struct HolderSnapshot: Sendable {
-  private struct Entry: Hashable {
+  private struct HolderID: Hashable {
     let key: NamespacedKey
     let podUID: String
   }
 
-  private var pods: [Entry: (name: String, leaseEnd: Duration?)] = [:]
+  private var pods: [HolderID: (name: String, leaseEnd: Duration?)] = [:]
   /// Keys whose list of holders is incomplete.
   private var truncatedKeys: Set<NamespacedKey> = []
   private let time: Duration
@@ -16,16 +16,16 @@ struct HolderSnapshot: Sendable {
   /// Snapshots that are further apart cannot tell when a release happened.
   private static let maximumGap = Duration.seconds(10)
 
-  /// - Parameter now: The current instant on the store's clock.
+  /// - Parameter now: The current instant on the monotonic clock.
   init(_ reports: [some KeyReport], permitLifetime: Duration, at now: Duration) {
     time = now
     for report in reports {
       let leases = report.leases(permitLifetime: permitLifetime)
       if leases.count < report.holderCount { truncatedKeys.insert(report.key) }
       for (holder, timeLeft) in leases {
-        // Skip claims: a claim also disappears when its sidecar takes it over.
+        // Skip Pods without a UID: their entry also disappears when their sidecar starts.
         guard let holder, let podUID = holder.podUID else { continue }
-        pods[Entry(key: report.key, podUID: podUID)] = (
+        pods[HolderID(key: report.key, podUID: podUID)] = (
           holder.displayName, timeLeft.map { now + $0 }
         )
       }

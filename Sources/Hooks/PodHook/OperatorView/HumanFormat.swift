@@ -1,4 +1,4 @@
-/// Formats durations and counts for the operator page.
+/// Formats durations and counts for the webhook's status page.
 enum HumanFormat {
   /// Formats a duration with at most two units, such as `2 h 5 min`.
   static func time(_ seconds: Int) -> String {

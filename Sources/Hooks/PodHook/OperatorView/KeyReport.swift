@@ -1,6 +1,6 @@
 import Coordination
 
-/// The data about one lock or semaphore that the operator view shows.
+/// The data about one lock or semaphore that the webhook's status page shows.
 protocol KeyReport: StatusReport {
   /// The waiting Pods, in queue order. A long queue is truncated.
   var waiters: [Holder] { get }

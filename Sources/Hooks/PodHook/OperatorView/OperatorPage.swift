@@ -1,7 +1,8 @@
 import Crypto
 import FoundationEssentials
 
-/// The operator view's HTML page: its data and its rendering.
+/// The webhook's HTML status page, which shows the locks or semaphores in the store (Redis or etcd)
+/// and the Pods that hold or wait for them.
 ///
 /// Any text can come from an untrusted Pod, so `HTMLWriter` escapes all of it.
 struct OperatorPage: Sendable {
@@ -12,7 +13,7 @@ struct OperatorPage: Sendable {
   /// A holder or a waiter.
   struct Pod: Sendable {
     var name: String
-    /// Whether its sidecar has yet to take over the claim.
+    /// Whether its sidecar has yet to take over the lock or permit from the webhook.
     var isStarting = false
     var node: String?
     /// Seconds since it began to hold or wait, if known.
@@ -260,10 +261,10 @@ struct OperatorPage: Sendable {
     html.element("p", ["class": "quiet", "id": "count"], summary(of: contents))
     html.element("ul", ["class": "list"]) { html in
       for key in contents.keys {
-        var address: String? = ViewQuery.address(ofKey: "\(key.namespace)/\(key.name)")
+        var link: String? = ViewQuery.address(ofKey: "\(key.namespace)/\(key.name)")
         // The server would reject a longer URL.
-        if let length = address?.utf8.count, length > 4096 { address = nil }
-        html.element("li", ["data-key": address]) { write(key, at: address, to: &$0) }
+        if let length = link?.utf8.count, length > 4096 { link = nil }
+        html.element("li", ["data-key": link]) { write(key, at: link, to: &$0) }
       }
     }
   }
@@ -285,10 +286,10 @@ struct OperatorPage: Sendable {
     return text + ". Those with waiting Pods come first, then the oldest."
   }
 
-  private func write(_ key: Key, at address: String?, to html: inout HTMLWriter) {
+  private func write(_ key: Key, at link: String?, to html: inout HTMLWriter) {
     html.element("div", ["class": "key"]) { html in
       html.element("h2") { html in
-        html.element("a", ["href": address]) { html in
+        html.element("a", ["href": link]) { html in
           html.element("span", ["class": "quiet"], key.namespace + "/")
           html.text(key.name)
         }
@@ -349,8 +350,8 @@ struct OperatorPage: Sendable {
       html.element("b", HumanFormat.count(usage.inUse))
       html.text(length > 0 ? " of \(HumanFormat.count(length, "permit", "permits"))" : " permits")
     }
-    let known = usage.history.compactMap(\.self)
-    guard let peak = known.max(), known.count > 1 else { return }
+    let samples = usage.history.compactMap(\.self)
+    guard let peak = samples.max(), samples.count > 1 else { return }
     let maximum = max(peak, length, 1)
     html.element(
       "svg",

@@ -4,7 +4,8 @@ import NIOHTTP1
 import ServiceKit
 import ServiceLifecycle
 
-/// An `OperatorView` of either locks or semaphores.
+/// The operator view: a status page and JSON API for the locks or semaphores in the store (Redis or
+/// etcd).
 protocol OperatorViewService: Service {
   var events: RecentEvents { get }
   func addRoutes(to routes: inout MonitorRoutes, for access: ViewAccess)
@@ -126,9 +127,9 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   ) async -> [OperatorPage.Server] {
     var servers: [OperatorPage.Server] = []
     for store in stores {
-      for member in await store.members(deadline: deadline) {
-        let isListed = servers.contains { $0.name == member.name }
-        if !isListed { servers.append(.init(name: member.name, error: member.failure)) }
+      for server in await store.members(deadline: deadline) {
+        let isListed = servers.contains { $0.name == server.name }
+        if !isListed { servers.append(.init(name: server.name, error: server.failure)) }
       }
     }
     return servers
@@ -203,7 +204,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
     page.contents = OperatorPage.Contents(
       age: Int((now - readAt).components.seconds),
       keys: matching.prefix(query.limit).map {
-        entry($0, readAt: readAt, now: now, wallClock: wallClock, podLimit: limit)
+        pageKey($0, readAt: readAt, now: now, wallClock: wallClock, podLimit: limit)
       },
       matching: matching.count, total: snapshot.total,
       holders: snapshot.reports.reduce(0) { $0 + $1.holderCount },
@@ -211,7 +212,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
     return page
   }
 
-  private func entry(
+  private func pageKey(
     _ report: Report, readAt: Duration, now: Duration, wallClock: Int, podLimit: Int
   ) -> OperatorPage.Key {
     let leases = report.leases(permitLifetime: permitLifetime)

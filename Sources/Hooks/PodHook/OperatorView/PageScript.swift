@@ -1,5 +1,5 @@
-/// The operator page's JavaScript. It polls the page and patches only the DOM nodes that changed,
-/// which preserves focus, selection and scroll position.
+/// The JavaScript of the webhook's status page. It polls the page and patches only the DOM nodes
+/// that changed, which preserves focus, selection and scroll position.
 enum PageScript {
   static let text: StaticString = """
     'use strict';

@@ -1,4 +1,4 @@
-/// The operator page's responsive CSS, with light and dark themes.
+/// The responsive CSS of the webhook's status page, with light and dark themes.
 enum PageStyle {
   static let text: StaticString = """
     :root {

@@ -3,7 +3,8 @@ import Core
 import Kubernetes
 import Synchronization
 
-/// A bounded list of the admissions and releases that this replica saw, for the operator view.
+/// A bounded list of the Pod admissions and lock or permit releases that this webhook replica saw,
+/// for its status page.
 final class RecentEvents: Sendable {
   private let events = Mutex<[OperatorPage.Event]>([])
 
@@ -22,10 +23,10 @@ final class RecentEvents: Sendable {
     event.reason = event.reason.map { String($0.prefix(bytes: Self.textLimit)) }
     events.withLock { events in
       // Controllers retry refused Pods constantly.
-      let same = events.firstIndex {
+      let repeatIndex = events.firstIndex {
         $0.kind == event.kind && $0.pod == event.pod && $0.key == event.key
       }
-      if let same { event.count += events.remove(at: same).count }
+      if let repeatIndex { event.count += events.remove(at: repeatIndex).count }
       events.insert(event, at: 0)
       if events.count > Self.capacity { events.removeLast() }
     }

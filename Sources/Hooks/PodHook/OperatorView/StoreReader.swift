@@ -1,6 +1,6 @@
 import Coordination
 
-/// Reads the keys of a store for the operator view, with limits on the amount of work.
+/// Reads a bounded number of locks or semaphores from Redis or etcd for the webhook's status page.
 struct StoreReader<Report: KeyReport>: Sendable {
   /// Returns the reports in display order, and the total number of keys.
   let read: @Sendable (_ deadline: Duration) async throws -> (StatusResult<Report>, total: Int)

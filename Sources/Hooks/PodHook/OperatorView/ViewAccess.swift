@@ -2,7 +2,7 @@ import Core
 import NIOHTTP1
 import ServiceKit
 
-/// Which clients may access the operator view (`--operator-view`).
+/// Which clients may access the webhook's status page (`--operator-view`).
 enum ViewAccess: String, CaseIterable, Sendable {
   /// Connections from inside the Pod, which includes `kubectl port-forward`.
   case local

@@ -1,6 +1,6 @@
 import Core
 
-/// The query parameters of the operator view: `key`, `filter` and `limit`.
+/// The query parameters of the status page for locks and semaphores: `key`, `filter` and `limit`.
 struct ViewQuery: Sendable, Hashable {
   /// Selects exactly this `<namespace>/<key>`.
   var key: String?
@@ -44,7 +44,7 @@ struct ViewQuery: Sendable, Hashable {
 
   /// Whether a key matches, ignoring `limit`.
   func matches(_ text: String) -> Bool {
-    // Compare bytes as the stores do, without Unicode normalization.
+    // Compare bytes as Redis and etcd do, without Unicode normalization.
     if let key, !text.utf8.elementsEqual(key.utf8) { return false }
     guard let filter else { return true }
     return text.lowercased().contains(filter.lowercased())

@@ -2,7 +2,8 @@ package import ArgumentParser
 import Kubernetes
 package import ServiceKit
 
-/// The `webhook` options for access to the Kubernetes API server.
+/// The `webhook` options for access to the Kubernetes API server, and for the reaper, which
+/// releases the locks and permits of stopped Pods.
 package struct ClusterOptions: ParsableArguments {
   @Option(
     help: """
@@ -18,7 +19,7 @@ package struct ClusterOptions: ParsableArguments {
   package init() {}
 
   /// Resolves the options. Missing API access is an error only for an explicit `--kubeconfig`,
-  /// because guarded Pods cannot be created while the webhook is down.
+  /// because annotated Pods cannot be created while the webhook is down.
   ///
   /// - Parameter environment: Provides the API server's address inside a cluster.
   package func resolve(

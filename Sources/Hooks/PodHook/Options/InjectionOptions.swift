@@ -1,7 +1,8 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The `webhook` options that configure the injected sidecar.
+/// The `webhook` options for the injected sidecar, which holds a Pod's lock or permit in the store
+/// (Redis or etcd), and for the fence, which stops the application if that is lost.
 package struct InjectionOptions: ParsableArguments {
   @Option(
     help: "How to stop a Pod after a loss: auto, restart-all, liveness or none (default: auto).",

@@ -1,7 +1,8 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The lease options of the lock sidecar. The webhook sets them from the Pod's annotations.
+/// The lease options of the sidecar that holds a Pod's lock. The webhook sets them from the Pod's
+/// annotations.
 package struct LeaseOptions: ParsableArguments {
   @Option(help: "Seconds from the last renewal until the lock expires (default: 60).")
   package var expirationSeconds: String?
@@ -13,7 +14,8 @@ package struct LeaseOptions: ParsableArguments {
 
   package init() {}
 
-  /// The fence margin is at most a third of the lease.
+  /// The fence margin, the time to stop the application before expiry, is at most a third of the
+  /// lease.
   private static let marginDivisor = 3
 
   package func resolve(_ reader: inout OptionReader) -> LeaseTiming {

@@ -1,7 +1,8 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The options of the permit sidecar. The webhook sets them from the Pod's annotations.
+/// The options of the sidecar that holds a Pod's semaphore permit. The permit queue is the list of
+/// free permits. The webhook sets them from the Pod's annotations.
 package struct PermitOptions: ParsableArguments {
   @Option(help: "The number of permits of the semaphore (default: 1).")
   package var length: String?

@@ -2,7 +2,8 @@ package import ArgumentParser
 import Coordination
 package import ServiceKit
 
-/// The options that the lock sidecar and the permit sidecar share.
+/// The options of the sidecar that holds a Pod's lock or semaphore permit. The fence is how the
+/// application is stopped if that is lost.
 package struct SidecarOptions: ParsableArguments {
   @Option(
     help: "How to stop the Pod after a loss: restart-all, liveness or none (default: restart-all).",

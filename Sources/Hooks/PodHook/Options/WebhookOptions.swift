@@ -1,7 +1,8 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The `webhook` options for its listeners, TLS and shutdown.
+/// The `webhook` options for its listeners, TLS and shutdown. The operator view is a status web
+/// page.
 package struct WebhookOptions: ParsableArguments {
   @Option(help: "The address to serve admission on (default: 0.0.0.0).")
   package var host: String?
@@ -84,7 +85,7 @@ package struct WebhookConfiguration: Sendable {
   var viewAccess: ViewAccess
   var isHTTP2Enabled: Bool
   var clientCAFile: String?
-  /// How long a claim lasts if no sidecar takes it over.
+  /// How long a lock or permit acquired at admission lasts if no sidecar takes it over.
   package var claimTTL: Duration
   /// How long to keep serving after SIGTERM.
   var lameDuck: Duration

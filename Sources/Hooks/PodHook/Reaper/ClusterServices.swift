@@ -4,10 +4,10 @@ import Logging
 import NIOPosix
 import ServiceLifecycle
 
-/// The webhook's optional services that use the Kubernetes API: version detection, and the cleanup
-/// of locks and permits that Pods left behind.
+/// The webhook's optional services that use the Kubernetes API: version detection, and the reaper,
+/// which releases locks and permits that Pods left behind.
 struct ClusterServices: Sendable {
-  /// `nil` unless the fence is `auto`.
+  /// Chooses how to stop a Pod that loses its lock. `nil` without `--fence auto`.
   private(set) var fenceDetector: FenceDetector?
   /// `nil` unless the reaper is enabled and sidecars are native.
   private(set) var claimCollector: OrphanedClaimCollector?
@@ -15,7 +15,8 @@ struct ClusterServices: Sendable {
   private(set) var services: [any Service] = []
 
   /// - Parameters:
-  ///   - claimTime: How long a claim lasts if no sidecar takes it over.
+  ///   - claimTTL: How long a claim (a lock or permit acquired at admission) lasts if no sidecar
+  ///     takes it over.
   ///   - replica: The name of this webhook Pod.
   init(
     _ configuration: ClusterConfiguration, identity: HookIdentity, template: SidecarTemplate,
@@ -60,7 +61,7 @@ struct ClusterServices: Sendable {
     guard template.usesNativeSidecar else { return }
     let label = identity.lockIDLabel
     let collector = OrphanedClaimCollector(
-      claims, lifetime: claimTTL,
+      claims, claimTTL: claimTTL,
       hasPod: { key, token in
         try await client.hasPod(
           PodSelector(namespace: key.namespace, label: "\(label)=\(token.publicID)"))

@@ -2,7 +2,8 @@ import Coordination
 import JSON
 import Kubernetes
 
-/// The few hundred bytes that the reaper keeps about a Pod with the sidecar.
+/// What the reaper, which releases the locks and permits of stopped Pods, keeps about one Pod. The
+/// webhook acquires these at admission as a *claim*, which the Pod's sidecar then takes over.
 struct ManagedPod: Sendable, Hashable {
   enum Stage: Sendable, Hashable {
     /// Not bound to a node, so nothing can run.
@@ -65,11 +66,11 @@ struct ManagedPod: Sendable, Hashable {
   /// Whether the Pod must hold its lock now. Only native sidecars give that guarantee.
   var needsLock: Bool { usesNativeSidecar && runsApplication }
 
-  /// Whether a lock or permit in the store belongs to this Pod.
+  /// Whether a lock or permit in Redis or etcd belongs to this Pod.
   func holds(_ token: Token, _ holder: Holder?) -> Bool {
     guard let holder else { return false }
     guard let podUID = holder.podUID else { return token.publicID == claimID }
-    // The record has a UID, so the sidecar has run. A stage that says otherwise is outdated.
+    // The holder has a UID, so the sidecar has run. A stage that says otherwise is outdated.
     return podUID == reference.uid && stage != .rejected && stage != .unscheduled
   }
 }

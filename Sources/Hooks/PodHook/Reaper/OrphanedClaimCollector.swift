@@ -27,25 +27,25 @@ final class OrphanedClaimCollector: Service {
   private static let capacity = 10_000
 
   private let claims: any ClaimProvider
-  private let lifetime: Duration
+  private let claimTTL: Duration
   private let hasPod: @Sendable (NamespacedKey, Token) async throws -> Bool
   private let metrics: ReaperMetrics
   private let time: any MonotonicTime
   private let logger: Logger
   /// Sorted by `dueAt`.
-  private let granted = Mutex<[Claim]>([])
+  private let pendingClaims = Mutex<[Claim]>([])
   private let wakeup = WakeupSignal()
 
   /// - Parameters:
-  ///   - lifetime: How long a claim lasts if no sidecar takes it over.
+  ///   - claimTTL: How long a claim lasts if no sidecar takes it over.
   ///   - hasPod: Returns whether a Pod with this token exists.
   init(
-    _ claims: any ClaimProvider, lifetime: Duration,
+    _ claims: any ClaimProvider, claimTTL: Duration,
     hasPod: @escaping @Sendable (NamespacedKey, Token) async throws -> Bool,
     metrics: ReaperMetrics, time: any MonotonicTime, logger: Logger
   ) {
     self.claims = claims
-    self.lifetime = lifetime
+    self.claimTTL = claimTTL
     self.hasPod = hasPod
     self.metrics = metrics
     self.time = time
@@ -56,15 +56,15 @@ final class OrphanedClaimCollector: Service {
   func track(_ key: NamespacedKey, _ token: Token) {
     let now = time.now
     enqueue(
-      Claim(key: key, token: token, expiresAt: now + lifetime, dueAt: now + Self.requestTimeout))
+      Claim(key: key, token: token, expiresAt: now + claimTTL, dueAt: now + Self.requestTimeout))
   }
 
   private func enqueue(_ claim: Claim) {
     guard claim.dueAt < claim.expiresAt else { return }
-    granted.withLock { granted in
-      guard granted.count < Self.capacity else { return }
-      let index = (granted.lastIndex { $0.dueAt <= claim.dueAt } ?? -1) + 1
-      granted.insert(claim, at: index)
+    pendingClaims.withLock { pendingClaims in
+      guard pendingClaims.count < Self.capacity else { return }
+      let index = (pendingClaims.lastIndex { $0.dueAt <= claim.dueAt } ?? -1) + 1
+      pendingClaims.insert(claim, at: index)
     }
     wakeup.signal()
   }
@@ -72,7 +72,7 @@ final class OrphanedClaimCollector: Service {
   func run() async throws {
     try? await cancelWhenGracefulShutdown {
       while true {
-        guard let next = self.granted.withLock({ $0.first?.dueAt }) else {
+        guard let next = self.pendingClaims.withLock({ $0.first?.dueAt }) else {
           try await self.wakeup.wait()
           continue
         }
@@ -85,10 +85,10 @@ final class OrphanedClaimCollector: Service {
 
   private func takeDue() -> [Claim] {
     let now = time.now
-    return granted.withLock { granted in
-      let count = granted.firstIndex { $0.dueAt > now } ?? granted.count
-      defer { granted.removeFirst(count) }
-      return Array(granted.prefix(count))
+    return pendingClaims.withLock { pendingClaims in
+      let count = pendingClaims.firstIndex { $0.dueAt > now } ?? pendingClaims.count
+      defer { pendingClaims.removeFirst(count) }
+      return Array(pendingClaims.prefix(count))
     }
   }
 

@@ -6,8 +6,8 @@ import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Watches Pods and releases their locks or permits as soon as they have provably stopped. Only the
-/// elected replica does this.
+/// Watches Pods and releases their locks or permits in Redis or etcd as soon as they have provably
+/// stopped. Only the elected replica does this.
 ///
 /// Sidecars normally release on their own. The reaper covers those that were killed or never
 /// started. A forced deletion, a lost node or Pod garbage collection does not prove that a Pod has
@@ -16,8 +16,8 @@ struct PodReaper: Service {
   let client: KubernetesClient
   let identity: HookIdentity
   let releaser: any ResourceReleaser
-  /// The store to check for Pods that run while another Pod holds their lock. `nil` disables their
-  /// deletion.
+  /// The lock store, used to find *usurped* Pods, which run while another Pod holds their lock.
+  /// `nil` disables their deletion.
   let usurpedLocks: (any LockStore)?
   let election: LeaderElection
   let events: PodEventRecorder
@@ -25,7 +25,7 @@ struct PodReaper: Service {
   let time: any MonotonicTime
   let logger: Logger
 
-  private static let tick = Duration.seconds(1)
+  private static let waitingCheckInterval = Duration.seconds(1)
 
   func run() async throws {
     metrics.leading.record(0)
@@ -51,7 +51,7 @@ struct PodReaper: Service {
       group.addTask { try await term.releaseQueue.run() }
       group.addTask {
         while true {
-          try await self.time.sleep(for: Self.tick)
+          try await self.time.sleep(for: Self.waitingCheckInterval)
           term.reportWaiting()
         }
       }

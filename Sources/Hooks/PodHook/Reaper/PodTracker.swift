@@ -2,7 +2,8 @@ import Coordination
 import JSON
 import Kubernetes
 
-/// A state machine that tracks the cluster's managed Pods and turns watch events into actions.
+/// A state machine that tracks the Pods that use a lock or semaphore permit, and turns their watch
+/// events into releases and Kubernetes Events.
 struct PodTracker: Sendable {
   enum Action: Sendable, Hashable {
     /// Release the Pod's lock or permit. The Pod has stopped, was rejected by the kubelet, or seems
@@ -19,7 +20,7 @@ struct PodTracker: Sendable {
     case released
   }
 
-  private struct Entry {
+  private struct TrackedPod {
     var pod: ManagedPod
     /// When this replica first saw the Pod in its current stage.
     var since: Duration
@@ -30,24 +31,24 @@ struct PodTracker: Sendable {
   private static let waitingThreshold = Duration.seconds(5)
 
   private let identity: HookIdentity
-  private var entries: [String: Entry] = [:]
+  private var podsByUID: [String: TrackedPod] = [:]
   /// During a relist, the UIDs that have not been seen yet.
   private var missing: Set<String>?
 
   init(_ identity: HookIdentity) { self.identity = identity }
 
-  var count: Int { entries.count }
+  var count: Int { podsByUID.count }
 
   /// Applies one watch event and returns the actions to perform.
   mutating func apply(_ change: PodWatch.Change, now: Duration) throws(JSONError) -> [Action] {
     switch change {
     case .listStarted:
-      missing = Set(entries.keys)
+      missing = Set(podsByUID.keys)
       return []
     case .listFinished:
       // Their deletion was not observed, so they may have been scheduled and still be running. Let
       // their leases expire.
-      for uid in missing ?? [] { entries[uid] = nil }
+      for uid in missing ?? [] { podsByUID[uid] = nil }
       missing = nil
       return []
     case .upserted(let pod):
@@ -56,7 +57,7 @@ struct PodTracker: Sendable {
       return update(pod, now: now)
     case .deleted(let pod):
       guard let pod = try ManagedPod(pod, of: identity) else { return [] }
-      let last = entries.removeValue(forKey: pod.reference.uid)?.pod
+      let last = podsByUID.removeValue(forKey: pod.reference.uid)?.pod
       switch pod.stage {
       case .stopped, .rejected: return last?.stage == pod.stage ? [] : [.release(pod)]
       case .unscheduled: return [.release(pod)]
@@ -66,11 +67,11 @@ struct PodTracker: Sendable {
   }
 
   private mutating func update(_ pod: ManagedPod, now: Duration) -> [Action] {
-    let last = entries[pod.reference.uid]
+    let last = podsByUID[pod.reference.uid]
     if let last, last.pod.stage == pod.stage {
-      entries[pod.reference.uid]?.pod = pod
+      podsByUID[pod.reference.uid]?.pod = pod
     } else {
-      entries[pod.reference.uid] = Entry(pod: pod, since: now)
+      podsByUID[pod.reference.uid] = TrackedPod(pod: pod, since: now)
     }
     if pod.stage == .stopped || pod.stage == .rejected {
       return last?.pod.stage == pod.stage ? [] : [.release(pod)]
@@ -86,12 +87,12 @@ struct PodTracker: Sendable {
   /// The Pods that are waiting for a lock or permit. Each is returned only once.
   mutating func waiting(now: Duration) -> [ManagedPod] {
     var pods: [ManagedPod] = []
-    for (uid, entry) in entries
-    where entry.pod.usesNativeSidecar && entry.pod.stage == .starting && !entry.isReported
-      && now - entry.since >= Self.waitingThreshold
+    for (uid, tracked) in podsByUID
+    where tracked.pod.usesNativeSidecar && tracked.pod.stage == .starting && !tracked.isReported
+      && now - tracked.since >= Self.waitingThreshold
     {
-      entries[uid]?.isReported = true
-      pods.append(entry.pod)
+      podsByUID[uid]?.isReported = true
+      pods.append(tracked.pod)
     }
     return pods
   }
@@ -99,8 +100,9 @@ struct PodTracker: Sendable {
   /// The Pods that must hold their lock, for each key that has more than one started Pod.
   func contenders() -> [NamespacedKey: [ManagedPod]] {
     var byKey: [NamespacedKey: [ManagedPod]] = [:]
-    for entry in entries.values where entry.pod.stage == .started || entry.pod.runsApplication {
-      byKey[entry.pod.key, default: []].append(entry.pod)
+    for tracked in podsByUID.values
+    where tracked.pod.stage == .started || tracked.pod.runsApplication {
+      byKey[tracked.pod.key, default: []].append(tracked.pod)
     }
     return byKey.filter { $0.value.count > 1 }
       .mapValues { $0.filter(\.needsLock) }

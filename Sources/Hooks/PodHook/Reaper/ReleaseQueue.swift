@@ -4,8 +4,8 @@ import Kubernetes
 import Logging
 import Synchronization
 
-/// Releases the locks or permits of stopped Pods in batches per key, and retries while the store is
-/// unavailable.
+/// Releases the locks or permits of stopped Pods in batches per key, and retries while Redis or
+/// etcd is unavailable.
 final class ReleaseQueue: Sendable {
   private struct Batch {
     var pods: [ManagedPod] = []
@@ -71,15 +71,15 @@ final class ReleaseQueue: Sendable {
 
   /// - Returns: `false` if a batch must be retried.
   private func releaseAll() async -> Bool {
-    let batch = pending.withLock { pending in
+    let batches = pending.withLock { pending in
       defer { pending = [:] }
       return pending
     }
     let isDone = Mutex(true)
-    await concurrentForEach(Array(batch)) { key, entry in
+    await concurrentForEach(Array(batches)) { key, batch in
       do {
         var pods: [ManagedPod] = []
-        for pod in entry.pods {
+        for pod in batch.pods {
           if pod.stage != .unscheduled {
             pods.append(pod)
           } else if try await self.isGone(pod) {
@@ -94,8 +94,8 @@ final class ReleaseQueue: Sendable {
         self.logger.warning(
           "could not release the lock or permit of a stopped Pod",
           metadata: ["key": "\(key)", "reason": "\(error)"])
-        guard self.time.now - entry.since < Self.retryTimeout else { return }
-        self.add(entry.pods, of: key, since: entry.since)
+        guard self.time.now - batch.since < Self.retryTimeout else { return }
+        self.add(batch.pods, of: key, since: batch.since)
         isDone.withLock { $0 = false }
       }
     }

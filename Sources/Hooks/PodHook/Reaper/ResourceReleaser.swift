@@ -1,7 +1,8 @@
 import Coordination
 import Kubernetes
 
-/// Releases the locks or permits of Pods that are known to have stopped.
+/// Releases, in Redis or etcd, the locks or semaphore permits of Pods that are known to have
+/// stopped.
 protocol ResourceReleaser: Sendable {
   var resource: ResourceKind { get }
 
@@ -26,7 +27,7 @@ struct LockReleaser: ResourceReleaser {
     guard let record = owner?.record,
       let pod = pods.first(where: { $0.holds(record.token, record.holder) })
     else { return [] }
-    // This does nothing if any Pod has taken over the claim since it was read.
+    // This does nothing if a sidecar has bound the lock to its Pod since it was read.
     let isReleased = try await store.release(
       key, token: record.token, podUID: record.holder?.podUID, deadline: deadline)
     return isReleased ? [pod] : []
@@ -43,12 +44,12 @@ struct PermitReleaser: ResourceReleaser {
     _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
   ) async throws(StoreError) -> [ManagedPod] {
     guard try await store.counts(key, deadline: deadline).inFlight > 0 else { return [] }
-    let byUID = Dictionary(pods.map { ($0.reference.uid, $0) }) { $1 }
-    let byClaim = Dictionary(pods.map { ($0.claimID, $0) }) { $1 }
+    let podsByUID = Dictionary(pods.map { ($0.reference.uid, $0) }) { $1 }
+    let podsByTokenID = Dictionary(pods.map { ($0.claimID, $0) }) { $1 }
     var released: [ManagedPod] = []
     for permit in try await store.permits(key, deadline: deadline) {
       guard let holder = permit.holder,
-        let pod = holder.podUID.map({ byUID[$0] }) ?? byClaim[permit.token.publicID],
+        let pod = holder.podUID.map({ podsByUID[$0] }) ?? podsByTokenID[permit.token.publicID],
         pod.holds(permit.token, holder)
       else { continue }
       let isReleased = try await store.release(

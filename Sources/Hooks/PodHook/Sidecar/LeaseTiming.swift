@@ -21,6 +21,6 @@ package struct LeaseTiming: Sendable, Hashable {
   /// When to retry a failed renewal.
   func nextAttempt(after now: Duration) -> Duration { now + interval / 10 }
 
-  /// When the lock counts as lost, even though the store may still have it.
+  /// When the lock counts as lost, even though Redis or etcd may still have it.
   func giveUpTime(_ lease: LockLease) -> Duration { lease.validUntil - fenceMargin }
 }

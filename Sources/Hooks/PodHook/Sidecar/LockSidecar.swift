@@ -4,10 +4,13 @@ package import Logging
 import Metrics
 package import ServiceKit
 
-/// Holds one Pod's lock: takes it over from the webhook, renews it and releases it on shutdown.
+/// Holds one Pod's lock in the store (Redis or etcd): takes over the *claim* (the lock that the
+/// webhook acquired at admission), renews it and releases it on shutdown.
 ///
 /// It fails closed: a lock that cannot be renewed in time counts as lost, and the ``Fence`` stops
-/// the application.
+/// the application. The *gate* is the startup probe that holds back the application. A *start
+/// record* in the store and a *marker* file in the Pod tell a restarted sidecar that the gate was
+/// opened.
 ///
 /// ```
 ///           held by another          acquired          renewal refused or too late
@@ -130,10 +133,10 @@ package final class LockSidecar: PodSidecar {
       let now = time.now
       if now >= giveUpAt { return .expiring }
       do throws(StoreError) {
-        let known = LockLease.Reference(
+        let heldLease = LockLease.Reference(
           token: lease.token, fencingToken: lease.fencingToken, hasStartRecord: status.isGateOpen)
         let result = try await store.extend(
-          key, known, as: holder, ttl: timing.expiration,
+          key, heldLease, as: holder, ttl: timing.expiration,
           deadline: min(giveUpAt, now + StoreRetrier.attemptTimeout))
         guard case .extended(let renewed) = result else { return .taken }
         metrics.renewed.increment()
@@ -250,12 +253,12 @@ package final class LockSidecar: PodSidecar {
       {
         return .acquired(didAcquire(lease, "lock acquired"))
       }
-      let name = owner.record.holder?.displayName ?? "(no name)"
+      let podName = owner.record.holder?.displayName ?? "(no name)"
       let ahead = owner.position?.ahead ?? 0
       runtime.reportWaiting(
         owner.isWaiting
-          ? "\(key): Pod \(name) is first in the wait queue" : "\(key): held by Pod \(name)",
-        ahead: ahead, metadata: [owner.isWaiting ? "first" : "holder": "\(name)"])
+          ? "\(key): Pod \(podName) is first in the wait queue" : "\(key): held by Pod \(podName)",
+        ahead: ahead, metadata: [owner.isWaiting ? "first" : "holder": "\(podName)"])
       // Each server orders a new waiter on its own, so send them the agreed arrival time at once.
       let hasJustJoined = waiter.arrival == nil && owner.position != nil
       waiter.arrival = owner.position?.arrival ?? waiter.arrival

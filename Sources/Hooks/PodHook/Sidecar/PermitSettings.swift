@@ -1,8 +1,8 @@
-/// The semaphore parameters that the webhook passes to a `PermitSidecar`.
+/// The semaphore parameters that the webhook passes to the sidecar that holds a Pod's permit.
 package struct PermitSettings: Sendable, Hashable {
   /// The number of permits according to this Pod's annotation.
   var length: Int
-  /// The TTL of the lock that protects the permit queue, in case its holder crashes.
+  /// The TTL of the lock that protects the queue of free permits, in case its holder crashes.
   var lockTTL: Duration
   var heartbeatInterval: Duration
 

@@ -3,12 +3,14 @@ import CoreMetrics
 package import Logging
 package import ServiceKit
 
-/// Holds one Pod's semaphore permit: takes over the webhook's claim, sends heartbeats and releases
-/// the permit on shutdown.
+/// Holds one Pod's semaphore permit in the store (Redis or etcd): takes over the *claim* (the
+/// permit that the webhook acquired at admission), sends heartbeats and releases it on shutdown.
+/// The *gate* is the startup probe that holds back the application, and a *marker* file tells a
+/// restarted sidecar that it was opened.
 ///
 /// Unlike ``LockSidecar``, it fails open. The application keeps running while the store is
-/// unavailable, and is stopped only if the store reports that the permit was reclaimed and that no
-/// other is free.
+/// unavailable, and is stopped (*fenced*) only if its permit was reclaimed after missed heartbeats
+/// and no other is free.
 ///
 /// ```
 ///           claim expired          acquired            reclaimed
@@ -249,7 +251,7 @@ package final class PermitSidecar: PodSidecar {
 
   /// Tries to acquire a permit, but only if `counts` shows that one may be free.
   ///
-  /// Without that check, every waiter would contend for the lock on the permit queue and delay the
+  /// Without that check, every waiter would contend for the semaphore's internal lock and delay the
   /// Pods that are running without a permit.
   ///
   /// - Parameter limit: When to stop retrying an unavailable store; `nil` retries forever.

@@ -1,11 +1,11 @@
 import Coordination
 import Glibc
 
-/// A `StartMarker` stored in a file, usually in `/dev/shm`, which survives container restarts and
-/// is deleted with the Pod.
+/// Tells a restarted sidecar that the application was allowed to start. It is a file, usually in
+/// `/dev/shm`, which survives container restarts and is deleted with the Pod.
 ///
-/// The file contains a `CLOCK_BOOTTIME` instant in nanoseconds. That clock is safe to use because a
-/// Pod's `/dev/shm` does not survive a reboot.
+/// The file contains the time at which the lock counts as lost, in `CLOCK_BOOTTIME` nanoseconds.
+/// That clock is safe to use because a Pod's `/dev/shm` does not survive a reboot.
 struct SharedMemoryMarker: StartMarker {
   private static let digits = 20
 

@@ -1,11 +1,13 @@
 package import Coordination
 
-/// A sidecar's configuration, from the arguments that the webhook wrote and from the downward API.
+/// The configuration of the sidecar that holds a Pod's lock or semaphore permit. It comes from the
+/// arguments that the webhook wrote and from the downward API.
 package struct SidecarConfiguration: Sendable {
   package var key: NamespacedKey
-  /// The token of the lock or permit that the webhook acquired. For a Pod that was admitted to
-  /// wait, the store does not know this token.
+  /// Proves ownership of the lock or permit that the webhook acquired. If none was free and the Pod
+  /// was created anyway (`policy: wait`), it is a random value that owns nothing.
   var token: Token
+  /// How the application is stopped if the lock or permit is lost.
   var fence: Fence
   /// Whether the sidecar is a native sidecar, whose startup probe holds back the application.
   var usesNativeSidecar: Bool

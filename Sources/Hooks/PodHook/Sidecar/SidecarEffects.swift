@@ -1,4 +1,4 @@
-/// A sidecar's side effects on its process and Pod. Tests replace them.
+/// The side effects of the lock or permit sidecar on its process and Pod. Tests replace them.
 package struct SidecarEffects: Sendable {
   /// Called when startup is complete and only renewals remain.
   var didStart: @Sendable () -> Void = {}
@@ -12,7 +12,7 @@ package struct SidecarEffects: Sendable {
 
 /// A record in the Pod that the application was allowed to start.
 ///
-/// A restarted sidecar can read it even while the store is unavailable.
+/// A restarted sidecar can read it even while Redis or etcd is unavailable.
 protocol StartMarker: Sendable {
   /// When the previous sidecar gave up the lock or would have, on its `MonotonicTime`; `nil` if no
   /// application was allowed to start.

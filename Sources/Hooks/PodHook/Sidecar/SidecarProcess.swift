@@ -5,7 +5,8 @@ package import NIOCore
 package import ServiceKit
 import ServiceLifecycle
 
-/// Assembles and runs the `sidecar` command: the stores, the probe server and the ``PodSidecar``.
+/// Assembles and runs the `sidecar` command: the store connections (Redis or etcd), the probe
+/// server and the ``PodSidecar``, which holds the Pod's lock or permit.
 package struct SidecarProcess: Sendable {
   private let runner: ServiceRunner
 
@@ -46,7 +47,7 @@ package struct SidecarProcess: Sendable {
       ], grace: configuration.gracePeriod + .seconds(2), logger: logger)
   }
 
-  /// Runs until SIGTERM or until the fence exits the process.
+  /// Runs until SIGTERM or until the process exits because the lock or permit was lost.
   package func run() async throws { try await runner.run() }
 
   /// Replaces the container's termination message. Does nothing outside Kubernetes.
@@ -70,12 +71,12 @@ private struct CriticalService: Service {
   let name: String
   let sidecar: any PodSidecar
 
-  private struct Ended: Error {}
+  private struct UnexpectedStop: Error {}
 
   func run() async throws {
     do {
       try await service.run()
-      if !Task.isShuttingDownGracefully, !Task.isCancelled { throw Ended() }
+      if !Task.isShuttingDownGracefully, !Task.isCancelled { throw UnexpectedStop() }
     } catch {
       if !Task.isShuttingDownGracefully, !Task.isCancelled { sidecar.abort(name, error) }
       throw error

@@ -8,12 +8,12 @@ import ServiceKit
 import ServiceLifecycle
 
 /// The behavior that `LockSidecar` and `PermitSidecar` share: shutdown, probes, polling in the wait
-/// queue, release and fencing.
+/// queue, release and fencing (stopping the application when its lock or permit is lost).
 ///
 /// The "gate" is the sidecar's startup probe. The kubelet starts the application only after it
 /// succeeds.
 struct SidecarRuntime: Sendable {
-  /// The store's operations on the wait queue of the sidecar's key.
+  /// The Redis or etcd operations on the wait queue of the sidecar's key.
   struct WaitQueue: Sendable {
     /// Calls `onWakeup` whenever the waiter should poll again. Runs until cancelled.
     let watch: @Sendable (Waiter, _ onWakeup: @escaping @Sendable () -> Void) async -> Void

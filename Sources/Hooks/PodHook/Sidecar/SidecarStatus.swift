@@ -1,7 +1,7 @@
 import Coordination
 import Synchronization
 
-/// The state that a sidecar reports to probes and to the application.
+/// The state of a Pod's lock or permit, which its sidecar reports to probes and to the application.
 ///
 /// Expiry is evaluated on each read. A sidecar that was frozen therefore reports an expired lock as
 /// lost even before its renewal loop runs again.
@@ -9,7 +9,7 @@ final class SidecarStatus: Sendable {
   /// A held lock or permit. Instants are on the sidecar's `MonotonicTime`.
   struct Lease: Sendable, Hashable {
     var fencingToken: UInt64?
-    /// When the store may expire it; `nil` until the store has confirmed it.
+    /// When Redis or etcd may expire it; `nil` until that has been confirmed.
     var validUntil: Duration?
     /// When the sidecar stops reporting it as held; `nil` for permits, which fail open.
     var giveUpAt: Duration?

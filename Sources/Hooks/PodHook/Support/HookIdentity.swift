@@ -1,4 +1,5 @@
-/// The annotation, label and container names of one installation of a hook.
+/// The annotation, label and container names that one installation of the lock or semaphore
+/// admission webhook uses.
 ///
 /// Each name includes the variant, so that several installations can share a cluster.
 package struct HookIdentity: Sendable, Hashable {

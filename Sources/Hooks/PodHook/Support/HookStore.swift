@@ -8,10 +8,10 @@ enum ResourceKind: String, Sendable {
   case permit
 }
 
-/// The stores that a hook's webhook works with.
+/// The stores (Redis or etcd) in which an admission webhook keeps its locks or semaphores.
 package enum HookStore: Sendable {
   case locks(any LockStore)
-  /// The permits, the locks that protect their queues, and recent usage for the operator view.
+  /// The permits, the locks that serialize access to them, and recent usage for the status page.
   case semaphores(any SemaphoreStore, locks: any LockStore, history: PermitHistory)
 
   var lockStore: any LockStore {

@@ -3,7 +3,7 @@ import Metrics
 package import OTLP
 package import ServiceKit
 
-/// The logger, metrics registry and tracer of a hook process.
+/// The logger, metrics registry and tracer of a webhook, sidecar or command-line process.
 package struct Telemetry: Sendable {
   package let logger: Logger
   package let registry: PrometheusRegistry

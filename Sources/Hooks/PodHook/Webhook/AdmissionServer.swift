@@ -10,7 +10,8 @@ import ServiceKit
 import ServiceLifecycle
 import TLS
 
-/// Serves a `WebhookEndpoint` over TLS, with HTTP/1.1 and optionally HTTP/2.
+/// The admission webhook's HTTPS server. If a response cannot be delivered, it releases the claim:
+/// the lock or permit that was acquired for the Pod.
 struct AdmissionServer: Service {
   private let server: any Service
   private let address: ListenAddress

@@ -5,17 +5,17 @@ import Metrics
 import ServiceLifecycle
 import Synchronization
 
-/// Polls the store and exports permit counts as metrics, for recently used semaphores.
+/// Polls Redis or etcd and exports the permit counts of recently used semaphores as metrics.
 ///
-/// Every replica reports the same store-wide totals, such as reclaimed permits. Aggregate them with
-/// `max`, not `sum`.
+/// Every replica reports the same store-wide totals, such as permits reclaimed after missed
+/// heartbeats. Aggregate them with `max`, not `sum`.
 package final class SemaphoreGauges: Service {
   private let store: any SemaphoreStore
   private let time: any MonotonicTime
   private let logger: Logger
-  /// Recent usage, for the operator view.
+  /// Recent usage, for the status web page.
   package let history = PermitHistory()
-  private let tracked = Mutex<[NamespacedKey: Entry]>([:])
+  private let tracked = Mutex<[NamespacedKey: TrackedSemaphore]>([:])
 
   /// The polling interval.
   private static let interval = Duration.seconds(5)
@@ -26,7 +26,7 @@ package final class SemaphoreGauges: Service {
   /// The maximum number of exported semaphores.
   private static let capacity = 1000
 
-  private struct Entry {
+  private struct TrackedSemaphore {
     let instruments: SemaphoreInstruments
     var requestedAt: Duration
     var last: SemaphoreCounts?
@@ -47,7 +47,7 @@ package final class SemaphoreGauges: Service {
       if tracked[key] != nil {
         tracked[key]?.requestedAt = now
       } else if tracked.count < Self.capacity {
-        tracked[key] = Entry(instruments: SemaphoreInstruments(key), requestedAt: now)
+        tracked[key] = TrackedSemaphore(instruments: SemaphoreInstruments(key), requestedAt: now)
       }
     }
   }
@@ -105,7 +105,8 @@ package final class SemaphoreGauges: Service {
   }
 }
 
-/// The metrics of one semaphore.
+/// The metrics of one semaphore. `length` is its number of permits, `queue` counts the free ones,
+/// and `overLength` is the time during which more Pods ran than `length` allows.
 private struct SemaphoreInstruments: Sendable {
   private let queue: Gauge
   private let inFlight: Gauge
@@ -129,7 +130,7 @@ private struct SemaphoreInstruments: Sendable {
   func record(_ counts: SemaphoreCounts, since last: SemaphoreCounts?) {
     queue.record(counts.free)
     inFlight.record(counts.inFlight)
-    if let number = counts.length { length.record(number) }
+    if let permitCount = counts.length { length.record(permitCount) }
     guard let last else { return }
     // Totals decrease when the store expires an unused semaphore.
     reclaimed.increment(by: max(counts.reclaimed - last.reclaimed, 0))

@@ -2,7 +2,8 @@ import Coordination
 import Logging
 import ServiceLifecycle
 
-/// Checks the stores at start and periodically afterwards, and logs each new finding once.
+/// Periodically checks the Redis or etcd servers for outages and unsafe settings, and logs each new
+/// finding once.
 struct StoreMonitor: Service {
   private static let timeout = Duration.seconds(5)
   /// The pause between checks while every server works.

@@ -29,7 +29,7 @@ struct WebhookEndpoint: Sendable {
   private let metrics = WebhookMetrics()
   private let logger: Logger
   private let tracer: OTLPTracer
-  /// `nil` if the operator view is off.
+  /// `nil` if the status web page, which lists these events, is off.
   private let events: RecentEvents?
   private let budget = ByteBudget(limit: bodyBudget)
   /// Whether spans are exported.
@@ -53,7 +53,8 @@ struct WebhookEndpoint: Sendable {
     let message: String
   }
 
-  /// A response, with the claim to release if it cannot be delivered.
+  /// A response, with the claim (the lock or permit acquired for the Pod) to release if it cannot
+  /// be delivered.
   struct Reply: Sendable {
     let response: Response
     fileprivate let claim: (key: NamespacedKey, token: Token)?

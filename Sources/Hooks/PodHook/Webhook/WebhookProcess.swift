@@ -6,9 +6,10 @@ package import ServiceLifecycle
 import TLS
 
 /// Assembles and runs the `webhook` command: the admission server, metrics, probes, the operator
-/// view, the reaper and the stores.
+/// view (a status web page), the reaper (which releases the locks of stopped Pods) and the store
+/// connections (Redis or etcd).
 package struct WebhookProcess: Sendable {
-  private let parts: [ServiceRunner.Entry]
+  private let serviceEntries: [ServiceRunner.Entry]
   private let readiness: Readiness
   private let lameDuck: Duration
   private let logger: Logger
@@ -16,7 +17,8 @@ package struct WebhookProcess: Sendable {
   /// Reads the API server's version, loads the certificates, and binds the metrics and probe ports.
   ///
   /// - Parameters:
-  ///   - claimTime: How long a claim lasts if no sidecar takes it over.
+  ///   - claimTTL: How long a lock or permit acquired at admission lasts if no sidecar takes it
+  ///     over.
   ///   - services: Additional services that run while the stores do.
   /// - Throws: `FatalError` if a port or the certificates cannot be used.
   package init(
@@ -29,7 +31,8 @@ package struct WebhookProcess: Sendable {
     let cluster = ClusterServices(
       cluster, identity: identity, template: template, claims: claims, claimTTL: claimTTL,
       store: store, replica: replica, time: time, logger: logger)
-    // The first admission already needs the right fence.
+    // The first admission already needs to know how this cluster can stop a Pod that loses its
+    // lock.
     await cluster.fenceDetector?.refresh()
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims, fenceDetector: cluster.fenceDetector,
@@ -65,7 +68,7 @@ package struct WebhookProcess: Sendable {
     readiness.require(server.healthCheck)
     let exporter = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     let background = services + cluster.services
-    parts =
+    serviceEntries =
       exporter + stores.map { .init(StoreService(store: $0), name: "store") }
       + background.map { .init($0) } + (view.map { [.init($0, name: "view")] } ?? [])
       + [
@@ -83,7 +86,9 @@ package struct WebhookProcess: Sendable {
 
   /// Runs until SIGTERM or until a service fails.
   package func run() async throws {
-    try await ServiceRunner(parts, readiness: readiness, lameDuck: lameDuck, logger: logger).run()
+    try await ServiceRunner(
+      serviceEntries, readiness: readiness, lameDuck: lameDuck, logger: logger
+    ).run()
   }
 
   private static func storeCheck(

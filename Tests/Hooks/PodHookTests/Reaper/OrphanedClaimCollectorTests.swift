@@ -28,7 +28,7 @@ struct OrphanedClaimCollectorTests {
     let claims = LockClaimProvider(
       store: store, claimTTL: .seconds(120), wallClock: { AdmissionFixture.today })
     let pods = OrphanedClaimCollector(
-      claims, lifetime: .seconds(120),
+      claims, claimTTL: .seconds(120),
       hasPod: { _, _ in
         let number = requests.update { count in
           count += 1

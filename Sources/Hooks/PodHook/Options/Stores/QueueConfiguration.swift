@@ -4,7 +4,8 @@ package import Logging
 package import NIOCore
 import Redis
 
-/// The resolved configuration of the store that holds a semaphore's permit queue.
+/// The resolved configuration of the store (Redis or etcd) that holds each semaphore's queue of
+/// free permits.
 package struct QueueConfiguration: Sendable {
   package enum Mode: String, CaseIterable, Sendable {
     case redis
@@ -20,9 +21,9 @@ package struct QueueConfiguration: Sendable {
 
   /// Creates the store. It serves requests only while its `run()` is running.
   ///
-  /// - Parameter isReclaiming: Whether the Redis store reclaims stale permits. Pass `false` for
-  ///   one-shot commands, whose stale threshold may differ from the sidecars'. etcd always uses
-  ///   each holder's own threshold.
+  /// - Parameter isReclaiming: Whether the Redis store frees permits with a stale heartbeat. Pass
+  ///   `false` for one-shot commands, whose stale threshold may differ from the sidecars'. etcd
+  ///   always uses each holder's own threshold.
   package func makeStore(
     clientName: String, isReclaiming: Bool = true, eventLoopGroup: any EventLoopGroup,
     time: any MonotonicTime = SystemTime(), logger: Logger

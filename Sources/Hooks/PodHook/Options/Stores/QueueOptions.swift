@@ -2,7 +2,7 @@ package import ArgumentParser
 import Redis
 package import ServiceKit
 
-/// The options for the permit store, shared by all commands of the semaphore hook.
+/// The options for the store (Redis or etcd) that holds each semaphore's queue of free permits.
 package struct QueueOptions: ParsableArguments {
   @Option(
     help: "The permit store: redis, etcd, or memory for tests (default: redis).",

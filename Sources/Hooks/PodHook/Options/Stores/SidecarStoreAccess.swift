@@ -1,4 +1,4 @@
-/// The settings that an injected sidecar needs to reach the webhook's stores.
+/// The settings that an injected sidecar needs to reach the webhook's stores (Redis or etcd).
 package struct SidecarStoreAccess: Sendable {
   /// Command-line arguments. They contain no secrets.
   var arguments: [String] = []

@@ -5,7 +5,7 @@ package import NIOCore
 import Redis
 import ServiceKit
 
-/// The resolved configuration of the lock store.
+/// The resolved configuration of the lock store: Redis with the Redlock algorithm, or etcd.
 package struct StoreConfiguration: Sendable {
   package enum Mode: String, CaseIterable, Sendable {
     case redlock

@@ -1,7 +1,7 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The options for the lock store, shared by all commands of both hooks.
+/// The options for the lock store (Redis or etcd), shared by all commands.
 package struct StoreOptions: ParsableArguments {
   @Option(
     help: """
