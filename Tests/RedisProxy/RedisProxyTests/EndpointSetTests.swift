@@ -85,7 +85,7 @@ import Testing
     servers.update([[try address(1)], [try address(2)]], at: start)
     servers.update([[try address(3)], []], at: start)
     #expect(servers.addresses == [try address(3), try address(2)])
-    #expect(servers.name(of: try address(2))?.host == "b")
-    #expect(servers.name(of: try address(3))?.host == "a")
+    #expect(servers.configuredAddress(of: try address(2))?.host == "b")
+    #expect(servers.configuredAddress(of: try address(3))?.host == "a")
   }
 }

@@ -7,7 +7,7 @@ import Redis
 /// clients. In its reply, the proxy's connections are then replaced by the proxy's clients.
 struct ClientAdminCommand {
   let caller: ClientHandler
-  /// The caller's dedicated connection.
+  /// The server connection that is reserved for the caller while this command runs.
   let upstream: UpstreamConnection
   let arguments: CommandArguments
   /// Called once with the reply, or with nil if the connection was lost.
@@ -39,7 +39,7 @@ struct ClientAdminCommand {
       on: caller.worker.eventLoop, { ClientListEntry.all(of: $0, at: address) }, completion: body)
   }
 
-  /// Sends a command that returns records. Any other reply goes to the caller.
+  /// Sends a command that returns `CLIENT LIST` lines. Any other reply goes to the caller.
   private func withRecords(_ command: RESPCommand, _ body: @escaping ([ClientRecord]) -> Void) {
     upstream.request(command) { reply in
       guard let text = reply?.string else { return completion(reply) }

@@ -1,9 +1,11 @@
 import NIOCore
 
-/// The channel handler of one client connection.
+/// The channel handler of one connection from a Redis client to the proxy.
 ///
 /// It passes received bytes to a ``CommandRouter`` and replies to a ``ReplyWriter``, and closes the
-/// channel when ``ClientLifecycle`` says so.
+/// channel when ``ClientLifecycle`` says so. An upstream is a connection to a Redis server. A
+/// dedicated one is reserved for this client; a tunnel is a dedicated one that relays replies
+/// without matching them to commands, as after `SUBSCRIBE`.
 final class ClientHandler: ChannelDuplexHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = Never

@@ -1,8 +1,10 @@
 import NIOCore
 import Redis
 
-/// The `CLIENT LIST` fields of a client, a server connection, or a client and its dedicated
-/// connection.
+/// The data from which the proxy rewrites `CLIENT LIST` to show its own clients.
+///
+/// An entry describes a client, a connection to Redis (an upstream), or a client and the connection
+/// reserved for it. For a tunnel, a connection that the proxy only relays, Redis has most fields.
 struct ClientListEntry: Sendable {
   var client: ClientRecord.Fields?
   var connection: ClientRecord.Fields?

@@ -39,7 +39,7 @@ struct ClientSession {
   }
 
   let id: Int
-  /// Selects the client's connections to the primary.
+  /// The user, protocol version and database, which select the client's connection pool.
   private(set) var key = UpstreamKey(role: .primary)
   /// Empty if no name is set.
   private(set) var name = ByteBuffer()
@@ -56,7 +56,7 @@ struct ClientSession {
     return true
   }
 
-  /// Returns the reply mode and turns replies on, for a tunnel whose server suppresses them itself.
+  /// Returns the reply mode and turns replies on, for when the server takes over suppressing them.
   mutating func takeReplyMode() -> ReplyMode { exchange(&replyMode, with: .on) }
 
   /// Restores the settings of a new connection, as `RESET` does.

@@ -29,7 +29,7 @@ struct CommandBuffer {
   }
 
   private var bytes = ByteBuffer()
-  /// An inline command that was removed from `bytes` and converted to a RESP array.
+  /// A telnet-style command that was removed from `bytes` and converted to a RESP array.
   private var inlineCommand: ByteBuffer?
   private var scanner = RESPCommandScanner()
   /// Whether no slice shares the storage of `bytes`, so that appending does not copy it.

@@ -1,10 +1,9 @@
 import NIOCore
 import Redis
 
-/// Sends each command of one client to the right server connection.
-///
-/// ``PinningStateMachine`` and ``ClientSession`` make the decisions; this class performs them. A
-/// command stays in the input buffer until it can be sent, and is evaluated again on every retry.
+/// Sends each command of one client to a Redis connection (an upstream): a shared one, or a
+/// dedicated one to which the client is pinned. A tunnel is a dedicated one that is only relayed.
+/// Commands stay buffered until ``PinningStateMachine`` and ``ClientSession`` allow sending them.
 final class CommandRouter {
   /// The result of trying to route the next command.
   enum Step { case done, blocked, needsInput }
@@ -520,7 +519,7 @@ final class CommandRouter {
     return writes.isCovered(request.scope, on: upstream) ? nil : request
   }
 
-  /// Prepares `upstream` for the buffered `WAIT` or `WAITAOF`.
+  /// Sends a replicated no-op (a barrier), so that the next `WAIT` covers all earlier writes.
   private func sendBarrier(_ scope: WriteHistory.Scope, on upstream: UpstreamConnection) {
     // A direct connection would have been lost together with the writes.
     if writes.mayBeMissing(on: upstream, epoch: worker.primaryEpoch) {

@@ -1,17 +1,17 @@
-/// A state machine that decides whether a command goes to a shared or a dedicated connection.
+/// Decides whether a command goes to a Redis connection that clients share, or to a dedicated one.
 ///
 /// A client uses shared connections until a command blocks or leaves state on its connection. The
-/// client is then pinned to a dedicated connection for as long as that lasts. It changes
-/// connections only after all replies have arrived, so its commands run in order.
+/// client is then pinned to a dedicated connection, which no other client uses, for as long as that
+/// lasts. It changes connections only after all replies have arrived, so its commands run in order.
 struct PinningStateMachine {
   /// Why a client has a dedicated connection.
   enum Pin: Hashable {
     case none
-    /// For one command that blocks, is urgent or is too large to buffer.
+    /// For one command that blocks, must not queue (`SCRIPT KILL`) or is too large to buffer.
     case once
     /// Until `EXEC`, `DISCARD` or `UNWATCH` has cleared the connection.
     case transaction
-    /// Until the client disconnects or sends `RESET`. Replies are not matched to commands.
+    /// After `SUBSCRIBE` or `MONITOR`, until `RESET`. Replies are relayed, not matched to commands.
     case tunnel
   }
 

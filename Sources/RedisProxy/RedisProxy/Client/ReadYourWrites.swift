@@ -10,7 +10,7 @@ struct ReadYourWrites {
   private var until = NIODeadline.distantPast
 
   /// - Parameter number: The command's sequence number, from 1.
-  mutating func wrote(_ number: Int) { lastWrite = number }
+  mutating func wrote(_ sequenceNumber: Int) { lastWrite = sequenceNumber }
 
   /// - Parameter completed: The number of the client's commands that have their reply.
   @inline(__always)

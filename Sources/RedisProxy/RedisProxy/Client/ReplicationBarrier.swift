@@ -1,11 +1,13 @@
 import NIOCore
 import Redis
 
-/// Moves the replication offset of a connection past everything the server has executed so far.
+/// A no-op write that the proxy sends before a client's `WAIT`, so that `WAIT` also covers what the
+/// client wrote on other pooled connections.
 ///
-/// Since Redis 7.2 only a command that is itself replicated does that (`call` in `src/server.c`).
-/// `SPUBLISH` is replicated, changes no data and matches no pattern subscription. It does not reach
-/// the append-only file, and an ACL may forbid it. Then a temporary key is set and deleted.
+/// `WAIT` uses the replication offset of its own connection, and since Redis 7.2 only a replicated
+/// command advances that (`call` in `src/server.c`). `SPUBLISH` is replicated, changes no data and
+/// matches no pattern subscription. It does not reach the append-only file, and an ACL may forbid
+/// it. Then a temporary key is set and deleted.
 struct ReplicationBarrier {
   enum Outcome {
     case passed(WriteHistory.Scope)

@@ -2,7 +2,7 @@ import NIOCore
 
 /// Keeps one client's replies in command order when they come from several connections.
 ///
-/// Consecutive commands on one connection form a run, so a pipeline to one server needs only a
+/// `Source` identifies a server connection. Consecutive commands on one form a run, which is just a
 /// counter. Replies that arrive early are buffered. One delivery must never span two runs;
 /// ``append(_:)`` reports whether a run continues.
 struct ReplyQueue<Source: Equatable> {
@@ -61,11 +61,11 @@ struct ReplyQueue<Source: Equatable> {
   }
 
   /// Returns the sequence number, from 1, of the first command waiting for `source`, or `Int.max`.
-  func firstNumber(from source: Source) -> Int {
-    var number = completed + 1
+  func firstSequenceNumber(from source: Source) -> Int {
+    var sequenceNumber = completed + 1
     for case .replies(let other, let count) in runs {
-      if other == source { return number }
-      number += count
+      if other == source { return sequenceNumber }
+      sequenceNumber += count
     }
     return .max
   }

@@ -2,6 +2,9 @@ import Logging
 import NIOCore
 
 /// Writes one client's replies in command order, and applies backpressure if it reads too slowly.
+///
+/// Backpressure pauses reading from the Redis connection (the upstream). If other clients share
+/// that connection, the replies are kept in memory instead, in a backlog.
 final class ReplyWriter {
   /// How long a client that does not read may delay other clients, or stay with a full backlog.
   static let slowClientTimeout = TimeAmount.seconds(2)
@@ -68,7 +71,7 @@ final class ReplyWriter {
     }
   }
 
-  /// Writes bytes from a tunnel, where nothing can be out of order.
+  /// Writes bytes from a connection that is only relayed, as in Pub/Sub, so none are out of order.
   func relay(_ bytes: ByteBuffer, replies: Int, from upstream: UpstreamConnection) {
     _ = queue.written(replies)
     send(bytes, from: upstream)

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// The shared connections that one client uses, and the rules for sending its reads to a replica.
+/// The Redis connections that one client currently shares with others, and the rules for sending
+/// its reads to a replica (the `reader`).
 struct SharedRoute {
   var primary: UpstreamConnection?
   var reader: UpstreamConnection?

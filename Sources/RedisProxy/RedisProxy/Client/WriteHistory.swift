@@ -4,7 +4,7 @@ import NIOCore
 ///
 /// A server keeps one replication offset per connection: that of the connection's last replicated
 /// command. A client of the proxy writes on many connections, so the one that carries its `WAIT`
-/// usually needs a ``ReplicationBarrier`` first.
+/// usually needs a barrier first: a no-op write that advances its offset (``ReplicationBarrier``).
 struct WriteHistory {
   /// What an offset is valid for. A later case includes the earlier one.
   enum Scope: Comparable { case replicas, appendOnlyFile }
@@ -15,10 +15,12 @@ struct WriteHistory {
   var isPublishRefused = false
 
   /// The connection of the last write or barrier.
-  private var last: UpstreamConnection?
-  /// How far the offset of `last` covers all writes; nil if it does not.
+  private var lastConnection: UpstreamConnection?
+  /// How far the offset of `lastConnection` covers all writes; nil if it does not.
   private var coverage: Scope?
+  /// ``ProxyWorker/primaryEpoch`` at the last write. It changes after a restart or a failover.
   private var epoch = 0
+  /// Whether some writes may have gone to an earlier primary.
   private var spansServers = false
 
   /// Records a command that may write.
@@ -26,10 +28,10 @@ struct WriteHistory {
   /// - Parameter epoch: The current ``ProxyWorker/primaryEpoch``.
   @inline(__always)
   mutating func recordWrite(on upstream: UpstreamConnection, epoch: Int) {
-    if last !== upstream {
+    if lastConnection !== upstream {
       spansServers = mayBeMissing(on: upstream, epoch: epoch)
-      coverage = last == nil ? .appendOnlyFile : nil
-      last = upstream
+      coverage = lastConnection == nil ? .appendOnlyFile : nil
+      lastConnection = upstream
     }
     self.epoch = epoch
   }
@@ -42,15 +44,17 @@ struct WriteHistory {
 
   /// Whether the offset of `upstream` is past all writes.
   func isCovered(_ scope: Scope, on upstream: UpstreamConnection) -> Bool {
-    guard let last else { return true }
-    guard last === upstream, let coverage else { return false }
+    guard let lastConnection else { return true }
+    guard lastConnection === upstream, let coverage else { return false }
     return coverage >= scope && !spansServers
   }
 
   /// Whether the server behind `upstream` may lack writes, because of a restart or a failover.
   func mayBeMissing(on upstream: UpstreamConnection, epoch: Int) -> Bool {
     if spansServers { return true }
-    guard let last, last !== upstream, !last.isOpen || last.isRetiring else { return false }
-    return epoch != self.epoch || last.address != upstream.address
+    guard let lastConnection, lastConnection !== upstream,
+      !lastConnection.isOpen || lastConnection.isRetiring
+    else { return false }
+    return epoch != self.epoch || lastConnection.address != upstream.address
   }
 }

@@ -3,15 +3,17 @@ import NIOCore
 /// A command split into its name and arguments. Only the few commands that the proxy inspects are
 /// split.
 struct CommandArguments {
+  /// The command's name, followed by its arguments.
   private(set) var words: [ByteBuffer] = []
 
   /// - Parameter command: A RESP array that the scanner has validated. It may be truncated.
   init(_ command: ByteBuffer) {
     var rest = command
-    guard let count = Self.number(&rest) else { return }
+    guard let count = Self.readHeaderNumber(&rest) else { return }
     words.reserveCapacity(min(count, 1024))
     for _ in 0..<count {
-      guard let length = Self.number(&rest), let word = rest.readSlice(length: length) else {
+      guard let length = Self.readHeaderNumber(&rest), let word = rest.readSlice(length: length)
+      else {
         return
       }
       words.append(word)
@@ -54,7 +56,7 @@ struct CommandArguments {
   }
 
   /// Reads a header line such as `$5` and returns its number.
-  private static func number(_ rest: inout ByteBuffer) -> Int? {
+  private static func readHeaderNumber(_ rest: inout ByteBuffer) -> Int? {
     guard let end = rest.readableBytesView.firstIndex(of: 0x0A) else { return nil }
     guard let line = rest.readString(length: end - rest.readerIndex + 1) else { return nil }
     return Int(line.dropFirst().dropLast())

@@ -1,4 +1,5 @@
-/// How a command affects its connection, which determines whether it can use a shared one.
+/// How a Redis command affects its connection, which determines whether the proxy can send it over
+/// a connection that other clients share.
 enum CommandKind: Hashable, Sendable {
   /// Has one reply and leaves no state on the connection.
   case plain
@@ -63,7 +64,7 @@ enum CommandKind: Hashable, Sendable {
     }
   }
 
-  /// Classifies `CLIENT` by its subcommand. One that is unknown or leaves state needs a tunnel.
+  /// Classifies `CLIENT` by its subcommand. One that is unknown or leaves state is `changesMode`.
   ///
   /// - Parameter handlesSetInfo: Whether the proxy replies to `CLIENT SETINFO` itself.
   init(client words: CommandArguments, handlesSetInfo: Bool) {

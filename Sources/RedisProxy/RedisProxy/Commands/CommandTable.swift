@@ -1,6 +1,6 @@
 import Redis
 
-/// The routing properties of each command, by name.
+/// Tells the proxy, by name, whether a Redis command writes, blocks or may go to a replica.
 ///
 /// It is queried for every command, so it is an open-addressing hash table at most a quarter full.
 struct CommandTable: Sendable {

@@ -24,11 +24,12 @@ package struct ProxyConfiguration: Sendable {
   var maximumConnections = 10_000
   /// The limit in bytes on unread replies buffered for all clients together.
   var maximumReplyBuffer = 256 << 20
-  /// The limit on idle dedicated connections, per pool and worker.
+  /// The limit on idle connections kept for transactions and blocking commands, per pool and
+  /// thread.
   var maximumIdleConnections = 64
   var minimumIdleConnections = 0
   var maximumIdleTime = TimeAmount.minutes(5)
-  /// Nil for no limit.
+  /// The age at which a server connection is replaced; nil for no limit.
   var maximumLifetime: TimeAmount?
   /// The random variation of lifetimes, from 0 to 1, so that connections do not all expire at once.
   var jitter = 0.1

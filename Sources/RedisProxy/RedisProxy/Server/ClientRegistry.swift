@@ -1,7 +1,8 @@
 import NIOCore
 import Synchronization
 
-/// The client state that all workers share: the connection limit, client IDs and buffered bytes.
+/// The client state that the proxy's workers (one per event loop) share: the count for
+/// `--max-connections`, client IDs and buffered bytes.
 final class ClientRegistry: Sendable {
   let bufferedReplies = ReplyBacklog.Total()
 

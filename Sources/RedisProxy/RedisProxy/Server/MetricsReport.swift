@@ -1,7 +1,7 @@
 import NIOCore
 import Prometheus
 
-/// Sums the snapshots of all workers into Prometheus metric families.
+/// The proxy's Prometheus metrics, summed over its workers (one per event loop).
 struct MetricsReport {
   let families: [MetricFamily]
 

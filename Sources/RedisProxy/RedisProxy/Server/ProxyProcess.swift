@@ -4,8 +4,8 @@ import NIOPosix
 package import ServiceKit
 import TLS
 
-/// The services of the `redis-proxy` process: the proxy, the monitor server and certificate
-/// reloading.
+/// The services of the `redis-proxy` process: the proxy, the HTTP server for metrics and health
+/// probes (the monitor), and certificate reloading.
 package struct ProxyProcess: Sendable {
   private let runner: ServiceRunner
   /// Binds the client and monitor addresses.

@@ -6,7 +6,9 @@ import ServiceKit
 
 /// The proxy's state on one event loop: clients, connection pools, command table and metrics.
 ///
-/// A command never crosses from one worker to another, so none of this needs a lock.
+/// A command never crosses from one worker to another, so none of this needs a lock. An upstream is
+/// a connection to Redis, either shared by many clients or dedicated (leased) to one. Retiring it
+/// closes it after its last reply.
 final class ProxyWorker {
   private static let backoff = Backoff(.milliseconds(50) ... .seconds(2), jitter: 0.75...1.25)
 
@@ -40,6 +42,7 @@ final class ProxyWorker {
   private(set) var isClosed = false
 
   private var isDraining = false
+  /// The clients that wait because `--max-connections` is reached.
   private var admissionQueue: [(client: ClientHandler, deadline: NIODeadline)] = []
   private var upstreamsToFlush: [UpstreamConnection] = []
   private var clientsToFlush: [ClientHandler] = []

@@ -1,4 +1,4 @@
-/// Why a client or a command was refused. The raw values are metric labels.
+/// Why the proxy rejected a client or could not send its command. The raw values are metric labels.
 enum RefusalReason: String, CaseIterable, Sendable {
   /// The proxy has reached `--max-connections`.
   case clientLimit = "client_limit"

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The counters of one worker. They need no synchronization; a scrape sums all workers.
+/// The proxy's counters on one event loop. They need no locks; a Prometheus scrape sums all loops.
 struct WorkerMetrics: Sendable {
   /// The count of one command, by where it ran.
   struct Commands: Sendable {
@@ -22,7 +22,7 @@ struct WorkerMetrics: Sendable {
   var readerLatency = LatencyHistogram()
   var connects = 0
   var connectFailures = 0
-  /// Times a client got a dedicated connection.
+  /// Times a client got a server connection to itself, as for a transaction.
   var pins = 0
   /// Times a client waited for a shared connection.
   var waits = 0

@@ -1,11 +1,12 @@
 import NIOCore
 
-/// A copy of one worker's counters and gauges, taken for a scrape.
+/// A copy of the proxy's counters and gauges on one event loop, taken for a Prometheus scrape.
 struct WorkerSnapshot: Sendable {
   var metrics: WorkerMetrics
   var commands: [String: WorkerMetrics.Commands]
   var clients: Int
   var idleClients = 0
+  /// Clients that have a server connection to themselves.
   var pinnedClients = 0
   var waitingClients: [WaitReason: Int] = [:]
   var connections: [UpstreamRole: Int] = [:]

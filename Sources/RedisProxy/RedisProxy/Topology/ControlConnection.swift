@@ -1,10 +1,10 @@
 import NIOCore
 import Redis
 
-/// A connection that carries only the proxy's own queries, to a server or a sentinel.
+/// A connection for the proxy's own monitoring queries to a Redis server or a sentinel.
 ///
-/// Commands may be sent before ``open(to:tls:worker:)``. The owner enforces the timeout by calling
-/// ``tick()`` every ``ServerMonitor/tickInterval``.
+/// Commands may be sent before ``open(to:tls:worker:)``. The owner enforces the reply timeout by
+/// calling ``tick()`` every 250 ms (``ServerMonitor/tickInterval``).
 final class ControlConnection: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer

@@ -6,41 +6,42 @@ import NIOCore
 /// has been promoted. Any other server that calls itself a primary, such as one that restarted
 /// without its `replicaof` setting, gets no commands.
 struct PrimaryElection {
-  /// How long a rejected primary stays excluded after the chosen one became unreachable.
-  static let fencingPeriod = TimeAmount.seconds(30)
+  /// How long a server that also reported the primary role cannot replace the chosen one after that
+  /// became unreachable. Its data may be stale.
+  static let exclusionPeriod = TimeAmount.seconds(30)
 
   private(set) var primary: SocketAddress?
   /// Whether ``primary`` reported that role in the last update.
   private(set) var isConfirmed = false
   /// Other servers that reported the primary role in the last update.
   private(set) var otherPrimaries: Set<SocketAddress> = []
-  private var fencedUntil: [SocketAddress: NIODeadline] = [:]
+  private var excludedUntil: [SocketAddress: NIODeadline] = [:]
 
   /// Whether a connection for the primary may be attempted to `address`.
   func allows(_ address: SocketAddress) -> Bool {
-    isConfirmed ? address == primary : fencedUntil[address] == nil
+    isConfirmed ? address == primary : excludedUntil[address] == nil
   }
 
   /// - Parameter statuses: The latest status of each server that is reachable.
   mutating func update(_ statuses: [SocketAddress: ServerStatus], at now: NIODeadline) {
     if let current = primary, statuses[current]?.role == .replica {
       primary = nil
-      fencedUntil = [:]
+      excludedUntil = [:]
     }
-    fencedUntil = fencedUntil.filter { $0.value > now && statuses[$0.key]?.role != .replica }
+    excludedUntil = excludedUntil.filter { $0.value > now && statuses[$0.key]?.role != .replica }
     let primaries = statuses.filter { $0.value.role == .primary }
     primary = Self.best(of: candidates(among: primaries)) ?? primary
     isConfirmed = false
     otherPrimaries = []
     guard let chosen = primary, let status = primaries[chosen] else { return }
     isConfirmed = true
-    fencedUntil[chosen] = nil
+    excludedUntil[chosen] = nil
     for (address, other) in primaries where address != chosen {
       // The same replication ID means another address of the same server.
       if other.replicationID != nil, other.replicationID == status.replicationID { continue }
       otherPrimaries.insert(address)
       // Without a replication ID, the other server may be the newer one.
-      if other.replicationID != nil { fencedUntil[address] = now + Self.fencingPeriod }
+      if other.replicationID != nil { excludedUntil[address] = now + Self.exclusionPeriod }
     }
   }
 
@@ -52,7 +53,7 @@ struct PrimaryElection {
       return primaries.filter { $0.value.wasPromoted(from: current) }
     }
     return primaries.filter { address, status in
-      fencedUntil[address] == nil && !primaries.values.contains { $0.wasPromoted(from: status) }
+      excludedUntil[address] == nil && !primaries.values.contains { $0.wasPromoted(from: status) }
     }
   }
 

@@ -2,7 +2,9 @@ import Logging
 import NIOCore
 import Redis
 
-/// Stops using a server whose error replies or replication status show that its role has changed.
+/// Stops using a Redis server whose errors or replication status show that its role has changed.
+///
+/// Its connections are retired: they accept no new commands and close after their last reply.
 final class RoleChecker {
   /// The minimum time between two refreshes.
   private static let refreshInterval = TimeAmount.seconds(1)

@@ -2,7 +2,10 @@ import Logging
 import NIOCore
 import Redis
 
-/// Finds the primary among several configured addresses by polling each server's role.
+/// Finds the Redis primary among several configured servers when Sentinel is not used.
+///
+/// A probe polls one server for its replication role, and ``PrimaryElection`` chooses from the
+/// results. A tick is one call of ``tick()``, which ``ServerMonitor`` makes every 250 ms.
 final class RoleProbes {
   /// Ticks for which the first choice waits for servers that have not replied.
   private static let startupTicks = 4
@@ -13,16 +16,16 @@ final class RoleProbes {
 
   private unowned let worker: ProxyWorker
   private var probes: [SocketAddress: RoleProbe] = [:]
-  private var ticks = 0
-  private var isSuspended = false
+  private var tickCount = 0
+  private var defersElection = false
 
   init(worker: ProxyWorker) { self.worker = worker }
 
   /// Acts on the last round of replies and starts the next one.
   func tick() {
-    ticks += 1
-    if ticks > Self.startupTicks { elect() }
-    isSuspended = true
+    tickCount += 1
+    if tickCount > Self.startupTicks { elect() }
+    defersElection = true
     let addresses = worker.endpoints[.primary]?.addresses ?? []
     for address in Array(probes.keys) where !addresses.contains(address) {
       probes.removeValue(forKey: address)?.close()
@@ -34,17 +37,17 @@ final class RoleProbes {
       probes[address] = probe
       probe.poll()
     }
-    isSuspended = false
+    defersElection = false
     electIfComplete()
   }
 
   func close() {
-    isSuspended = true
+    defersElection = true
     for probe in probes.values { probe.close() }
   }
 
   private func electIfComplete() {
-    if !isSuspended, !probes.values.contains(where: \.isWaiting) { elect() }
+    if !defersElection, !probes.values.contains(where: \.isAwaitingReply) { elect() }
   }
 
   private func elect() {
@@ -82,26 +85,26 @@ private final class RoleProbe {
 
   /// Nil while the server is unreachable or does not report its role.
   private(set) var status: ServerStatus?
-  private(set) var isWaiting = false
+  private(set) var isAwaitingReply = false
 
   private let address: SocketAddress
   private unowned let worker: ProxyWorker
-  private let onResult: () -> Void
+  private let onPollFinished: () -> Void
   private var connection: ControlConnection?
   private var query = StatusQuery.info
   private var ticksUntilRetry = 0
   /// The server requires a login, and the proxy has no credentials of its own.
   private var needsClientLogin = false
 
-  init(address: SocketAddress, worker: ProxyWorker, onResult: @escaping () -> Void) {
+  init(address: SocketAddress, worker: ProxyWorker, onPollFinished: @escaping () -> Void) {
     self.address = address
     self.worker = worker
-    self.onResult = onResult
+    self.onPollFinished = onPollFinished
   }
 
   func poll() {
     if let connection {
-      if isWaiting { connection.tick() } else { sendQuery() }
+      if isAwaitingReply { connection.tick() } else { sendQuery() }
     } else if ticksUntilRetry > 0 {
       ticksUntilRetry -= 1
     } else {
@@ -118,25 +121,26 @@ private final class RoleProbe {
       guard let latest = pools.max(by: { $0.lastUse < $1.lastUse }) else { return }
       identity = latest.key.identity
     }
-    let name = worker.endpoints[.primary]?.name(of: address)
-    let credentials = worker.connector.credentials(of: identity, at: name)
-    let opened = ControlConnection(credentials: credentials) { [self] _ in
+    let configuredAddress = worker.endpoints[.primary]?.configuredAddress(of: address)
+    let credentials = worker.connector.credentials(of: identity, at: configuredAddress)
+    let newConnection = ControlConnection(credentials: credentials) { [self] _ in
       // A failover closes the connections to the promoted server, so reconnect on the next tick.
       ticksUntilRetry = status == nil ? Self.retryTicks : 0
       connection = nil
-      finish(nil)
+      finishPoll(nil)
     }
-    connection = opened
+    connection = newConnection
     query = .info
     sendQuery()
-    opened.open(to: address, tls: { try worker.connector.tls(for: name) }, worker: worker)
+    newConnection.open(
+      to: address, tls: { try worker.connector.tls(for: configuredAddress) }, worker: worker)
   }
 
   private func sendQuery() {
-    isWaiting = true
+    isAwaitingReply = true
     connection?.send(query.command) { [self] reply in
       if let reported = ServerStatus(reply) {
-        checkOrigin(of: reported)
+        checkWhetherPromoted(of: reported)
       } else if let fallback = query.fallback(after: reply) {
         worker.monitor.reportRefusal(of: query.command.name)
         query = fallback
@@ -146,29 +150,29 @@ private final class RoleProbe {
         close()
       } else {
         // A server that is busy with a script keeps its role.
-        finish(status)
+        finishPoll(status)
       }
     }
   }
 
   /// Finds out, once per replication ID, whether a primary was promoted or only restarted.
-  private func checkOrigin(of reported: ServerStatus) {
+  private func checkWhetherPromoted(of reported: ServerStatus) {
     guard reported.role == .primary, reported.previousReplicationID != nil else {
-      return finish(reported)
+      return finishPoll(reported)
     }
     if let status, status.replicationID == reported.replicationID {
-      return finish(reported, hasReplicated: status.hasReplicated)
+      return finishPoll(reported, hasReplicated: status.hasReplicated)
     }
     connection?.send(RESPCommand("INFO", "stats")) { [self] reply in
       let received = ServerStatus.fields(of: reply)["total_net_repl_input_bytes"]
-      finish(reported, hasReplicated: received != "0")
+      finishPoll(reported, hasReplicated: received != "0")
     }
   }
 
-  private func finish(_ reported: ServerStatus?, hasReplicated: Bool? = nil) {
+  private func finishPoll(_ reported: ServerStatus?, hasReplicated: Bool? = nil) {
     status = reported
     if let hasReplicated { status?.hasReplicated = hasReplicated }
-    isWaiting = false
-    onResult()
+    isAwaitingReply = false
+    onPollFinished()
   }
 }

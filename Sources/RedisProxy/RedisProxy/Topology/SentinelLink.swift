@@ -2,47 +2,52 @@ import Logging
 import NIOCore
 import Redis
 
-/// Polls one sentinel and listens to its events, reconnecting as needed.
+/// The proxy's connection to one Redis Sentinel, which it asks where the primary and replicas are.
+///
+/// It polls once a second, and immediately when the sentinel publishes a failover event. It has no
+/// timer: ``SentinelDiscovery`` calls ``tick()`` every 250 ms and reads ``report``.
 final class SentinelLink {
   private static let ticksPerPoll = 4
-  /// The start of a failover, the promotion, and the change of address.
-  private static let events = ["+elected-leader", "+promoted-slave", "+switch-master"]
+  /// Sentinel's Pub/Sub channels for the start of a failover, the promotion and the new address.
+  private static let failoverChannels = ["+elected-leader", "+promoted-slave", "+switch-master"]
 
-  /// Nil while the sentinel is unreachable or does not know the primary.
+  /// The result of the last poll; nil if the sentinel is unreachable or does not know the primary.
   private(set) var report: SentinelReport?
-  private(set) var isWaiting = false
+  private(set) var isAwaitingReply = false
 
   private let address: SocketAddress
-  private let name: RedisAddress
+  /// The entry of `--sentinel-address` that resolved to `address`.
+  private let configuredAddress: RedisAddress
   private let configuration: SentinelConfiguration
   private let credentials: ReloadingCredentials
   private unowned let worker: ProxyWorker
-  private let onResult: () -> Void
+  private let onPollFinished: () -> Void
   private let tlsCache = TLSContextCache()
   private var connection: ControlConnection?
-  private var ticks = 0
+  private var tickCount = 0
   /// An event arrived during a poll, whose replies may be older than the event.
   private var needsAnotherPoll = false
   private var lastFailure: String?
   private var isClosed = false
 
   init(
-    address: SocketAddress, name: RedisAddress, configuration: SentinelConfiguration,
-    credentials: ReloadingCredentials, worker: ProxyWorker, onResult: @escaping () -> Void
+    address: SocketAddress, configuredAddress: RedisAddress, configuration: SentinelConfiguration,
+    credentials: ReloadingCredentials, worker: ProxyWorker, onPollFinished: @escaping () -> Void
   ) {
     self.address = address
-    self.name = name
+    self.configuredAddress = configuredAddress
     self.configuration = configuration
     self.credentials = credentials
     self.worker = worker
-    self.onResult = onResult
+    self.onPollFinished = onPollFinished
   }
 
+  /// Enforces the reply timeout. Once a second it also polls, or reconnects if necessary.
   func tick() {
     connection?.tick()
-    let isDue = ticks.isMultiple(of: Self.ticksPerPoll)
-    ticks += 1
-    guard isDue, !isWaiting else { return }
+    let isDue = tickCount.isMultiple(of: Self.ticksPerPoll)
+    tickCount += 1
+    guard isDue, !isAwaitingReply else { return }
     if connection == nil { connect() } else { poll() }
   }
 
@@ -52,45 +57,47 @@ final class SentinelLink {
   }
 
   private func connect() {
-    let login = credentials.current() ?? name.credentials
-    let opened = ControlConnection(credentials: login) { [self] reason in
+    let login = credentials.current() ?? configuredAddress.credentials
+    let newConnection = ControlConnection(credentials: login) { [self] reason in
       connection = nil
-      if !isClosed { finish(nil, failure: reason) }
+      if !isClosed { finishPoll(nil, failure: reason) }
     }
-    connection = opened
-    opened.onMessage = { [self] payload in
-      guard payload.split(separator: " ").contains(configuration.masterName[...]) else { return }
-      if isWaiting { needsAnotherPoll = true } else { poll() }
+    connection = newConnection
+    newConnection.onMessage = { [self] message in
+      guard message.split(separator: " ").contains(configuration.masterName[...]) else { return }
+      if isAwaitingReply { needsAnotherPoll = true } else { poll() }
     }
     // RESP3 allows commands on a connection that has subscriptions.
-    opened.send(RESPCommand("HELLO", "3")) { [self] reply in
+    newConnection.send(RESPCommand("HELLO", "3")) { [self] reply in
       if reply.error == nil { subscribe() }
     }
     poll()
-    let tls = name.usesTLS ? configuration.tls : nil
-    opened.open(to: address, tls: { try tlsCache.settings(for: name, tls: tls) }, worker: worker)
+    let tls = configuredAddress.usesTLS ? configuration.tls : nil
+    newConnection.open(
+      to: address, tls: { try tlsCache.settings(for: configuredAddress, tls: tls) }, worker: worker)
   }
 
   private func subscribe() {
-    for event in Self.events {
-      connection?.send(RESPCommand("SUBSCRIBE", .string(event))) { [self] reply in
+    for channel in Self.failoverChannels {
+      connection?.send(RESPCommand("SUBSCRIBE", .string(channel))) { [self] reply in
         if reply.isCommandRefusal { worker.monitor.reportRefusal(of: "SUBSCRIBE") }
       }
     }
   }
 
   private func poll() {
-    isWaiting = true
+    isAwaitingReply = true
     needsAnotherPoll = false
-    // The epoch is read first, so that an old address is never paired with a new epoch.
-    var master = RESPValue.null
-    var primary = RESPValue.null
-    query("MASTER") { master = $0 }
-    query("GET-MASTER-ADDR-BY-NAME") { primary = $0 }
+    // `MASTER` returns `config-epoch`, Sentinel's failover counter. It is read first, so that an
+    // old address is never paired with a newer counter.
+    var masterReply = RESPValue.null
+    var addressReply = RESPValue.null
+    query("MASTER") { masterReply = $0 }
+    query("GET-MASTER-ADDR-BY-NAME") { addressReply = $0 }
     query("REPLICAS") { [self] replicas in
-      finish(
-        SentinelReport(master: master, address: primary, replicas: replicas),
-        failure: primary.error.map { String($0.prefix(200)) }
+      finishPoll(
+        SentinelReport(master: masterReply, address: addressReply, replicas: replicas),
+        failure: addressReply.error.map { String($0.prefix(200)) }
           ?? "it does not monitor '\(configuration.masterName)'; check --sentinel-master-name")
       if needsAnotherPoll { poll() }
     }
@@ -105,7 +112,7 @@ final class SentinelLink {
   }
 
   /// - Parameter failure: The reason to log if `result` is nil.
-  private func finish(_ result: SentinelReport?, failure: String) {
+  private func finishPoll(_ result: SentinelReport?, failure: String) {
     if result == nil, failure != lastFailure {
       worker.logger.warning(
         "A sentinel cannot be used", metadata: ["sentinel": "\(address)", "reason": "\(failure)"])
@@ -114,7 +121,7 @@ final class SentinelLink {
     }
     lastFailure = result == nil ? failure : nil
     report = result
-    isWaiting = false
-    onResult()
+    isAwaitingReply = false
+    onPollFinished()
   }
 }

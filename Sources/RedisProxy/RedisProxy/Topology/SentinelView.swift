@@ -1,6 +1,6 @@
 import Redis
 
-/// One sentinel's view of the monitored primary.
+/// What one Redis Sentinel reports about the primary and its replicas.
 struct SentinelReport: Hashable {
   private static let replicaLimit = 64
 
@@ -40,9 +40,9 @@ extension SentinelReport {
   }
 }
 
-/// Combines the reports of several sentinels, some of which may be stale.
+/// Decides which server is the primary from the reports of several sentinels, which may be stale.
 ///
-/// The highest epoch wins, as it does among the sentinels themselves.
+/// The highest epoch (Sentinel's failover counter) wins, as it does among the sentinels themselves.
 struct SentinelView {
   private(set) var primary: RedisAddress?
   private(set) var replicas: [RedisAddress] = []

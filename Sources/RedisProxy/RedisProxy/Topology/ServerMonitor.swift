@@ -2,17 +2,18 @@ import Logging
 import NIOCore
 import Redis
 
-/// Tracks which server is a worker's primary and whether it is available, and moves connections when
-/// that changes.
+/// Tracks which Redis server is the primary and whether it is available, and moves the connections
+/// of one worker (event loop) when that changes.
 ///
-/// The primary comes from ``SentinelDiscovery``, from ``RoleProbes`` if several servers are
-/// configured, or else is the one configured address.
+/// The primary comes from ``SentinelDiscovery``, from polling the servers' roles (``RoleProbes``)
+/// if several are configured, or else is the one configured address.
 final class ServerMonitor {
   /// The interval of the timer for sentinel polls and role probes.
   static let tickInterval = TimeAmount.milliseconds(250)
-  /// How long before the primary's failure a replica may have lost its link and still serve reads.
+  /// Seconds before the primary's failure that a replica may have lost its link and still be read.
   private static let stalenessLimit: Int64 = 30
 
+  /// A connection attempt that waits until the primary is known.
   private struct Postponed {
     let role: UpstreamRole
     let deadline: NIODeadline

@@ -1,6 +1,6 @@
 import Redis
 
-/// A server's replication state, as the server itself reports it.
+/// A Redis server's replication state, from its reply to `INFO`, `ROLE` or `HELLO`.
 struct ServerStatus: Hashable, Sendable {
   enum Role: Hashable, Sendable { case primary, replica }
 

@@ -1,7 +1,7 @@
 import Logging
 import Redis
 
-/// The proxy's own credentials, and whether the primary accepts them.
+/// Tracks whether the Redis primary accepts the proxy's own credentials, for the readiness probe.
 ///
 /// Open connections outlive a password change, so only a new connection shows whether the
 /// credentials still work.

@@ -1,18 +1,18 @@
 import NIOCore
 
-/// A pool of connections that are leased to one client at a time, with a wait queue.
+/// A pool of Redis connections that are leased to one client at a time, for transactions, blocking
+/// commands and Pub/Sub. Clients queue while none is idle.
 ///
 /// The number of concurrent connection attempts is limited. After a failure, only one attempt runs
 /// at a time, with exponential backoff.
 final class DedicatedConnectionPool {
-  /// The maximum number of concurrent connection attempts.
-  private static let openingLimit = 32
+  private static let maximumConcurrentAttempts = 32
 
   private struct Request {
     let client: ClientHandler
     let deadline: NIODeadline
 
-    var isWaiting: Bool { !client.isClosed && client.router.wait == .dedicatedConnection }
+    var isClientWaiting: Bool { !client.isClosed && client.router.wait == .dedicatedConnection }
   }
 
   private let key: UpstreamKey
@@ -22,7 +22,7 @@ final class DedicatedConnectionPool {
   private(set) var idle: [UpstreamConnection] = []
   private(set) var leased: [ObjectIdentifier: UpstreamConnection] = [:]
   private var requests = CircularBuffer<Request>(initialCapacity: 1)
-  private var opening = 0
+  private var attemptsInFlight = 0
   private var failures = 0
   private var retryAt = NIODeadline.distantPast
   private var isRetryScheduled = false
@@ -34,7 +34,7 @@ final class DedicatedConnectionPool {
     lastUse = worker.now
   }
 
-  var isUnused: Bool { idle.isEmpty && leased.isEmpty && requests.isEmpty && opening == 0 }
+  var isUnused: Bool { idle.isEmpty && leased.isEmpty && requests.isEmpty && attemptsInFlight == 0 }
 
   // MARK: Leasing
 
@@ -79,7 +79,7 @@ final class DedicatedConnectionPool {
       return upstream.close()
     }
     while let request = requests.popFirst() {
-      guard request.isWaiting else { continue }
+      guard request.isClientWaiting else { continue }
       lease(upstream, to: request.client)
       return request.client.router.dedicatedWaitEnded(.success(upstream), from: self)
     }
@@ -91,7 +91,9 @@ final class DedicatedConnectionPool {
   // MARK: Connecting
 
   private func openMore() {
-    while !worker.isClosed, opening < min(requests.count, failures > 0 ? 1 : Self.openingLimit) {
+    while !worker.isClosed,
+      attemptsInFlight < min(requests.count, failures > 0 ? 1 : Self.maximumConcurrentAttempts)
+    {
       let delay = retryAt - worker.now
       guard delay <= .zero else { return openLater(delay) }
       open()
@@ -108,13 +110,13 @@ final class DedicatedConnectionPool {
   }
 
   func open() {
-    opening += 1
+    attemptsInFlight += 1
     worker.connector.open(key) { [weak self] result in
       guard let self else {
         try? result.get().close()
         return
       }
-      self.opening -= 1
+      self.attemptsInFlight -= 1
       switch result {
       case .success(let upstream):
         self.failures = 0
@@ -134,7 +136,7 @@ final class DedicatedConnectionPool {
     let isFinal = if case .refused = failure { true } else { false }
     let waiting = requests
     requests.removeAll()
-    for request in waiting where request.isWaiting {
+    for request in waiting where request.isClientWaiting {
       if isFinal || request.deadline <= now {
         request.client.router.dedicatedWaitEnded(.failure(failure), from: self)
       } else {
@@ -177,7 +179,7 @@ final class DedicatedConnectionPool {
     }
     failExpired(at: now)
     openMore()
-    if key == UpstreamKey(role: .primary), requests.isEmpty, opening == 0, retryAt <= now,
+    if key == UpstreamKey(role: .primary), requests.isEmpty, attemptsInFlight == 0, retryAt <= now,
       idle.count < configuration.minimumIdleConnections
     {
       open()
@@ -187,7 +189,7 @@ final class DedicatedConnectionPool {
   private func failExpired(at now: NIODeadline) {
     while let first = requests.first, first.deadline <= now {
       requests.removeFirst()
-      guard first.isWaiting else { continue }
+      guard first.isClientWaiting else { continue }
       first.client.router.dedicatedWaitEnded(
         .failure(.unreachable("no connection was opened in time")), from: self)
     }

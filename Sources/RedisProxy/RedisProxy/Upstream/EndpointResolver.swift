@@ -2,7 +2,8 @@ import NIOCore
 import NIOPosix
 import Redis
 
-/// Refreshes a worker's ``EndpointSet``s from DNS, with at most one lookup per role in flight.
+/// Resolves the Redis servers' host names for one worker (event loop), with at most one DNS lookup
+/// in flight per role (primary or reader).
 final class EndpointResolver {
   /// How long to wait for a lookup before using the previous addresses.
   static let staleWaitLimit = TimeAmount.seconds(2)
@@ -26,9 +27,9 @@ final class EndpointResolver {
   typealias Resolver = ([RedisAddress], any EventLoop) -> EventLoopFuture<[[SocketAddress]]>
 
   /// Runs the system resolver on a thread pool. Tests replace it.
-  var lookUp: Resolver = { names, eventLoop in
+  var lookUp: Resolver = { configuredAddresses, eventLoop in
     NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) {
-      names.map { EndpointSet.resolve($0.host, port: $0.port) }
+      configuredAddresses.map { EndpointSet.resolve($0.host, port: $0.port) }
     }
   }
 
@@ -51,14 +52,16 @@ final class EndpointResolver {
     let isInFlight = waiting[role] != nil
     waiting[role, default: []].append(waiter)
     guard !isInFlight else { return }
-    resolve(servers.names, for: role)
+    resolve(servers.configuredAddresses, for: role)
   }
 
-  private func resolve(_ names: [RedisAddress], for role: UpstreamRole) {
-    lookUp(names, worker.eventLoop).assumeIsolated().whenComplete { [self] result in
+  private func resolve(_ configuredAddresses: [RedisAddress], for role: UpstreamRole) {
+    lookUp(configuredAddresses, worker.eventLoop).assumeIsolated().whenComplete { [self] result in
       // The sentinels may have reported other servers in the meantime.
-      if let servers = worker.endpoints[role], servers.names != names {
-        if !servers.isFresh(at: worker.now) { return resolve(servers.names, for: role) }
+      if let servers = worker.endpoints[role], servers.configuredAddresses != configuredAddresses {
+        if !servers.isFresh(at: worker.now) {
+          return resolve(servers.configuredAddresses, for: role)
+        }
       } else {
         worker.endpoints[role]?.update((try? result.get()) ?? [], at: worker.now)
       }

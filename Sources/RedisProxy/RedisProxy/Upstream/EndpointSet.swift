@@ -4,7 +4,8 @@ import NIOCore
 import NIOPosix
 import Redis
 
-/// The resolved addresses of a role's servers, ordered by locality and recent failures.
+/// The IP addresses of a group of servers, such as the replicas, in the order in which the proxy
+/// tries them: those in this Pod's zone first, recently failed ones last.
 struct EndpointSet {
   /// How long a DNS result is used.
   static let cacheLifetime = TimeAmount.seconds(5)
@@ -12,20 +13,20 @@ struct EndpointSet {
   static let failurePenalty = TimeAmount.seconds(5)
 
   /// The configured host names and ports.
-  let names: [RedisAddress]
+  let configuredAddresses: [RedisAddress]
   /// The networks in this Pod's topology, whose addresses are tried first.
   private let near: [AddressRange]
   private(set) var addresses: [SocketAddress] = []
   private(set) var resolvedAt = NIODeadline.distantPast
   private var failedAt: [SocketAddress: NIODeadline] = [:]
-  /// The addresses of each name, indexed like `names`.
+  /// The addresses of each name, indexed like `configuredAddresses`.
   private var resolved: [[SocketAddress]]
   private var rotation = 0
 
-  init(_ names: [RedisAddress], near: [AddressRange]) {
-    self.names = names
+  init(_ configuredAddresses: [RedisAddress], near: [AddressRange]) {
+    self.configuredAddresses = configuredAddresses
     self.near = near
-    resolved = names.map { name in
+    resolved = configuredAddresses.map { name in
       (try? SocketAddress(ipAddress: name.host, port: name.port)).map { [$0] } ?? []
     }
     addresses = Self.unique(resolved)
@@ -41,7 +42,7 @@ struct EndpointSet {
   /// Whether the names resolve to more than one server. One name with an IPv4 and an IPv6 address,
   /// such as `localhost`, is one server.
   var hasSeveralServers: Bool {
-    names.count > 1 || Set(addresses.map(\.protocol)).count < addresses.count
+    configuredAddresses.count > 1 || Set(addresses.map(\.protocol)).count < addresses.count
   }
 
   func isFresh(at now: NIODeadline) -> Bool { resolvedAt + Self.cacheLifetime > now }
@@ -57,8 +58,9 @@ struct EndpointSet {
   }
 
   /// Returns the configured name that resolves to `address`, or else the first name.
-  func name(of address: SocketAddress) -> RedisAddress? {
-    zip(names, resolved).first { $0.1.contains(address) }?.0 ?? names.first
+  func configuredAddress(of address: SocketAddress) -> RedisAddress? {
+    zip(configuredAddresses, resolved).first { $0.1.contains(address) }?.0
+      ?? configuredAddresses.first
   }
 
   /// Invalidates the DNS results, so that the next connection attempt resolves the names again.

@@ -1,7 +1,7 @@
 import NIOCore
 import Redis
 
-/// Checks whether the server accepts a login, a protocol version or a database.
+/// Checks a client's `AUTH`, `HELLO` or `SELECT` with Redis before the proxy accepts it.
 ///
 /// Results are not cached, so a changed password applies immediately. A password is checked with
 /// `AUTH` on an idle connection that has already logged in with it, or else on a new connection.
@@ -9,8 +9,7 @@ import Redis
 final class LoginVerifier {
   typealias Completion = (Result<ServerInfo, UpstreamFailure>) -> Void
 
-  /// The maximum number of concurrent connection attempts.
-  private static let limit = 32
+  private static let maximumConcurrentAttempts = 32
   private static let retryDelay = TimeAmount.milliseconds(250)
 
   private struct Login {
@@ -20,8 +19,8 @@ final class LoginVerifier {
   }
 
   private unowned let worker: ProxyWorker
-  private var waiting = CircularBuffer<Login>(initialCapacity: 1)
-  private var opening = 0
+  private var queuedLogins = CircularBuffer<Login>(initialCapacity: 1)
+  private var attemptsInFlight = 0
   /// For each key that is being checked, the callers that wait for the next check.
   private var nextCheckWaiters: [UpstreamKey: [Completion]] = [:]
 
@@ -70,28 +69,28 @@ final class LoginVerifier {
   }
 
   private func enqueue(_ login: Login) {
-    waiting.append(login)
+    queuedLogins.append(login)
     openMore()
   }
 
   private func openMore() {
-    while opening < Self.limit, let login = waiting.popFirst() {
+    while attemptsInFlight < Self.maximumConcurrentAttempts, let login = queuedLogins.popFirst() {
       guard worker.now < login.deadline else {
         login.completion(.failure(.unreachable("the login timed out in the queue")))
         continue
       }
-      opening += 1
+      attemptsInFlight += 1
       let key = worker.loginKey(for: login.key)
       worker.connector.open(key, until: login.deadline) { [self] result in
         if case .failure(.unreachable) = result, worker.now + Self.retryDelay < login.deadline {
           worker.eventLoop.assumeIsolated().scheduleTask(in: Self.retryDelay) { [self] in
-            opening -= 1
-            waiting.append(login)
+            attemptsInFlight -= 1
+            queuedLogins.append(login)
             openMore()
           }
           return
         }
-        opening -= 1
+        attemptsInFlight -= 1
         if case .success(let upstream) = result { addToPool(upstream) }
         login.completion(result.map { $0.serverInfo })
         openMore()

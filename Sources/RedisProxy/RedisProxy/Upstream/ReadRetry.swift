@@ -5,6 +5,7 @@ import NIOCore
 /// A read is retried once, so that a command that brings a server down does not reach all of them.
 /// A client whose reads cannot be retried sees a lost connection.
 final class ReadRetry {
+  /// Consecutive reads of one client.
   private struct Run {
     let client: ClientHandler
     let entry: ExpectedReply
@@ -55,7 +56,9 @@ final class ReadRetry {
     let source = ObjectIdentifier(lost)
     // A read must not see a write that its client sent after it.
     for run in runs
-    where run.client.writer.queue.firstNumber(from: source) < run.client.router.route.lastWrite {
+    where run.client.writer.queue.firstSequenceNumber(from: source)
+      < run.client.router.route.lastWrite
+    {
       run.entry.fail()
     }
     upstream.retriesReads = false

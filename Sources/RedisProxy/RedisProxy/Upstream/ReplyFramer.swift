@@ -1,7 +1,7 @@
 import NIOCore
 import Redis
 
-/// Finds the boundaries and types of the replies on one connection, across reads.
+/// Finds the boundaries and types of the replies on one Redis connection, across socket reads.
 struct ReplyFramer {
   private var scanner = RESPReplyScanner()
   /// The first byte of the current reply.

@@ -1,7 +1,10 @@
 import Logging
 import NIOCore
 
-/// The connections over which many clients pipeline their commands, with a wait queue.
+/// The Redis connections (upstreams) over which many clients pipeline their commands at once.
+///
+/// Clients queue while no connection is usable. A retiring connection accepts no new commands and
+/// closes after its last reply.
 final class SharedConnectionPool {
   /// How long a read waits for a replica's first connection.
   private static let replicaWaitLimit = TimeAmount.milliseconds(250)

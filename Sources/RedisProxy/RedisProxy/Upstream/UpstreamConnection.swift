@@ -2,8 +2,8 @@ import Logging
 import NIOCore
 import Redis
 
-/// One connection to a server. It pipelines the commands of many clients and returns each reply to
-/// its client.
+/// One connection from the proxy to Redis. It pipelines commands and returns each reply to
+/// its client. It is either shared by many clients, or dedicated (leased) to one, its ``owner``.
 ///
 /// Commands are copied into one buffer that is sent once per event loop iteration. Replies are
 /// framed but not parsed, and reach their clients as slices of the receive buffer. The connection
@@ -47,6 +47,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
   var retriesReads: Bool
   /// Whether it accepts no new commands and closes after the remaining replies.
   private(set) var isRetiring = false
+  /// Whether replies are relayed to `owner` without being matched to commands, as in Pub/Sub.
   private(set) var isTunnel = false
   /// The slow client because of which the socket is not being read.
   private(set) var pausedBy: ClientHandler?
@@ -192,8 +193,8 @@ final class UpstreamConnection: ChannelDuplexHandler {
   /// Sends a client's command.
   ///
   /// - Parameters:
-  ///   - continues: Whether the client's previous command also went to this connection.
-  ///   - isSilent: Whether to drop the reply.
+  ///   - continuesRun: Whether the client's previous command also went to this connection.
+  ///   - dropsReply: Whether to withhold the reply from the client, as after `CLIENT REPLY OFF`.
   func send(
     _ command: ByteBuffer, of client: ClientHandler, continuesRun: Bool,
     transaction: TransactionCommand? = nil, dropsReply: Bool = false, now: NIODeadline

@@ -2,7 +2,8 @@ import NIOCore
 import NIOSSL
 import Redis
 
-/// Opens a worker's server connections: DNS, TCP, TLS, the handshake and a check of the role.
+/// Opens the proxy's connections to Redis on one event loop: DNS, TCP, TLS, the handshake and a
+/// check that the server has the expected role (primary or replica).
 final class UpstreamConnector {
   private struct Attempt {
     let key: UpstreamKey
@@ -21,7 +22,7 @@ final class UpstreamConnector {
   ///
   /// - Parameters:
   ///   - excluded: Addresses to skip, for example because they already have a connection.
-  ///   - wantsTable: Whether to load the server's command table.
+  ///   - loadsCommandTable: Whether to load the server's command table.
   ///   - deadline: Includes name resolution. The default is the connect timeout from now.
   func open(
     _ key: UpstreamKey, avoiding excluded: [SocketAddress] = [], loadsCommandTable: Bool = false,
@@ -56,17 +57,19 @@ final class UpstreamConnector {
     }
   }
 
-  /// Returns the credentials with which `identity` logs in to the server configured as `name`.
-  func credentials(of identity: ClientIdentity, at name: RedisAddress?) -> RedisCredentials? {
+  /// Returns the credentials with which `identity` logs in to `configuredAddress`.
+  func credentials(of identity: ClientIdentity, at configuredAddress: RedisAddress?)
+    -> RedisCredentials?
+  {
     switch identity {
     case .client(let credentials): credentials
-    case .proxy: worker.credentialsMonitor.credentials.current() ?? name?.credentials
+    case .proxy: worker.credentialsMonitor.credentials.current() ?? configuredAddress?.credentials
     }
   }
 
-  /// Returns the TLS settings for the server configured as `name`, or nil for plain TCP.
-  func tls(for name: RedisAddress?) throws -> UpstreamTLS? {
-    try tlsCache.settings(for: name, tls: worker.configuration.remoteTLS)
+  /// Returns the TLS settings for `configuredAddress`, or nil for plain TCP.
+  func tls(for configuredAddress: RedisAddress?) throws -> UpstreamTLS? {
+    try tlsCache.settings(for: configuredAddress, tls: worker.configuration.remoteTLS)
   }
 
   /// Connects a socket and installs TLS and a handler in its pipeline.
@@ -101,11 +104,12 @@ final class UpstreamConnector {
   }
 
   private func noAddress(for role: UpstreamRole) -> UpstreamFailure {
-    guard let servers = worker.endpoints[role], !servers.names.isEmpty else {
+    guard let servers = worker.endpoints[role], !servers.configuredAddresses.isEmpty else {
       return .unreachable("no sentinel has reported a \(role.name)")
     }
     guard servers.addresses.isEmpty else { return .unreachable("no other server can be used") }
-    return .unreachable("\(servers.names.map(\.host).joined(separator: ", ")) cannot be resolved")
+    return .unreachable(
+      "\(servers.configuredAddresses.map(\.host).joined(separator: ", ")) cannot be resolved")
   }
 
   private func tryNext(_ attempt: Attempt, _ addresses: ArraySlice<SocketAddress>) {
@@ -146,9 +150,9 @@ final class UpstreamConnector {
     _ completion: @escaping (UpstreamResult) -> Void
   ) {
     let (key, eventLoop) = (attempt.key, worker.eventLoop.assumeIsolated())
-    let name = worker.endpoints[key.role]?.name(of: address)
+    let configuredAddress = worker.endpoints[key.role]?.configuredAddress(of: address)
     // Loading the system's CAs is slow, so it happens before the timeout starts.
-    let settings = Result { try tls(for: name) }
+    let settings = Result { try tls(for: configuredAddress) }
     var isDone = false
     let timer = eventLoop.scheduleTask(in: timeout) {
       guard !exchange(&isDone, with: true) else { return }
@@ -161,7 +165,7 @@ final class UpstreamConnector {
     openChannel(to: address, tls: { try settings.get() }, timeout: timeout) { [self] channel in
       let handshake = UpstreamHandshake(
         version: key.version, database: key.database,
-        credentials: credentials(of: key.identity, at: name),
+        credentials: credentials(of: key.identity, at: configuredAddress),
         loadsCommandTable: attempt.loadsCommandTable,
         checksReplicationLink: key.role == .reader)
       let upstream = UpstreamConnection(

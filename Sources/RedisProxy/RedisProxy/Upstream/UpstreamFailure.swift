@@ -6,7 +6,7 @@ import func Glibc.strerror
 /// The outcome of opening a server connection.
 typealias UpstreamResult = Result<UpstreamConnection, UpstreamFailure>
 
-/// Why a server connection could not be opened.
+/// Why the proxy could not open a connection to a Redis server.
 enum UpstreamFailure: Error, Hashable, Sendable {
   /// The server's error reply, starting with its code.
   case refused(String)

@@ -14,7 +14,7 @@ struct ServerInfo: Sendable {
   var table: CommandTable?
 }
 
-/// A state machine for a new connection: `AUTH`, `HELLO`, `SELECT`, a role query and `COMMAND`.
+/// Sets up a new Redis connection with `AUTH`, `HELLO`, `SELECT`, a role query and `COMMAND`.
 ///
 /// With RESP2, a missing login does not fail the handshake. The server then replies to each of the
 /// client's commands with `NOAUTH`.
@@ -36,7 +36,8 @@ struct UpstreamHandshake {
   private var needsLogin = false
   private var serverInfo = ServerInfo()
 
-  /// - Parameter checksLink: Whether to ask a replica about its link, which `HELLO` does not report.
+  /// - Parameter checksReplicationLink: Whether to ask a replica if it is connected to its primary,
+  ///   which `HELLO` does not report.
   init(
     version: RESPVersion, database: Int, credentials: RedisCredentials?, loadsCommandTable: Bool,
     checksReplicationLink: Bool = false

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// One worker's shared and dedicated connections for an ``UpstreamKey``.
+/// One event loop's Redis connections for one ``UpstreamKey`` (server role, user, protocol version
+/// and database). Shared connections serve many clients at once, dedicated ones a single client.
 final class UpstreamPool {
   let key: UpstreamKey
   let shared: SharedConnectionPool

@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// Passes commands from any thread to the current connection on its event loop.
+/// Passes a ``RedisClient``'s commands from any thread to its connection on the event loop.
 ///
 /// Callers enqueue under a short lock. The first one wakes the event loop, which sends all queued
 /// commands in one batch. While commands are pending, one periodic check replaces a timer per

@@ -6,7 +6,8 @@ struct QueuedCommand {
   let pending: PendingCommand
 }
 
-/// A bounded queue of unsent commands. It does no I/O; ``CommandDispatcher`` guards it with a lock.
+/// The bounded queue of commands that a ``RedisClient`` has not sent yet. It does no I/O;
+/// ``CommandDispatcher`` guards it with a lock.
 struct CommandQueue {
   /// The connection state, which determines whether a new command is queued.
   ///
@@ -24,6 +25,7 @@ struct CommandQueue {
     case unresponsive(RedisError)
   }
 
+  /// The result of adding a command.
   enum Admission {
     /// Queued; a wakeup is already pending.
     case queued
@@ -39,7 +41,7 @@ struct CommandQueue {
   private(set) var length = 0
   private var queued = CircularBuffer<QueuedCommand>(initialCapacity: 64)
   private(set) var isWakeupPending = false
-  private var hasEnded = false
+  private var isStopped = false
   private let maximumCount: Int
   private let maximumLength: Int
 
@@ -112,18 +114,18 @@ struct CommandQueue {
   }
 
   mutating func open() {
-    guard !hasEnded else { return }
+    guard !isStopped else { return }
     phase = .ready
   }
 
   mutating func markConnecting() {
-    guard !hasEnded else { return }
+    guard !isStopped else { return }
     phase = .connecting
   }
 
   /// Refuses commands from now on; returns those that were waiting.
   mutating func refuse(_ error: RedisError) -> [PendingCommand] {
-    guard !hasEnded else { return [] }
+    guard !isStopped else { return [] }
     phase = .refusing(error)
     return removeAll()
   }
@@ -145,7 +147,7 @@ struct CommandQueue {
 
   /// Refuses commands permanently; returns those that were waiting.
   mutating func end(_ error: RedisError) -> [PendingCommand] {
-    defer { hasEnded = true }
+    defer { isStopped = true }
     return refuse(error)
   }
 }

@@ -1,4 +1,4 @@
-/// Records the periods in which a server was unreachable or loading its data.
+/// Records the periods in which a Redis server was unreachable or loading its data.
 struct OutageTracker: Sendable {
   typealias Instant = ContinuousClock.Instant
 

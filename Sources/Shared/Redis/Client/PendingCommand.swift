@@ -1,7 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// The eventual result of one command.
+/// The eventual result of one Redis command, which a caller of ``RedisClient`` awaits.
 ///
 /// The reply, the deadline, cancellation and the loss of the connection race on different threads,
 /// and the first one wins. A command that has finished is never sent.

@@ -1,7 +1,7 @@
 import NIOCore
 
-/// The channel handler of one connection. It runs the ``RedisHandshake``, then writes commands and
-/// matches replies to them.
+/// The channel handler of a ``RedisClient``'s connection. It runs the ``RedisHandshake``, then
+/// writes commands and matches replies to them.
 final class RedisChannelHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer

@@ -12,7 +12,7 @@ import Synchronization
 ///
 /// A command that times out or is cancelled is dropped if it has not been sent. Otherwise the
 /// server still runs it, its late reply is discarded, and the connection stays in use. Commands run
-/// in order, so a release sent after a timed-out acquire runs after that acquire.
+/// in order, so an unlock sent after a timed-out lock command still runs after it.
 package final class RedisClient: Service, Sendable {
   /// The state of the connection.
   package enum Status: Sendable {
@@ -83,7 +83,7 @@ package final class RedisClient: Service, Sendable {
     let deadline = deadline(after: timeout)
     do throws(RedisError) {
       return try await send(
-        script.byDigest(keys: keys, arguments: arguments), deadline: deadline)
+        script.evalSHACommand(keys: keys, arguments: arguments), deadline: deadline)
     } catch  where error.kind == .server(code: "NOSCRIPT") {
       return try await send(
         script.bySource(keys: keys, arguments: arguments), deadline: deadline)
@@ -149,8 +149,8 @@ package final class RedisClient: Service, Sendable {
         if Task.isCancelled { return }
         logger.warning("Lost the connection to Redis", metadata: ["reason": "\(end.reason)"])
         // A connection that closed early without any reply counts as a failed attempt.
-        let lifetime = connectedAt.duration(to: .now)
-        if end.replyCount > 0 || lifetime >= configuration.reconnectDelays.upperBound {
+        let connectedDuration = connectedAt.duration(to: .now)
+        if end.replyCount > 0 || connectedDuration >= configuration.reconnectDelays.upperBound {
           backoff.reset()
         } else {
           dispatcher.refuse(end.reason)

@@ -2,7 +2,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// Makes one connection attempt: TCP, TLS and the handshake, under one deadline.
+/// Makes one attempt to connect to Redis: TCP, TLS and the handshake, under one deadline.
 struct RedisConnector: Sendable {
   let configuration: RedisConfiguration
   let dispatcher: CommandDispatcher

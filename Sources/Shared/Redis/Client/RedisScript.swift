@@ -1,27 +1,32 @@
 import Crypto
 import NIOCore
 
-/// A Lua script, with its digest and command prefixes computed once.
+/// A Lua script that a Redis server runs atomically, and the commands that invoke it.
+///
+/// ``RedisClient`` first sends only the script's SHA-1 digest (`EVALSHA`), and sends the source
+/// (`EVAL`) if the server has not cached it.
 package struct RedisScript: Sendable {
   /// A name for messages and metrics, such as `acquire`.
   package let name: String
   package let source: String
   /// The hexadecimal SHA-1 digest of the source, for `EVALSHA`.
   package let digest: String
-  private let byDigest: Prefix
-  private let bySource: Prefix
+  private let evalSHAPrefix: Prefix
+  private let evalPrefix: Prefix
 
-  /// The part of a command that is the same for every call.
+  /// The start of `EVAL` or `EVALSHA`, encoded once because it is the same for every call.
   private struct Prefix: Sendable {
-    let name: String
-    let arguments: ByteBuffer
+    /// Identifies the call in error messages, such as `EVALSHA acquire`.
+    let displayName: String
+    /// Two bulk strings: the command name, and the digest or the source.
+    let encodedArguments: ByteBuffer
 
-    init(_ word: String, _ text: String, script: String) {
-      name = "\(word) \(script)"
+    init(_ commandName: String, _ digestOrSource: String, scriptName: String) {
+      displayName = "\(commandName) \(scriptName)"
       var buffer = ByteBuffer()
-      buffer.writeRESPBulk(word)
-      buffer.writeRESPBulk(text)
-      arguments = buffer
+      buffer.writeRESPBulk(commandName)
+      buffer.writeRESPBulk(digestOrSource)
+      encodedArguments = buffer
     }
   }
 
@@ -29,30 +34,31 @@ package struct RedisScript: Sendable {
     self.name = name
     self.source = source
     // Redis identifies cached scripts by SHA-1. It has no security purpose here.
-    let digits = Array("0123456789abcdef")
+    let hexDigits = Array("0123456789abcdef")
     digest = String(
       Insecure.SHA1.hash(data: Array(source.utf8)).flatMap { byte in
-        [digits[Int(byte >> 4)], digits[Int(byte & 15)]]
+        [hexDigits[Int(byte >> 4)], hexDigits[Int(byte & 15)]]
       })
-    byDigest = Prefix("EVALSHA", digest, script: name)
-    bySource = Prefix("EVAL", source, script: name)
+    evalSHAPrefix = Prefix("EVALSHA", digest, scriptName: name)
+    evalPrefix = Prefix("EVAL", source, scriptName: name)
   }
 
   /// Returns an `EVALSHA` command, which fails with `NOSCRIPT` if the script is not cached.
-  package func byDigest(keys: [String], arguments: [RESPArgument]) -> RESPCommand {
-    command(byDigest, keys: keys, arguments: arguments)
+  package func evalSHACommand(keys: [String], arguments: [RESPArgument]) -> RESPCommand {
+    command(evalSHAPrefix, keys: keys, arguments: arguments)
   }
 
   /// Returns an `EVAL` command, which also caches the script on the server.
   package func bySource(keys: [String], arguments: [RESPArgument]) -> RESPCommand {
-    command(bySource, keys: keys, arguments: arguments)
+    command(evalPrefix, keys: keys, arguments: arguments)
   }
 
+  /// Appends the key count, keys and arguments. The capacity is an estimate of 64 bytes for each.
   private func command(
-    _ start: Prefix, keys: [String], arguments: [RESPArgument]
+    _ prefix: Prefix, keys: [String], arguments: [RESPArgument]
   ) -> RESPCommand {
     var command = RESPCommand(
-      start.name, prefix: start.arguments, count: 2,
+      prefix.displayName, prefix: prefix.encodedArguments, count: 2,
       capacity: 16 + 64 * (keys.count + arguments.count))
     command.append(Int64(keys.count))
     for key in keys { command.append(key) }

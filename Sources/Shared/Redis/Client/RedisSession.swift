@@ -1,6 +1,6 @@
 import NIOCore
 
-/// A connection that has completed its handshake.
+/// A ``RedisClient``'s connection after the handshake (login and database selection).
 struct RedisSession: Sendable {
   /// How a connection ended.
   struct End: Sendable {

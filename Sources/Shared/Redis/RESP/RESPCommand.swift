@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// A command whose arguments are encoded as they are appended.
+/// A Redis command, whose arguments are encoded in RESP (the wire protocol) as they are appended.
 ///
 /// The description omits the arguments, because they may be secrets.
 package struct RESPCommand: Sendable, Hashable, CustomStringConvertible {

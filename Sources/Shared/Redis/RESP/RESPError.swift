@@ -1,4 +1,4 @@
-/// Input that is not valid RESP or exceeds the limits.
+/// Input that is not valid RESP (the Redis protocol) or exceeds the parser's limits.
 ///
 /// The next value's boundary is unknown after this error, so close the connection.
 package struct RESPError: Error, Sendable, Hashable, CustomStringConvertible {

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// An aggregate or a streamed string whose end has not arrived.
+/// A partly received Redis value on ``RESPParser``'s stack: an aggregate, such as an array or a
+/// map, or a string that is streamed in chunks.
 ///
 /// Collections are stored side by side, not as payloads of an enumeration, so that they grow in
 /// place.

@@ -1,6 +1,7 @@
 import NIOCore
 
-/// The parsed first line of a value.
+/// The parsed first line of a value in RESP, the Redis protocol. An aggregate is a value that
+/// contains others, such as an array; a payload is the bytes that follow a length.
 enum RESPHeader {
   /// The line was the whole value.
   case value(RESPValue)

@@ -1,4 +1,4 @@
-/// The length or count that follows a type byte.
+/// The length or count after the type byte of a Redis protocol (RESP) value, as in `$5` or `*2`.
 enum RESPLength: Hashable {
   case exactly(Int)
   /// `-1`: a RESP2 null.

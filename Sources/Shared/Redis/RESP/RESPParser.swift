@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// An incremental parser for a stream of RESP2 or RESP3 values.
+/// An incremental parser for the Redis protocol, RESP2 or RESP3.
 ///
 /// Call ``append(_:)`` with received bytes, then ``next()`` until it returns nil. Open aggregates
 /// are kept on an explicit stack, so the cost is linear however the input is nested or split.

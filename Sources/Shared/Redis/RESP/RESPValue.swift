@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// A RESP2 or RESP3 value.
+/// A value in the Redis protocol (RESP2 or RESP3), such as the reply to a command.
 ///
 /// Bulk strings are slices that retain the whole receive buffer, so copy any that outlive the
 /// reply. Invalid UTF-8 in simple strings and errors is replaced by U+FFFD.

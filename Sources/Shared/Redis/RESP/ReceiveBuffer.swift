@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Buffers received bytes until they can be parsed.
+/// Buffers received bytes until ``RESPParser`` can read a whole line or string from them.
 ///
 /// Each byte is scanned once and copied a bounded number of times. Payloads are returned as slices.
 /// Appending to storage that a slice shares would copy all of it, so the unread bytes then move to

@@ -6,7 +6,7 @@ import Testing
   @Test func encodesBothForms() {
     let script = RedisScript(name: "one", source: "return 1")
     #expect(script.digest == "e0e1f9fabfc9d4800c877a703b823ac0578ff8db")
-    let byDigest = script.byDigest(keys: ["k"], arguments: ["a", 7])
+    let byDigest = script.evalSHACommand(keys: ["k"], arguments: ["a", 7])
     #expect(
       text(of: byDigest)
         == "*6\r\n$7\r\nEVALSHA\r\n$40\r\ne0e1f9fabfc9d4800c877a703b823ac0578ff8db\r\n"

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// Parses inline commands: space-separated words on one line, as typed in telnet.
+/// Parses Redis inline commands: space-separated words on one line, as typed in telnet.
 package enum InlineCommand {
   /// Splits a line as Redis's `sdssplitargs` does, including quotes and escapes.
   ///

@@ -1,4 +1,4 @@
-/// Finds the end of a command without allocating its arguments.
+/// Finds the end of a Redis command without allocating its arguments, so a proxy can forward it.
 ///
 /// Pass the bytes from the start of the command; with more bytes it resumes where it stopped. It
 /// accepts what Redis accepts, including the limits, except that every header and argument must end

@@ -1,4 +1,4 @@
-/// Parses the number in a header line as strictly as Redis's `string2ll`.
+/// Parses the number in a Redis protocol header, such as `$5`, as strictly as Redis's `string2ll`.
 enum RESPNumber {
   /// Numbers with this many digits are rejected, so parsing cannot overflow.
   private static let maximumDigits = 19

@@ -1,4 +1,4 @@
-/// Finds the end of a reply without allocating its values.
+/// Finds the end of a Redis reply without allocating its values, so that a proxy can forward it.
 ///
 /// It needs no stack, because an aggregate only adds to the number of values still expected.
 /// Attributes belong to the reply that follows them. Streamed strings and aggregates are rejected;

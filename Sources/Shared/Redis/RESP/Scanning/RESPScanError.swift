@@ -1,4 +1,4 @@
-/// Malformed input found by a scanner. The connection cannot be used afterwards.
+/// A malformed Redis command or reply. The connection cannot be used afterwards.
 package enum RESPScanError: Error, Sendable, Hashable {
   case multibulkLength
   case multibulkTooLong
