@@ -8,8 +8,9 @@ package struct Agent: Sendable {
   /// The operator's instructions, appended to the built-in system prompt.
   package var instructions: String
   package var limits: AgentLimits
-  /// Holds cached tool results and suspended turns. Without a store, tools run on every call, and
-  /// the model loses its earlier rounds when the client runs one of its own tools.
+  /// The key-value store for cached tool results and suspended turns (responses that wait for the
+  /// client to run its own tools). Without it, nothing is cached, and such a response loses the
+  /// results of server-side tools.
   package var store: (any AgentStore)?
   package var logger: Logger
   package var report: @Sendable (ToolReport) -> Void
@@ -31,10 +32,10 @@ package struct Agent: Sendable {
   ///
   /// - Parameter request: The client's request.
   /// - Parameter owner: The caller's identity. Only the same owner can resume a suspended turn.
-  /// - Parameter model: The model to call in each round.
+  /// - Parameter model: The model to call in each iteration of the loop.
   /// - Parameter name: The model name to report to the client.
   /// - Parameter output: Receives the chunks and progress messages.
-  /// - Parameter spent: Accumulates the usage of all rounds, even if this method throws.
+  /// - Parameter spent: Accumulates the tokens of all model calls, even if this method throws.
   /// - Throws: `APIError` if the model fails, an error from `output`, or `CancellationError`.
   package func respond(
     _ request: ChatCompletionRequest, for owner: String, using model: some AgentModel,

@@ -1,4 +1,5 @@
-/// The limits of one agent response.
+/// The limits of one agent response. A round is one model call plus the tool calls that it
+/// requests.
 package struct AgentLimits: Sendable {
   /// The number of model calls. The last one may not call tools.
   package var maximumRounds = 10

@@ -5,7 +5,7 @@ import LLMProtocols
 package import NIOCore
 import NIOHTTP1
 
-/// Sends one question and streams the response.
+/// The client behind `cortex-api chat`: sends one question to the gateway and streams the response.
 package struct Chat {
   private static let maximumEventBytes = 16 << 20
   private static let maximumErrorBodyBytes = 1 << 20
@@ -22,7 +22,7 @@ package struct Chat {
   private let timeouts: ChatTimeouts
   /// Returns a value from 0 to 1, for jitter.
   private let random: @Sendable () -> Double
-  private var lastID: String?
+  private var lastEventID: String?
   /// Whether any of the response has been written.
   private var hasOutput = false
 
@@ -61,15 +61,15 @@ package struct Chat {
       initial: timeouts.initialBackoff, maximum: timeouts.maximumBackoff, jitter: 0.5...1)
     var retries = 0
     while true {
-      let before = lastID
+      let previousEventID = lastEventID
       guard case .disconnected(let error) = try await attempt(&output) else { return }
-      if lastID != before { retries = 0 }
-      guard lastID != nil || !hasOutput else {
+      if lastEventID != previousEventID { retries = 0 }
+      guard lastEventID != nil || !hasOutput else {
         throw ChatError(
           .interrupted, "The connection was lost, and the server cannot resume the response.")
       }
       // Without an event ID, a retry would start a second completion that is billed again.
-      guard lastID != nil else { throw Self.failure(error) }
+      guard lastEventID != nil else { throw Self.failure(error) }
       retries += 1
       guard retries <= timeouts.retries else {
         throw ChatError(
@@ -85,7 +85,7 @@ package struct Chat {
   private mutating func attempt(_ output: inout some ChatOutput) async throws -> Outcome {
     let response: HTTPUpstreamResponse
     do throws(HTTPUpstreamError) {
-      response = try await upstream.send(request.upstream(after: lastID))
+      response = try await upstream.send(request.upstream(after: lastEventID))
     } catch {
       if error.kind == .cancelled { throw CancellationError() }
       return .disconnected(error)
@@ -99,7 +99,7 @@ package struct Chat {
   private mutating func handleErrorStatus(_ response: HTTPUpstreamResponse) async throws -> Outcome
   {
     // A proxy returns these while the server restarts.
-    if lastID != nil, [502, 503, 504].contains(response.status) { return .disconnected(nil) }
+    if lastEventID != nil, [502, 503, 504].contains(response.status) { return .disconnected(nil) }
     let body = (try? await response.collect(upTo: Self.maximumErrorBodyBytes)) ?? ByteBuffer()
     let root = try? JSONDocument(parsing: Array(body.readableBytesView)).root
     throw ChatError(
@@ -130,7 +130,7 @@ package struct Chat {
           if try handle(event, &output) { return .end }
         }
         // Resume after the last event that was handled.
-        if case .event(let event) = element, !event.id.isEmpty { lastID = event.id }
+        if case .event(let event) = element, !event.id.isEmpty { lastEventID = event.id }
       }
     }
   }

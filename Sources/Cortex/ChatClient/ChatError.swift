@@ -1,4 +1,4 @@
-/// A failed or incomplete chat, with a message for the user.
+/// A failure of `cortex-api chat`, with a message for the user and an exit code.
 package struct ChatError: Error, Hashable, Sendable, CustomStringConvertible {
   /// The raw values are exit codes from sysexits.h.
   package enum Kind: Int32, Sendable, CaseIterable {

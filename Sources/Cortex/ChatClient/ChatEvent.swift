@@ -1,7 +1,7 @@
 import JSON
 import LLMProtocols
 
-/// The meaning of a stream element for the user.
+/// What `cortex-api chat` shows or does in response to a server-sent event or comment.
 enum ChatEvent: Hashable {
   case text(String)
   case progress(String)

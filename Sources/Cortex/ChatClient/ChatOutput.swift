@@ -1,6 +1,6 @@
 import Glibc
 
-/// Receives the response text and status messages.
+/// Receives the response text and status messages of `cortex-api chat`.
 package protocol ChatOutput {
   /// Writes a part of the response.
   mutating func write(_ text: String) throws(ChatError)

@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 import ServiceKit
 
-/// The HTTP request of a chat, which is sent again to resume the stream.
+/// The HTTP request that `cortex-api chat` sends. It is sent again to resume an interrupted stream.
 struct ChatRequest: Sendable {
   let body: ByteBuffer
   private let target: String

@@ -3,7 +3,8 @@ package import ChromeDevTools
 package import Core
 package import NIOCore
 
-/// The browser of one agent response. It connects on first use and disconnects when ``run()`` ends.
+/// The connection to a remote browser that the agent's web tools share during one response. It
+/// connects on first use and disconnects when ``run()`` ends.
 package final class AgentBrowser: Sendable {
   private enum State: Sendable {
     case idle
@@ -73,8 +74,8 @@ package final class AgentBrowser: Sendable {
       _ = try await lookup.resolve(
         address.host, deadline: .now() + .seconds(10), on: group.next()
       ).get()
-    } catch let refusal as AddressGuard.BlockedAddressError {
-      throw ToolError("\(address.host) may not be opened: \(refusal).")
+    } catch let blocked as AddressGuard.BlockedAddressError {
+      throw ToolError("\(address.host) may not be opened: \(blocked).")
     } catch {
       // The lookup failed here, but the browser may reach the host through a proxy.
     }

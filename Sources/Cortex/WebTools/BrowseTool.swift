@@ -3,7 +3,7 @@ import ChromeDevTools
 package import JSON
 import Synchronization
 
-/// The `browse` tool: drives one browser page, which stays open between calls.
+/// The `browse` tool, with which the model drives one browser page that stays open between calls.
 package final class BrowseTool: AgentTool {
   private enum Action: String, CaseIterable {
     case open, read, back, click, fill, screenshot

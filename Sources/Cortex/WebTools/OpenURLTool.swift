@@ -3,8 +3,9 @@ import ChromeDevTools
 package import JSON
 import NIOHTTP1
 
-/// The `open_url` tool. It reads a URL through a connector if one matches. Otherwise it downloads
-/// the URL, and renders HTML in the browser if one is available.
+/// The `open_url` tool, with which the model reads a URL. A matching connector (an API client for
+/// GitHub, Slack or Google Drive) takes precedence. Otherwise the tool downloads the URL, and
+/// renders HTML in the browser if one is available.
 package struct OpenURLTool: AgentTool {
   /// Longer pages are truncated.
   private static let maximumPageBytes = 2 << 20
@@ -78,7 +79,7 @@ package struct OpenURLTool: AgentTool {
       // Some sites respond only to browsers.
       guard ![.refused, .cancelled].contains(error.kind),
         let page = try await browser?.text(at: link.address), let status = page.status
-      else { throw Self.reason(error, link.address) }
+      else { throw Self.toolError(error, link.address) }
       return result(page.text, link.address, status)
     }
     if Self.isDocument(response) { return try await read(document: response) }
@@ -98,18 +99,18 @@ package struct OpenURLTool: AgentTool {
     response.body.starts(with: "%PDF-".utf8) || ToolResult.Image(response.body) != nil
   }
 
-  private func read(document start: WebResponse) async throws -> ToolResult {
-    guard start.isTruncated else {
-      return try await limiter.extractions.run { try await read(whole: start) }
+  private func read(document response: WebResponse) async throws -> ToolResult {
+    guard response.isTruncated else {
+      return try await limiter.extractions.run { try await read(whole: response) }
     }
-    let isPDF = ToolResult.Image(start.body) == nil
+    let isPDF = ToolResult.Image(response.body) == nil
     let limit = isPDF ? Self.maximumPDFBytes : Self.maximumImageBytes
     return try await limiter.downloads.run {
       let whole: WebResponse
       do throws(WebError) {
-        whole = try await fetch(start.address, limit: limit)
+        whole = try await fetch(response.address, limit: limit)
       } catch {
-        throw Self.reason(error, start.address)
+        throw Self.toolError(error, response.address)
       }
       guard !whole.isTruncated else {
         throw ToolError("\(whole.address) cannot be read: it has more than \(limit >> 20) MB.")
@@ -145,7 +146,7 @@ package struct OpenURLTool: AgentTool {
         limit: limit))
   }
 
-  private static func reason(_ failure: WebError, _ address: WebAddress) -> any Error {
+  private static func toolError(_ failure: WebError, _ address: WebAddress) -> any Error {
     failure.kind == .cancelled
       ? CancellationError() : ToolError("\(address) cannot be read: \(failure)")
   }

@@ -79,14 +79,14 @@ package struct SearchTool: AgentTool {
       }
     }
     let results = (try? root.field("results"))?.elements ?? []
-    for (number, result) in results.prefix(maximumResults).enumerated() {
+    for (index, result) in results.prefix(maximumResults).enumerated() {
       func field(_ name: String) -> Substring {
         ((try? result.field(name))?.string ?? "").prefix(maximumFieldLength)
       }
       let date = field("publishedDate").prefix(10)
       parts.append(
         """
-        \(number + 1). \(field("title"))\(date.isEmpty ? "" : " (\(date))")
+        \(index + 1). \(field("title"))\(date.isEmpty ? "" : " (\(date))")
         \(field("url"))
         \(field("content"))
         """)

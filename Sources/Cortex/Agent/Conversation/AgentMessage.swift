@@ -1,7 +1,7 @@
 import JSON
 import LLMProtocols
 
-/// A chat message, encoded for the provider.
+/// A message in the agent's conversation with the model, encoded in the chat completions format.
 struct AgentMessage: Sendable {
   let role: String
   /// A JSON object.
@@ -10,7 +10,7 @@ struct AgentMessage: Sendable {
   let tokens: Int
   /// Whether the message holds images from tools, which may be dropped.
   var hasImages = false
-  /// Whether the message was restored from a suspended turn, so the client has not seen it.
+  /// Whether the client has never seen the message, because it was restored from server-side state.
   var isHidden = false
 
   init(_ node: JSONNode) {
@@ -39,7 +39,7 @@ struct AgentMessage: Sendable {
     self.isHidden = isHidden
   }
 
-  /// Creates the assistant message of a round. `ids` replace the IDs of its tool calls.
+  /// Creates the assistant message for a model response. `ids` replace the IDs of its tool calls.
   init(_ response: AccumulatedChoice, ids: [String]) throws {
     var writer = JSONWriter()
     response.writeMessage(to: &writer)

@@ -1,13 +1,14 @@
 import JSON
 import LLMProtocols
 
-/// The model's input: the client's messages, followed by the rounds of the current turn.
+/// The model's input: the client's messages, followed by those that the agent has added while
+/// producing the current response (the turn).
 struct Conversation: Sendable {
-  /// All messages, including those restored from suspended turns.
+  /// All messages, including those of earlier turns that only the server has stored.
   private(set) var messages: [AgentMessage]
   /// The index of the current turn's first message.
   private(set) var turnStart: Int
-  /// The delimiter codes of the untrusted text in the messages.
+  /// The random codes that mark untrusted text in the messages.
   private(set) var delimiters: Set<String>
 
   init(_ messages: [AgentMessage], delimiters: Set<String> = []) {
@@ -26,7 +27,7 @@ struct Conversation: Sendable {
   mutating func note(delimiter: String) { delimiters.insert(delimiter) }
 
   /// Drops all but the most recent image messages. Each image costs as much as a page of text in
-  /// every round.
+  /// every model call.
   mutating func dropImages(keepingLast kept: Int) {
     let indices = messages.indices.filter { messages[$0].hasImages }
     for index in indices.dropLast(kept) { messages[index].dropImages() }

@@ -1,7 +1,8 @@
 import JSON
 import LLMProtocols
 
-/// The server-side rounds of a turn that waits for the client to run its own tools.
+/// The saved state of an agent response (a turn) that waits for the client to run its own tools. It
+/// holds the model's messages and server-side tool results, which the client never sees.
 ///
 /// The client receives only its own tool calls and returns their results in a new request. The call
 /// IDs contain the secret under which the turn is stored, so the model keeps what it has read.
@@ -12,6 +13,7 @@ struct SuspendedTurn: Sendable {
   private static let maximumRestoredTurns = 256
 
   var messages: [AgentMessage]
+  /// The random codes that mark untrusted text in the messages.
   var delimiters: Set<String>
 
   init(messages: [AgentMessage], delimiters: Set<String>) {
@@ -75,7 +77,7 @@ struct SuspendedTurn: Sendable {
 
   // MARK: Storage
 
-  /// Returns the turn's key in the store.
+  /// Returns the turn's key in the key-value store. `owner` is the caller's identity.
   static func key(_ secret: String, of owner: String) -> String { "turn:\(secret):\(owner)" }
 
   /// Inserts suspended turns into the client's messages. A message stays unchanged if its turn has
@@ -85,7 +87,7 @@ struct SuspendedTurn: Sendable {
   ) async -> Conversation {
     var restored: [AgentMessage] = []
     var delimiters: Set<String> = []
-    // A round's tool results must be adjacent, so its images go after the client's results.
+    // Tool results must be adjacent, so the images from tools go after the client's results.
     var images: AgentMessage?
     let turns = await turns(in: messages, of: owner, from: store)
     for (index, message) in messages.enumerated() {

@@ -3,9 +3,11 @@ import JSON
 import LLMProtocols
 import Logging
 
-/// One agent response. It runs until the model finishes or calls one of the client's tools.
+/// Produces one agent response (a turn) in rounds: each calls the model and runs the tools that it
+/// requests. The turn ends when the model finishes or calls a tool that the client must run.
 struct AgentTurn<Model: AgentModel>: Sendable {
   private let request: ChatCompletionRequest
+  /// The caller's identity. Only the same caller can resume a turn that waits for client tools.
   private let owner: String
   private let agent: Agent
   private var model: RetryingModel<Model>

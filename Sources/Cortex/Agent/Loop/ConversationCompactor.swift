@@ -1,7 +1,8 @@
 import JSON
 import LLMProtocols
 
-/// Shrinks a conversation that exceeds the context window.
+/// Shrinks the agent's conversation when it exceeds the model's context window. A turn is one agent
+/// response, and a round is one model call within it plus its tool results.
 ///
 /// It first truncates old tool results. It then summarizes the messages before the user's last one,
 /// and then the current turn except for its last round. Finally, it truncates the last round's
@@ -13,7 +14,7 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
   let model: Model
   let modelName: String?
   let spent: TokenCounter
-  /// The delimiter code for untrusted text.
+  /// The random code that marks untrusted text.
   let delimiter: String
 
   func compact(_ conversation: inout Conversation, to tokens: Int) async throws {

@@ -1,7 +1,8 @@
 import JSON
 import LLMProtocols
 
-/// Merges the rounds of a turn into one chunk stream with one ID, role and finish reason.
+/// Merges the streams of all model calls (rounds) of an agent response into one chat completions
+/// stream for the client, with one ID, role and finish reason.
 struct ResponseWriter: Sendable {
   private let encoder: ChunkEncoder
   private var hasRole = false

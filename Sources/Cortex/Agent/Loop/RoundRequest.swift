@@ -1,7 +1,7 @@
 import JSON
 import LLMProtocols
 
-/// Builds each round's model request from the client's request.
+/// Builds the request for each model call (round) of an agent response from the client's request.
 struct RoundRequest: Sendable {
   private let request: ChatCompletionRequest
   /// The encoded server and client tools.

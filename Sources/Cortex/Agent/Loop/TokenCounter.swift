@@ -1,7 +1,7 @@
 package import LLMProtocols
 import Synchronization
 
-/// The token usage of all of an agent's rounds so far. It can be read from any task.
+/// Sums the token usage of all model calls (rounds) of one agent response. Any task can read it.
 package final class TokenCounter: Sendable {
   private let sum = Mutex(UsageMeter.Reading(usage: TokenUsage(), isEstimate: false))
 
@@ -12,10 +12,10 @@ package final class TokenCounter: Sendable {
   /// Starts a round. If it is cancelled before the model responds, the prompt is still counted,
   /// because the provider may have processed it.
   func begin<Response>(
-    promptTokens: Int, _ ask: () async throws -> Response
+    promptTokens: Int, _ sendRequest: () async throws -> Response
   ) async throws -> Response {
     do {
-      return try await ask()
+      return try await sendRequest()
     } catch let error as CancellationError {
       add(UsageMeter().reading(promptTokens: promptTokens))
       throw error

@@ -2,7 +2,7 @@ import FoundationEssentials
 import JSON
 import LLMProtocols
 
-/// Converts tool results to chat messages.
+/// Converts tool results to the chat messages that the agent sends back to the model.
 enum ResultMessages {
   /// Returns the tool message for a call, with long text truncated and untrusted text delimited.
   static func message(
@@ -20,7 +20,7 @@ enum ResultMessages {
     }
   }
 
-  /// Returns a round's images, if any, as a user message. Tool messages cannot hold images.
+  /// Returns the results' images, if any, as a user message. Tool messages cannot hold images.
   static func images(_ results: [ToolResult], limits: AgentLimits) -> AgentMessage? {
     let images = results.flatMap(\.images).prefix(limits.maximumImages)
     guard !images.isEmpty else { return nil }

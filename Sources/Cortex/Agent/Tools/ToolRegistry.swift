@@ -1,6 +1,6 @@
 import JSON
 
-/// The server's tools, by name.
+/// The tools that the agent offers to the model and runs on the server, by name.
 package struct ToolRegistry: Sendable {
   private let tools: [String: any AgentTool]
   /// The definitions in registration order.

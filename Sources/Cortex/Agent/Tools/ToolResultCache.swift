@@ -1,8 +1,9 @@
 import JSON
 
-/// The keys and encoding of cached tool results.
+/// The keys and encoding of the tool results that the agent caches, so that a repeated call need
+/// not run again.
 enum ToolResultCache {
-  /// Returns the store key for a call. It does not depend on the order of the arguments.
+  /// Returns the cache key for a call. It does not depend on the order of the arguments.
   static func secret(_ tool: String, _ arguments: JSONValue) -> String {
     var writer = JSONWriter()
     write(arguments, to: &writer)

@@ -4,7 +4,8 @@ import LLMProtocols
 import Logging
 import Synchronization
 
-/// Runs the tool calls of one round concurrently, each with a timeout. Failures become results.
+/// Runs the tool calls of one model response (a round) concurrently, each with a timeout. A failure
+/// becomes a result that the model can read.
 struct ToolRunner: Sendable {
   let tools: ToolRegistry
   let limits: AgentLimits
@@ -51,10 +52,10 @@ struct ToolRunner: Sendable {
     _ calls: [IndexedCall], before deadline: ContinuousClock.Instant,
     _ send: AsyncStream<Event>.Continuation
   ) async {
-    var waiting = sequences(calls).makeIterator()
+    var pendingSequences = sequences(calls).makeIterator()
     await withTaskGroup(of: Void.self) { group in
       func begin() {
-        guard let sequence = waiting.next() else { return }
+        guard let sequence = pendingSequences.next() else { return }
         group.addTask {
           for (index, call) in sequence {
             let progress = BoundedProgress { send.yield(.progress($0)) }
@@ -115,8 +116,9 @@ struct ToolRunner: Sendable {
     }
     let isCacheable = tool.definition.isCacheable && limits.cacheTTL > .zero
     let key = isCacheable ? ToolResultCache.secret(call.name, arguments) : nil
-    if let key, let bytes = await store?.read(key), let known = ToolResultCache.decode(bytes) {
-      return (known, .cached)
+    if let key, let bytes = await store?.read(key), let cachedResult = ToolResultCache.decode(bytes)
+    {
+      return (cachedResult, .cached)
     }
     do {
       let end = min(deadline, .now + limits.toolTimeout)

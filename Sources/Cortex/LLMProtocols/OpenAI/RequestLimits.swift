@@ -1,6 +1,6 @@
 package import JSON
 
-/// The limits for parsing a request. The defaults allow everything that providers accept.
+/// The limits for parsing a client's API request. The defaults allow all that LLM providers accept.
 package struct RequestLimits: Sendable {
   package var json: JSONDocument.Limits
   package var messages: Int

@@ -1,4 +1,4 @@
-/// Collects the fields of the current event.
+/// Collects the fields of the server-sent event that ``ServerSentEventParser`` is reading.
 struct ServerSentEventBuilder: Sendable {
   /// The ID of the last complete event that had one.
   private(set) var lastEventID = ""

@@ -4,7 +4,8 @@ package import HTTPClient
 package import NIOCore
 import NIOHTTP1
 
-/// A ``WebClient`` that uses HTTP/1.1, with one connection per request.
+/// Fetches untrusted URLs for the agent's tools. To prevent SSRF, it connects only to IP addresses
+/// that it has checked. It uses HTTP/1.1, with one connection per request.
 package struct GuardedWebClient: WebClient {
   package struct Configuration: Sendable {
     /// Resolves host names and rejects blocked IP addresses.
@@ -62,8 +63,8 @@ package struct GuardedWebClient: WebClient {
       return try await configuration.lookup.resolve(
         host, deadline: deadline, on: eventLoopGroup.next()
       ).get()
-    } catch let refusal as AddressGuard.BlockedAddressError {
-      throw WebError(.refused, "Requests to \(host) are blocked: \(refusal).")
+    } catch let blocked as AddressGuard.BlockedAddressError {
+      throw WebError(.refused, "Requests to \(host) are blocked: \(blocked).")
     } catch {
       throw WebError(.notConnected, "\(host) cannot be resolved: \(error).")
     }

@@ -1,7 +1,7 @@
 package import Agent
 
-/// Reads the URLs of one service through its API, because its web pages require a login or show
-/// less.
+/// Lets the agent's `open_url` tool read the URLs of one service, such as GitHub, through its API,
+/// because its web pages require a login or show less.
 package protocol Connector: Sendable {
   /// Whether this connector handles the URL. It makes no request.
   func canOpen(_ address: WebAddress) -> Bool

@@ -3,7 +3,8 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// Calls a service's API and turns failures into messages for the model.
+/// Calls the HTTP API of GitHub, Slack or Google for the agent's `open_url` tool, and turns
+/// failures into messages for the model.
 struct ServiceAPI: Sendable {
   static let maximumResponseBytes = 8 << 20
 

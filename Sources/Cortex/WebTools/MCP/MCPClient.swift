@@ -21,7 +21,7 @@ package final class MCPClient: Sendable {
   private let transport: MCPTransport
   private let state = Observed(State.idle)
   private let toolCache = Mutex(ToolListCache())
-  private let lastID = Atomic(0)
+  private let lastRequestID = Atomic(0)
 
   /// `proxy` applies to `https` servers. Throws if the CA file cannot be read.
   package init(
@@ -103,7 +103,7 @@ package final class MCPClient: Sendable {
   ) -> MCPExchange {
     MCPExchange(
       transport: transport, session: session, address: address,
-      id: lastID.add(1, ordering: .relaxed).newValue, deadline: .now() + TimeAmount(limit)
+      id: lastRequestID.add(1, ordering: .relaxed).newValue, deadline: .now() + TimeAmount(limit)
     ) { [weak self] in
       self?.toolCache.withLock { $0.invalidate() }
     }
@@ -118,7 +118,7 @@ package final class MCPClient: Sendable {
   private func session(after ended: MCPSession? = nil) async throws(MCPError) -> MCPSession {
     let shouldConnect = state.update { state in
       switch state {
-      case .open(let session) where session.number == ended?.number: break
+      case .open(let session) where session.sequenceNumber == ended?.sequenceNumber: break
       case .idle, .failed: break
       case .open, .connecting, .closed: return false
       }
@@ -146,7 +146,7 @@ package final class MCPClient: Sendable {
   private func connect(after ended: MCPSession?) async {
     let outcome: State
     do throws(MCPError) {
-      outcome = .open(try await handshake(number: (ended?.number ?? 0) + 1))
+      outcome = .open(try await handshake(sequenceNumber: (ended?.sequenceNumber ?? 0) + 1))
     } catch {
       outcome = .failed(error)
     }
@@ -160,7 +160,7 @@ package final class MCPClient: Sendable {
 
   /// Negotiates the protocol revision
   /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/lifecycle).
-  private func handshake(number: Int) async throws(MCPError) -> MCPSession {
+  private func handshake(sequenceNumber: Int) async throws(MCPError) -> MCPSession {
     let request = RPCRequest(
       method: "initialize",
       params: [
@@ -183,7 +183,8 @@ package final class MCPClient: Sendable {
         address = next
         continue
       }
-      let session = try MCPSession(response, from: server, number: number, address: address)
+      let session = try MCPSession(
+        response, from: server, sequenceNumber: sequenceNumber, address: address)
       try await transport.notify(
         RPCRequest.notification("notifications/initialized"), on: session, until: exchange.deadline)
       return session
@@ -222,7 +223,7 @@ package final class MCPClient: Sendable {
   /// change.
   package func tools() async throws(MCPError) -> MCPToolList {
     let (cached, generation) = toolCache.withLock {
-      ($0.current(lifetime: server.listLifetime), $0.generation)
+      ($0.current(ttl: server.listLifetime), $0.generation)
     }
     if let cached { return cached }
     let list = try await readTools()
@@ -275,8 +276,8 @@ private struct ToolListCache: Sendable {
   /// Pass the `generation` from before the fetch, so that a concurrent change invalidates the list.
   mutating func store(_ tools: MCPToolList, generation: Int) { list = (tools, .now(), generation) }
 
-  func current(lifetime: Duration) -> MCPToolList? {
-    guard let list, list.generation == generation, .now() - list.readAt < TimeAmount(lifetime)
+  func current(ttl: Duration) -> MCPToolList? {
+    guard let list, list.generation == generation, .now() - list.readAt < TimeAmount(ttl)
     else {
       return nil
     }

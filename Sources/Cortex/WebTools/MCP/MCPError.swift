@@ -1,6 +1,6 @@
 import HTTPClient
 
-/// A failed request to an MCP server.
+/// A failed request to a Model Context Protocol (MCP) server, which provides tools to the agent.
 package struct MCPError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     case notConnected

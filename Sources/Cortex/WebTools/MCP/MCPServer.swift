@@ -1,6 +1,7 @@
 package import ServiceKit
 
-/// The address and limits of a remote MCP server (https://modelcontextprotocol.io/specification).
+/// The address and limits of a Model Context Protocol (MCP) server, which provides tools to the
+/// agent (https://modelcontextprotocol.io/specification).
 package struct MCPServer: Sendable {
   /// The name used in errors and as the prefix of its tool names.
   package var name: String

@@ -2,7 +2,8 @@ import Core
 import JSON
 import ServiceKit
 
-/// Parses the MCP configuration file, in the format that other clients use.
+/// Parses the file that lists the agent's Model Context Protocol (MCP) tool servers. It has the
+/// format that other MCP clients use.
 ///
 /// The object `mcpServers` maps each server's name to these fields:
 ///

@@ -1,5 +1,5 @@
-/// The kind of a response body, from its `Content-Type`. It is sniffed if the type is missing or
-/// generic.
+/// The kind of a downloaded body, which selects how its text is extracted. It comes from the
+/// `Content-Type`, or is sniffed if the type is missing or generic.
 enum ContentKind: Hashable {
   case html(isXML: Bool)
   case text

@@ -3,8 +3,8 @@ import Glibc
 import Subprocess
 import SystemPackage
 
-/// Extracts PDF text with `pdftotext` from poppler-utils. It uses reading order, because layout
-/// mode interleaves columns.
+/// Extracts the text of a downloaded PDF for the model, with `pdftotext` from poppler-utils. It
+/// uses reading order, because layout mode interleaves columns.
 package struct PDFToText: Sendable {
   package var executable = "pdftotext"
   /// The timeout per document.

@@ -1,6 +1,6 @@
 import JSON
 
-/// A content part of a chat completions message.
+/// An element of a chat completions message's `content` array, translated from an Anthropic block.
 enum ContentPart {
   case text(RawText)
   /// A URL, or base64 data with a `data:` URL prefix.

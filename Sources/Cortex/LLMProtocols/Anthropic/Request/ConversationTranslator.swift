@@ -1,6 +1,7 @@
 import JSON
 
-/// Writes the `messages` of a chat completions request.
+/// Translates the conversation in an Anthropic Messages request to the `messages` of an OpenAI chat
+/// completions request.
 ///
 /// One Anthropic message can become several. Tool results become separate messages and come first,
 /// because OpenAI requires them directly after their calls.

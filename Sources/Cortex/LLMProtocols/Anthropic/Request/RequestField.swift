@@ -1,6 +1,7 @@
 import JSON
 
-/// A value in a Messages request with its path for errors, such as `messages.0.content.1.source`.
+/// A JSON value in an Anthropic Messages request, with its path for error messages, such as
+/// `messages.0.content.1.source`.
 struct RequestField {
   let node: JSONNode
   let path: String

@@ -1,6 +1,7 @@
 import JSON
 
-/// Writes `tools`, `tool_choice` and `parallel_tool_calls` of a chat completions request.
+/// Translates the tools of an Anthropic Messages request to `tools`, `tool_choice` and
+/// `parallel_tool_calls` of an OpenAI chat completions request.
 struct ToolTranslator {
   let limits: RequestLimits
 

@@ -1,6 +1,7 @@
 import JSON
 
-/// The content blocks of a non-streaming response, in stream order: thinking, text, tool calls.
+/// Translates a non-streaming chat completions message to Anthropic content blocks, in the order of
+/// a stream: thinking, text, tool calls.
 struct MessageContent {
   private(set) var blocks: [[UInt8]] = []
   private(set) var hasTools = false

@@ -1,6 +1,6 @@
 import JSON
 
-/// Anthropic's `stop_reason`.
+/// Anthropic's `stop_reason`, translated from the `finish_reason` of a chat completion.
 enum StopReason: Sendable, Hashable {
   case endTurn
   case maximumTokens

@@ -1,6 +1,7 @@
 import JSON
 
-/// A content block of a streamed message, either open or queued.
+/// A content block (text, thinking or a tool call) of an Anthropic Messages stream. It is either
+/// being sent to the client (open) or queued behind the open block.
 struct ContentBlock: Sendable {
   enum Kind: Sendable, Hashable {
     case text
@@ -37,7 +38,7 @@ struct ContentBlock: Sendable {
 
   /// Scans a fragment of tool arguments and returns whether to forward it. Clients parse the
   /// accumulated text after each delta, and Anthropic's Python SDK fails on whitespace alone.
-  mutating func note(arguments fragment: JSONNode) -> Bool {
+  mutating func scan(arguments fragment: JSONNode) -> Bool {
     guard let text = fragment.string else { return false }
     arguments.add(text.utf8)
     return !text.isEmpty && !arguments.isBlank

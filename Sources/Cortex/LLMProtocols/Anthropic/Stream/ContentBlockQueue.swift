@@ -23,9 +23,9 @@ struct ContentBlockQueue: Sendable {
 
   private var events: [MessagesStreamEvent] = []
   /// The number of blocks opened so far.
-  private var opened = 0
+  private var openedCount = 0
   private var open: ContentBlock?
-  private var waiting: [ContentBlock] = []
+  private var queued: [ContentBlock] = []
   private var waitingBytes = 0
   /// The numbers of calls whose blocks are closed.
   private var closedCalls: Set<Int> = []
@@ -52,15 +52,15 @@ struct ContentBlockQueue: Sendable {
   /// Adds a fragment of text or thinking.
   mutating func add(_ fragment: JSONNode, to kind: ContentBlock.Kind) throws(Overflow) {
     guard !fragment.rawContents.isEmpty else { return }
-    if let last = waiting.last {
+    if let last = queued.last {
       if last.kind != kind { try append(ContentBlock(kind)) }
-      try buffer(fragment, at: waiting.count - 1)
+      try buffer(fragment, at: queued.count - 1)
     } else {
       if open?.kind != kind { try append(ContentBlock(kind)) }
-      if waiting.isEmpty {
+      if queued.isEmpty {
         emit(fragment.rawContents)
       } else {
-        try buffer(fragment, at: waiting.count - 1)
+        try buffer(fragment, at: queued.count - 1)
       }
     }
     advance()
@@ -73,23 +73,23 @@ struct ContentBlockQueue: Sendable {
     // Only whitespace can follow complete arguments.
     if closedCalls.contains(number) { return }
     let kind = ContentBlock.Kind.tool(number)
-    if open?.kind != kind, !waiting.contains(where: { $0.kind == kind }) {
+    if open?.kind != kind, !queued.contains(where: { $0.kind == kind }) {
       try append(ContentBlock(kind))
     }
     let arguments = function?.member("arguments")
     if open?.kind == kind {
-      guard let arguments, open?.note(arguments: arguments) == true else { return }
+      guard let arguments, open?.scan(arguments: arguments) == true else { return }
       emit(arguments.rawContents)
-    } else if let position = waiting.firstIndex(where: { $0.kind == kind }) {
-      if let id, waiting[position].id.isEmpty {
-        try count(id)
-        waiting[position].id.append(id)
+    } else if let position = queued.firstIndex(where: { $0.kind == kind }) {
+      if let id, queued[position].id.isEmpty {
+        try countBufferedBytes(id)
+        queued[position].id.append(id)
       }
-      if let name = function?.member("name"), waiting[position].name.isEmpty {
-        try count(name)
-        waiting[position].name.append(name)
+      if let name = function?.member("name"), queued[position].name.isEmpty {
+        try countBufferedBytes(name)
+        queued[position].name.append(name)
       }
-      if let arguments, waiting[position].note(arguments: arguments) {
+      if let arguments, queued[position].scan(arguments: arguments) {
         try buffer(arguments, at: position)
       }
     }
@@ -99,27 +99,27 @@ struct ContentBlockQueue: Sendable {
   /// Flushes and closes all blocks. Tool calls that never received a name are dropped.
   mutating func finish() {
     closeOpen()
-    waiting.removeAll { !$0.canOpen }
-    while !waiting.isEmpty {
+    queued.removeAll { !$0.canOpen }
+    while !queued.isEmpty {
       openNext()
       closeOpen()
     }
   }
 
   private mutating func append(_ block: ContentBlock) throws(Overflow) {
-    guard opened + waiting.count < limits.blocks else {
+    guard openedCount + queued.count < limits.blocks else {
       throw .tooManyBlocks(limit: limits.blocks)
     }
-    waiting.append(block)
+    queued.append(block)
     advance()
   }
 
   private mutating func buffer(_ fragment: JSONNode, at position: Int) throws(Overflow) {
-    try count(fragment)
-    waiting[position].buffer(fragment)
+    try countBufferedBytes(fragment)
+    queued[position].buffer(fragment)
   }
 
-  private mutating func count(_ text: JSONNode) throws(Overflow) {
+  private mutating func countBufferedBytes(_ text: JSONNode) throws(Overflow) {
     waitingBytes += text.rawContents.count
     guard waitingBytes <= limits.waitingBytes else {
       throw .bufferFull(limit: limits.waitingBytes)
@@ -127,19 +127,19 @@ struct ContentBlockQueue: Sendable {
   }
 
   private mutating func advance() {
-    while let next = waiting.first, next.canOpen, open?.isComplete ?? true {
+    while let next = queued.first, next.canOpen, open?.isComplete ?? true {
       closeOpen()
       openNext()
     }
   }
 
   private mutating func openNext() {
-    var block = waiting.removeFirst()
+    var block = queued.removeFirst()
     if case .tool = block.kind { hasTools = true }
     let buffered = block.takeBuffered()
     waitingBytes -= buffered.bytes.count + block.id.bytes.count + block.name.bytes.count
-    events.append(block.start(index: opened, for: context))
-    opened += 1
+    events.append(block.start(index: openedCount, for: context))
+    openedCount += 1
     open = block
     if !buffered.isEmpty { emit(buffered.bytes) }
   }
@@ -152,12 +152,12 @@ struct ContentBlockQueue: Sendable {
       if block.arguments.isBlank { emit("{}".utf8) }
     }
     events.append(
-      MessagesStreamEvent(.contentBlockStop) { $0.field("index", opened - 1) })
+      MessagesStreamEvent(.contentBlockStop) { $0.field("index", openedCount - 1) })
     open = nil
   }
 
   private mutating func emit(_ fragment: some Collection<UInt8>) {
     guard let open else { return }
-    events.append(open.delta(index: opened - 1, fragment))
+    events.append(open.delta(index: openedCount - 1, fragment))
   }
 }

@@ -1,4 +1,5 @@
-/// Detects the end of a streamed JSON object by counting brackets outside strings.
+/// Detects when a tool call's streamed arguments form a complete JSON object, by counting brackets
+/// outside strings.
 ///
 /// The model's output may be anything. Input that is not an object never completes.
 struct JSONObjectScanner: Sendable {

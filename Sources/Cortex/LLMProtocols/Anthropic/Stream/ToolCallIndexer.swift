@@ -1,6 +1,6 @@
 import JSON
 
-/// Determines which tool call a delta belongs to.
+/// Determines which tool call a delta (a fragment in a chat completions stream) belongs to.
 ///
 /// OpenAI numbers calls with `index`, and sends the ID and name only in the first delta. Compatible
 /// servers may omit the index, use one index for all calls, or send a new ID in every delta.
@@ -33,9 +33,9 @@ struct ToolCallIndexer: Sendable {
       return id.isEmpty ? last : calls.firstIndex { $0.id == id }
     }
     guard let position = calls.lastIndex(where: { $0.index == index }) else { return nil }
-    let known = calls[position].id
+    let currentID = calls[position].id
     let hasName = delta.member("function")?.member("name")?.rawContents.isEmpty == false
-    let isAnother = hasName && !id.isEmpty && !known.isEmpty && known != id
-    return isAnother ? nil : position
+    let startsNewCall = hasName && !id.isEmpty && !currentID.isEmpty && currentID != id
+    return startsNewCall ? nil : position
   }
 }

@@ -1,6 +1,6 @@
 package import JSON
 
-/// One choice of a stream, accumulated from its deltas.
+/// One choice (alternative response) of a chat completions stream, assembled from its deltas.
 package struct AccumulatedChoice: Sendable {
   /// A function call by the model.
   package struct ToolCall: Sendable, Hashable {

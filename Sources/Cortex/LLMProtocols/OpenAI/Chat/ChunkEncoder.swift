@@ -1,6 +1,6 @@
 package import JSON
 
-/// Encodes the chunks of a stream that the server generates itself.
+/// Encodes a chat completions stream that the server generates itself, such as an agent's response.
 package struct ChunkEncoder: Sendable {
   package let id: String
   package let model: String

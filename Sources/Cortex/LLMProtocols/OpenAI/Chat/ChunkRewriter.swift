@@ -1,6 +1,7 @@
 import JSON
 
-/// Adapts a provider's chunks to the client's request, changing as little as possible.
+/// Edits the chunks of a provider's chat completions stream before the gateway forwards them, so
+/// that they match the client's request. It changes as little as possible.
 package struct ChunkRewriter: Sendable {
   /// Whether to remove usage that only the gateway requested.
   package var hidesUsage: Bool

@@ -1,6 +1,6 @@
 import JSON
 
-/// Assembles the chunks of a stream into the equivalent non-streaming completion.
+/// Assembles the chunks of a chat completions stream into the equivalent non-streaming response.
 package struct CompletionAccumulator: Sendable {
   /// Bounds the accumulator's memory.
   package struct Limits: Sendable {

@@ -1,6 +1,6 @@
 import JSON
 
-/// A JSON value that is built from the deltas of a stream.
+/// A JSON value assembled from the deltas (fragments) of a chat completions stream.
 ///
 /// It merges as OpenAI's SDKs do. Strings are concatenated and objects merge by member. Array
 /// elements with an `index` merge by it, and others are appended. The same rules preserve provider
@@ -72,22 +72,22 @@ enum DeltaValue: Sendable {
     if case .list(let old) = self { elements = old }
     self = .null
     for element in delta.elements {
-      guard let slot = Self.slot(for: element, in: elements, key: key) else {
+      guard let targetIndex = Self.mergeIndex(for: element, in: elements, key: key) else {
         // Logprobs have one element per token. The byte limit bounds their number.
         var value = DeltaValue.null
         try value.merge(element, limits: limits)
         elements.append(value)
         continue
       }
-      guard slot < limits.toolCalls else { throw .tooManyToolCalls(limit: limits.toolCalls) }
-      while elements.count <= slot { elements.append(.null) }
-      try elements[slot].merge(element, limits: limits)
+      guard targetIndex < limits.toolCalls else { throw .tooManyToolCalls(limit: limits.toolCalls) }
+      while elements.count <= targetIndex { elements.append(.null) }
+      try elements[targetIndex].merge(element, limits: limits)
     }
     self = .list(elements)
   }
 
   /// Returns the index of the element to merge a delta into, or nil to append it.
-  private static func slot(
+  private static func mergeIndex(
     for delta: JSONNode, in elements: [DeltaValue], key: String
   ) -> Int? {
     let index = delta.nonNullMember("index")?.integer

@@ -1,6 +1,7 @@
 package import JSON
 
-/// An API error with its HTTP status, from which the SDKs choose the exception type.
+/// An error response of the gateway's OpenAI-compatible API. Client SDKs choose the exception type
+/// from its HTTP status.
 package struct APIError: Error, Sendable, Hashable, CustomStringConvertible {
   package var status: Int
   package var error: ErrorObject

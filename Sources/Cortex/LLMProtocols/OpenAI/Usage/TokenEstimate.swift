@@ -38,17 +38,19 @@ package enum TokenEstimate {
     tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.rawBytes.count ?? 0)
     guard let content = message.member("content") else { return tokens }
     tokens += self.tokens(utf8Bytes: content.rawContents.count)
-    return content.elements.reduce(tokens) { $0 + part($1) }
+    return content.elements.reduce(tokens) { $0 + partTokens($1) }
   }
 
   /// Estimates a content part in the format of any endpoint.
-  private static func part(_ part: JSONNode) -> Int {
+  private static func partTokens(_ part: JSONNode) -> Int {
     // A tool result has nested content: a string or an array of parts.
-    guard let inner = part.member("content") else { return leaf(part) }
-    return inner.elements.reduce(tokens(utf8Bytes: inner.rawContents.count)) { $0 + leaf($1) }
+    guard let inner = part.member("content") else { return unnestedPartTokens(part) }
+    return inner.elements.reduce(tokens(utf8Bytes: inner.rawContents.count)) {
+      $0 + unnestedPartTokens($1)
+    }
   }
 
-  private static func leaf(_ part: JSONNode) -> Int {
+  private static func unnestedPartTokens(_ part: JSONNode) -> Int {
     if let text = part.member("text") { return tokens(utf8Bytes: text.rawContents.count) }
     let type = part.member("type")?.string ?? ""
     let isAttachment = ["image", "file", "document", "audio"].contains { type.contains($0) }

@@ -1,6 +1,6 @@
 import JSON
 
-/// Measures the usage of a stream from its events.
+/// Measures the token usage of a streamed model response from its events.
 ///
 /// Providers report usage near the end. If that report is missing, the usage is estimated from the
 /// text generated so far.

@@ -3,7 +3,8 @@ import Core
 package import HTTPClient
 import JSON
 
-/// Reads GitHub repositories, files, issues, pull requests, commits, releases and gists.
+/// Reads GitHub repositories, files, issues, pull requests, commits, releases and gists for the
+/// agent's `open_url` tool.
 ///
 /// Every user of the agent can read whatever the token can, so scope the token accordingly.
 package struct GitHubConnector: Connector {

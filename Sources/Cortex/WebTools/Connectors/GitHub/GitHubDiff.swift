@@ -1,7 +1,7 @@
 import Core
 import JSON
 
-/// Formats the files changed by a commit or pull request.
+/// Formats the files changed by a GitHub commit or pull request as Markdown for the model.
 enum GitHubDiff {
   /// Size limits in bytes, for one patch and for all patches.
   private static let maximumPatchBytes = 16 << 10

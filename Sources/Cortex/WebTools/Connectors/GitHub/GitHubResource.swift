@@ -27,29 +27,29 @@ enum GitHubResource: Hashable {
 
   /// `site` is github.com or a GitHub Enterprise server.
   init?(_ address: WebAddress, site: HTTPOrigin) {
-    guard let parts = Self.parts(of: address.path) else { return nil }
+    guard let components = Self.components(of: address.path) else { return nil }
     let isPublic = site.host == "github.com"
     switch address.origin.host {
     case site.host,
       "www.github.com" where isPublic:
       guard address.origin.port == site.port || address.origin.port == 80 else { return nil }
-      self.init(parts, isPublic: isPublic)
+      self.init(components, isPublic: isPublic)
     case "raw.githubusercontent.com" where isPublic:
-      guard parts.count >= 4, let repository = Self.repository(parts) else { return nil }
-      self = .contents(repository, location: Array(parts[2...]), isFile: true)
-    case "gist.github.com" where isPublic: self.init(gist: parts)
+      guard components.count >= 4, let repository = Self.repository(components) else { return nil }
+      self = .contents(repository, location: Array(components[2...]), isFile: true)
+    case "gist.github.com" where isPublic: self.init(gist: components)
     default: return nil
     }
   }
 
-  private init?(_ parts: [String], isPublic: Bool) {
-    if !isPublic, parts.first == "gist" {
-      self.init(gist: Array(parts.dropFirst()))
+  private init?(_ components: [String], isPublic: Bool) {
+    if !isPublic, components.first == "gist" {
+      self.init(gist: Array(components.dropFirst()))
       return
     }
-    guard let repository = Self.repository(parts) else { return nil }
-    let rest = Array(parts.dropFirst(3))
-    switch (parts.count > 2 ? parts[2] : nil, rest.count) {
+    guard let repository = Self.repository(components) else { return nil }
+    let rest = Array(components.dropFirst(3))
+    switch (components.count > 2 ? components[2] : nil, rest.count) {
     case (nil, _): self = .repository(repository)
     case ("tree", 1...): self = .contents(repository, location: rest, isFile: false)
     case ("blob", 2...), ("raw", 2...), ("blame", 2...):
@@ -69,39 +69,42 @@ enum GitHubResource: Hashable {
   }
 
   /// Parses `/OWNER/ID` or `/ID`. A trailing revision is ignored.
-  private init?(gist parts: [String]) {
-    guard let id = parts.prefix(2).last(where: { $0.utf8.count >= 20 && Self.isHash($0) }) else {
+  private init?(gist components: [String]) {
+    guard let id = components.prefix(2).last(where: { $0.utf8.count >= 20 && Self.isHash($0) })
+    else {
       return nil
     }
     self = .gist(id)
   }
 
   /// Returns the decoded path components, or nil if they would allow path traversal in the API.
-  private static func parts(of path: String) -> [String]? {
-    var parts: [String] = []
-    for part in path.utf8.split(separator: UInt8(ascii: "/")) {
-      guard let text = PercentEncoding.decodeText(part) else { return nil }
+  private static func components(of path: String) -> [String]? {
+    var components: [String] = []
+    for component in path.utf8.split(separator: UInt8(ascii: "/")) {
+      guard let text = PercentEncoding.decodeText(component) else { return nil }
       // GitHub treats an encoded slash as a separator.
       for name in text.split(separator: "/") {
         guard name != ".", name != "..", !name.utf8.contains(where: { $0 < 0x20 }) else {
           return nil
         }
-        parts.append(String(name))
+        components.append(String(name))
       }
     }
-    return parts.count <= 256 ? parts : nil
+    return components.count <= 256 ? components : nil
   }
 
-  private static func repository(_ parts: [String]) -> GitHubRepository? {
-    guard parts.count >= 2, !reservedPaths.contains(parts[0].lowercased()) else { return nil }
+  private static func repository(_ components: [String]) -> GitHubRepository? {
+    guard components.count >= 2, !reservedPaths.contains(components[0].lowercased()) else {
+      return nil
+    }
     let isName: (String) -> Bool = { name in
       name.utf8.allSatisfy { byte in
         byte.isASCIILetter || byte.isASCIIDigit || "-_.".utf8.contains(byte)
       }
     }
-    guard isName(parts[0]), isName(parts[1]) else { return nil }
-    let name = parts[1].hasSuffix(".git") ? String(parts[1].dropLast(4)) : parts[1]
-    return name.isEmpty ? nil : GitHubRepository(owner: parts[0], name: name)
+    guard isName(components[0]), isName(components[1]) else { return nil }
+    let name = components[1].hasSuffix(".git") ? String(components[1].dropLast(4)) : components[1]
+    return name.isEmpty ? nil : GitHubRepository(owner: components[0], name: name)
   }
 
   private static func isHash(_ text: String) -> Bool {

@@ -14,21 +14,24 @@ struct DriveFile: Hashable {
 
   init?(_ address: WebAddress) {
     guard [443, 80].contains(address.origin.port) else { return nil }
-    let parts = address.path.split(separator: "/").map(String.init)
+    let components = address.path.split(separator: "/").map(String.init)
     let query = (address.query ?? "").split(separator: "&")
     func field(_ name: String) -> String? {
       query.first { $0.hasPrefix("\(name)=") }.map { String($0.dropFirst(name.utf8.count + 1)) }
     }
-    func part(after name: String) -> String? {
-      parts.firstIndex(of: name).flatMap { $0 + 1 < parts.count ? parts[$0 + 1] : nil }
+    func component(after name: String) -> String? {
+      components.firstIndex(of: name).flatMap {
+        $0 + 1 < components.count ? components[$0 + 1] : nil
+      }
     }
     let id: String?
     switch address.origin.host {
     case "docs.google.com":
       // Forms cannot be exported. Published documents have `e` after `d` instead of an ID.
       let kinds = ["document", "spreadsheets", "presentation", "drawings", "file"]
-      id = parts.contains(where: kinds.contains) ? part(after: "d") : field("id")
-    case "drive.google.com": id = part(after: "d") ?? part(after: "folders") ?? field("id")
+      id = components.contains(where: kinds.contains) ? component(after: "d") : field("id")
+    case "drive.google.com":
+      id = component(after: "d") ?? component(after: "folders") ?? field("id")
     default: return nil
     }
     guard let id, (10...200).contains(id.utf8.count), Self.isID(id) else { return nil }

@@ -3,7 +3,7 @@ import CryptoExtras
 import FoundationEssentials
 import JSON
 
-/// The credentials for Google's APIs.
+/// The credentials with which the agent reads Google Drive.
 package enum GoogleCredentials: Sendable {
   /// A service account, which can read the files shared with its email address.
   case serviceAccount(GoogleServiceAccount)

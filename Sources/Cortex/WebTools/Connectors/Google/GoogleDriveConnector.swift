@@ -3,7 +3,8 @@ import Core
 import HTTPClient
 import JSON
 
-/// Reads documents, spreadsheets, presentations, other files and folders from Google Drive.
+/// Reads documents, spreadsheets, presentations, other files and folders from Google Drive for the
+/// agent's `open_url` tool.
 ///
 /// Every user of the agent can read whatever the credentials can.
 package struct GoogleDriveConnector: Connector {

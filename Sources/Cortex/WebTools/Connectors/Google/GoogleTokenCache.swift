@@ -3,8 +3,8 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// Fetches access tokens on demand and caches them until a minute before they expire. Concurrent
-/// callers share one request.
+/// Fetches OAuth access tokens for Google's APIs on demand, and caches them until a minute before
+/// they expire. Concurrent callers share one request.
 actor GoogleTokenCache {
   private struct Token: Sendable {
     let accessToken: String

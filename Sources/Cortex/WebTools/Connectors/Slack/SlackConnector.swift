@@ -3,7 +3,7 @@ import Core
 package import HTTPClient
 import JSON
 
-/// Reads Slack threads and files.
+/// Reads Slack threads and files for the agent's `open_url` tool.
 ///
 /// Only public channels are read, because a user of the agent may not belong to the private
 /// channels that the bot is in.

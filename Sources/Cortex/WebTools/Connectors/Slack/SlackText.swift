@@ -3,23 +3,23 @@
 /// `& < >` are escaped.
 enum SlackText {
   static func mentions(in text: String) -> [String] {
-    parts(of: text).compactMap { tag, _ in
+    tagSegments(of: text).compactMap { tag, _ in
       tag?.first == "@" ? tag.map { String($0.dropFirst().prefix { $0 != "|" }) } : nil
     }
   }
 
   static func readable(_ text: String, names: [String: String]) -> String {
     let start = text.prefix { $0 != "<" }
-    return parts(of: text).reduce(into: unescaped(start)) { output, part in
-      output += (part.tag.map { readable(tag: $0, names) } ?? "<") + unescaped(part.rest)
+    return tagSegments(of: text).reduce(into: unescaped(start)) { output, segment in
+      output += (segment.tag.map { readable(tag: $0, names) } ?? "<") + unescaped(segment.rest)
     }
   }
 
   /// Splits the text into each `<tag>` and the text after it. `tag` is nil if the `>` is missing.
-  private static func parts(of text: String) -> [(tag: Substring?, rest: Substring)] {
-    text.split(separator: "<", omittingEmptySubsequences: false).dropFirst().map { part in
-      guard let end = part.firstIndex(of: ">") else { return (nil, part) }
-      return (part[..<end], part[part.index(after: end)...])
+  private static func tagSegments(of text: String) -> [(tag: Substring?, rest: Substring)] {
+    text.split(separator: "<", omittingEmptySubsequences: false).dropFirst().map { segment in
+      guard let end = segment.firstIndex(of: ">") else { return (nil, segment) }
+      return (segment[..<end], segment[segment.index(after: end)...])
     }
   }
 

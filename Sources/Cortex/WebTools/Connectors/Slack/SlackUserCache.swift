@@ -2,7 +2,7 @@ import Agent
 import Core
 import JSON
 
-/// Caches user names by user ID.
+/// Caches Slack display names by user ID, to show the authors and mentions in a thread by name.
 actor SlackUserCache {
   private static let capacity = 5000
   /// The number of lookups per call. Further users are shown by ID.

@@ -1,6 +1,7 @@
 import Agent
 
-/// A file downloaded by a connector.
+/// A file downloaded from GitHub, Slack or Google Drive, to be returned to the model as a tool
+/// result.
 struct DownloadedFile {
   /// The file's name and location, for display.
   let name: String
@@ -35,8 +36,8 @@ struct DownloadedFile {
       let shown = text.truncated(to: FileContents.maximumTextBytes)
       return "\(name):\n\n\(shown)" + note
     }
-    let (part, total) = range.part(of: text)
-    guard !part.isEmpty || range.lines.lowerBound <= total else {
+    let (selected, total) = range.selectLines(from: text)
+    guard !selected.isEmpty || range.lines.lowerBound <= total else {
       return "\(name) has no line \(range.lines.lowerBound), only \(total).\(note)"
     }
     let last = min(range.lines.upperBound, total)
@@ -44,7 +45,7 @@ struct DownloadedFile {
       \(name), lines \(range.lines.lowerBound) to \(last) of \(total) (omit the #fragment \
       to read the whole file):
 
-      \(part.truncated(to: FileContents.maximumTextBytes))
+      \(selected.truncated(to: FileContents.maximumTextBytes))
       """ + note
   }
 }

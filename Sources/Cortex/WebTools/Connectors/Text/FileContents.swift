@@ -1,10 +1,11 @@
 import Agent
 
-/// A file's contents, classified by what a model can read.
+/// The contents of a file that the agent downloaded from GitHub, Slack or Google Drive, classified
+/// by how it can be passed to the language model.
 enum FileContents: Hashable {
-  /// The download limit.
+  /// The maximum number of bytes to download per file.
   static let maximumBytes = 4 << 20
-  /// The size limit of the text in a result, in bytes.
+  /// The maximum number of bytes of text to return to the model.
   static let maximumTextBytes = 256 << 10
 
   case text(String)
@@ -23,7 +24,8 @@ enum FileContents: Hashable {
       // Invalid UTF-8 is usually a legacy encoding. Replacing a few letters keeps the text
       // readable.
       self = .text(
-        String(decoding: isTruncated ? Self.wholeScalars(bytes) : bytes[...], as: UTF8.self))
+        String(
+          decoding: isTruncated ? Self.droppingSplitCharacter(bytes) : bytes[...], as: UTF8.self))
     } else {
       self = .other
     }
@@ -33,9 +35,9 @@ enum FileContents: Hashable {
   static func isText(mediaType: String) -> Bool {
     let parts = mediaType.split(separator: "/", maxSplits: 1)
     guard parts.count == 2 else { return false }
-    let name = String(parts[1])
-    return parts[0] == "text" || ["+json", "+xml", "+yaml"].contains { name.hasSuffix($0) }
-      || parts[0] == "application" && textSubtypes.contains(name)
+    let subtype = String(parts[1])
+    return parts[0] == "text" || ["+json", "+xml", "+yaml"].contains { subtype.hasSuffix($0) }
+      || parts[0] == "application" && textSubtypes.contains(subtype)
   }
 
   private static let textSubtypes: Set<String> = [
@@ -49,21 +51,24 @@ enum FileContents: Hashable {
     byte >= 0x20 || (0x08...0x0d).contains(byte) || byte == 0x1b
   }
 
-  /// Drops a trailing multi-byte sequence, which truncation may have split.
-  private static func wholeScalars(_ bytes: [UInt8]) -> ArraySlice<UInt8> {
+  /// Drops a final multi-byte UTF-8 character, because truncation may have split it. Its lead byte
+  /// is 0xC0 or higher, and continuation bytes have the form `10xxxxxx`.
+  private static func droppingSplitCharacter(_ bytes: [UInt8]) -> ArraySlice<UInt8> {
     let tail = bytes.suffix(4)
-    guard let lead = tail.lastIndex(where: { $0 & 0xc0 != 0x80 }), bytes[lead] >= 0xc0 else {
+    guard let leadByteIndex = tail.lastIndex(where: { $0 & 0xc0 != 0x80 }),
+      bytes[leadByteIndex] >= 0xc0
+    else {
       return bytes[...]
     }
-    return bytes[..<lead]
+    return bytes[..<leadByteIndex]
   }
 }
 
-/// A range of line numbers, starting at 1.
+/// The lines of a file that a GitHub URL selects, numbered from 1.
 struct LineRange: Hashable {
   let lines: ClosedRange<Int>
 
-  /// Parses fragments such as `L10`, `L10-L20` and `L10C5-L20C3`.
+  /// Parses URL fragments such as `L10`, `L10-L20` and `L10C5-L20C3`. Columns are ignored.
   init?(fragment: String?) {
     guard let fragment, fragment.utf8.count < 64 else { return nil }
     let ends = fragment.split(separator: "-", omittingEmptySubsequences: false).map { end in
@@ -76,10 +81,10 @@ struct LineRange: Hashable {
   }
 
   /// Returns the lines in the range and the text's total line count.
-  func part(of text: String) -> (text: String, total: Int) {
-    var all = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-    if all.last?.isEmpty == true { all.removeLast() }
-    let part = all.dropFirst(lines.lowerBound - 1).prefix(lines.count)
-    return (part.map { String(Substring($0)) }.joined(separator: "\n"), all.count)
+  func selectLines(from text: String) -> (text: String, total: Int) {
+    var allLines = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
+    if allLines.last?.isEmpty == true { allLines.removeLast() }
+    let selected = allLines.dropFirst(lines.lowerBound - 1).prefix(lines.count)
+    return (selected.map { String(Substring($0)) }.joined(separator: "\n"), allLines.count)
   }
 }

@@ -5,10 +5,11 @@ import LLMProtocols
 import NIOCore
 import NIOHTTP1
 
-/// One JSON-RPC request, and the messages that the server sends until it responds.
+/// One JSON-RPC request to a Model Context Protocol (MCP) server, and the messages that the server
+/// sends until it responds.
 struct MCPExchange: Sendable {
   /// The number of server-to-client requests allowed before the exchange fails.
-  private static let maximumRequests = 100
+  private static let maximumServerRequests = 100
 
   let transport: MCPTransport
   /// Nil during the handshake.
@@ -47,8 +48,8 @@ struct MCPExchange: Sendable {
     _ response: HTTPUpstreamResponse, _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode {
     let body = try await transport.collect(response, upTo: server.messageLimit, until: deadline)
-    var requests = 0
-    guard let result = try await handle(body, &requests, progress) else {
+    var serverRequestCount = 0
+    guard let result = try await handle(body, &serverRequestCount, progress) else {
       throw malformed("sent a message that is not the response to the request")
     }
     return result
@@ -61,13 +62,13 @@ struct MCPExchange: Sendable {
     _ first: HTTPUpstreamResponse, _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode {
     var cursor = ResumeCursor()
-    var requests = 0
+    var serverRequestCount = 0
     var response: HTTPUpstreamResponse? = first
     while true {
       if let open = response {
         let result = try await transport.reading(open, until: deadline) {
           () async throws(MCPError) in
-          try await read(open, &cursor, &requests, progress)
+          try await read(open, &cursor, &serverRequestCount, progress)
         }
         if let result {
           open.finish()
@@ -80,15 +81,15 @@ struct MCPExchange: Sendable {
 
   /// Returns nil if the connection ends before the result.
   private func read(
-    _ response: HTTPUpstreamResponse, _ cursor: inout ResumeCursor, _ requests: inout Int,
+    _ response: HTTPUpstreamResponse, _ cursor: inout ResumeCursor, _ serverRequestCount: inout Int,
     _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode? {
     var parser = ServerSentEventParser(
       limits: .init(lineBytes: server.messageLimit, eventBytes: server.messageLimit))
-    while let part = try await next(of: response) {
+    while let chunk = try await next(of: response) {
       let elements: [ServerSentElement]
       do throws(ServerSentEventError) {
-        elements = try parser.parse(part.readableBytesView)
+        elements = try parser.parse(chunk.readableBytesView)
       } catch {
         throw malformed("sent a message that is too large", cause: error)
       }
@@ -100,7 +101,9 @@ struct MCPExchange: Sendable {
           cursor.advance(past: event)
           // An event without data only carries an ID.
           guard !event.data.isEmpty, ["", "message"].contains(event.name) else { continue }
-          if let result = try await handle(event.data, &requests, progress) { return result }
+          if let result = try await handle(event.data, &serverRequestCount, progress) {
+            return result
+          }
         }
       }
     }
@@ -154,7 +157,7 @@ struct MCPExchange: Sendable {
 
   /// Handles server messages, and returns the request's result if it is among them.
   private func handle(
-    _ bytes: [UInt8], _ requests: inout Int, _ progress: (String) -> Void
+    _ bytes: [UInt8], _ serverRequestCount: inout Int, _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode? {
     let messages: [RPCMessage]
     do throws(JSONError) {
@@ -174,8 +177,8 @@ struct MCPExchange: Sendable {
         if let text = params.flatMap({ ProgressUpdate($0, of: self.id) })?.text { progress(text) }
       case .notification: continue
       case .request(let id, let method):
-        requests += 1
-        guard requests <= Self.maximumRequests, let session else {
+        serverRequestCount += 1
+        guard serverRequestCount <= Self.maximumServerRequests, let session else {
           throw malformed("sent too many requests to the client")
         }
         // Ignore failures: if the server needed this reply, the request itself will fail.

@@ -1,13 +1,13 @@
 import Core
 import JSON
 
-/// The result of the handshake with a server.
+/// A session with a Model Context Protocol (MCP) server, as negotiated by `initialize`.
 struct MCPSession: Sendable {
   /// The supported protocol revisions. The client proposes the first.
   static let revisions = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"]
 
   /// Distinguishes this session from the one it replaces.
-  let number: Int
+  let sequenceNumber: Int
   let revision: String
   /// The `Mcp-Session-Id`, which only stateful servers assign.
   let id: String?
@@ -17,7 +17,7 @@ struct MCPSession: Sendable {
 
   /// Reads the response to `initialize`.
   init(
-    _ response: MCPResponse, from server: MCPServer, number: Int, address: WebAddress
+    _ response: MCPResponse, from server: MCPServer, sequenceNumber: Int, address: WebAddress
   ) throws(MCPError) {
     let revision: String?
     do throws(JSONError) {
@@ -38,7 +38,7 @@ struct MCPSession: Sendable {
     if let id = response.sessionID, !Self.isAllowed(id) {
       throw MCPError(.malformed, server, "sent a session ID that is not visible ASCII")
     }
-    self.number = number
+    self.sequenceNumber = sequenceNumber
     self.revision = revision
     self.address = address
     id = response.sessionID

@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 import ServiceKit
 
-/// Sends MCP messages over Streamable HTTP
+/// Sends Model Context Protocol (MCP) messages to a tool server over Streamable HTTP
 /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/transports).
 struct MCPTransport: Sendable {
   static let eventStream = "text/event-stream"

@@ -1,7 +1,8 @@
 import Core
 import JSON
 
-/// A JSON-RPC 2.0 message from the server (https://www.jsonrpc.org/specification).
+/// A JSON-RPC 2.0 message from a Model Context Protocol (MCP) server
+/// (https://www.jsonrpc.org/specification).
 enum RPCMessage: Sendable {
   case result(id: Int?, JSONNode)
   /// The ID is nil if the server could not parse the request's.
@@ -38,11 +39,11 @@ enum RPCMessage: Sendable {
       return
     }
     // Some servers echo numeric IDs as strings.
-    let number = id?.integer ?? id?.string.flatMap { Int($0) }
+    let numericID = id?.integer ?? id?.string.flatMap { Int($0) }
     if let error = try node.field("error"), error.isObject {
-      self = .error(id: number, try RPCError(error))
+      self = .error(id: numericID, try RPCError(error))
     } else if let result = try node.field("result"), result.isObject {
-      self = .result(id: number, result)
+      self = .result(id: numericID, result)
     } else {
       return nil
     }

@@ -1,6 +1,6 @@
 import JSON
 
-/// A JSON-RPC request from this client.
+/// A JSON-RPC request to a Model Context Protocol (MCP) server.
 struct RPCRequest: Sendable {
   let method: String
   /// A JSON object.

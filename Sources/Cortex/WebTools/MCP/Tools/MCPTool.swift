@@ -2,7 +2,7 @@ package import Agent
 package import JSON
 import ServiceKit
 
-/// An agent tool that runs on an MCP server.
+/// A tool that the model can call and that runs on a Model Context Protocol (MCP) server.
 package struct MCPTool: AgentTool {
   package let definition: ToolDefinition
   /// The tool's name on the server.

@@ -3,7 +3,7 @@ import Core
 import FoundationEssentials
 import JSON
 
-/// Converts a tool result to text and images
+/// Converts a Model Context Protocol (MCP) tool result to text and images for the model
 /// (https://modelcontextprotocol.io/specification/2025-11-25/server/tools).
 struct ToolContent {
   private static let maximumImages = 16
@@ -38,11 +38,12 @@ struct ToolContent {
     }
   }
 
-  private mutating func addImage(_ item: JSONNode, _ member: String) throws(JSONError) {
+  private mutating func addImage(_ item: JSONNode, _ dataKey: String) throws(JSONError) {
     let type = try item.field("mimeType")?.string?.lowercased() ?? ""
     guard Self.imageTypes.contains(type), images.count < Self.maximumImages,
-      let text = try item.field(member)?.string, let data = Data(base64Encoded: text), !data.isEmpty
-    else { return describe("an image", item, member) }
+      let text = try item.field(dataKey)?.string, let data = Data(base64Encoded: text),
+      !data.isEmpty
+    else { return describe("an image", item, dataKey) }
     images.append(ToolResult.Image(mediaType: type, bytes: Array(data)))
   }
 
@@ -67,9 +68,9 @@ struct ToolContent {
   }
 
   /// Adds a placeholder for content that is not passed to the model.
-  private mutating func describe(_ what: String, _ item: JSONNode, _ member: String) {
+  private mutating func describe(_ what: String, _ item: JSONNode, _ dataKey: String) {
     let type = Self.label(try? item.field("mimeType")?.string)
-    let size = ((try? item.field(member)?.rawBytes.count) ?? 0) * 3 / 4
+    let size = ((try? item.field(dataKey)?.rawBytes.count) ?? 0) * 3 / 4
     parts.append("[\(what), \(type), about \(size) bytes: not shown]")
   }
 

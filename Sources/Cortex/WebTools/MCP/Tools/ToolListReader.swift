@@ -2,7 +2,8 @@ import Agent
 import Core
 import JSON
 
-/// Validates the entries of a server's tool list and converts them to tools.
+/// Validates a Model Context Protocol (MCP) server's `tools/list` responses, and converts their
+/// entries to tools that the agent can offer to the model.
 struct ToolListReader {
   private struct Entry {
     let name: String

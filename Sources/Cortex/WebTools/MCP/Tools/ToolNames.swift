@@ -1,5 +1,6 @@
-/// Maps a server's tool names to unique function names of at most 64 letters, digits, underscores
-/// and hyphens (https://platform.openai.com/docs/guides/function-calling).
+/// Maps the tool names of a Model Context Protocol (MCP) server to unique function names of at most
+/// 64 letters, digits, underscores and hyphens
+/// (https://platform.openai.com/docs/guides/function-calling).
 ///
 /// Each name starts with the server's name and `__`, which server names cannot contain. The result
 /// does not depend on the order of the list.

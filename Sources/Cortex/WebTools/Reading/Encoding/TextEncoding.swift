@@ -1,6 +1,6 @@
 import Glibc
 
-/// A character encoding.
+/// The character encoding of a downloaded page, with its conversion to UTF-8.
 enum TextEncoding: Sendable, Hashable {
   case utf8
   case windows1252
@@ -44,8 +44,9 @@ enum TextEncoding: Sendable, Hashable {
   }()
 
   init?(label: some StringProtocol) {
-    let word = label.drop { $0.isWhitespace }.prefix { !$0.isWhitespace }
-    guard word.utf8.count < 40, let encoding = Self.byLabel[word.lowercased()] else { return nil }
+    let trimmedLabel = label.drop { $0.isWhitespace }.prefix { !$0.isWhitespace }
+    guard trimmedLabel.utf8.count < 40, let encoding = Self.byLabel[trimmedLabel.lowercased()]
+    else { return nil }
     self = encoding
   }
 
@@ -84,12 +85,12 @@ private struct Converter: ~Copyable {
     var input = Array(input)
     input.withUnsafeMutableBytes { input in
       var next = input.baseAddress?.assumingMemoryBound(to: CChar.self)
-      var left = input.count
-      while left > 0 {
+      var remainingBytes = input.count
+      while remainingBytes > 0 {
         let result = withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16384) { buffer in
           var end = buffer.baseAddress
           var freeBytes = buffer.count
-          let result = iconv(descriptor, &next, &left, &end, &freeBytes)
+          let result = iconv(descriptor, &next, &remainingBytes, &end, &freeBytes)
           // Save `errno` before another call overwrites it.
           let error = errno
           output.append(contentsOf: UnsafeRawBufferPointer(buffer)[..<(buffer.count - freeBytes)])
@@ -98,9 +99,9 @@ private struct Converter: ~Copyable {
         // E2BIG only means that the output buffer is full.
         guard result != 0, result != E2BIG else { continue }
         output += UTF8.encodedReplacementCharacter
-        let skipped = min(unit, left)
+        let skipped = min(unit, remainingBytes)
         next = next?.advanced(by: skipped)
-        left -= skipped
+        remainingBytes -= skipped
       }
     }
     return output

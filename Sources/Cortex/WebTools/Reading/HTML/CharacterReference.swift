@@ -5,7 +5,7 @@ import CGumbo
 struct CharacterReference {
   /// Longer than any name in HTML5.
   private static let maximumNameLength = 32
-  /// The most frequent references. They bypass gumbo, which takes microseconds per call.
+  /// The most frequent references. They bypass the gumbo HTML parser, which is slower.
   private static let common = [
     "&amp;": "&", "&lt;": "<", "&gt;": ">", "&quot;": "\"", "&nbsp;": "\u{a0}",
   ]

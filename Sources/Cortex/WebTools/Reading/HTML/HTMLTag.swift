@@ -1,4 +1,4 @@
-/// The elements that affect text extraction. Case names are the tag names.
+/// The HTML elements that affect the conversion of a page to text. Case names are the tag names.
 enum HTMLTag: Int, CaseIterable {
   case a, address, area, article, aside, audio, base, basefont, bgsound, blockquote, body, br,
     button

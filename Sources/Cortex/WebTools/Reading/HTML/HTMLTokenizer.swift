@@ -1,7 +1,7 @@
 /// Splits HTML into tags and text (https://html.spec.whatwg.org/#tokenization). It skips comments
 /// and an unfinished tag at the end.
 ///
-/// It runs in linear time on any input. gumbo's parser is quadratic in the nesting depth and cannot
+/// It runs in linear time on any input. The gumbo parser is quadratic in nesting depth and cannot
 /// be interrupted, so it is not used for untrusted pages.
 struct HTMLTokenizer {
   enum Token {

@@ -1,4 +1,4 @@
-/// The stack of open elements, with HTML's rules for implied end tags.
+/// The HTML parser's stack of open elements, with the standard's rules for implied end tags.
 struct OpenElements<ElementState> {
   /// The effect of an end tag on the stack.
   enum End {

@@ -1,4 +1,4 @@
-/// The title and text extracted from HTML.
+/// An HTML page converted to text for the model. `notes` tell the model what was omitted.
 struct HTMLPage {
   let title: String
   let text: String
@@ -15,7 +15,7 @@ struct HTMLPage {
     text = writer.lines.text
     var notes: [String] = []
     if writer.lines.isFull {
-      let rest = max(1, analysis.bytes(in: scope) - writer.read)
+      let rest = max(1, analysis.bytes(in: scope) - writer.consumedBytes)
       notes.append("Cut: about \(rest) more bytes of text follow.")
     }
     if scope != .everything, analysis.bytes(in: .everything) > analysis.bytes(in: scope) {

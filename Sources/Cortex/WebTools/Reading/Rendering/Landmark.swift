@@ -1,4 +1,5 @@
-/// The role of a page region, from its tag, ARIA role or class.
+/// The role of an HTML page region, from its tag, ARIA role or class. Text extraction uses it to
+/// find the main content.
 enum Landmark {
   case main
   case article

@@ -1,6 +1,6 @@
 import Core
 
-/// Builds indented lines up to a size limit.
+/// The output buffer of the HTML-to-text conversion. It builds indented lines up to a size limit.
 ///
 /// Spaces and line prefixes are written lazily, only when text follows them.
 struct LineBuffer {

@@ -1,4 +1,4 @@
-/// Resolves the links of a page to absolute URLs.
+/// Resolves the links of an HTML page to absolute URLs, so that the model can open them.
 struct LinkResolver {
   private let page: WebAddress
   private let base: WebAddress
@@ -24,14 +24,14 @@ struct LinkResolver {
     let fragment = reference.firstIndex(of: "#").map {
       reference[$0...].filter { !$0.isWhitespace }
     }
-    guard let address = base.resolving(reference) else { return other(reference) }
+    guard let address = base.resolving(reference) else { return nonHTTPTarget(reference) }
     if address == page, let fragment { return fragment }
     let text = address.description + (fragment ?? "")
     return text.utf8.count <= LineBuffer.maximumAddressBytes ? text : nil
   }
 
   /// Returns links with a few other schemes, such as `mailto:`, unresolved.
-  private func other(_ reference: String) -> String? {
+  private func nonHTTPTarget(_ reference: String) -> String? {
     let text = reference.filter { !$0.isWhitespace }
     let scheme = text.prefix { $0 != ":" }.lowercased()
     return ["mailto", "tel", "ftp", "magnet"].contains(scheme) ? text : nil

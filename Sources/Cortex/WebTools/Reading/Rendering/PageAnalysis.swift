@@ -1,6 +1,7 @@
 import Core
 
-/// The first pass over a page. It finds the title, the main content and the data tables.
+/// The first of two passes that convert HTML to text. It finds the title, the main content and the
+/// tables that hold data rather than layout.
 struct PageAnalysis: PageVisitor {
   struct ElementState {
     let landmark: Landmark?
@@ -17,7 +18,7 @@ struct PageAnalysis: PageVisitor {
   /// Whether scripts could add content.
   private(set) var hasScripts = false
   /// The bytes of text on the whole page. All counts exclude whitespace.
-  private var all = 0
+  private var totalBytes = 0
   private var byteCounts = (main: 0, articles: 0)
   /// The bytes of text outside boilerplate and sidebars.
   private var primaryBytes = 0
@@ -42,7 +43,7 @@ struct PageAnalysis: PageVisitor {
   /// Returns the bytes of text in a scope.
   func bytes(in scope: PageScope) -> Int {
     switch scope {
-    case .everything: all
+    case .everything: totalBytes
     case .main: byteCounts.main
     case .articles: byteCounts.articles
     }
@@ -73,7 +74,7 @@ struct PageAnalysis: PageVisitor {
   mutating func text(_ range: Range<Int>) {
     var count = 0
     for index in range where !page[index].isHTMLSpace { count += 1 }
-    all += count
+    totalBytes += count
     tables.add(count)
     if depths.isIn(.main) { byteCounts.main += count }
     if depths.isIn(.articles) { byteCounts.articles += count }

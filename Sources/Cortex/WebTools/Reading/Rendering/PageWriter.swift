@@ -1,6 +1,7 @@
 import Core
 
-/// The second pass over a page. It writes Markdown-like text in the format of `AccessibleText`.
+/// The second of two passes that convert HTML to text for the model. It writes the region that
+/// ``PageAnalysis`` chose as Markdown-like text, in the format of the browser's `AccessibleText`.
 struct PageWriter: PageVisitor {
   /// What to undo when an element closes.
   struct ElementState {
@@ -39,7 +40,7 @@ struct PageWriter: PageVisitor {
   private var selectOptions: SelectOptions?
   private var depths = LandmarkDepths()
   /// The bytes of source text consumed, excluding whitespace.
-  private(set) var read = 0
+  private(set) var consumedBytes = 0
 
   init(
     _ page: [UInt8], _ analysis: PageAnalysis, _ scope: PageScope, at address: WebAddress,
@@ -186,7 +187,7 @@ struct PageWriter: PageVisitor {
         begin(with: byte)
         index += lines.write(text[index..<text.endOfPlainText(from: index)])
       }
-      read += index - start
+      consumedBytes += index - start
     }
   }
 

@@ -1,4 +1,5 @@
-/// Distinguishes data tables from layout tables.
+/// Distinguishes HTML tables that hold data, which become Markdown tables, from those used only for
+/// layout.
 struct TableClassifier {
   private struct Table {
     let position: Int
