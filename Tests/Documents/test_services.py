@@ -63,6 +63,7 @@ class Services(unittest.TestCase):
 
     def test_cortex_api(self):
         run_pages(self, "cluster/applications/cortex-api/README.md", PROVIDER + 'cd "$SCRATCH"', substitutions={
+            "scripts/install ": '"$OLDPWD"/scripts/install ',
             # As the page describes, the user has already exhausted the budget.
             "curl -si ": "curl -so spent http://127.0.0.1:8080/v1/chat/completions -d @ask.json"
                          " -H 'Authorization: Bearer sk-cortex-ci'; curl -si ",

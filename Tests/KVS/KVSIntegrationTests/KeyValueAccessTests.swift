@@ -79,7 +79,7 @@ import Testing
       #expect(try await server.send(.GET, "/a/v", nil, bearer("owner")).status == 401)
       // An invalid file leaves the old tokens in effect.
       try write("{", to: path)
-      try await server.process.line(containing: "cannot be used")
+      try await server.process.line(containing: "File is invalid")
       #expect(try await server.send(.GET, "/a/v", nil, bearer("new")).status == 200)
       try write(#"{"tokens": []}"#, to: path)
       try await eventually("the token is not known any more") {

@@ -41,7 +41,7 @@ class Pod:
         stack.callback(shutil.rmtree, self.folder, ignore_errors=True)
         self.volumes = {volume["name"]: self.volume(volume) for volume in self.spec.get("volumes") or []}
         self.containers = []
-        for container in documents.lasting(self.spec):
+        for container in documents.long_running_containers(self.spec):
             if program(container):
                 self.containers.append(Container(container, self))
                 stack.callback(self.containers[-1].process.stop)

@@ -93,7 +93,8 @@ struct RedisStoreCheck: Sendable {
     var warnings: [String] = []
     do throws(RedisError) {
       // The store needs both EVAL and EVALSHA.
-      _ = try await node.client.send(script.bySource(keys: keys, arguments: []), timeout: timeout)
+      _ = try await node.client.send(
+        script.evalCommand(keys: keys, arguments: []), timeout: timeout)
       let denied = try await node.client.evaluate(script, keys: keys, timeout: timeout).string ?? ""
       if !denied.isEmpty {
         warnings.append(

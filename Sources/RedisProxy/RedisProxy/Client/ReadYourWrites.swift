@@ -9,7 +9,7 @@ struct ReadYourWrites {
   private var lastWrite = 0
   private var until = NIODeadline.distantPast
 
-  /// - Parameter number: The command's sequence number, from 1.
+  /// - Parameter sequenceNumber: The command's sequence number, from 1.
   mutating func wrote(_ sequenceNumber: Int) { lastWrite = sequenceNumber }
 
   /// - Parameter completed: The number of the client's commands that have their reply.

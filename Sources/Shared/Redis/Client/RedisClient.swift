@@ -86,7 +86,7 @@ package final class RedisClient: Service, Sendable {
         script.evalSHACommand(keys: keys, arguments: arguments), deadline: deadline)
     } catch  where error.kind == .server(code: "NOSCRIPT") {
       return try await send(
-        script.bySource(keys: keys, arguments: arguments), deadline: deadline)
+        script.evalCommand(keys: keys, arguments: arguments), deadline: deadline)
     }
   }
 

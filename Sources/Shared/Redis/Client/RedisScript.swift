@@ -49,7 +49,7 @@ package struct RedisScript: Sendable {
   }
 
   /// Returns an `EVAL` command, which also caches the script on the server.
-  package func bySource(keys: [String], arguments: [RESPArgument]) -> RESPCommand {
+  package func evalCommand(keys: [String], arguments: [RESPArgument]) -> RESPCommand {
     command(evalPrefix, keys: keys, arguments: arguments)
   }
 

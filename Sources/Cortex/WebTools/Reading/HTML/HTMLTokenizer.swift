@@ -74,11 +74,11 @@ struct HTMLTokenizer {
     return nil
   }
 
-  /// Whether the input continues with `text`. Its lower-case letters match either case.
+  /// Whether the input continues with `text`. Its lower-case letters also match upper case.
   private func has(_ text: StaticString) -> Bool {
     guard position + text.utf8CodeUnitCount <= page.count else { return false }
     return text.withUTF8Buffer { text in
-      text.indices.allSatisfy { page[position + $0].asciiLowercased == text[$0] }
+      zip(page[position...], text).allSatisfy { $0 == $1 || $0.asciiLowercased == $1 }
     }
   }
 

@@ -86,7 +86,7 @@ import Testing
     latencies["uses"] = nil
     var expected: [String: String] = [:]
     for (kind, entry) in circuit.latencies.entries {
-      let numbers = [entry.used] + entry.samples.values
+      let numbers = [entry.lastUse] + entry.samples.values
       expected["kind \(kind.text)"] = numbers.map { "\($0)" }.joined(separator: " ")
     }
     #expect(latencies == expected)
