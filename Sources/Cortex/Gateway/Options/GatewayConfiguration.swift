@@ -23,7 +23,8 @@ package struct GatewayConfiguration: Sendable {
   var keysFile: String?
   /// Whether to serve requests that have neither an API key nor a mesh user.
   var allowsAnonymous = false
-  /// Set when the server is open only because it listens on loopback.
+  /// Rejects requests from web pages. It is set when no API keys are configured and only the
+  /// loopback address protects the server.
   var rejectsBrowserOrigins = false
   /// Whether to allow requests whose usage cannot be counted; see `UncountedOperation`.
   var allowsUncounted = false
@@ -39,6 +40,7 @@ package struct GatewayConfiguration: Sendable {
   var fallbackTier = "auto"
   /// `nil` keeps all state in memory.
   var redis: RedisConfiguration?
+  /// Settings for agent models, which the gateway serves itself by calling tools in a loop.
   var agents = AgentConfiguration()
   var maximumBodyBytes = 32 << 20
   /// The limit on all buffered request bodies together.

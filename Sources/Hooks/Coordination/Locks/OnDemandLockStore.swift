@@ -92,6 +92,7 @@ package final class OnDemandLockStore: LockStore {
     await started.members(deadline: deadline)
   }
 
+  /// Returns problems in the store's configuration, such as an eviction policy that can drop locks.
   package func findings(deadline: Duration) async -> [StoreFinding] {
     await started.findings(deadline: deadline)
   }

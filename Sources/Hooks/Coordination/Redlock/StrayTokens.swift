@@ -1,10 +1,10 @@
 /// Tracks how long other clients' lock tokens have been on a minority of Redlock's Redis servers
 /// while this process holds the lock on a majority.
 ///
-/// Such a token is left from an earlier holder, or is the vote of another client's attempt. An
-/// attempt in progress is dangerous: it may have counted this server and still win another one that
-/// is being released. Every attempt has a new token, so a token that has been seen for longer than
-/// an attempt takes is safe to replace.
+/// Such a token is left from an earlier holder, or another client is still trying to acquire the
+/// lock. Replacing the token in the second case is unsafe: that client already counts this server
+/// towards its majority. Every attempt uses a new token, so a token that has been seen for longer
+/// than an attempt takes is safe to replace.
 struct StrayTokens {
   /// The maximum number of locks. Reaching it clears the history, which only delays a replacement.
   private static let capacity = 10_000

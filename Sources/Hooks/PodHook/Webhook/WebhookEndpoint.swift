@@ -214,7 +214,7 @@ struct WebhookEndpoint: Sendable {
   private func log(_ verdict: PodAdmission.Verdict, _ review: AdmissionRequest) {
     let level: Logger.Level =
       switch verdict.outcome {
-      case .notGuarded: .debug
+      case .notGuarded: .debug  // The Pod has no annotation for this hook.
       case .storeUnavailable: .error
       default: .info
       }

@@ -2,7 +2,7 @@
 ///
 /// - Whitespace before the XML declaration, which keeps a slow request's connection open, is
 ///   dropped.
-/// - Servers echo keys and list positions that contain control characters, U+FFFE or U+FFFF. Each
+/// - Servers echo keys and page markers that contain control characters, U+FFFE or U+FFFF. Each
 ///   becomes the processing instruction `<?character N?>`, which ``XMLReader`` turns back into text.
 struct XMLSanitizer {
   /// The target of the processing instruction. Its data is a code point in decimal.
