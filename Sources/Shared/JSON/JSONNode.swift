@@ -95,7 +95,10 @@ package struct JSONNode: Sendable {
     let length = Int(entry.end - entry.start) - 2
     guard length == text.utf8.count else { return false }
     let start = Int(entry.start) + 1
-    return storage.bytes[start..<start + length].elementsEqual(text.utf8)
+    var text = text
+    return text.withUTF8 { text in
+      storage.bytes.withUnsafeBufferPointer { $0[start..<start + length].elementsEqual(text) }
+    }
   }
 }
 

@@ -28,6 +28,11 @@ enum RequestPath: Equatable {
   private static func normalized(_ path: Substring) -> Substring? {
     var parts: [Substring] = []
     for part in path.split(separator: "/", omittingEmptySubsequences: false) {
+      // Fast path: a segment of lower-case letters, such as `chat`, needs no decoding.
+      if !part.isEmpty, part.utf8.allSatisfy((UInt8(ascii: "a")...UInt8(ascii: "z")).contains) {
+        parts.append(part)
+        continue
+      }
       guard let decoded = PercentEncoding.decodeText(part.utf8), !decoded.contains("\\"),
         // Only model names may contain an escaped slash. Elsewhere it could select another path.
         !decoded.contains("/") || parts.first == "models",

@@ -13,10 +13,11 @@ final class CommandRouter {
 
   private static let maximumInFlight = 1024
 
-  private(set) var input = CommandBuffer()
-  private(set) var session: ClientSession
-  private(set) var pinning = PinningStateMachine()
-  private(set) var route = SharedRoute()
+  // Never accessed re-entrantly. Checking that at run time costs 9 % more instructions per command.
+  @exclusivity(unchecked) private(set) var input = CommandBuffer()
+  @exclusivity(unchecked) private(set) var session: ClientSession
+  @exclusivity(unchecked) private(set) var pinning = PinningStateMachine()
+  @exclusivity(unchecked) private(set) var route = SharedRoute()
   private(set) var dedicated: UpstreamConnection?
   /// The most recent dedicated connection, even after it was released.
   private(set) var lastDedicated: UpstreamConnection?
