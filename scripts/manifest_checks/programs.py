@@ -117,8 +117,8 @@ def _variables(texts) -> set:
     for text in texts:
         found.update(re.findall(r'"([A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+)"', text))
         secrets = re.findall(r'\.secret\(\s*"([\w-]+)"', text)
-        # A function such as account("remote", …) reads .secret("\(prefix)-password").
-        secrets += [f"{prefix}-{name}" for prefix in re.findall(r'\baccount\(\s*"(\w+)"', text)
+        # A function such as resolveCredentials("remote", …) reads .secret("\(prefix)-password").
+        secrets += [f"{prefix}-{name}" for prefix in re.findall(r'\bresolveCredentials\(\s*"(\w+)"', text)
                     for name in re.findall(r'\.secret\(\s*"\\\(prefix\)-([\w-]+)"', text)]
         for secret in secrets:
             found.update((environment_variable(secret), f"{environment_variable(secret)}_FILE"))
