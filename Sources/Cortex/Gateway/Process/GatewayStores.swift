@@ -27,14 +27,14 @@ struct GatewayStores: Sendable {
       clients = []
       return
     }
-    let lanes = eventLoopGroup.makeIterator().map { eventLoop in
+    let perEventLoop = eventLoopGroup.makeIterator().map { eventLoop in
       (
         eventLoop: eventLoop as any EventLoop,
-        lane: RedisClient(configuration: redis, eventLoopGroup: eventLoop, logger: logger)
+        client: RedisClient(configuration: redis, eventLoopGroup: eventLoop, logger: logger)
       )
     }
-    clients = lanes.map(\.lane)
-    budgets = RedisTokenBudgetStore(clients: PerEventLoop(lanes))
+    clients = perEventLoop.map(\.client)
+    budgets = RedisTokenBudgetStore(clients: PerEventLoop(perEventLoop))
     streams = RedisEntryStore(
       client: clients[0], connection: redis, limits: configuration.buffer,
       eventLoopGroup: eventLoopGroup, logger: logger)

@@ -16,7 +16,7 @@ package struct GuardedResolver: Sendable {
 
   /// Resolves a DNS name, or an address in any form that the system accepts, such as `127.1`.
   ///
-  /// The future fails with ``AddressGuard.BlockedAddressError`` if every address is blocked, and with
+  /// The future fails with ``AddressGuard/BlockedAddressError`` if every address is blocked, and with
   /// ``NameResolutionError`` if resolution fails or passes the deadline.
   package func resolve(
     _ name: String, deadline: NIODeadline, on eventLoop: any EventLoop
