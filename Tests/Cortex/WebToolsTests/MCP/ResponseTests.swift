@@ -211,7 +211,9 @@ import Testing
     try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
       try await connection.beginEvents()
-      while true { try await connection.event(#"{"jsonrpc":"2.0","id":1,"method":"ping"}"#) }
+      // One more than the limit. The stream stays open, so only the limit can end the call.
+      for _ in 1...101 { try await connection.event(#"{"jsonrpc":"2.0","id":1,"method":"ping"}"#) }
+      return true
     } _: { client, server in
       #expect(await failure { _ = try await client.call("work", [:]) }?.kind == .malformed)
       #expect(server.count("reply") == 100)
