@@ -21,13 +21,13 @@ import Testing
     let dryReview = try Reviews.recorded("dry-run-pod")
     let review = try Reviews.recorded("generate-name-pod")
     let webhookFixture = AdmissionFixture()
-    let rehearsed = try await webhookFixture.review(dryReview)
-    #expect(rehearsed.outcome == .dryRun && rehearsed.claim == nil)
+    let dryRunResult = try await webhookFixture.review(dryReview)
+    #expect(dryRunResult.outcome == .dryRun && dryRunResult.claim == nil)
     #expect(webhookFixture.store.calls == [.inspect])
     let real = try await webhookFixture.review(review)
     let before = try #require(review["request"]?["object"])
     let dryPod = try Admitted(
-      rehearsed, try #require(dryReview["request"]?["object"]), webhookFixture.identity)
+      dryRunResult, try #require(dryReview["request"]?["object"]), webhookFixture.identity)
     let realPod = try Admitted(real, before, webhookFixture.identity)
     #expect(dryPod.token.text == Self.placeholder)
     var expected = try replacing(dryPod.token.text, by: realPod.token.text, in: dryPod.pod)
@@ -35,7 +35,7 @@ import Testing
     // The two were sent at different seconds.
     expected["metadata"]?["managedFields"] = realPod.pod["metadata"]?["managedFields"]
     #expect(realPod.pod.differences(from: expected) == [])
-    #expect(rehearsed.response.warnings == real.response.warnings)
+    #expect(dryRunResult.response.warnings == real.response.warnings)
   }
 
   @Test func heldLockIsAlsoDenied() async throws {
@@ -81,8 +81,8 @@ import Testing
   /// A user may save the output of a dry run and apply it later.
   @Test func theOutputOfADryRunGetsALockOfItsOwnWhenItIsCreated() async throws {
     let webhookFixture = AdmissionFixture()
-    let rehearsed = try await webhookFixture.admit(Pods.pod(), Self.dry)
-    let created = try await webhookFixture.admit(rehearsed.pod)
+    let dryRunResult = try await webhookFixture.admit(Pods.pod(), Self.dry)
+    let created = try await webhookFixture.admit(dryRunResult.pod)
     #expect(created.verdict.outcome == .granted)
     #expect(created.token.text != Self.placeholder)
     #expect(created.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
@@ -92,8 +92,8 @@ import Testing
 
   @Test func theOutputOfADryRunIsDeniedInAnotherOneWhileTheLockIsTaken() async throws {
     let webhookFixture = AdmissionFixture()
-    let rehearsed = try await webhookFixture.admit(Pods.pod(), Self.dry)
+    let dryRunResult = try await webhookFixture.admit(Pods.pod(), Self.dry)
     try await webhookFixture.occupy()
-    #expect(try await webhookFixture.create(rehearsed.pod, Self.dry).outcome == .taken)
+    #expect(try await webhookFixture.create(dryRunResult.pod, Self.dry).outcome == .taken)
   }
 }

@@ -79,11 +79,11 @@ import Testing
     #expect(page().contains("No lock is held."))
     let never = page {
       $0.contents = nil
-      $0.error = "redis-1 is away"
+      $0.error = "redis-1 is down"
     }
-    #expect(never.contains("The store is unavailable.") && never.contains("redis-1 is away"))
+    #expect(never.contains("The store is unavailable.") && never.contains("redis-1 is down"))
     #expect(!never.contains("No lock is held."))
-    let old = page(.locks, [key()]) { $0.error = "redis-1 is away" }
+    let old = page(.locks, [key()]) { $0.error = "redis-1 is down" }
     #expect(old.contains("Stale data.") && old.contains("4 s ago") && old.contains("writer-0"))
   }
 

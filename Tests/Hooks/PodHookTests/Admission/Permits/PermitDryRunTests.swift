@@ -15,13 +15,13 @@ import Testing
     let webhookFixture = PermitAdmissionFixture()
     let pod = Pods.permitPod(
       annotations: ["fencing-token": "3"], labels: ["sidecar.istio.io/inject": "true"])
-    let rehearsed = try await webhookFixture.admit(pod, Self.dry)
-    #expect(rehearsed.verdict.outcome == .dryRun && rehearsed.verdict.claim == nil)
-    #expect(rehearsed.token == Self.placeholder)
+    let dryRunResult = try await webhookFixture.admit(pod, Self.dry)
+    #expect(dryRunResult.verdict.outcome == .dryRun && dryRunResult.verdict.claim == nil)
+    #expect(dryRunResult.token == Self.placeholder)
     let real = try await webhookFixture.admit(pod)
-    let expected = text(rehearsed.pod)
-      .replacing(rehearsed.token.text, with: real.token.text)
-      .replacing(rehearsed.token.publicID, with: real.token.publicID)
+    let expected = text(dryRunResult.pod)
+      .replacing(dryRunResult.token.text, with: real.token.text)
+      .replacing(dryRunResult.token.publicID, with: real.token.publicID)
     #expect(try real.pod.differences(from: JSONValue(parsing: expected)) == [])
   }
 
@@ -70,8 +70,8 @@ import Testing
 
   @Test func theOutputOfADryRunGetsAPermitOfItsOwnWhenItIsCreated() async throws {
     let webhookFixture = PermitAdmissionFixture()
-    let rehearsed = try await webhookFixture.admit(Pods.permitPod(), Self.dry)
-    let created = try await webhookFixture.admit(rehearsed.pod)
+    let dryRunResult = try await webhookFixture.admit(Pods.permitPod(), Self.dry)
+    let created = try await webhookFixture.admit(dryRunResult.pod)
     #expect(created.verdict.outcome == .granted && created.token != Self.placeholder)
     #expect(created.pod.names(of: "initContainers") == ["at-least-semaphore-pod-sidecar"])
     #expect(try await webhookFixture.queue.inFlight().map(\.token) == [created.token])
