@@ -55,11 +55,12 @@ let hooks: [Target] = [
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),
+  library("Hooks/LeaseFile", []),
   library("Hooks/Coordination", ["EtcdClient", "JSON", "Redis", .metrics]),
   library(
     "Hooks/PodHook",
     [
-      "Coordination", "Kubernetes", "OTLP", "ServiceKit", "TLS", .hummingbirdCore,
+      "Coordination", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS", .hummingbirdCore,
       .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras,
     ]),
   executable("Hooks/exactly-one-pod-hook", ["PodHook"]),

@@ -1,5 +1,8 @@
 /// The fencing mechanism: how the application is stopped when its Pod loses the lock or permit.
 package enum Fence: String, CaseIterable, Sendable {
+  /// Each container runs under `pod-supervisor`, which enforces the lease that the sidecar writes to
+  /// a shared volume. This is the only fence that does not depend on the kubelet.
+  case supervisor
   /// The sidecar exits with ``exitCode``, and the kubelet restarts all containers of the Pod. The
   /// application then waits for the sidecar's startup probe again. This uses the
   /// `RestartAllContainers` action of `restartPolicyRules`, in Kubernetes 1.36 and later.

@@ -42,6 +42,10 @@ package struct HookIdentity: Sendable, Hashable {
   package var expirationAnnotation: String { name("expiration") }
   package var policyAnnotation: String { name("policy") }
   package var fencingTokenAnnotation: String { name("fencing-token") }
+  /// Whether a Pod that waits reports Ready: `ready` or `unready`.
+  package var standbyAnnotation: String { name("standby") }
+  /// Is `true` on a Pod with `standby: ready` while it holds its lock or permit.
+  package var holderLabel: String { name("holder") }
   package var managedLabel: String { name("managed") }
   package var lockIDLabel: String { name("lock-id") }
 }

@@ -1,0 +1,111 @@
+import Glibc
+
+/// The volume that a Pod's sidecar shares with the supervisors. It contains the supervisor program,
+/// the lease, and an empty file on which supervisors report their state.
+///
+/// Supervisors mount the volume read-only, so they report with read locks on single bytes of that
+/// file (open file description locks; see fcntl(2)). The kernel drops a lock when its holder dies.
+///
+/// A supervisor reports ``State/running`` and *then* reads the lease. The sidecar removes the lease
+/// and *then* checks ``hasRunningApplication``. At least one of them therefore sees the other.
+package struct SupervisorDirectory: Sendable {
+  /// What the supervisor of one container is doing.
+  package enum State: Int64, Sendable, CaseIterable {
+    /// The application may be running.
+    case running
+    /// The application has not started, because there is no valid lease.
+    case waiting
+  }
+
+  /// The supervisor's file name, both in the sidecar's image and in this directory.
+  package static let programName = "pod-supervisor"
+  /// The exit code of a container that was stopped because its lock or permit was lost.
+  package static let fencedExitCode: Int32 = 42
+  /// The start of such a container's termination message. It distinguishes the container from an
+  /// application that exits with the same code.
+  package static let fencedMessagePrefix = "fenced: "
+
+  /// Each state has a range of this many bytes, in which a hash of the container's name is the
+  /// offset.
+  private static let rangeLength: Int64 = 1 << 60
+  /// `F_OFD_GETLK` and `F_OFD_SETLK`, which Glibc defines only with `_GNU_SOURCE`.
+  private static let testLock: Int32 = 36
+  private static let setLock: Int32 = 37
+
+  package let path: String
+
+  package init(path: String) { self.path = path }
+
+  package var programPath: String { "\(path)/\(Self.programName)" }
+  package var lease: LeaseStorage { LeaseStorage(path: "\(path)/lease") }
+  private var statePath: String { "\(path)/state" }
+
+  /// Creates the state file unless it exists. It must never be replaced, which would hide its locks.
+  package func createStateFile() throws(LeaseFileError) {
+    let file = open(statePath, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o644)
+    guard file >= 0 else { throw LeaseFileError("create", statePath) }
+    defer { close(file) }
+    guard fchmod(file, 0o644) == 0 else { throw LeaseFileError("set the mode of", statePath) }
+  }
+
+  /// Reports a container's state.
+  ///
+  /// - Returns: A close-on-exec file descriptor. The report lasts until all its copies are closed.
+  package func report(_ state: State, container: String) throws(LeaseFileError) -> Int32 {
+    let file = open(statePath, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
+    guard file >= 0 else { throw LeaseFileError("open", statePath) }
+    var lock = Self.lock(F_RDLCK, start: Self.offset(state, container), length: 1)
+    guard fcntl(file, Self.setLock, &lock) == 0 else {
+      let error = LeaseFileError("lock", statePath)
+      close(file)
+      throw error
+    }
+    return file
+  }
+
+  /// The state of a container, or `nil` if its supervisor reports none.
+  package func state(of container: String) throws(LeaseFileError) -> State? {
+    for state in State.allCases where try isLocked(start: Self.offset(state, container), length: 1)
+    {
+      return state
+    }
+    return nil
+  }
+
+  /// Whether any container's application may be running. `true` if that cannot be determined.
+  package var hasRunningApplication: Bool {
+    (try? isLocked(start: State.running.rawValue * Self.rangeLength, length: Self.rangeLength))
+      ?? true
+  }
+
+  private func isLocked(start: Int64, length: Int64) throws(LeaseFileError) -> Bool {
+    let file = open(statePath, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
+    guard file >= 0 else {
+      if errno == ENOENT { return false }
+      throw LeaseFileError("open", statePath)
+    }
+    defer { close(file) }
+    var lock = Self.lock(F_WRLCK, start: start, length: length)
+    guard fcntl(file, Self.testLock, &lock) == 0 else {
+      throw LeaseFileError("read the locks of", statePath)
+    }
+    return lock.l_type != F_UNLCK
+  }
+
+  private static func lock(_ type: Int32, start: Int64, length: Int64) -> flock {
+    var lock = flock()
+    lock.l_type = Int16(type)
+    lock.l_whence = Int16(SEEK_SET)
+    lock.l_start = off_t(start)
+    lock.l_len = off_t(length)
+    return lock
+  }
+
+  /// Uses FNV-1a, which, unlike `Hasher`, gives the same result in every process.
+  private static func offset(_ state: State, _ container: String) -> Int64 {
+    let hash = container.utf8.reduce(0xcbf2_9ce4_8422_2325 as UInt64) {
+      ($0 ^ UInt64($1)) &* 0x100_0000_01b3
+    }
+    return state.rawValue * rangeLength + Int64(hash % UInt64(rangeLength))
+  }
+}
