@@ -32,12 +32,10 @@ import Testing
     #expect(waiting.object.sidecars.count == 1)
     #expect(waiting.object.sidecarToken != original.object.sidecarToken)
     #expect(waiting.object.fencingToken == nil)
-    try await eventually("the copy waits") {
-      waiting.sidecarOutput.contains { $0.contains("waiting for the lock") } ? true : nil
-    }
+    try await waiting.waitUntilQueued()
     let after = try await original.lock()
     #expect(after.held && after.fencingToken == before.fencingToken)
-    #expect(waiting.count(.gateOpen) == 0)
+    #expect(waiting.count(.appRunning) == 0)
 
     try await original.delete()
     try await waiting.wait(for: .appRunning)
@@ -51,12 +49,10 @@ import Testing
     let first = try kubelet.start(admitted: claimed)
     try await first.wait(for: .appRunning)
     let second = try kubelet.start(admitted: copy(claimed, name: "twin-2"))
-    try await eventually("the second waits") {
-      second.sidecarOutput.contains { $0.contains("waiting for the lock") } ? true : nil
-    }
+    try await second.waitUntilQueued()
     #expect(try await !second.lock().held)
     #expect(try await first.lock().held)
-    #expect(second.count(.gateOpen) == 0 && first.isAppRunning)
+    #expect(second.count(.appRunning) == 0 && first.isAppRunning)
     try await first.delete()
     try await second.wait(for: .appRunning)
     #expect(try await #require(second.heldLock().fencingToken) > #require(claimed.fencingToken))

@@ -94,6 +94,6 @@ import Testing
     let release = try await cluster.processes.run(
       ["release", "team-a/a/b c", "--force"] + store)
     #expect(release.status == .exited(0) && release.text.contains("released"))
-    try await pod.wait(for: .sidecarExited(.exited(42)))
+    try await pod.waitUntilFenced()
   }
 }

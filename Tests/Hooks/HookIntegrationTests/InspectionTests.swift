@@ -74,8 +74,7 @@ import Testing
       guardedPod("robbed", key: "robbed", expiration: shortExpiration))
     try await pod.wait(for: .appRunning)
     #expect(try await run("release", "team-a/robbed", "--force").status == .exited(0))
-    try await pod.wait(for: .sidecarExited(.exited(42)))
-    try await pod.wait(for: .appStopped)
+    try await pod.waitUntilFenced()
     try await pod.wait(for: .appRunning, count: 2)
     #expect(try await #require(pod.heldLock().fencingToken) > #require(pod.object.fencingToken))
   }

@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Special Pods: with `hostNetwork`, two hooks, an ordinary sidecar, or a late start.
+/// Special Pods: with `hostNetwork`, two hooks, a startup gate, or a late start.
 @Suite(.serialized) struct PodKindTests {
   @Test func hostNetworkPodIsProbedOverAUnixSocket() async throws {
     try await withCluster {
@@ -15,23 +15,21 @@ import Testing
       object["spec"]?["hostNetwork"] = true
       let pod = try await kubelet.create(object)
       #expect(pod.probePorts.isEmpty)
-      let probe = pod.object.sidecars.first?["startupProbe"]?["exec"]?["command"]?.array ?? []
+      let probe = pod.object.sidecars.first?["readinessProbe"]?["exec"]?["command"]?.array ?? []
       #expect(probe.count == 7 && probe.dropFirst().prefix(2) == ["sidecar", "check"])
       try await pod.wait(for: .appRunning)
 
       let words = probe.compactMap(\.string)
       let open = try await cluster.processes.run(Array(words.dropFirst()))
-      #expect(open.status == .exited(0) && open.text == "200 open")
-      let another = try await cluster.processes.run(words.dropFirst().dropLast() + ["/startupz/0"])
+      #expect(open.status == .exited(0) && open.text == "200 held")
+      let another = try await cluster.processes.run(words.dropFirst().dropLast() + ["/held/0"])
       #expect(another.status == .exited(1) && another.text.hasPrefix("404 "))
 
       var second = guardedPod("host-2", key: "host", policy: "wait")
       second["spec"]?["hostNetwork"] = true
       let waiting = try await kubelet.create(second)
-      try await eventually("the second waits") {
-        waiting.sidecarOutput.contains { $0.contains("waiting for the lock") } ? true : nil
-      }
-      #expect(waiting.count(.gateOpen) == 0)
+      try await waiting.waitUntilQueued()
+      #expect(await !waiting.passesReadinessProbes() && waiting.count(.appRunning) == 0)
       try await pod.delete()
       try await waiting.wait(for: .appRunning)
       // Nothing listens on the socket now.
@@ -51,7 +49,7 @@ import Testing
       let names = pod.object.sidecars.compactMap { $0["name"]?.string }.sorted()
       #expect(names == ["exactly-one-pod-sidecar", "exactly-one-pod-sidecar-license"])
       let ports = Set(
-        pod.object.sidecars.compactMap { $0["startupProbe"]?["httpGet"]?["port"]?.integer })
+        pod.object.sidecars.compactMap { $0["readinessProbe"]?["httpGet"]?["port"]?.integer })
       #expect(ports == [65531, 65530])
       try await pod.wait(for: .appRunning)
       #expect(try await pod.heldLock(of: names[0]).key == "team-a/writer")
@@ -67,35 +65,24 @@ import Testing
     }
   }
 
-  @Test func withoutAGateTheLockIsKeptUntilTheGracePeriodEnds() async throws {
+  /// The kubelet would run the postStart hook at once, so the sidecar's startup probe holds it back.
+  @Test func waitingPodWithAPostStartHookStartsNoContainer() async throws {
     try await withCluster {
       $0.redisCount = 1
-      $0.hookArguments = ["--no-enable-sidecar-containers"]
     } _: { cluster in
-      let kubelet = cluster.kubelet
-      var object = guardedPod("ungated", key: "ungated", expiration: 30)
-      object.set(gracePeriod: 4)
-      let pod = try await kubelet.create(object)
-      #expect(pod.object["spec"]?["initContainers"] == nil)
-      #expect(pod.object["spec"]?["containers"]?.array?.count == 2)
-      #expect(pod.object.sidecars.first?["startupProbe"] == nil)
-      let lock = try await pod.heldLock()
-      #expect(lock.fencingToken == pod.object.fencingToken)
+      let holder = try await cluster.kubelet.run(guardedPod("holder", key: "hooked"))
+      let file = "\(try cluster.processes.newDirectory("hook"))/ran"
+      var object = guardedPod("hooked", key: "hooked", policy: "wait")
+      var app = container("app", "until [ -e \(file) ]; do sleep 0.1; done; echo ran; sleep 1000")
+      app["lifecycle"] = ["postStart": ["exec": ["command": ["touch", .string(file)]]]]
+      object["spec"]?["containers"] = [app]
+      let pod = try await cluster.kubelet.create(object)
+      try await pod.waitUntilQueued()
+      #expect(pod.phase == .pending)
 
-      let next = kubelet.apply(try Manifest(guardedPod("next", key: "ungated")))
-      _ = try await next.refusal()
-      let deleted = ContinuousClock.now
-      // The sidecar uses the Pod's own grace period. The kubelet waits longer before it sends
-      // SIGKILL.
-      try await pod.delete(gracePeriod: .seconds(120))
-      let stopped = try await pod.wait(for: .appStopped).at
-      // The sidecar has one second to release. If that fails, the lease runs out.
-      let admitted = try await next.pod().wait(for: .admitted).at
-      #expect(stopped < admitted)
-      // The lock is kept, because the application may use its whole grace period.
-      #expect(admitted - deleted > .seconds(2))
-      if Soak.isOn { #expect(admitted - deleted < .seconds(5)) }
-      #expect(pod.count(.sidecarExited(.exited(0))) == 1)
+      try await holder.delete()
+      try await pod.waitForApplication(toPrint: "ran")
+      #expect(pod.count(.appRunning) == 1 && pod.exits.isEmpty)
     }
   }
 
@@ -112,23 +99,6 @@ import Testing
       let pod = try cluster.kubelet.start(admitted: late)
       try await pod.wait(for: .appRunning)
       #expect(try await #require(pod.heldLock().fencingToken) > #require(late.fencingToken))
-    }
-  }
-
-  @Test func theLivenessFenceStopsTheApplicationOfAFrozenSidecar() async throws {
-    try await withCluster {
-      $0.redisCount = 1
-      $0.hookArguments = ["--fence", "liveness"]
-    } _: { cluster in
-      let pod = try await cluster.kubelet.create(guardedPod("fenced", key: "fenced"))
-      #expect(pod.object.sidecars.first?["restartPolicyRules"] == nil)
-      try await pod.wait(for: .appRunning)
-      try await pod.freezeSidecars()
-      try await pod.wait(for: .appStopped)
-      pod.signalSidecars(.resume)
-      #expect(try await pod.heldLock().fencingToken == pod.object.fencingToken)
-      try await pod.delete()
-      #expect(pod.count(.sidecarExited(.exited(0))) == 1)
     }
   }
 }

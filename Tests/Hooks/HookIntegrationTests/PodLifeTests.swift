@@ -55,58 +55,61 @@ import Testing
       let after = try await pod.heldLock()
       #expect(after.fencingToken == before.fencingToken)
     }
-    #expect(pod.isAppRunning && pod.count(.appStopped) == 0 && pod.count(.gateOpen) == 1)
+    #expect(pod.isAppRunning && pod.exits.isEmpty)
     _ = try await cluster().kubelet.refusal(of: guardedPod("other", key: "crash"))
   }
 
-  @Test func aSidecarThatWasFrozenForLongerThanItsLeaseDoesNotClaimToHoldIt() async throws {
-    let pod = try await cluster().kubelet.create(
+  @Test func frozenSidecarsApplicationStopsAndWaitsForTheLock() async throws {
+    let pod = try await cluster().kubelet.run(
       guardedPod("frozen", key: "frozen", expiration: shortExpiration))
-    try await pod.wait(for: .appRunning)
     try await pod.freezeSidecars()
     let usurper = try await apply(guardedPod("usurper", key: "frozen")).pod()
-    try await usurper.wait(for: .appRunning)
+    let started = try await usurper.wait(for: .appRunning).at
+    #expect(try await pod.waitUntilFenced().at < started)
 
     // Send the request while it is frozen, so that responding is the first thing it does.
     async let lock = pod.lock()
     pod.signalSidecars(.resume)
     if let lock = try? await lock { #expect(!lock.held && lock.fencingToken == nil) }
-    try await pod.wait(for: .sidecarExited(.exited(42)))
-    try await pod.wait(for: .appStopped)
-    // All containers restart, and the application waits for the startup probe.
-    try await pod.wait(for: .sidecarStarted, count: 2)
     try await expectWaiting(pod)
-    #expect(pod.count(.gateOpen) == 1 && usurper.isAppRunning)
+    #expect(pod.count(.appRunning) == 1 && usurper.isAppRunning)
 
     try await usurper.delete()
-    try await pod.wait(for: .gateOpen, count: 2)
     try await pod.wait(for: .appRunning, count: 2)
     let after = try await pod.heldLock()
     #expect(try #require(after.fencingToken) > #require(usurper.object.fencingToken))
+    #expect(pod.count(.sidecarStarted) == 1)
   }
 
   @Test func waitingPodStartsAfterTheHolderStops() async throws {
     let kubelet = try cluster().kubelet
     let first = try await kubelet.create(guardedPod("first", key: "wait", policy: "wait"))
     try await first.wait(for: .appRunning)
-    let second = try await kubelet.create(guardedPod("second", key: "wait", policy: "wait"))
+    var object = guardedPod("second", key: "wait", policy: "wait")
+    object["spec"]?["containers"] = [
+      container("app", "echo token $HIPPOCAMPUS_FENCING_TOKEN; sleep 1000")
+    ]
+    let second = try await kubelet.create(object)
     #expect(second.object.fencingToken == nil)
     #expect(second.object.sidecarToken != first.object.sidecarToken)
     try await expectWaiting(second)
-    #expect(!second.isAppRunning && second.count(.gateOpen) == 0)
+    // Its container has started, but the supervisor holds back the command.
+    try await second.wait(for: .initialized)
+    #expect(second.count(.appRunning) == 0)
     try await first.delete()
     try await second.wait(for: .appRunning)
     let lock = try await second.heldLock()
     #expect(try #require(lock.fencingToken) > #require(first.object.fencingToken))
+    try await second.waitForApplication(toPrint: "token \(lock.fencingToken ?? 0)")
+    try await waitUntil("it is ready") { await second.passesReadinessProbes() }
     let stopped = try await first.wait(for: .appStopped).at
     #expect(try await second.wait(for: .appRunning).at > stopped)
   }
 
   /// Waits until the sidecar reports that another Pod holds the lock.
   private func expectWaiting(_ pod: RunningPod) async throws {
-    try await eventually("\(pod.name) waits") {
-      pod.sidecarOutput.contains { $0.contains("waiting for the lock") } ? true : nil
-    }
+    try await pod.waitUntilQueued()
+    #expect(await !pod.passesReadinessProbes())
     let lock = try await pod.lock()
     #expect(!lock.held && lock.fencingToken == nil)
   }

@@ -16,47 +16,40 @@ import Testing
       let before = try await pod.heldLock()
       for server in cluster.redis { try await server.kill() }
       let start = ContinuousClock.now
-      let exit = try await pod.wait(for: .sidecarExited(.exited(42)))
-      try await pod.wait(for: .appStopped)
+      let exit = try await pod.waitUntilFenced()
       if Soak.isOn { #expect(exit.at - start < .seconds(shortExpiration)) }
 
-      try await pod.wait(for: .sidecarStarted, count: 2)
-      try await eventually("the sidecar asks in vain") {
-        pod.sidecarOutput.contains { $0.contains("lock could not be read") } ? true : nil
-      }
+      try await pod.log("claim could not be taken over")
       #expect(try await !pod.lock().held)
-      #expect(pod.count(.gateOpen) == 1 && !pod.isAppRunning)
+      #expect(pod.count(.appRunning) == 1 && !pod.isAppRunning)
       let refusal = try await cluster.kubelet.refusal(of: guardedPod("other", key: "lonely"))
       #expect(refusal.code == 500)
       let named = cluster.redis.count { refusal.message.contains($0.address) }
       #expect(named >= 2, "\(refusal.message)")
 
       for server in cluster.redis { try await server.restart() }
-      try await pod.wait(for: .gateOpen, count: 2)
       try await pod.wait(for: .appRunning, count: 2)
       #expect(try await #require(pod.heldLock().fencingToken) >= #require(before.fencingToken))
     }
   }
 
-  /// With the store down, the new sidecar reads its deadline from the start marker.
   @Test func sidecarCrashDuringAnOutageStillFencesInTime() async throws {
     try await withCluster { cluster in
-      let pod = try await cluster.kubelet.create(
+      let pod = try await cluster.kubelet.run(
         guardedPod("crashing", key: "crashing", expiration: shortExpiration))
-      try await pod.wait(for: .appRunning)
       for server in cluster.redis { try await server.kill() }
       let start = ContinuousClock.now
       pod.killSidecar()
-      let exit = try await pod.wait(for: .sidecarExited(.exited(42)))
+      let exit = try await pod.waitUntilFenced()
       if Soak.isOn { #expect(exit.at - start < .seconds(shortExpiration)) }
-      try await pod.wait(for: .appStopped)
-      #expect(pod.count(.gateOpen) == 1)
+      try await pod.log("lock lost")
+      #expect(pod.count(.appRunning) == 1 && !pod.isAppRunning)
     }
   }
 
   @Test func serverRestartedEmptyAdmitsNoSecondHolder() async throws {
     try await withCluster { cluster in
-      // Renewed every 8 s, and given up 19 s after the last renewal.
+      // Renewed every 8 s, and given up 21 s after the last renewal.
       let pod = try await cluster.kubelet.create(guardedPod("holder", key: "empty", expiration: 24))
       try await pod.wait(for: .appRunning)
       let before = try await pod.lock()

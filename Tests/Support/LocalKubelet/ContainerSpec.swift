@@ -1,47 +1,121 @@
 import JSON
 import LocalServers
 
-/// The fields of a container that the local kubelet uses.
+/// What stands in for the parts of Kubernetes that a Pod's containers share.
+struct PodSandbox: Sendable {
+  /// Contains the `emptyDir` volumes and the termination logs.
+  let directory: String
+  let executables: HookExecutables
+  /// The values of `fieldRef` paths.
+  var fields: [String: String] = [:]
+  /// The local port for each probe port of a hook's sidecar. All local Pods share one network.
+  var ports: [Int: Int] = [:]
+
+  func volume(_ name: String) -> String { "\(directory)/\(name)" }
+}
+
+/// Maps the paths in a container to those on this machine.
+struct ContainerPaths: Sendable {
+  private let mounts: [(path: String, local: String)]
+
+  init(_ container: JSONValue, in sandbox: PodSandbox) {
+    let volumes = (container["volumeMounts"]?.array ?? []).map { mount in
+      (mount["mountPath"]?.string ?? "", sandbox.volume(mount["name"]?.string ?? ""))
+    }
+    // The programs in the hooks' images.
+    let programs = HookProgram.allCases.map { "\($0.rawValue)-hook" } + ["pod-supervisor"]
+    mounts = volumes + programs.map { ("/\($0)", "\(sandbox.executables.directory)/\($0)") }
+  }
+
+  /// Maps a word of a command line if it is a path in a mount, and otherwise returns it unchanged.
+  func local(_ word: String) -> String {
+    let mount = mounts.first { word == $0.path || word.hasPrefix("\($0.path)/") }
+    return mount.map { $0.local + word.dropFirst($0.path.count) } ?? word
+  }
+}
+
+/// A container, translated so that it can run as a process of this machine.
 struct ContainerSpec: Sendable {
+  enum Kind: Sendable {
+    /// An init container that runs to completion.
+    case initContainer
+    /// An init container with `restartPolicy: Always`.
+    case nativeSidecar
+    case regular
+  }
+
+  /// The line that a container prints just before its own command starts.
+  static let startMarker = "local kubelet: the command starts"
+
   let name: String
+  let kind: Kind
+  /// Whether this is a hook's sidecar. It is recognized by its arguments, because its name depends
+  /// on the variant.
+  let isHookSidecar: Bool
+  /// The program and its arguments.
   let command: [String]
-  var arguments: [String]
   /// References to the Pod's own fields are resolved.
   let environment: [String: String]
-  let isInit: Bool
-  /// An init container with `restartPolicy: Always`: a native sidecar.
-  let isNativeSidecar: Bool
-  var startupProbe: Probe?
-  /// Kept only if it targets a hook's sidecar, because local applications have no ports.
-  var livenessProbe: Probe?
+  /// The file to which supervisors write the termination message.
+  let terminationLog: String
+  /// The command of an `exec` postStart hook.
+  let postStart: [String]?
+  let startupProbe: Probe?
+  let livenessProbe: Probe?
+  let readinessProbe: Probe?
+  /// The local TCP port of a hook's sidecar.
+  let probePort: Int?
   /// Exit codes on which all containers of the Pod start again (`RestartAllContainers`).
   let restartAllCodes: Set<Int32>
 
-  /// Whether this is a hook's sidecar, which runs as a real process. It is recognized by its
-  /// arguments, because its name depends on the variant.
-  var isHookSidecar: Bool { arguments.first == "sidecar" }
-
-  /// The hook that this sidecar belongs to.
-  var hook: HookProgram { HookProgram(naming: name) ?? .exactlyOne }
-
-  /// Whether other containers wait for its startup probe.
-  var isGate: Bool { isHookSidecar && isNativeSidecar }
-
-  init(_ container: JSONValue, isInit: Bool, fields: [String: String]) {
-    name = container["name"]?.string ?? ""
-    let environment = Self.environment(container, fields)
+  init(_ container: JSONValue, isInit: Bool, in sandbox: PodSandbox) {
+    let name = container["name"]?.string ?? ""
+    let environment = Self.environment(container, sandbox.fields)
+    let paths = ContainerPaths(container, in: sandbox)
+    self.name = name
     self.environment = environment
-    command = (container["command"]?.array ?? []).compactMap(\.string).map {
-      Self.expand($0, environment)
+    let isRestartable = container["restartPolicy"]?.string == "Always"
+    kind = isInit ? isRestartable ? .nativeSidecar : .initContainer : .regular
+    isHookSidecar = container["args"]?.array?.first?.string == "sidecar"
+    terminationLog = "\(sandbox.directory)/\(name).termination-log"
+    probePort = Self.probePort(of: container).flatMap { sandbox.ports[$0] }
+    let words = ((container["command"]?.strings ?? []) + (container["args"]?.strings ?? [])).map {
+      paths.local(Self.expand($0, environment))
     }
-    arguments = (container["args"]?.array ?? []).compactMap(\.string).map {
-      Self.expand($0, environment)
+    if isHookSidecar {
+      // The last occurrence of an option wins.
+      command =
+        [sandbox.executables[HookProgram(naming: name) ?? .exactlyOne]] + words
+        + (probePort.map { ["--probe-address", "127.0.0.1:\($0)"] } ?? [])
+    } else {
+      command = Self.observed(words[...], terminationLog: terminationLog)
     }
-    self.isInit = isInit
-    isNativeSidecar = isInit && container["restartPolicy"]?.string == "Always"
-    startupProbe = container["startupProbe"].flatMap(Probe.init)
-    livenessProbe = container["livenessProbe"].flatMap(Probe.init)
+    postStart = container["lifecycle"]?["postStart"]?["exec"]?["command"]?.strings.map(paths.local)
+    startupProbe = Probe(container["startupProbe"], ports: sandbox.ports, paths: paths)
+    livenessProbe = Probe(container["livenessProbe"], ports: sandbox.ports, paths: paths)
+    readinessProbe = Probe(container["readinessProbe"], ports: sandbox.ports, paths: paths)
     restartAllCodes = Self.restartAllCodes(container)
+  }
+
+  /// The TCP port in a hook sidecar's `--probe-address`; `nil` for a Unix socket.
+  static func probePort(of container: JSONValue) -> Int? {
+    let arguments = container["args"]?.strings ?? []
+    guard arguments.first == "sidecar",
+      let address = arguments.drop(while: { $0 != "--probe-address" }).dropFirst().first,
+      !address.hasPrefix("unix:")
+    else { return nil }
+    return address.split(separator: ":").last.flatMap { Int($0) }
+  }
+
+  /// Makes the command print ``startMarker`` once all supervisors around it have let it start, and
+  /// gives each supervisor the termination log.
+  private static func observed(_ words: ArraySlice<String>, terminationLog: String) -> [String] {
+    guard words.first?.hasSuffix("/pod-supervisor") == true, let end = words.firstIndex(of: "--")
+    else {
+      return ["/bin/sh", "-c", "echo '\(startMarker)'; exec \"$@\"", "container"] + words
+    }
+    return Array(words[..<end]) + ["--termination-log", terminationLog, "--"]
+      + observed(words[(end + 1)...], terminationLog: terminationLog)
   }
 
   private static func environment(
@@ -72,8 +146,6 @@ struct ContainerSpec: Sendable {
     return codes
   }
 
-  // MARK: - Arguments
-
   /// Replaces `$(NAME)` by the container's variables and `$$` by `$`, as the kubelet does;
   /// references to unknown names stay as they are.
   static func expand(_ text: String, _ environment: [String: String]) -> String {
@@ -96,50 +168,9 @@ struct ContainerSpec: Sendable {
     }
     return expanded + rest
   }
-
-  /// Moves the probe server to a free port, because all local Pods share one network namespace.
-  /// Updates both `--probe-address` and the startup probe.
-  ///
-  /// - Returns: The old and new ports, or `nil` if the container listens on a Unix socket.
-  mutating func moveProbe() throws -> (from: Int, to: Int)? {
-    let flag = "--probe-address"
-    var address = ":65531"
-    var place = arguments.endIndex
-    for (index, argument) in arguments.enumerated() {
-      if argument == flag, index + 1 < arguments.count {
-        address = arguments[index + 1]
-        place = index
-        arguments.removeSubrange(index...index + 1)
-        break
-      } else if argument.hasPrefix("\(flag)=") {
-        address = String(argument.dropFirst(flag.count + 1))
-        place = index
-        arguments.remove(at: index)
-        break
-      }
-    }
-    guard !address.hasPrefix("unix:"), let old = Int(address.split(separator: ":").last ?? "")
-    else {
-      arguments.insert(contentsOf: [flag, address], at: place)
-      return nil
-    }
-    let new = try FreePort.next()
-    arguments.insert(contentsOf: [flag, "127.0.0.1:\(new)"], at: place)
-    startupProbe = startupProbe?.moved(from: old, to: new)
-    return (old, new)
-  }
 }
 
-extension ContainerSpec {
-  /// The containers of a Pod in the order in which they start; `fields` holds the values of
-  /// `fieldRef` paths.
-  static func all(in pod: JSONValue, fields: [String: String]) -> [ContainerSpec] {
-    let spec = pod["spec"]
-    return (spec?["initContainers"]?.array ?? []).map {
-      ContainerSpec($0, isInit: true, fields: fields)
-    }
-      + (spec?["containers"]?.array ?? []).map {
-        ContainerSpec($0, isInit: false, fields: fields)
-      }
-  }
+extension JSONValue {
+  /// The strings in an array.
+  var strings: [String] { array?.compactMap(\.string) ?? [] }
 }

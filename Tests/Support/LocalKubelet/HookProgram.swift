@@ -15,7 +15,7 @@ package enum HookProgram: String, CaseIterable, Sendable {
   package var domain: String { "\(rawValue)-hook.kaidotio.github.io" }
 }
 
-/// Where the hooks' executables are.
+/// Where the hooks' executables and `pod-supervisor` are.
 package struct HookExecutables: Sendable {
   /// The folder that holds them.
   package var directory: String

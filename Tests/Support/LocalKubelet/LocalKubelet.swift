@@ -5,23 +5,20 @@ import NIOCore
 import NIOSSL
 
 /// A minimal simulation of the API server, controllers and kubelets. It calls the real webhook,
-/// applies its patch and starts the real sidecar.
+/// applies its patch, and runs the containers as processes, with the real sidecar and supervisor.
+///
+/// It has no images, so every container needs a `command` that exists on this machine. Of a Pod's
+/// volumes it provides only `emptyDir`, and it does not run preStop hooks.
 package final class LocalKubelet: Sendable {
   package struct Settings: Sendable {
-    /// What happens to application containers.
-    package enum Applications: Sendable {
-      /// Their start and end are only recorded.
-      case record
-      /// Their `command` runs as a process of this machine.
-      case run
-    }
-
-    /// The sidecars' executables.
+    /// The programs in the hooks' images.
     package var executables: HookExecutables
-    package var applications = Applications.record
-    /// The startup probe interval. Kubernetes uses at least one second.
+    /// Whether `restartPolicyRules` can restart all containers, as in Kubernetes 1.36 and later.
+    package var supportsRestartAllContainers = false
+    /// Replaces every probe's `periodSeconds`.
     package var probePeriod = Duration.milliseconds(25)
-    /// The delay before a container restarts. Kubernetes backs off from 10 s to 5 min.
+    /// The delay before a container's second restart, which is 10 s in Kubernetes. The first
+    /// restart has no delay, and each later one doubles it.
     package var restartBackoff = Duration.milliseconds(100)
     /// The maximum backoff before a refused Pod is retried. Kubernetes controllers back off to
     /// minutes.
@@ -90,7 +87,7 @@ package final class LocalKubelet: Sendable {
   /// Starts a Pod that was admitted earlier, as after a slow image pull.
   package func start(admitted pod: JSONValue, warnings: [String] = []) throws -> RunningPod {
     let pod = try RunningPod(admitted: pod, warnings: warnings, by: self)
-    scope.run { await pod.supervise() }
+    scope.run { await pod.worker.run() }
     return pod
   }
 

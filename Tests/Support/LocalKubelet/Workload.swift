@@ -13,7 +13,7 @@ package final class Workload: Sendable {
   package enum Event: Sendable {
     case refused(PodRefusal, at: ContinuousClock.Instant)
     case created(RunningPod)
-    /// The Pod of a Job ended by itself.
+    /// The Pod of a Job has succeeded. A Pod that failed is replaced.
     case finished(at: ContinuousClock.Instant)
   }
 
@@ -84,14 +84,14 @@ package final class Workload: Sendable {
       guard let pod = await create() else { continue }
       guard (try? await pod.state.first(where: Self.isStopped)) != nil else { return }
       if pod.events.contains(where: { $0.event == .nodeDied }) || manifest.kind == .pod { return }
-      if manifest.kind == .job {
+      if manifest.kind == .job, pod.phase == .succeeded {
         state.update { $0.events.append(.finished(at: .now)) }
         return
       }
     }
   }
 
-  @Sendable private static func isStopped(_ state: RunningPod.State) -> Bool? {
+  @Sendable private static func isStopped(_ state: PodState) -> Bool? {
     state.events.last?.event == .stopped ? true : nil
   }
 

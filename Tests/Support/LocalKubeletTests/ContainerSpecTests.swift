@@ -4,54 +4,51 @@ import Testing
 @testable import LocalKubelet
 
 @Suite struct ContainerSpecTests {
-  private func sidecar(_ address: [JSONValue], port: Int = 65531) -> JSONValue {
+  private let sandbox = PodSandbox(
+    directory: "/pod", executables: HookExecutables(directory: "/built"),
+    fields: ["metadata.uid": "u-1"], ports: [65531: 20000])
+
+  private func sidecar(at address: String) -> JSONValue {
     [
-      "name": "hook", "restartPolicy": "Always",
-      "args": .array(["sidecar", "ns/key", "token"] + address),
+      "name": "exactly-one-pod-sidecar", "restartPolicy": "Always",
+      "args": ["sidecar", "--probe-address", .string(address), "--shared-directory", "/lease"],
       "env": [
         ["name": "POD_UID", "valueFrom": ["fieldRef": ["fieldPath": "metadata.uid"]]],
         ["name": "PLAIN", "value": "x"],
       ],
-      "startupProbe": ["httpGet": ["path": "/startupz/1", "port": .number(String(port))]],
-      "restartPolicyRules": [
-        [
-          "action": "RestartAllContainers",
-          "exitCodes": ["operator": "In", "values": [42]],
-        ]
-      ],
+      "volumeMounts": [["name": "volume", "mountPath": "/lease"]],
+      "lifecycle": ["postStart": ["exec": ["command": ["/pod-supervisor", "install", "/lease"]]]],
+      "startupProbe": ["httpGet": ["path": "/startupz/1", "port": 65531], "timeoutSeconds": 25],
     ]
   }
 
-  @Test func hookSidecarIsRecognizedByItsArguments() {
-    let spec = ContainerSpec(sidecar([]), isInit: true, fields: ["metadata.uid": "u-1"])
-    #expect(spec.isHookSidecar && spec.isGate)
+  @Test func hookSidecarGetsLocalProgramsPathsAndPorts() {
+    let spec = ContainerSpec(sidecar(at: ":65531"), isInit: true, in: sandbox)
+    #expect(spec.isHookSidecar && spec.kind == .nativeSidecar)
     #expect(spec.environment == ["POD_UID": "u-1", "PLAIN": "x"])
-    #expect(spec.restartAllCodes == [42])
-    #expect(!ContainerSpec(sidecar([]), isInit: false, fields: [:]).isGate)
+    #expect(spec.command.first == "/built/exactly-one-pod-hook")
+    #expect(spec.command.suffix(3) == ["/pod/volume", "--probe-address", "127.0.0.1:20000"])
+    #expect(spec.postStart == ["/built/pod-supervisor", "install", "/pod/volume"])
+    #expect(spec.startupProbe?.action == .http(path: "/startupz/1", port: 20000))
+    #expect(spec.startupProbe?.timeoutSeconds == 25)
   }
 
-  @Test(arguments: [
-    ["--probe-address", "0.0.0.0:65531", "--fence", "none"],
-    ["--probe-address=0.0.0.0:65531", "--fence", "none"],
-  ])
-  func theProbeAddressAndTheProbeMoveTogether(_ arguments: [String]) throws {
-    var spec = ContainerSpec(
-      sidecar(arguments.map { .string($0) }), isInit: true, fields: [:])
-    let move = try #require(try spec.moveProbe())
-    #expect(move.from == 65531)
-    #expect(
-      spec.arguments == [
-        "sidecar", "ns/key", "token", "--probe-address", "127.0.0.1:\(move.to)", "--fence", "none",
-      ])
-    #expect(spec.startupProbe == .http(path: "/startupz/1", port: move.to))
+  @Test func aUnixSocketStaysWhereItIs() {
+    let spec = ContainerSpec(sidecar(at: "unix:@hook"), isInit: true, in: sandbox)
+    #expect(spec.probePort == nil && spec.command.count { $0 == "--probe-address" } == 1)
   }
 
-  @Test func aUnixSocketStaysWhereItIs() throws {
-    var spec = ContainerSpec(
-      sidecar(["--probe-address", "unix:@hook"]), isInit: true, fields: [:])
-    let before = spec.arguments
-    #expect(try spec.moveProbe() == nil)
-    #expect(spec.arguments == before)
+  @Test func startIsReportedFromInsideTheInnermostSupervisor() {
+    let container: JSONValue = [
+      "name": "app", "args": ["--", "/leases"],
+      "command": ["/lease/pod-supervisor", "run", "--", "/b/pod-supervisor", "run", "--", "ls"],
+      "volumeMounts": [["name": "volume", "mountPath": "/lease"]],
+    ]
+    let command = ContainerSpec(container, isInit: false, in: sandbox).command
+    let options = ["run", "--termination-log", "/pod/app.termination-log", "--"]
+    let supervisors = ["/pod/volume/pod-supervisor"] + options + ["/b/pod-supervisor"] + options
+    #expect(command.starts(with: supervisors + ["/bin/sh"]))
+    #expect(command.suffix(3) == ["ls", "--", "/leases"])
   }
 
   @Test(arguments: [

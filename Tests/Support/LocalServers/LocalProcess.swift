@@ -1,4 +1,5 @@
 import Core
+import FoundationEssentials
 import Glibc
 import Subprocess
 import SystemPackage
@@ -94,6 +95,23 @@ package final class LocalProcess: Sendable {
     _ = try await waitForExit()
   }
 
+  /// Sends SIGKILL to the process and to all others in its session, as to a container.
+  package func killSession() {
+    if let processIdentifier { Self.killSession(processIdentifier) }
+  }
+
+  private static func killSession(_ session: Int32) {
+    var killed: Set<Int32> = []
+    // Repeats, because a process may fork between the listing and the signal.
+    while true {
+      let entries = (try? FileManager.default.contentsOfDirectory(atPath: "/proc")) ?? []
+      let members = Set(entries.compactMap { Int32($0) }.filter { getsid($0) == session })
+      if members.isSubset(of: killed) { return }
+      for member in members { Glibc.kill(member, SIGKILL) }
+      killed.formUnion(members)
+    }
+  }
+
   /// Waits for the end of the process.
   ///
   /// - Throws: `CancellationError`; what kept the process from starting.
@@ -158,8 +176,8 @@ package final class LocalProcess: Sendable {
 
   // MARK: Running
 
-  /// Runs the process until it exits, or kills it on cancellation. Registers it with `watchdog`
-  /// first.
+  /// Runs the process until it exits, or kills its session on cancellation. Registers it with
+  /// `watchdog` first.
   func run(watchedBy watchdog: Watchdog) async {
     do {
       let result = try await Subprocess.run(
@@ -172,9 +190,13 @@ package final class LocalProcess: Sendable {
             RunningProcess(identifier: identifier) { signal in
               (try? execution.send(signal: signal.subprocessSignal)) != nil
             }))
-        // A read error ends the output, not the process.
-        try? await read(execution.standardOutput)
-        await Self.waitUntilDead(identifier)
+        await withTaskCancellationHandler {
+          // A read error ends the output, not the process.
+          try? await read(execution.standardOutput)
+          await Self.waitUntilDead(identifier)
+        } onCancel: {
+          Self.killSession(identifier)
+        }
         // The PID may be reused from now on.
         move(to: .ending)
         return identifier

@@ -1,8 +1,8 @@
 import Subprocess
 import SystemPackage
 
-/// A shell that outlives this process by a moment: when its standard input ends, it kills whatever
-/// is still running and removes the scope's directory.
+/// A shell that outlives this process by a moment: when its standard input ends, it kills the
+/// sessions of the processes that still run and removes the scope's directory.
 ///
 /// Its input ends when the scope does, and also when this process crashes or is killed, so no
 /// server stays behind. (`PR_SET_PDEATHSIG` would fire when the *thread* that spawned ends.)
@@ -43,7 +43,13 @@ struct Watchdog: Sendable {
       alive=$others
       [ "$change" = - ] || alive="$alive $process"
     done
-    for one in $alive; do kill -KILL "$one"; done
-    rm -rf "$1"
+    directory=$1
+    [ -z "$alive" ] || for file in /proc/[0-9]*/stat; do
+      read -r line <"$file" || continue
+      # After the command in parentheses come the state, parent, process group and session.
+      set -- ${line##*) }
+      case "$alive " in *" $4 "*) kill -KILL "${line%% *}" ;; esac
+    done
+    rm -rf "$directory"
     """
 }

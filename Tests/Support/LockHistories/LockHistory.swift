@@ -41,24 +41,10 @@ package struct LockHistory: Sendable {
     }
   }
 
-  /// An interval in which a holder's sidecar was frozen and could not stop the application.
-  package struct Freeze: Sendable {
-    package let holder: String
-    package let from: Duration
-    package let until: Duration
-
-    package init(_ holder: String, from: Duration, until: Duration) {
-      self.holder = holder
-      self.from = from
-      self.until = until
-    }
-  }
-
   package var runs: [Run] = []
   package var reports: [HolderReport] = []
   /// The accepted writes, in order.
   package var writes: [Write] = []
-  package var freezes: [Freeze] = []
   /// When the faults ended and a contender was requesting the lock.
   package var faultsEndedAt: Duration?
 
@@ -66,22 +52,17 @@ package struct LockHistory: Sendable {
 
   // MARK: - Checking
 
-  /// Returns all violations in the history.
-  package func violations(_ bound: FreezeBound) -> [LockViolation] {
-    overlaps(bound) + contradictions + staleWrites + losses
-  }
+  /// All violations in the history.
+  package var violations: [LockViolation] { overlaps + contradictions + staleWrites + losses }
 
-  private func overlaps(_ bound: FreezeBound) -> [LockViolation] {
+  private var overlaps: [LockViolation] {
     let runs = runs.sorted { $0.from < $1.from }
     var violations: [LockViolation] = []
     for (place, run) in runs.enumerated() {
       for next in runs[(place + 1)...] {
         guard next.from < run.until else { break }
         let end = min(run.until, next.until)
-        let isAllowed = freezes.contains {
-          $0.holder == run.holder && bound.allows($0, from: next.from, until: end)
-        }
-        if next.holder == run.holder || isAllowed { continue }
+        if next.holder == run.holder { continue }
         violations.append(
           LockViolation(.twoRan, "\(run.holder) and \(next.holder) from \(next.from) to \(end)"))
       }

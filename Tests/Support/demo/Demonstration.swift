@@ -3,7 +3,7 @@ import JSON
 import LocalKubelet
 import LocalServers
 
-/// The demo: real Redis servers, the real webhook, real sidecars, and the Pods of the examples.
+/// The demo: real Redis servers, webhooks, sidecars and supervisors, and the examples' Pods.
 final class Demonstration {
   private static let annotation = "\(HookProgram.exactlyOne.domain)/"
 
@@ -15,6 +15,8 @@ final class Demonstration {
 
   private struct Run {
     let pod: RunningPod
+    /// Counts the starts of this Pod's application.
+    var start = 1
     let key: String
     /// The fencing token; `nil` for a Pod that holds a permit.
     let token: Int?
@@ -48,6 +50,7 @@ final class Demonstration {
       }
       let standbys = try Manifest.all(inFile: "\(locks)/deployment.yaml") { text in
         text.replacing("key: writer", with: "key: standby\n        \(Self.annotation)policy: wait")
+          .replacing("expiration: \"15\"", with: "expiration: \"10\"")
       }
       let jobs = try Manifest.all(inFile: "\(locks)/job.yaml") { text in
         text.replacing("sleep 15", with: "sleep 2")
@@ -61,7 +64,6 @@ final class Demonstration {
       settings.hooks = [
         .init(.exactlyOne), .init(.atLeastSemaphore, arguments: Self.semaphoreArguments),
       ]
-      settings.kubelet.applications = .run
       settings.kubelet.creationBackoff = .milliseconds(50)
       narrator.title("Setup")
       try await withLocalCluster(settings) { cluster in
@@ -87,6 +89,7 @@ final class Demonstration {
     narrator.say(
       "both webhooks serve TLS, on the ports \(cluster.hooks[0].port) and "
         + "\(cluster.hooks[1].port), and are ready")
+    narrator.say("the kubelet is simulated: a real one needs longer to start and stop containers")
     try await runDeployments(deployments[0], deployments[1], in: cluster)
     try await runStandby(standbys[0], standbys[1], in: cluster)
     try await runJobs(jobs[0], jobs[1], in: cluster)
@@ -99,7 +102,7 @@ final class Demonstration {
       for line in hook.process.output.suffix(30) { narrator.plain("webhook: \(line)") }
     }
     for run in runs {
-      for line in run.pod.sidecarOutput.suffix(20) {
+      for line in run.pod.sidecarOutput.suffix(20) + run.pod.applicationOutput.suffix(5) {
         narrator.plain("\(run.pod.name): \(line)")
       }
     }
@@ -142,13 +145,12 @@ final class Demonstration {
     let token = Int(pod.annotation("\(Self.annotation)fencing-token") ?? "")
     let key = pod.annotation("\(Self.annotation)key") ?? ""
     runs.append(Run(pod: pod, key: key, token: token, end: "-"))
-    let running = try await pod.wait(for: .appRunning)
-    let admitted = try await pod.wait(for: .admitted)
+    try await pod.wait(for: .appRunning)
     let tokenText = token.map { "\($0)" } ?? "missing"
     narrator.check(
       token != nil,
-      "\(pod.name) is admitted with fencing token \(tokenText); its sidecar took over the lock, "
-        + "and its application runs \(brief(running.at - admitted.at)) later")
+      "\(pod.name) is admitted with fencing token \(tokenText); its sidecar takes over the lock, "
+        + "and its supervisor starts the application")
     return pod
   }
 
@@ -186,7 +188,7 @@ final class Demonstration {
     try await pod.wait(for: .sidecarStarted, count: 2)
     let after = try await lock(of: pod, "is held again") { $0.held }
     narrator.check(
-      after.fencingToken == before.fencingToken && pod.isAppRunning,
+      after.fencingToken == before.fencingToken && pod.isAppRunning && pod.exits.isEmpty,
       "started again, it holds the same lock: fencing token still \(after.fencingToken ?? 0); "
         + "the application never stopped")
   }
@@ -197,12 +199,11 @@ final class Demonstration {
     try await old.scaleDown()
     note(end: "graceful stop")
     let successor = try await begin(new)
-    let stopping = try await pod.wait(for: .sidecarTerminating)
+    let stopped = try await pod.wait(for: .appStopped)
     let admitted = try await successor.wait(for: .admitted)
-    let gap = admitted.at - stopping.at
     narrator.check(
-      gap > .zero,
-      "\(new.name) was admitted \(brief(gap)) after the sidecar of \(old.name) got SIGTERM")
+      admitted.at > stopped.at,
+      "\(new.name) was admitted only after the application of \(old.name) had exited")
     return successor
   }
 
@@ -242,10 +243,8 @@ final class Demonstration {
 
   // MARK: - Standby
 
-  /// A real kubelet's probe interval. The local one probes faster, to show the lock's own latency.
-  private static let probePeriod = Duration.seconds(1)
-
-  /// Two Deployments with `policy: wait`: the second Pod stands by, and starts when the first ends.
+  /// Two Deployments with `policy: wait`. The standby takes over when the holder's sidecar freezes,
+  /// and the first Pod takes over again when the standby is scaled down.
   private func runStandby(_ first: Manifest, _ second: Manifest, in cluster: LocalCluster)
     async throws
   {
@@ -254,28 +253,51 @@ final class Demonstration {
     let holder = try await begin(active)
     let standby = cluster.kubelet.apply(second)
     let next = try await standby.pod()
-    _ = try await lock(of: next, "is waited for") { _ in
-      next.sidecarOutput.contains { $0.contains("waiting for the lock") }
-    }
-    narrator.check(!next.isAppRunning, "\(next.name) is admitted too, and waits for the lock")
+    try await waitUntilQueued(next)
+    narrator.check(!next.isAppRunning, "\(next.name) is admitted too, and its supervisor waits")
 
+    try await holder.freezeSidecars()
+    narrator.say("the sidecar of \(holder.name) freezes (SIGSTOP) and renews nothing")
+    let fenced = try await holder.waitUntilFenced().at
+    note(end: "fenced")
+    narrator.say("its supervisor stops the application and exits with 42: \(lastMessage(holder))")
+    let started = try await takeOver(next)
+    narrator.check(
+      started > fenced, "\(next.name) starts \(brief(started - fenced)) later, on the lock's expiry"
+    )
+
+    holder.signalSidecars(.resume)
+    try await waitUntilQueued(holder)
+    narrator.check(!holder.isAppRunning, "the sidecar resumes: \(holder.name) is now the standby")
+    try await standby.scaleDown()
+    note(end: "graceful stop")
+    let resumed = try await takeOver(holder, start: 2)
+    let stopped = try await next.wait(for: .appStopped).at
+    narrator.check(
+      resumed > stopped,
+      "\(standby.name) is scaled down; \(holder.name) starts only after it has exited")
     try await active.scaleDown()
     note(end: "graceful stop")
-    let opened = try await next.wait(for: .gateOpen).at
-    let gap = try await opened - holder.wait(for: .sidecarTerminating).at
-    narrator.check(
-      gap > .zero,
-      "it was allowed to start \(brief(gap)) after the sidecar of \(active.name) got SIGTERM")
-    let probes = try await (opened - next.wait(for: .sidecarStarted).at) / Self.probePeriod
-    narrator.say(
-      "a kubelet, which probes once a second, would have seen that "
-        + "\(brief(Self.probePeriod * (probes.rounded(.up) - probes))) later")
+  }
 
-    try await next.wait(for: .appRunning)
-    let key = second.annotation("\(Self.annotation)key") ?? ""
-    let token = try await next.lock().fencingToken
-    try await standby.scaleDown()
-    runs.append(Run(pod: next, key: key, token: token, end: "graceful stop"))
+  private func waitUntilQueued(_ pod: RunningPod) async throws {
+    _ = try await lock(of: pod, "is waited for") { _ in
+      pod.sidecarOutput.contains { $0.contains("waiting for the lock") }
+    }
+  }
+
+  /// Waits until a standby's application starts for the `start`-th time, and returns when it did.
+  private func takeOver(_ pod: RunningPod, start: Int = 1) async throws -> ContinuousClock.Instant {
+    let running = try await pod.wait(for: .appRunning, count: start)
+    let key = pod.annotation("\(Self.annotation)key") ?? ""
+    let token = try await lock(of: pod, "is held") { $0.held }.fencingToken
+    runs.append(Run(pod: pod, start: start, key: key, token: token, end: "-"))
+    return running.at
+  }
+
+  /// The termination message of the Pod's last container that exited.
+  private func lastMessage(_ pod: RunningPod) -> String {
+    "\"\(pod.exits.last?.message.filter { !$0.isNewline } ?? "")\""
   }
 
   // MARK: - Jobs
@@ -295,10 +317,10 @@ final class Demonstration {
     note(end: "completed")
     narrator.say("\(early.name) is done")
     let successor = try await begin(late)
-    let stopping = try await pod.wait(for: .sidecarTerminating)
-    let gap = try await successor.wait(for: .admitted).at - stopping.at
+    let stopped = try await pod.wait(for: .appStopped)
+    let admitted = try await successor.wait(for: .admitted)
     narrator.check(
-      gap > .zero, "\(late.name) was admitted \(brief(gap)) after \(early.name) ended")
+      admitted.at > stopped.at, "\(late.name) was admitted only after \(early.name) had ended")
     try await late.finish()
     note(end: "completed")
     narrator.say("\(late.name) is done")
@@ -335,7 +357,7 @@ final class Demonstration {
       frozen.isAppRunning && dying.isAppRunning,
       "its permit was reclaimed after missed heartbeats: three Pods run, one without a permit")
     try await resumeFrozenSidecar(frozen, key, in: cluster)
-    try await replace(dying, by: frozen)
+    try await replace(dying, by: frozen, key)
     try await third.scaleDown()
     note(endOf: newcomer, "graceful stop")
     narrator.say("\(newcomer.name) is scaled down: its permit is back in the queue; `status` shows")
@@ -349,10 +371,8 @@ final class Demonstration {
   private func run(_ workload: Workload, _ key: String) async throws -> RunningPod {
     let pod = try await workload.pod()
     runs.append(Run(pod: pod, key: key, token: nil, end: "-"))
-    let running = try await pod.wait(for: .appRunning)
-    let admitted = try await pod.wait(for: .admitted)
-    narrator.say(
-      "\(pod.name) is admitted with a permit, and runs \(brief(running.at - admitted.at)) later")
+    try await pod.wait(for: .appRunning)
+    narrator.say("\(pod.name) is admitted with a permit, and runs")
     return pod
   }
 
@@ -360,14 +380,13 @@ final class Demonstration {
   private func resumeFrozenSidecar(
     _ pod: RunningPod, _ key: String, in cluster: LocalCluster
   ) async throws {
-    let woken = ContinuousClock.now
     pod.signalSidecars(.resume)
-    try await pod.wait(for: .sidecarExited(.exited(42)))
-    let stopped = try await pod.wait(for: .appStopped)
+    try await pod.waitUntilFenced()
+    note(endOf: pod, "fenced")
     narrator.check(
       !pod.isAppRunning,
-      "the sidecar resumes and finds no free permit, so it stops its Pod's containers "
-        + "(exit 42) \(brief(stopped.at - woken)) later; they wait for a permit")
+      "the sidecar resumes and finds no free permit, so the supervisor stops the application and "
+        + "exits with 42: \(lastMessage(pod))")
     let answer = try await status(key, in: cluster, output: "json").joined()
     let overLength = try JSONValue(parsing: answer).array?.first?["overLengthMilliseconds"]?.integer
     narrator.check(
@@ -377,19 +396,20 @@ final class Demonstration {
   }
 
   /// A node fails, and the waiting Pod gets its permit.
-  private func replace(_ dying: RunningPod, by waiting: RunningPod) async throws {
+  private func replace(_ dying: RunningPod, by waiting: RunningPod, _ key: String) async throws {
     try await dying.killNode()
     note(endOf: dying, "node died")
     narrator.say("the node of \(dying.name) dies")
     let died = try await dying.wait(for: .nodeDied)
     let running = try await waiting.wait(for: .appRunning, count: 2)
+    runs.append(Run(pod: waiting, start: 2, key: key, token: nil, end: "-"))
     narrator.check(
       running.at > died.at,
       "\(waiting.name), which waited, runs again \(brief(running.at - died.at)) later")
   }
 
   private func note(endOf pod: RunningPod, _ end: String) {
-    for index in runs.indices where runs[index].pod === pod { runs[index].end = end }
+    if let index = runs.lastIndex(where: { $0.pod === pod }) { runs[index].end = end }
   }
 
   /// What `at-least-semaphore-pod-hook status` prints.
@@ -422,8 +442,8 @@ final class Demonstration {
     var last: [String: (until: ContinuousClock.Instant, token: Int)] = [:]
     for run in runs {
       let key = run.key
-      let from = time(of: .appRunning, run.pod)
-      let until = time(of: .appStopped, run.pod)
+      let from = time(of: .appRunning, in: run)
+      let until = time(of: .appStopped, in: run)
       narrator.plain(
         "  \(leftAligned(run.pod.name, 27))\(leftAligned(key, 10))"
           + "\(rightAligned(run.token.map { "\($0)" } ?? "-", 5))  "
@@ -447,8 +467,8 @@ final class Demonstration {
     return true
   }
 
-  private func time(of event: PodEvent, _ pod: RunningPod) -> ContinuousClock.Instant? {
-    pod.events.first { $0.event == event }?.at
+  private func time(of event: PodEvent, in run: Run) -> ContinuousClock.Instant? {
+    run.pod.events.filter { $0.event == event }.dropFirst(run.start - 1).first?.at
   }
 
   private func since(_ instant: ContinuousClock.Instant?) -> String {

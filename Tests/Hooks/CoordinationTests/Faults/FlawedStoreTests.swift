@@ -6,13 +6,12 @@ import Testing
 
 /// The history checker reports deliberately broken stores, and accepts the correct one.
 @Suite struct FlawedStoreTests {
-  private static let bound = FreezeBound(margin: .zero, stopping: .zero)
 
   @Test(arguments: FlawedStore.Flaw.allCases)
   func aFlawedStoreIsReported(flaw: FlawedStore.Flaw) async throws {
     try await withWorkers(flaw) { register in
       try await waitUntil("two holders at once are reported") {
-        let kinds = Set(register.history.violations(Self.bound).map(\.kind))
+        let kinds = Set(register.history.violations.map(\.kind))
         // Independent servers keep separate counters. Once one is ahead, every holder on the other
         // starts with a token that is too small, so none is overtaken while it holds the lock.
         return kinds.isSuperset(of: [.twoRan, flaw == .noQuorumCheck ? .tokenDidNotGrow : .twoHeld])
@@ -25,7 +24,7 @@ import Testing
       try await waitUntil("many have held the lock, and some wrote too late") {
         register.history.runs.count >= Soak.size(10, soaking: 30) && register.refused > 0
       }
-      #expect(register.history.violations(Self.bound).isEmpty)
+      #expect(register.history.violations.isEmpty)
     }
   }
 

@@ -3,12 +3,10 @@ import Testing
 
 /// The history checker detects each kind of violation.
 @Suite struct LockHistoryTests {
-  private let bound = FreezeBound(margin: .seconds(2), stopping: .seconds(1))
-
   private func kinds(_ change: (inout LockHistory) -> Void) -> [LockViolation.Kind] {
     var history = LockHistory()
     change(&history)
-    return history.violations(bound).map(\.kind)
+    return history.violations.map(\.kind)
   }
 
   private func statement(_ holder: String, _ token: UInt64, at second: Int)
@@ -46,18 +44,6 @@ import Testing
       .init("b", from: .seconds(5), until: .seconds(20)),
     ]
     #expect(kinds { $0.runs = runs } == [.twoRan])
-    func frozen(_ holder: String, from start: Int, until end: Int) -> [LockViolation.Kind] {
-      kinds {
-        $0.runs = runs
-        $0.freezes = [.init(holder, from: .seconds(start), until: .seconds(end))]
-      }
-    }
-    #expect(frozen("a", from: 3, until: 8).isEmpty)
-    // These freezes do not explain the overlap: wrong holder, too late, ended too early, too short.
-    #expect(frozen("b", from: 3, until: 8) == [.twoRan])
-    #expect(frozen("a", from: 6, until: 9) == [.twoRan])
-    #expect(frozen("a", from: 2, until: 7) == [.twoRan])
-    #expect(frozen("a", from: 4, until: 8) == [.twoRan])
   }
 
   @Test func holdingAfterASuccessorIsReported() {
@@ -89,9 +75,9 @@ import Testing
       register.write(token, by: holder)
     }
     // The register rejects old tokens, so only a duplicated token gets through.
-    #expect(register.refused == 1 && register.history.violations(bound).isEmpty)
+    #expect(register.refused == 1 && register.history.violations.isEmpty)
     for holder in ["c", "d", "c"] { register.write(3, by: holder) }
-    #expect(register.history.violations(bound).map(\.kind) == [.staleWrite])
+    #expect(register.history.violations.map(\.kind) == [.staleWrite])
   }
 
   @Test func aLockThatIsNeverGrantedIsReported() {

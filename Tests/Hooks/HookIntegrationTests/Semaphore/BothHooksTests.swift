@@ -50,7 +50,7 @@ import Testing
   ]
 
   @Test(arguments: Array(orders.prefix(Soak.size(1, soaking: 3))))
-  func eachHookAdmitsOnceAndAllGatesOpenInTurn(_ order: Order) async throws {
+  func eachHookAdmitsOnceAndTheApplicationRunsUnderAllSupervisors(_ order: Order) async throws {
     try await withCluster {
       $0.redisCount = 1
       $0.hooks = order.hooks
@@ -58,7 +58,7 @@ import Testing
       let pod = try await cluster.kubelet.create(guarded("all"))
       let sidecars = pod.object.sidecars
       #expect(Set(sidecars.compactMap { $0["name"]?.string }) == Set(Self.keys.keys))
-      let ports = sidecars.compactMap { $0["startupProbe"]?["httpGet"]?["port"]?.integer }
+      let ports = sidecars.compactMap { $0["readinessProbe"]?["httpGet"]?["port"]?.integer }
       #expect(Set(ports).count == 4, "\(ports)")
       #expect(ports.allSatisfy { (65_528...65_531).contains($0) }, "\(ports)")
       try await pod.wait(for: .appRunning)
@@ -67,10 +67,9 @@ import Testing
         #expect(lock.key == key)
         #expect((lock.fencingToken != nil) == name.hasPrefix("exactly-one"))
       }
-      // Each sidecar starts after the previous one's startup probe succeeds.
-      let events = pod.events.map(\.event)
-      #expect(events.filter { $0 == .sidecarStarted }.count == 4)
-      #expect(events.prefix { $0 != .gateOpen }.count { $0 == .sidecarStarted } == 4)
+      #expect(pod.count(.sidecarStarted) == 4)
+      let command = pod.object["spec"]?["containers"]?.array?.first?["command"]?.array ?? []
+      #expect(command.count { $0.string?.hasSuffix("/pod-supervisor") == true } == 4)
       #expect(try await cluster.rawCounts("licence") == RawCounts(queue: 1, inFlight: 1))
       #expect(try await cluster.rawCounts("gpu") == RawCounts(queue: 0, inFlight: 1))
 
@@ -84,6 +83,24 @@ import Testing
       }
       let (next, _) = try await cluster.kubelet.admit(guarded("next"))
       #expect(next.sidecars.count == 4)
+    }
+  }
+
+  @Test(arguments: [[locks, permits], [permits, locks]])
+  func lossOfTheLockStopsTheApplicationUnderEitherNesting(_ hooks: [Hook]) async throws {
+    try await withCluster {
+      $0.redisCount = 1
+      $0.hooks = hooks
+    } _: { cluster in
+      var object = guardedPod("both", key: "writer", expiration: shortExpiration)
+      object.addPermitAnnotations(of: "licence", length: 1)
+      let pod = try await cluster.kubelet.run(object)
+      try await cluster.redisCLI(cluster.redis[0], "SET", "team-a/writer", "another-holder")
+      try await pod.waitUntilFenced()
+      try await pod.waitUntilQueued()
+      #expect(pod.count(.appRunning) == 1 && !pod.isAppRunning)
+      try await cluster.redisCLI(cluster.redis[0], "DEL", "team-a/writer")
+      try await pod.wait(for: .appRunning, count: 2)
     }
   }
 

@@ -72,8 +72,7 @@ struct EtcdPermitCommandTests {
     let (rival, _) = try await cluster.kubelet.admit(
       permitPod("rival", key: "released", length: 1))
     robbed.signalSidecars(.resume)
-    try await robbed.wait(for: .sidecarExited(.exited(42)))
-    try await robbed.wait(for: .appStopped)
+    try await robbed.waitUntilFenced()
     #expect(try await cluster.etcdTokens("released") == [rival.sidecarToken])
     // No permit was reclaimed.
     let status = try await cluster.semaphoreStatus("released")

@@ -58,7 +58,7 @@ import Testing
       try await pod.log("permit taken over")
       #expect(try await cluster.etcdTokens("crash") == [token])
     }
-    #expect(pod.isAppRunning && pod.count(.appStopped) == 0 && pod.count(.gateOpen) == 1)
+    #expect(pod.isAppRunning && pod.exits.isEmpty)
     // The restarted sidecar's heartbeats keep the permit.
     try await pod.nextHeartbeat()
     #expect(try await pod.metric("permit_sidecar_crashes_total") == 1)

@@ -60,11 +60,9 @@ struct EtcdStalePermitTests {
 
     let resumed = ContinuousClock.now
     pod.signalSidecars(.resume)
-    let notifiedAt = try await pod.wait(for: .sidecarExited(.exited(42))).at
-    try await pod.wait(for: .appStopped)
-    try await pod.wait(for: .sidecarStarted, count: 2)
+    let notifiedAt = try await pod.waitUntilFenced().at
     try await pod.log("waiting for a permit")
-    #expect(try await !pod.lock().held && pod.count(.gateOpen) == 1)
+    #expect(try await !pod.lock().held && pod.count(.appRunning) == 1)
     #expect(usurper.isAppRunning && usurper.count(.sidecarStarted) == 1)
     #expect(try await cluster.etcdTokens("frozen") == [usurper.object.sidecarToken])
 
@@ -77,7 +75,6 @@ struct EtcdStalePermitTests {
     #expect(counted <= notifiedAt - requestedAt - .seconds(staleSeconds) * 0.98, "\(counted)")
 
     try await usurper.delete()
-    try await pod.wait(for: .gateOpen, count: 2)
     try await pod.wait(for: .appRunning, count: 2)
     #expect(try await pod.heldLock().held)
     #expect(try await cluster.rawCounts("frozen") == RawCounts(queue: 0, inFlight: 1))

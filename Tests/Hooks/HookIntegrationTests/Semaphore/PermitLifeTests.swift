@@ -60,7 +60,7 @@ import Testing
       _ = try await pod.heldLock()
       #expect(try await Array(cluster.permits("crash").keys) == [token])
     }
-    #expect(pod.isAppRunning && pod.count(.appStopped) == 0 && pod.count(.gateOpen) == 1)
+    #expect(pod.isAppRunning && pod.exits.isEmpty)
     _ = try await cluster.kubelet.refusal(of: permitPod("other", key: "crash", length: 1))
     try await pod.delete()
     #expect(try await cluster.rawCounts("crash") == RawCounts(queue: 1, inFlight: 0))
@@ -72,7 +72,7 @@ import Testing
     let second = try await cluster.kubelet.create(
       permitPod("second", key: "wait", length: 1, policy: "wait"))
     try await second.log("waiting for a permit")
-    #expect(!second.isAppRunning && second.count(.gateOpen) == 0)
+    #expect(second.count(.appRunning) == 0)
     try await first.delete()
     try await second.wait(for: .appRunning)
     let stopped = try await first.wait(for: .appStopped).at

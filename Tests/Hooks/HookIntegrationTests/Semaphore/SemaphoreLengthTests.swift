@@ -95,8 +95,7 @@ import Testing
     _ = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     _ = try await cluster.kubelet.admit(permitPod("rival", key: "released", length: 1))
     robbed.signalSidecars(.resume)
-    try await robbed.wait(for: .sidecarExited(.exited(42)))
-    try await robbed.wait(for: .appStopped)
+    try await robbed.waitUntilFenced()
   }
 
   @Test func statusShowsCountsAndHolders() async throws {

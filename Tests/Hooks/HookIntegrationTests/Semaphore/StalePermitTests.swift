@@ -51,12 +51,10 @@ struct StalePermitTests {
 
     let resumed = ContinuousClock.now
     pod.signalSidecars(.resume)
-    let notifiedAt = try await pod.wait(for: .sidecarExited(.exited(42))).at
-    try await pod.wait(for: .appStopped)
-    try await pod.wait(for: .sidecarStarted, count: 2)
+    let notifiedAt = try await pod.waitUntilFenced().at
     try await pod.log("waiting for a permit")
     let lock = try await pod.lock()
-    #expect(!lock.held && pod.count(.gateOpen) == 1 && usurper.isAppRunning)
+    #expect(!lock.held && pod.count(.appRunning) == 1 && usurper.isAppRunning)
     #expect(try await Array(cluster.permits("frozen").keys) == its)
 
     // The overlap lies between the new Pod's request and the old sidecar's notification.
@@ -74,7 +72,6 @@ struct StalePermitTests {
     }
 
     try await usurper.delete()
-    try await pod.wait(for: .gateOpen, count: 2)
     try await pod.wait(for: .appRunning, count: 2)
     #expect(try await pod.heldLock().held)
     #expect(try await cluster.rawCounts("frozen") == RawCounts(queue: 0, inFlight: 1))

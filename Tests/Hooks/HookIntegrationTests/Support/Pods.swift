@@ -8,9 +8,17 @@ func annotation(_ short: String, variant: String? = nil) -> String {
   "\(variant.map { "\($0)." } ?? "")exactly-one-pod-hook.kaidotio.github.io/\(short)"
 }
 
-/// The expiration, in seconds, of a lock whose lease a test waits out. Its sidecar gives up 8 s after
+/// The expiration, in seconds, of a lock whose lease a test waits out. Its sidecar gives up 9 s after
 /// taking the lock, unless it has renewed the lease.
 let shortExpiration = 12
+
+/// A container that runs a shell script.
+func container(_ name: String, _ script: String) -> JSONValue {
+  ["name": .string(name), "image": "example.test/app:1", "command": ["sh", "-c", .string(script)]]
+}
+
+/// A container that prints `ready` once it ignores SIGTERM.
+let containerIgnoringSIGTERM = container("app", "trap '' TERM; echo ready; sleep 1000")
 
 /// A bare Pod without hook annotations.
 func plainPod(_ name: String) -> JSONValue {
@@ -140,6 +148,20 @@ extension RunningPod {
       }
     }
     return runs
+  }
+
+  /// Waits until a sidecar of this Pod has logged `text`.
+  func log(_ text: String) async throws {
+    try await waitUntil("\(name) logs “\(text)”") {
+      self.sidecarOutput.contains { $0.contains(text) }
+    }
+  }
+
+  /// Waits until the sidecar has found that another Pod holds the lock.
+  func waitUntilQueued() async throws { try await log("waiting for the lock") }
+
+  func waitForApplication(toPrint line: String) async throws {
+    try await waitUntil("\(name) prints “\(line)”") { self.applicationOutput.contains(line) }
   }
 
   /// Waits until the sidecar reports that it holds the lock.

@@ -70,10 +70,8 @@ final class Contenders: Sendable {
       // two, the wait queue would never be empty and the webhook would grant nothing.
       try? await live("pod-\(number)-\(round)", waits: number == 0) { pod in
         try await Task.sleep(for: time)
-        // A frozen node cannot be reached, so do not delete its Pod before the fence can act.
-        let wasFrozen = self.isFrozen(pod)
+        // Do not delete a Pod with a frozen sidecar: its supervisor must stop the application.
         _ = try await self.state.first { $0.frozen.contains(pod.uid) ? nil : true }
-        if wasFrozen { try await Task.sleep(for: .seconds(1)) }
       }
       try? await Task.sleep(for: pause)
     }
@@ -102,6 +100,7 @@ final class Contenders: Sendable {
       let object = guardedPod(
         name, key: Self.key, expiration: Self.expiration, policy: waits ? "wait" : "deny")
       var (admitted, warnings) = try await cluster.kubelet.admit(object)
+      try admitted.appendSidecarArguments("--fence-margin-seconds", "\(Self.expiration / 3)")
       if waits { admitted.addToSidecars(jumpingClock) }
       let pod = try cluster.kubelet.start(admitted: admitted, warnings: warnings)
       state.update { $0.pods.append(pod) }
@@ -115,15 +114,13 @@ final class Contenders: Sendable {
     }
   }
 
-  /// Freezes a Pod's sidecar while its application keeps running.
+  /// Freezes a Pod's sidecar, but not its supervisor or application.
   func freeze(_ pod: RunningPod, for time: Duration) async {
     let isNew = state.update { $0.frozen.insert(pod.uid).inserted }
     guard isNew else { return }
-    let from = now
     pod.signalSidecars(.stop)
     try? await Task.sleep(for: time)
     pod.signalSidecars(.resume)
-    register.record { $0.freezes.append(.init(pod.uid, from: from, until: now)) }
     state.update { _ = $0.frozen.remove(pod.uid) }
   }
 

@@ -29,11 +29,6 @@ private struct LockFaultRun: Sendable {
 
   private var members: Int { store == .fiveRedis ? 5 : 3 }
 
-  /// The sidecar fences when a third of the lease is left, and the kubelet kills the application
-  /// two seconds later. Only a soak run enforces those two seconds.
-  private static let bound = FreezeBound(
-    margin: .seconds(Contenders.expiration) / 3, stopping: .seconds(Soak.size(120, soaking: 2)))
-
   func run() async throws {
     print("FAULT_SEED=\(faultSeed)")
     try await ConnectionRelay.with(members) { relays in
@@ -54,7 +49,7 @@ private struct LockFaultRun: Sendable {
         try await runUnderFaults(contenders, relays)
         await #expect(throws: Never.self) { try await expectSuccessor(contenders) }
         let history = contenders.history
-        #expect(history.violations(Self.bound).isEmpty, "FAULT_SEED=\(faultSeed)")
+        #expect(history.violations.isEmpty, "FAULT_SEED=\(faultSeed)")
         #expect(contenders.violations.isEmpty, "FAULT_SEED=\(faultSeed)")
       }
     }

@@ -8,14 +8,52 @@ import Testing
 @Suite(.serialized) struct PartitionTests {
   @Test(arguments: [false, true])
   func partitionedHolderStopsBeforeTheNextStarts(onEtcd: Bool) async throws {
-    try await ConnectionRelay.with(onEtcd ? 1 : 3) { relays in
+    try await Partition(servers: onEtcd ? 1 : 3, isEtcd: onEtcd).expectHandover()
+  }
+}
+
+/// The partition happens in a phase in which the kubelet would not stop the application.
+@Suite(.serialized) struct PodPhasePartitionTests {
+  @Test func terminatingHolderIsKilledBeforeTheNextStarts() async throws {
+    var partition = Partition()
+    partition.holder["spec"]?["containers"] = [containerIgnoringSIGTERM]
+    let holder = try await partition.expectHandover { holder in
+      try await holder.waitForApplication(toPrint: "ready")
+      holder.terminate(gracePeriod: .seconds(3600))
+    }
+    #expect(holder.exits.count == 1)
+  }
+
+  @Test func initContainerStopsBeforeTheNextStarts() async throws {
+    var partition = Partition()
+    partition.holder["spec"]?["initContainers"] = [container("migration", "sleep 1000")]
+    let holder = try await partition.expectHandover()
+    #expect(holder.exits.first?.container == "migration" && holder.count(.initialized) == 0)
+  }
+}
+
+/// Cuts a lock's holder off from the store while another Pod waits for the lock.
+private struct Partition {
+  var servers = 1
+  var isEtcd = false
+  var holder = guardedPod("cut-off", key: "partition", expiration: 24)
+
+  /// Expects that the holder is fenced before the other Pod's application starts.
+  ///
+  /// - Parameter prepare: Runs after the holder has started and before it is cut off.
+  /// - Returns: The holder.
+  @discardableResult
+  func expectHandover(
+    after prepare: (RunningPod) async throws -> Void = { _ in }
+  ) async throws -> RunningPod {
+    try await ConnectionRelay.with(servers) { relays in
       try await withCluster {
-        $0.redisCount = onEtcd ? 0 : relays.count
-        $0.etcdCount = onEtcd ? relays.count : 0
+        $0.redisCount = isEtcd ? 0 : servers
+        $0.etcdCount = isEtcd ? servers : 0
       } _: { cluster in
-        var (admitted, _) = try await cluster.kubelet.admit(
-          guardedPod("cut-off", key: "partition", expiration: 24))
-        // The largest margin for this lease: the order below survives a stall of 8 s.
+        var (admitted, _) = try await cluster.kubelet.admit(holder)
+        // The largest margin for this lease. The order below survives a stall of 8 s, or of a third
+        // of that if the application ignores SIGTERM.
         try admitted.appendSidecarArguments("--fence-margin-seconds", "8")
         let ports = cluster.redis.map(\.port) + cluster.etcd.map(\.port)
         let holder = try cluster.kubelet.start(
@@ -23,12 +61,14 @@ import Testing
         try await holder.wait(for: .appRunning)
         let next = try await cluster.kubelet.create(
           guardedPod("next", key: "partition", policy: "wait"))
+        try await prepare(holder)
 
         for relay in relays { relay.set(.cut) }
-        let stopped = try await holder.wait(for: .appStopped)
+        let stopped = try await holder.waitUntilFenced()
         let started = try await next.wait(for: .appRunning)
         #expect(stopped.at < started.at)
-        #expect(holder.count(.appRunning) == 1)
+        #expect(holder.count(.appRunning) == 1 && !holder.isAppRunning)
+        return holder
       }
     }
   }
@@ -37,14 +77,14 @@ import Testing
   private func reroute(
     _ pod: JSONValue, from ports: [Int], through relays: [ConnectionRelay]
   ) throws -> JSONValue {
-    var sidecar = try #require(pod["spec"]?["initContainers"]?.array?.first)
-    var arguments = try #require(sidecar["args"]?.array).compactMap(\.string)
+    var containers = try #require(pod["spec"]?["initContainers"]?.array)
+    var arguments = try #require(containers.first?["args"]?.array).compactMap(\.string)
     for (port, relay) in zip(ports, relays) where relay.forward(to: port) {
       arguments = arguments.map { $0.replacing(":\(port)", with: ":\(relay.port)") }
     }
-    sidecar["args"] = .array(arguments.map(JSONValue.string))
+    containers[0]["args"] = .array(arguments.map(JSONValue.string))
     var pod = pod
-    pod["spec"]?["initContainers"] = [sidecar]
+    pod["spec"]?["initContainers"] = .array(containers)
     return pod
   }
 }

@@ -37,15 +37,6 @@ extension JSONValue {
 }
 
 extension RunningPod {
-  /// Waits until a sidecar of this Pod has logged `text`.
-  func log(_ text: String) async throws {
-    try await eventually("\(name) logs “\(text)”") {
-      self.sidecarOutput.contains { $0.contains(text) } ? true : nil
-    }
-  }
-}
-
-extension RunningPod {
   /// The value of a metric of this Pod's only sidecar.
   func metric(_ name: String) async throws -> Double {
     let port = try #require(probePorts.values.first)
