@@ -26,15 +26,23 @@ class Pods(Case):
         sidecar = first["spec"]["initContainers"][0]
         self.assertEqual(sidecar["args"][:2], ["sidecar", f"{self.namespace_a}/{key}"])
         self.assertEqual(sidecar["restartPolicy"], "Always")
-        # The webhook has asked the API server for its version.
-        self.assertEqual(sidecar["args"][sidecar["args"].index("--fence") + 1],
-                         "restart-all" if self.cluster.minor >= 36 else "liveness")
+        self.assertEqual(sidecar["args"][sidecar["args"].index("--fence") + 1], "supervisor")
+        command = first["spec"]["containers"][0]["command"]
+        self.assertRegex(" ".join(command), r"^\S+/pod-supervisor run .* -- /app$")
 
         text = self.refusal(pod(self.unique("second"), hook_annotations(LOCK, key)))
         self.assertIn("Forbidden: ", text)
         self.assertIn(DENIED.format(LOCK) + "lock already taken", text)
         # The same key in another namespace is another lock.
         self.create(pod(self.unique("other"), hook_annotations(LOCK, key)), namespace=self.namespace_b)
+
+    def test_a_pod_whose_command_is_unknown_is_refused_and_takes_no_lock(self):
+        """The local API server is older than 1.36, so there is no fallback."""
+        annotations = hook_annotations(LOCK, self.unique("key"))
+        text = self.refusal(pod(self.unique("unknown"), annotations, containers=[
+            {"name": "app", "image": "127.0.0.1:1/app:1"}]))
+        self.assertIn(DENIED.format(LOCK) + "the command of container app is unknown", text)
+        self.create(pod(self.unique("known"), annotations))
 
     def test_a_bad_annotation_is_named(self):
         text = self.refusal(pod(self.unique("bad"), hook_annotations(LOCK, "")))
@@ -58,9 +66,9 @@ class Pods(Case):
             sidecar = Sidecar(second, second["spec"]["initContainers"][0])
             self.addCleanup(sidecar.stop)
             sidecar.wait_until(lambda: "waiting for" in sidecar.output, "the second waits")
-            self.assertFalse(sidecar.is_open())
+            self.assertFalse(sidecar.is_holder())
             running.end()
-            sidecar.wait_until(sidecar.is_open, "the gate of the second opens")
+            sidecar.wait_until(sidecar.is_holder, "the second takes over")
 
     def test_a_short_expiration_is_warned_about(self):
         found = self.cluster.kubectl("create", "-f", "-", "--dry-run=server", namespace=self.namespace_a, content=pod(
@@ -111,6 +119,7 @@ class Pods(Case):
         annotations = hook_annotations(LOCK, key) | hook_annotations(SEMAPHORE, key, length="1")
         found = self.create(pod(self.unique("both"), annotations))
         self.assertEqual(sorted(names(found)), ["at-least-semaphore-pod-sidecar", "exactly-one-pod-sidecar"])
+        self.assertEqual(found["spec"]["containers"][0]["command"].count("run"), 2)
         running = self.run_pod(found)
         self.refusal(pod(self.unique("next"), hook_annotations(LOCK, key)))
         self.refusal(pod(self.unique("next"), hook_annotations(SEMAPHORE, key, length="1")))

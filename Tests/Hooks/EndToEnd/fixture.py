@@ -101,7 +101,7 @@ class Case(unittest.TestCase):
         return str(caught.exception)
 
     def run_pod(self, found):
-        """Runs a Pod's sidecars and waits for their startup probes."""
+        """Runs a Pod's sidecars and waits until they hold their locks and permits."""
         running = RunningPod(self.cluster, found)
         self.addCleanup(running.stop)
         return running

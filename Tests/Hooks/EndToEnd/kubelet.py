@@ -1,11 +1,7 @@
-"""A minimal kubelet: runs a stored Pod's sidecars, calls their startup probes and updates its
-status.
-"""
+"""A minimal kubelet: runs a stored Pod's sidecars, but no applications, and updates its status."""
 
-import contextlib
-import re
+import json
 import tempfile
-import urllib.error
 import urllib.request
 
 from local_process import Process
@@ -22,30 +18,23 @@ FIELDS = {
 class Sidecar(Process):
     def __init__(self, pod, container):
         self.port = free_port()
-        probe = container["startupProbe"]["httpGet"]
-        # All Pods share the network of this machine.
-        arguments = [re.sub(rf":{probe['port']}$", f":{self.port}", word) for word in container["args"]]
-        if arguments == container["args"]:
-            arguments += ["--probe-address", f"127.0.0.1:{self.port}"]
-        self.gate = f"http://127.0.0.1:{self.port}{probe['path']}"
         environment = {
             entry["name"]: entry["value"] if "value" in entry
             else FIELDS[entry["valueFrom"]["fieldRef"]["fieldPath"]](pod) for entry in container["env"]}
-        # In place of the Pod's own /dev/shm.
+        # In place of the Pod's volume. All Pods share the network of this machine. The last option wins.
         self.shared = tempfile.TemporaryDirectory(prefix="end-to-end-")
-        environment["SHARED_DIRECTORY"] = self.shared.name
-        super().__init__(PROGRAMS / f"{container['name'].removesuffix('-sidecar')}-hook", *arguments,
+        super().__init__(PROGRAMS / f"{container['name'].removesuffix('-sidecar')}-hook", *container["args"],
+                         "--probe-address", f"127.0.0.1:{self.port}", "--shared-directory", self.shared.name,
                          environment=environment)
 
     def stop(self):
         super().stop()
         self.shared.cleanup()
 
-    def is_open(self):
-        """Returns whether the startup probe succeeds."""
-        with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(self.gate, timeout=TIMEOUT) as response:
-            return response.status == 200
-        return False
+    def is_holder(self):
+        """Returns whether the sidecar holds its lock or permit."""
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/lock", timeout=TIMEOUT) as response:
+            return json.load(response)["held"]
 
 
 class RunningPod:
@@ -57,8 +46,7 @@ class RunningPod:
             if container["name"].endswith("-sidecar"):
                 sidecar = Sidecar(pod, container)
                 self.sidecars.append(sidecar)
-                # The next sidecar starts when this one's startup probe succeeds.
-                sidecar.wait_until(sidecar.is_open, f"{self.name}: the gate of {container['name']} opens")
+                sidecar.wait_until(sidecar.is_holder, f"{self.name}: {container['name']} holds its lock or permit")
         self.report("Running", True)
 
     def report(self, phase, ready, **more):

@@ -19,7 +19,7 @@ def template(annotations, **spec):
     """
     return {"metadata": {"annotations": annotations}, "spec": {
         "nodeName": f"played-by-tests-{secrets.token_hex(3)}", "terminationGracePeriodSeconds": 60,
-        "containers": [{"name": "app", "image": "example.test/app:1"}], **spec}}
+        "containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}], **spec}}
 
 
 def pod(name, annotations, **spec):

@@ -1,3 +1,4 @@
+import Glibc
 import JSON
 import LocalKubelet
 import LocalServers
@@ -25,6 +26,18 @@ import Testing
       _ = try await pod.heldLock()
     }
     try await expectUndisturbed(pod, key: "crashes")
+  }
+
+  @Test func deadNodeLeavesNoProcessBehind() async throws {
+    var object = guardedPod("dead", key: "dead")
+    object["spec"]?["containers"] = [container("app", "sleep 1000 & echo $!; wait")]
+    let pod = try await cluster().kubelet.create(object)
+    let child = try await eventually("the child starts") {
+      pod.applicationOutput.compactMap { Int32($0) }.first
+    }
+    try await pod.killNode()
+    // A zombie has no executable.
+    #expect(access("/proc/\(child)/exe", F_OK) != 0)
   }
 
   /// The kubelet does this for `kubectl set image` on the sidecar.

@@ -16,6 +16,7 @@ import probes
 from admission import admitted
 from manifest_checks import documents
 from pods import Pod, ManifestError, program
+from testbed import TIMEOUT
 
 # Warnings about settings that the manifests choose deliberately.
 EXPECTED = {
@@ -75,6 +76,16 @@ def check_log(container):
                 raise container.error(f"says {line}")
 
 
+def check_supervisors(pod):
+    """Runs each application's supervisor, with another command, from the sidecar's mount of the volume."""
+    for container in pod.spec["containers"]:
+        command = container["command"]
+        if not command[0].endswith("/pod-supervisor"):
+            raise ManifestError(f"{container['name']} has no supervisor")
+        if not pod.containers[0].execute({"command": [*command[:command.index("--") + 1], "true"]}, TIMEOUT):
+            raise ManifestError(f"the supervisor of {container['name']} does not start its command")
+
+
 def run(item, dependencies, stack):
     pod = Pod(documents.pod_template(item), dependencies, stack)
     check(pod)
@@ -85,9 +96,7 @@ def run(item, dependencies, stack):
         if not injected.containers:
             raise ManifestError("the webhook adds no sidecar")
         check(injected)
-        # With the `liveness` fence, the sidecar serves the application containers' probes.
-        for container in injected.spec["containers"]:
-            probes.check(container, injected.containers[0])
+        check_supervisors(injected)
         injected.end()
     pod.end()
 

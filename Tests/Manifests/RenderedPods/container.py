@@ -1,8 +1,8 @@
 """Runs a program in a new container: container.py PROGRAM VOLUMES ARGUMENT...
 
 The root file system is a read-only view of this machine's, with the program at its path in our
-images. VOLUMES is a JSON list of [source, path, writable]. The program runs as the unprivileged
-user 65532, which maps to the caller. The caller need not be root.
+images. VOLUMES is a JSON list of [source, path, writable]; a source is a directory or a file. The
+program runs as the unprivileged user 65532, which maps to the caller. The caller need not be root.
 """
 
 import ctypes
@@ -65,6 +65,9 @@ def enter(program, volumes):
     mount("/", root / MACHINE, BIND | RECURSIVE)
     mount(executable, root / program.name, BIND)
     for source, path, writable in volumes:
+        if os.path.isfile(source):
+            (root / path).rmdir()
+            (root / path).touch()
         if not writable:
             mount(source, root / path, BIND)
     attributes = (ctypes.c_uint64 * 4)(READ_ONLY, 0, 0, 0)

@@ -45,13 +45,18 @@ class Pod:
             if program(container):
                 self.containers.append(Container(container, self))
                 stack.callback(self.containers[-1].process.stop)
+                self.containers[-1].run_hook("postStart", TIMEOUT)
                 # Wait until it is ready, so that later containers log no connection errors.
                 probes.check(container, self.containers[-1])
 
     def volume(self, volume):
         folder = self.folder / volume["name"]
         folder.mkdir()
-        if "emptyDir" not in volume:
+        if "downwardAPI" in volume:
+            for item in volume["downwardAPI"]["items"]:
+                annotation = re.fullmatch(r"metadata\.annotations\['(.+)'\]", item["fieldRef"]["fieldPath"])[1]
+                (folder / item["path"]).write_text(self.metadata["annotations"][annotation])
+        elif "emptyDir" not in volume:
             source = volume.get("projected") or volume.get("secret") or volume["configMap"]
             for path, text in self.files(source.get("sources") or [volume]):
                 (folder / path).write_text(text)
@@ -117,8 +122,12 @@ class Container:
         for entry in spec.get("env") or []:
             if (value := pod.value(entry)) is not None:
                 self.environment[entry["name"]] = self.expand(value)
-        self.volumes = [[str(pod.volumes[mount["name"]]), mount["mountPath"], not mount.get("readOnly", False)]
-                        for mount in spec.get("volumeMounts") or []]
+        self.volumes = [
+            [str(pod.volumes[mount["name"]] / mount.get("subPath", "")), mount["mountPath"], not mount.get("readOnly")]
+            for mount in spec.get("volumeMounts") or []]
+        if program(spec).endswith("-hook"):
+            # The second program in a hook's image.
+            self.volumes.append([str(PROGRAMS / "pod-supervisor"), "/pod-supervisor", False])
         self.process = self.run(
             spec.get("command") or ["/entrypoint"], [self.expand(word) for word in spec.get("args") or []])
 
@@ -137,6 +146,12 @@ class Container:
             return False
         finally:
             process.stop()
+
+    def run_hook(self, name, limit):
+        """Runs a lifecycle hook if it is a command."""
+        hook = (self.spec.get("lifecycle") or {}).get(name) or {}
+        if "exec" in hook and not self.execute(hook["exec"], limit):
+            raise self.error(f"its {name} hook fails")
 
     def expand(self, text):
         """Expands $(NAME) and $$ as the kubelet does."""
@@ -166,8 +181,7 @@ class Container:
         hook = (self.spec.get("lifecycle") or {}).get("preStop") or {}
         # The kubelet performs a preStop sleep itself, which uses up part of the grace period.
         deadline -= (hook.get("sleep") or {}).get("seconds", 0)
-        if "exec" in hook and not self.execute(hook["exec"], deadline - time.monotonic()):
-            raise self.error("its preStop hook fails")
+        self.run_hook("preStop", deadline - time.monotonic())
         self.process.process.terminate()
         try:
             status = self.process.process.wait(max(0, deadline - time.monotonic()))

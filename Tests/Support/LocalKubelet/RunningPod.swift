@@ -185,6 +185,9 @@ package final class RunningPod: Sendable {
   }
 
   /// Simulates a node failure: kills all of the Pod's processes with SIGKILL.
+  ///
+  /// A supervised application has its own session, and is killed by its supervisor's watchdog. A
+  /// container's exit is recorded only once all its processes have closed their output.
   package func killNode() async throws {
     // First, so that no sidecar can react to SIGTERM or to the end of its application.
     signalSidecars(.stop)

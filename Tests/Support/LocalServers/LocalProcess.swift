@@ -95,7 +95,7 @@ package final class LocalProcess: Sendable {
     _ = try await waitForExit()
   }
 
-  /// Sends SIGKILL to the process and to all others in its session, as to a container.
+  /// Sends SIGKILL to the process and to all others in its session.
   package func killSession() {
     if let processIdentifier { Self.killSession(processIdentifier) }
   }

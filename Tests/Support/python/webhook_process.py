@@ -100,7 +100,7 @@ class Hook:
                     "metadata": {
                         "name": pod, "namespace": "team-a",
                         "annotations": {f"{domain}/{name}": text for name, text in asked.items()}},
-                    "spec": {"containers": [{"name": "app", "image": "example.test/app:1"}]}}}}
+                    "spec": {"containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}]}}}}
         trust = ssl.create_default_context()
         trust.check_hostname = False
         trust.verify_mode = ssl.CERT_NONE
