@@ -46,7 +46,7 @@ struct Sidecar: AsyncParsableCommand {
         key: ("UNLOCK_KEY", unlockKey), token: ("UNLOCK_VALUE", unlockValue),
         defaultPort: ExactlyOnePodHook.probePort, environment: ProcessEnvironment.current,
         now: WallClock.now.seconds)
-      let timing = lease.resolve(&reader)
+      let timing = lease.resolve(&reader, gracePeriod: configuration.gracePeriod)
       let storeConfiguration = store.resolve(&reader)
       _ = hook.resolve(&reader)
       let level = logging.resolve(&reader)

@@ -10,6 +10,9 @@ package struct LeaseOptions: ParsableArguments {
   @Option(help: "Give up this long before expiry (default: 3, at most a third of the expiration).")
   package var fenceMarginSeconds: String?
 
+  @Flag(help: "Let the lock outlast its expiration by the termination grace period.")
+  package var coverGracePeriod = false
+
   @OptionGroup package var release: ReleaseOptions
 
   package init() {}
@@ -18,7 +21,8 @@ package struct LeaseOptions: ParsableArguments {
   /// lease.
   private static let marginDivisor = 3
 
-  package func resolve(_ reader: inout OptionReader) -> LeaseTiming {
+  /// - Parameter gracePeriod: The Pod's termination grace period.
+  package func resolve(_ reader: inout OptionReader, gracePeriod: Duration) -> LeaseTiming {
     let expiration = reader.integer(
       "expiration-seconds", flag: expirationSeconds, default: 60,
       in: LockClaimProvider.expirationRange)
@@ -28,7 +32,8 @@ package struct LeaseOptions: ParsableArguments {
     return LeaseTiming(
       expiration: .seconds(expiration),
       fenceMargin: .seconds(min(margin, expiration / Self.marginDivisor)),
-      releaseDelay: release.resolve(&reader))
+      releaseDelay: release.resolve(&reader),
+      coveredGracePeriod: coverGracePeriod ? gracePeriod : .zero)
   }
 }
 

@@ -6,7 +6,10 @@ package import ServiceKit
 /// application is stopped if that is lost.
 package struct SidecarOptions: ParsableArguments {
   @Option(
-    help: "How to stop the Pod after a loss: restart-all, liveness or none (default: restart-all).",
+    help: """
+      How to stop the Pod after a loss: supervisor, restart-all, liveness or none (default: \
+      restart-all).
+      """,
     completion: .choices(of: Fence.self))
   package var fence: String?
 
@@ -17,7 +20,10 @@ package struct SidecarOptions: ParsableArguments {
   package var probeAddress: String?
 
   @Option(
-    help: "A Pod directory for state that survives sidecar restarts (default: /dev/shm).",
+    help: """
+      A Pod directory for state that survives sidecar restarts, and that the supervisors read \
+      (default: /dev/shm).
+      """,
     completion: .directory)
   package var sharedDirectory: String?
 
@@ -67,6 +73,11 @@ package struct SidecarOptions: ParsableArguments {
         since: now))
     configuration.sharedDirectory = reader.string(
       "shared-directory", flag: sharedDirectory, default: configuration.sharedDirectory)
+    if configuration.isSupervised, ungated {
+      reader.reject(
+        "fence", value: Fence.supervisor.rawValue,
+        allowed: "restart-all, liveness or none with --ungated")
+    }
     let address = reader.address(
       "probe-address", flag: probeAddress, default: .tcp(host: "", port: defaultPort))
     return (configuration, address)

@@ -1,5 +1,6 @@
 package import Coordination
 import CoreMetrics
+import LeaseFile
 package import Logging
 import Metrics
 package import ServiceKit
@@ -8,9 +9,10 @@ package import ServiceKit
 /// webhook acquired at admission), renews it and releases it on shutdown.
 ///
 /// It fails closed: a lock that cannot be renewed in time counts as lost, and the ``Fence`` stops
-/// the application. The *gate* is the startup probe that holds back the application. A *start
-/// record* in the store and a *marker* file in the Pod tell a restarted sidecar that the gate was
-/// opened.
+/// the application. With the `supervisor` fence, it publishes each renewal to the supervisors, which
+/// start and stop the application on their own. With the other fences, the *gate* is the startup
+/// probe that holds back the application, and a *start record* in the store and a *marker* file in
+/// the Pod tell a restarted sidecar that the gate was opened.
 ///
 /// ```
 ///           held by another          acquired          renewal refused or too late
@@ -39,6 +41,8 @@ package final class LockSidecar: PodSidecar {
   private var key: NamespacedKey { configuration.key }
   private var podUID: String { configuration.podUID }
   private var marker: (any StartMarker)? { runtime.effects.marker }
+  private var supervisors: (any SupervisorLink)? { runtime.effects.supervisors }
+  private var usesStartRecord: Bool { configuration.usesNativeSidecar && supervisors == nil }
   private var time: any MonotonicTime { runtime.time }
   private var logger: Logger { runtime.logger }
 
@@ -61,8 +65,9 @@ package final class LockSidecar: PodSidecar {
   }
 
   package func run() async throws {
-    try await runtime.runUntilShutdown { try await self.hold() }
-    guard await runtime.release({ try await release(deadline: $0) }) else { return }
+    guard try await runtime.runUntilShutdown({ try await self.hold() }),
+      await runtime.release({ try await release(deadline: $0) })
+    else { return }
     // Keep the marker. If only this container was stopped, for example for an image update, the
     // application is still running without the lock, and the next sidecar must stop it.
     if marker?.read() != nil { marker?.write(giveUpAt: time.now) }
@@ -113,12 +118,14 @@ package final class LockSidecar: PodSidecar {
   /// - Returns: `false` if the lock was lost first.
   private func openGate(_ lease: LockLease) async throws -> Bool {
     let giveUpAt = timing.giveUpTime(lease)
-    let isRecorded = try await runtime.retrier.retry(
-      "application start could not be recorded", until: giveUpAt
-    ) { try await store.writeStartRecord(key, token: lease.token, podUID: podUID, deadline: $0) }
-    guard isRecorded == true, time.now < giveUpAt else {
-      status.clear()
-      return false
+    if usesStartRecord {
+      let isRecorded = try await runtime.retrier.retry(
+        "application start could not be recorded", until: giveUpAt
+      ) { try await store.writeStartRecord(key, token: lease.token, podUID: podUID, deadline: $0) }
+      guard isRecorded == true, time.now < giveUpAt else {
+        status.clear()
+        return false
+      }
     }
     runtime.openGate(giveUpAt: giveUpAt)
     return true
@@ -134,9 +141,10 @@ package final class LockSidecar: PodSidecar {
       if now >= giveUpAt { return .expiring }
       do throws(StoreError) {
         let heldLease = LockLease.Reference(
-          token: lease.token, fencingToken: lease.fencingToken, hasStartRecord: status.isGateOpen)
+          token: lease.token, fencingToken: lease.fencingToken,
+          hasStartRecord: usesStartRecord)
         let result = try await store.extend(
-          key, heldLease, as: holder, ttl: timing.expiration,
+          key, heldLease, as: holder, ttl: timing.ttl,
           deadline: min(giveUpAt, now + StoreRetrier.attemptTimeout))
         guard case .extended(let renewed) = result else { return .taken }
         metrics.renewed.increment()
@@ -160,8 +168,9 @@ package final class LockSidecar: PodSidecar {
     return lease
   }
 
-  /// Makes a new or renewed lease visible to the probes and to a restarted sidecar.
+  /// Makes a new or renewed lease visible to the supervisors, the probes and a restarted sidecar.
   private func publish(_ lease: LockLease) {
+    supervisors?.publish(timing.localLease(lease))
     let giveUpAt = timing.giveUpTime(lease)
     status.hold(
       lease.token,
@@ -174,6 +183,8 @@ package final class LockSidecar: PodSidecar {
     runtime.recordNotHeld()
     metrics.losses[reason]?.increment()
     marker?.erase()
+    // An expiring lease stays, so that the application can use the margin to stop.
+    if reason == .taken { supervisors?.revoke() }
     logger.error("lock lost", metadata: ["reason": "\(reason.rawValue)"])
     runtime.effects.setTerminationMessage("lock \(key) lost: \(reason.message)")
     if configuration.exitRestartsPod { try runtime.fence() }
@@ -189,7 +200,8 @@ package final class LockSidecar: PodSidecar {
   /// - Returns: The resumed lease, or `nil` if there is none to resume.
   private func recover(_ token: inout Token, _ holder: inout Holder) async throws -> LockLease? {
     // No other Pod can acquire the previous sidecar's lock before this instant.
-    let giveUpAt = configuration.usesNativeSidecar ? marker?.read() : nil
+    let giveUpAt =
+      configuration.usesNativeSidecar ? supervisors?.lease?.deadlines?.stop ?? marker?.read() : nil
     let snapshot = try await runtime.retrier.retry("lock could not be read", until: giveUpAt) {
       try await store.inspect(key, podUID: podUID, deadline: $0)
     }
@@ -207,15 +219,17 @@ package final class LockSidecar: PodSidecar {
       runtime.restarts.increment()
       let result = try await runtime.retrier.retry("lock could not be resumed", until: giveUpAt) {
         try await store.extend(
-          key, .init(token: token, hasStartRecord: true), as: holder, ttl: timing.expiration,
-          deadline: $0
-        )
+          key, .init(token: token, hasStartRecord: usesStartRecord), as: holder,
+          ttl: timing.ttl, deadline: $0)
       }
       if case .extended(let lease) = result { return didAcquire(lease, "lock resumed") }
+      if case .notHeld = result { supervisors?.revoke() }
     }
     // The application ran without the lock, so it must stop before the lock is acquired again.
     // Errors are ignored: a leftover record only causes one more restart.
-    try? await store.deleteStartRecord(key, podUID: podUID, deadline: time.now + .seconds(1))
+    if usesStartRecord {
+      try? await store.deleteStartRecord(key, podUID: podUID, deadline: time.now + .seconds(1))
+    }
     try handleLoss(.absent)
     return nil
   }
@@ -233,7 +247,7 @@ package final class LockSidecar: PodSidecar {
   private func takeOver(_ token: Token, _ holder: Holder) async throws -> LockExtension {
     try await runtime.retrier.retry("claim could not be taken over") {
       try await store.extend(
-        key, .init(token: token), as: holder, ttl: timing.expiration, deadline: $0)
+        key, .init(token: token), as: holder, ttl: timing.ttl, deadline: $0)
     }
   }
 
@@ -242,7 +256,7 @@ package final class LockSidecar: PodSidecar {
   ) async throws -> SidecarRuntime.PollResult<LockLease> {
     holder.since = wallClock()
     let result = try await runtime.retrier.retry("lock could not be requested") {
-      try await store.acquire(key, as: holder, ttl: timing.expiration, waiter: waiter, deadline: $0)
+      try await store.acquire(key, as: holder, ttl: timing.ttl, waiter: waiter, deadline: $0)
     }
     switch result {
     case .granted(let lease): return .acquired(didAcquire(lease, "lock acquired"))

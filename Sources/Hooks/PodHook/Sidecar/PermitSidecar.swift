@@ -1,12 +1,14 @@
 package import Coordination
 import CoreMetrics
+import LeaseFile
 package import Logging
 package import ServiceKit
 
 /// Holds one Pod's semaphore permit in the store (Redis or etcd): takes over the *claim* (the
 /// permit that the webhook acquired at admission), sends heartbeats and releases it on shutdown.
-/// The *gate* is the startup probe that holds back the application, and a *marker* file tells a
-/// restarted sidecar that it was opened.
+/// With the `supervisor` fence, it publishes a lease without deadlines to the supervisors. With the
+/// other fences, the *gate* is the startup probe that holds back the application, and a *marker*
+/// file tells a restarted sidecar that it was opened.
 ///
 /// Unlike ``LockSidecar``, it fails open. The application keeps running while the store is
 /// unavailable, and is stopped (*fenced*) only if its permit was reclaimed after missed heartbeats
@@ -23,6 +25,10 @@ package import ServiceKit
 package final class PermitSidecar: PodSidecar {
   /// How often to poll while no permit is free.
   private static let pollInterval = Duration.seconds(1)
+  /// The time from the stop signal until SIGKILL for a supervised application that lost its permit.
+  private static let stopTimeout = Duration.seconds(2)
+  /// Replacing a permit does not interrupt the application, so all permits share one term.
+  private static let localLease = LocalLease(term: 0)
 
   private let runtime: SidecarRuntime
   private let settings: PermitSettings
@@ -36,6 +42,7 @@ package final class PermitSidecar: PodSidecar {
   private var configuration: SidecarConfiguration { runtime.configuration }
   private var key: NamespacedKey { configuration.key }
   private var marker: (any StartMarker)? { runtime.effects.marker }
+  private var supervisors: (any SupervisorLink)? { runtime.effects.supervisors }
   private var time: any MonotonicTime { runtime.time }
   private var logger: Logger { runtime.logger }
 
@@ -58,7 +65,7 @@ package final class PermitSidecar: PodSidecar {
   }
 
   package func run() async throws {
-    try await runtime.runUntilShutdown { try await self.hold() }
+    guard try await runtime.runUntilShutdown({ try await self.hold() }) else { return }
     let token = status.lease(at: time.now) == nil ? nil : status.lastToken
     await runtime.release { try await release(token, deadline: $0) }
     // The kubelet stops a native sidecar after the application, so the next sidecar must wait for
@@ -84,7 +91,7 @@ package final class PermitSidecar: PodSidecar {
   private func hold() async throws {
     // An ordinary sidecar container starts together with the application.
     var isApplicationRunning = !configuration.usesNativeSidecar
-    if marker?.read() != nil {
+    if supervisors?.lease == Self.localLease || marker?.read() != nil {
       // An earlier sidecar let the application start. Assume that its permit is still held.
       isApplicationRunning = true
       runtime.restarts.increment()
@@ -102,6 +109,7 @@ package final class PermitSidecar: PodSidecar {
         }
       resumed = nil
       try Task.checkCancellation()
+      supervisors?.publish(Self.localLease)
       if configuration.usesNativeSidecar, !status.isGateOpen {
         runtime.openGate(giveUpAt: time.now)
       }
@@ -190,6 +198,9 @@ package final class PermitSidecar: PodSidecar {
       "permit lost, and none is free",
       metadata: ["inFlight": "\(counts.inFlight)", "length": "\(length(counts))"])
     runtime.effects.setTerminationMessage("permit of \(key) lost, and none is free")
+    var ending = Self.localLease
+    ending.deadlines = .init(stop: time.now, kill: time.now + Self.stopTimeout)
+    supervisors?.publish(ending)
     guard configuration.exitRestartsPod else { return }
     marker?.erase()
     try runtime.fence()
@@ -201,14 +212,16 @@ package final class PermitSidecar: PodSidecar {
   private func acquire(isApplicationRunning: Bool, _ holder: inout Holder) async throws -> Token {
     holder.since = wallClock()
     defer { holder.since = wallClock() }
-    if isApplicationRunning { return try await reacquire(holder) }
+    if isApplicationRunning, let token = try await reacquire(holder) { return token }
     return try await runtime.waitInQueue { [holder] in try await poll(&$0, holder) }
   }
 
   /// Replaces the lost permit of a running application, or triggers the fence if none is free.
   ///
   /// Bypasses the wait queue, because the application is still using the capacity.
-  private func reacquire(_ holder: Holder) async throws -> Token {
+  ///
+  /// - Returns: `nil` if the supervisors are stopping the application.
+  private func reacquire(_ holder: Holder) async throws -> Token? {
     var isLost = false
     var countedUntil = time.now
     while true {
@@ -221,6 +234,7 @@ package final class PermitSidecar: PodSidecar {
       let result = try await tryAcquire(counts, ahead: 0, holder, sentAt: sentAt)
       if let token = result.token { return token }
       if !isLost { try handleLoss(result.counts) }
+      if supervisors != nil { return nil }
       isLost = true
       try await time.sleep(for: Self.pollInterval.jittered)
     }
@@ -287,7 +301,8 @@ package final class PermitSidecar: PodSidecar {
     let podUID = configuration.podUID
     let isReleased = try await store.release(
       key, token: token ?? configuration.token, podUID: podUID, deadline: deadline)
-    let mayHoldAnother = token == nil && (marker?.read() != nil || !configuration.usesNativeSidecar)
+    // Only a missing marker proves that no earlier sidecar acquired a permit.
+    let mayHoldAnother = token == nil && (marker == nil || marker?.read() != nil)
     guard !isReleased, mayHoldAnother else { return isReleased }
     let permits = try await store.permits(key, deadline: deadline)
     guard let own = permits.first(where: isOwn) else { return false }

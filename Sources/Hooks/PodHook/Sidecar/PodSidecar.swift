@@ -5,7 +5,8 @@ package import ServiceLifecycle
 ///
 /// `run()` takes over the claim (the lock or permit that the webhook acquired at admission), renews
 /// it until graceful shutdown, and then releases it. After a loss with the `restart-all` ``Fence``,
-/// it throws `ExitWithCode(42)`, which makes the kubelet restart the Pod's containers.
+/// it throws `ExitWithCode(42)`, which makes the kubelet restart the Pod's containers. With
+/// any other fence, it waits for the lock or a permit again.
 package protocol PodSidecar: Service {
   /// The HTTP routes for the kubelet's probes, the application and Prometheus.
   func routes(

@@ -21,7 +21,9 @@ package struct SidecarCheckCommand: AsyncParsableCommand {
     let address = reader.address(
       "probe-address", flag: probeAddress, default: .tcp(host: "127.0.0.1", port: 0))
     try reader.finish()
-    let (status, body) = try await ProbeClient(address: address, path: path).fetch()
+    let timeout = .seconds(1) + (path.hasSuffix("?wait") ? SidecarRuntime.gateWait : .zero)
+    let (status, body) = try await ProbeClient(address: address, path: path, timeout: timeout)
+      .fetch()
     print("\(status) \(body)")
     if status != 200 { throw ExitWithCode(1) }
   }

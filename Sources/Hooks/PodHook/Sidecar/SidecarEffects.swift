@@ -6,7 +6,9 @@ package struct SidecarEffects: Sendable {
   var exit: @Sendable (Int32) -> Void = { _ in }
   /// Sets the message that `kubectl describe pod` shows if the container terminates.
   var setTerminationMessage: @Sendable (String) -> Void = { _ in }
-  /// `nil` unless the sidecar is a native sidecar.
+  /// `nil` unless the fence is `supervisor`.
+  var supervisors: (any SupervisorLink)?
+  /// `nil` unless the sidecar is a native sidecar and has no supervisors.
   var marker: (any StartMarker)?
 }
 

@@ -1,5 +1,6 @@
 package import Coordination
 import Glibc
+import LeaseFile
 package import Logging
 package import NIOCore
 package import ServiceKit
@@ -25,7 +26,11 @@ package struct SidecarProcess: Sendable {
     effects.didStart = ResidentCode.release
     effects.exit = { _exit($0) }
     effects.setTerminationMessage = { Self.writeTerminationMessage($0) }
-    if configuration.usesNativeSidecar {
+    if configuration.isSupervised {
+      effects.supervisors = SupervisorFiles(
+        directory: SupervisorDirectory(path: configuration.sharedDirectory), time: time,
+        logger: logger)
+    } else if configuration.usesNativeSidecar {
       effects.marker = SharedMemoryMarker(
         directory: configuration.sharedDirectory,
         name: "hippocampus-\(configuration.podUID)-\(configuration.token.publicID)", time: time)
@@ -44,7 +49,7 @@ package struct SidecarProcess: Sendable {
       } + [
         .init(CriticalService(service: probes, name: "probes", sidecar: sidecar), name: "probes"),
         .init(sidecar, name: "sidecar", whenFinished: .stop),
-      ], grace: configuration.gracePeriod + .seconds(2), logger: logger)
+      ], grace: configuration.shutdownLimit, logger: logger)
   }
 
   /// Runs until SIGTERM or until the process exits because the lock or permit was lost.

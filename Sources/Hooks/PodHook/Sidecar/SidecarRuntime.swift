@@ -10,8 +10,8 @@ import ServiceLifecycle
 /// The behavior that `LockSidecar` and `PermitSidecar` share: shutdown, probes, polling in the wait
 /// queue, release and fencing (stopping the application when its lock or permit is lost).
 ///
-/// The "gate" is the sidecar's startup probe. The kubelet starts the application only after it
-/// succeeds.
+/// The "gate" is the sidecar's startup probe. If the Pod has one, the kubelet starts the application
+/// only after it succeeds.
 struct SidecarRuntime: Sendable {
   /// The Redis or etcd operations on the wait queue of the sidecar's key.
   struct WaitQueue: Sendable {
@@ -25,6 +25,14 @@ struct SidecarRuntime: Sendable {
     case acquired(Value)
     case queued(retryAfter: Duration, isNearFront: Bool)
   }
+
+  /// How long `/startupz/<id>?wait` holds back its response while the gate is closed. The kubelet
+  /// then learns of an open gate at once instead of at its next probe.
+  static let gateWait = Duration.seconds(20)
+  /// How often to check whether the applications have stopped. This delay is part of a handover.
+  private static let applicationPollInterval = Duration.milliseconds(10)
+  /// How long supervisors have to notice a revoked lease and kill their applications.
+  private static let revocationTimeout = Duration.seconds(1)
 
   let configuration: SidecarConfiguration
   let time: any MonotonicTime
@@ -65,19 +73,52 @@ struct SidecarRuntime: Sendable {
   // MARK: - Holding
 
   /// Runs `body` until it throws, or until the shutdown delay has passed after graceful shutdown.
-  func runUntilShutdown(_ body: @escaping @Sendable () async throws -> Void) async throws {
+  ///
+  /// - Returns: Whether the lock or permit may be released.
+  func runUntilShutdown(_ body: @escaping @Sendable () async throws -> Void) async throws -> Bool {
     held.record(0)
+    defer { status.beginShutdown() }
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await body() }
         group.addTask {
           try await gracefulShutdown()
-          try await time.sleep(for: configuration.shutdownDelay)
+          let limit = time.now + configuration.shutdownDelay
+          if let supervisors = effects.supervisors {
+            try await waitForApplications(of: supervisors, until: limit)
+          } else {
+            try await time.sleep(until: limit)
+          }
         }
         defer { group.cancelAll() }
         try await group.next()
       }
     } catch is CancellationError {}
+    guard let supervisors = effects.supervisors else { return true }
+    if await revokeLease(of: supervisors) { return true }
+    logger.warning("\(resource) not released, because an application may still be running")
+    return false
+  }
+
+  /// Revokes the supervisors' lease, and returns whether no application runs or can start.
+  ///
+  /// A running application keeps its lease. In that case only the sidecar is being stopped, for
+  /// example for an image update, and the next sidecar resumes the renewals.
+  private func revokeLease(of supervisors: any SupervisorLink) async -> Bool {
+    guard !Task.isCancelled, !supervisors.hasRunningApplication, supervisors.revoke() else {
+      return false
+    }
+    // A container may have restarted between the check and the revocation.
+    try? await waitForApplications(of: supervisors, until: time.now + Self.revocationTimeout)
+    return !supervisors.hasRunningApplication
+  }
+
+  private func waitForApplications(
+    of supervisors: any SupervisorLink, until limit: Duration
+  ) async throws {
+    while supervisors.hasRunningApplication, time.now < limit {
+      try await time.sleep(for: Self.applicationPollInterval)
+    }
   }
 
   /// Updates the metrics and clears the termination message that was set while waiting.
@@ -196,7 +237,7 @@ struct SidecarRuntime: Sendable {
 
   // MARK: - Routes
 
-  /// The startup probe, the liveness probe, `/lock` and `/metrics`.
+  /// The startup probe, the readiness or liveness probe, `/lock` and `/metrics`.
   ///
   /// Probe paths contain the token's public ID, so that the sidecar never responds to a probe that
   /// was meant for another Pod at the same address.
@@ -205,7 +246,8 @@ struct SidecarRuntime: Sendable {
   ) -> MonitorRoutes {
     let id = configuration.token.publicID
     var routes = MonitorRoutes()
-    routes.add("/startupz/\(id)") { _ in
+    routes.add("/startupz/\(id)") { request in
+      if request.query == "wait" { await waitForGate() }
       guard status.lease(at: time.now) != nil else {
         return Self.unavailable(status.waitReason ?? waitingMessage)
       }
@@ -214,11 +256,20 @@ struct SidecarRuntime: Sendable {
     }
     routes.add("/held/\(id)") { _ in
       status.lease(at: time.now) != nil
-        ? .text("held") : Self.unavailable("the \(resource) is not held")
+        ? .text("held") : Self.unavailable(status.waitReason ?? "the \(resource) is not held")
     }
     routes.add("/lock") { _ in .json(statusJSON(wallClock: wallClock())) }
     routes.addMetrics(registry, readiness: nil)
     return routes
+  }
+
+  private func waitForGate() async {
+    await withTaskGroup(of: Void.self) { group in
+      group.addTask { try? await status.waitForGate() }
+      group.addTask { try? await time.sleep(for: Self.gateWait) }
+      await group.next()
+      group.cancelAll()
+    }
   }
 
   private static func unavailable(_ reason: String) -> MonitorResponse {

@@ -1,5 +1,5 @@
 import Coordination
-import Synchronization
+import Core
 
 /// The state of a Pod's lock or permit, which its sidecar reports to probes and to the application.
 ///
@@ -15,45 +15,54 @@ final class SidecarStatus: Sendable {
     var giveUpAt: Duration?
   }
 
-  private struct State {
+  private struct State: Sendable {
     var lease: Lease?
     var lastToken: Token?
     var isGateOpen = false
     var waitReason: String?
+    var isShuttingDown = false
   }
 
-  private let state = Mutex(State())
+  private let state = Observed(State())
 
   /// The most recently held token. It survives `clear()`, because the release needs it.
-  var lastToken: Token? { state.withLock { $0.lastToken } }
+  var lastToken: Token? { state.current.lastToken }
   /// Whether the startup probe may succeed, which lets the application start.
-  var isGateOpen: Bool { state.withLock { $0.isGateOpen } }
+  var isGateOpen: Bool { state.current.isGateOpen }
   /// Why the sidecar is in the wait queue; `nil` if it is not.
-  var waitReason: String? { state.withLock { $0.waitReason } }
+  var waitReason: String? { state.current.waitReason }
 
   /// The current lease, or `nil` if nothing is held at `now`.
   func lease(at now: Duration) -> Lease? {
-    guard let lease = state.withLock({ $0.lease }) else { return nil }
+    guard let lease = state.current.lease else { return nil }
     if let giveUpAt = lease.giveUpAt, now >= giveUpAt { return nil }
     return lease
   }
 
   /// - Parameter token: `nil` if a restarted sidecar does not know its token yet.
   func hold(_ token: Token?, _ lease: Lease) {
-    state.withLock {
+    state.update {
       $0.lease = lease
       $0.lastToken = token
       $0.waitReason = nil
     }
   }
 
-  func clear() { state.withLock { $0.lease = nil } }
+  func clear() { state.update { $0.lease = nil } }
 
-  func openGate() { state.withLock { $0.isGateOpen = true } }
+  func openGate() { state.update { $0.isGateOpen = true } }
+
+  /// Ends all calls of `waitForGate()`, which would otherwise delay the shutdown.
+  func beginShutdown() { state.update { $0.isShuttingDown = true } }
+
+  /// Waits until the gate is open and a lease is held, or until the shutdown begins.
+  func waitForGate() async throws {
+    _ = try await state.first { $0.isShuttingDown || $0.isGateOpen && $0.lease != nil ? true : nil }
+  }
 
   /// - Returns: Whether the reason changed.
   func setWaitReason(_ reason: String) -> Bool {
-    state.withLock { state in
+    state.update { state in
       defer { state.waitReason = reason }
       return state.waitReason != reason
     }

@@ -65,7 +65,7 @@ struct SidecarCommand: ParsableArguments {
       &reader,
       key: ("UNLOCK_KEY", command.unlockKey), token: ("UNLOCK_VALUE", command.unlockValue),
       defaultPort: 65531, environment: environment, now: 5)
-    let terms = command.lease.resolve(&reader)
+    let terms = command.lease.resolve(&reader, gracePeriod: configuration.gracePeriod)
     let store = command.store.resolve(&reader)
     _ = command.hook.resolve(&reader)
     return Read(

@@ -15,6 +15,7 @@ struct LockSidecarFixture {
   let store: ScriptedStore
   let logs = LogCapture()
   let marker: MemoryMarker
+  let supervisors: MemorySupervisors
   /// The exit codes that the sidecar requested.
   let exits = MemoryExits()
   let configuration: SidecarConfiguration
@@ -38,9 +39,15 @@ struct LockSidecarFixture {
       gracePeriod: grace,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Self.today))
     let capture = logs
-    marker = other.flatMap { $0.configuration.podUID == uid ? $0.marker : nil } ?? MemoryMarker()
+    let samePod = other?.configuration.podUID == uid ? other : nil
+    marker = samePod?.marker ?? MemoryMarker()
+    supervisors = samePod?.supervisors ?? MemorySupervisors()
     var effects = SidecarEffects()
-    effects.marker = marker
+    if fence == .supervisor {
+      effects.supervisors = supervisors
+    } else {
+      effects.marker = marker
+    }
     effects.exit = { [exits] in exits.note($0) }
     sidecar = LockSidecar(
       configuration: configuration,

@@ -1,3 +1,5 @@
+import Core
+import LeaseFile
 import Synchronization
 
 @testable import PodHook
@@ -17,4 +19,52 @@ final class MemoryExits: Sendable {
 
   var codes: [Int32] { noted.withLock { $0 } }
   func note(_ code: Int32) { noted.withLock { $0.append(code) } }
+}
+
+/// In-memory supervisors, which do only what a test tells them to.
+final class MemorySupervisors: SupervisorLink {
+  private struct State {
+    var lease: LocalLease?
+    var published: [LocalLease] = []
+    var revocations = 0
+    var isRunning = false
+    var startsAtRevocation = false
+  }
+
+  private let state = Observed(State())
+
+  var lease: LocalLease? { state.current.lease }
+  var published: [LocalLease] { state.current.published }
+  var revocations: Int { state.current.revocations }
+  var hasRunningApplication: Bool {
+    get { state.current.isRunning }
+    set { state.update { $0.isRunning = newValue } }
+  }
+
+  func publish(_ lease: LocalLease) {
+    state.update {
+      $0.lease = lease
+      $0.published.append(lease)
+    }
+  }
+
+  func revoke() -> Bool {
+    state.update {
+      $0.lease = nil
+      $0.revocations += 1
+      if $0.startsAtRevocation { $0.isRunning = true }
+    }
+    return true
+  }
+
+  /// Simulates a container that restarts at the worst moment.
+  func startApplicationAtRevocation() { state.update { $0.startsAtRevocation = true } }
+
+  func waitForRevocation() async throws {
+    _ = try await state.first { $0.revocations > 0 ? true : nil }
+  }
+
+  func waitForLease(_ lease: LocalLease) async throws {
+    _ = try await state.first { $0.lease == lease ? true : nil }
+  }
 }

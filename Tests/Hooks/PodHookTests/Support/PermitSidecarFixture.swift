@@ -17,6 +17,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
   let locks: ScriptedStore
   let logs = LogCapture()
   let marker: MemoryMarker
+  let supervisors: MemorySupervisors
   /// The exit codes that the sidecar requested.
   let exits = MemoryExits()
   let registry = PrometheusRegistry()
@@ -42,9 +43,15 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
       gracePeriod: grace,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: LockSidecarFixture.today))
     let capture = logs
-    marker = other.flatMap { $0.configuration.podUID == uid ? $0.marker : nil } ?? MemoryMarker()
+    let samePod = other?.configuration.podUID == uid ? other : nil
+    marker = samePod?.marker ?? MemoryMarker()
+    supervisors = samePod?.supervisors ?? MemorySupervisors()
     var effects = SidecarEffects()
-    effects.marker = usesNativeSidecar ? marker : nil
+    if fence == .supervisor {
+      effects.supervisors = supervisors
+    } else {
+      effects.marker = usesNativeSidecar ? marker : nil
+    }
     effects.exit = { [exits] in exits.note($0) }
     let (configuration, queue, locks) = (configuration, self.queue, locks)
     let clock = self.time
