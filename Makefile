@@ -13,6 +13,10 @@ PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-m
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
   minio weed tofu ccache chromium curl ip pdftotext promtool prometheus-node-exporter prometheus-redis-exporter
+# `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
+NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
+  ip iptables
+E2E_BUILDS := dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook dist-pod-supervisor
 SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
 # All tests and what they run. `--build-tests` would also build the tools of every dependency.
 TESTS := hippocampusPackageTests
@@ -85,7 +89,14 @@ man: ## Write manual pages into .build/man
 	@python3 scripts/generate-reference --man .build/man .build/release
 
 .PHONY: e2e
-e2e: ## Test the hooks behind a local kube-apiserver, or in your cluster with KUBECONFIG=FILE
+e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; ONLY=… names scenarios, SEED=… repeats a run
+	@scripts/install kubectl openssl gcc busybox redis-server \
+	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
+	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
+	  --manifests '$(or $(MANIFESTS),.)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
+
+.PHONY: e2e-api
+e2e-api: ## Test the hooks behind a local kube-apiserver, or in your cluster with KUBECONFIG=FILE
 	@scripts/install $(CONTROL_PLANE) redis-server
 	@scripts/build demo
 	@KUBECONFIG="$(KUBECONFIG)" WEBHOOK_HOST="$(WEBHOOK_HOST)" \

@@ -1,4 +1,4 @@
-"""`make e2e KUBECONFIG=FILE` does no harm to the cluster that it is given."""
+"""`make e2e-api KUBECONFIG=FILE` does no harm to the cluster that it is given."""
 
 import os
 import pathlib

@@ -1,4 +1,4 @@
-"""`make e2e`: runs the end-to-end tests in a local control plane, or in the cluster that KUBECONFIG names.
+"""`make e2e-api`: runs the end-to-end tests in a local control plane, or in the cluster that KUBECONFIG names.
 
 Usage: run.py [CLASS…], for example `run.py Pods Outages`; the default is all of test_cluster.py.
 
@@ -23,7 +23,7 @@ from existing_cluster import ExistingCluster  # noqa: E402
 from test_cluster import CASES  # noqa: E402
 
 NEEDS_A_KUBELET = ("what the containers of a Pod notice (gate, fence, restarts, probes): it takes a kubelet with the"
-                   " hooks' images; `make demo` shows it on this machine")
+                   " hooks' images; `make e2e` tests it")
 
 
 class ReadableResult(unittest.TextTestResult):

@@ -1,0 +1,80 @@
+"""Starts the namespace cluster, and reaches into it with nsenter."""
+
+import contextlib
+import os
+import sys
+
+from cluster import Cluster
+from commands import wait_until
+
+from . import isolation
+from .daemons import Switch
+from .network import CONTROL_PLANE, NODES, REGISTRY_PORT
+
+VOLUMES = 8
+
+
+class NamespaceCluster(Cluster):
+    """A control plane and two nodes, each in its own namespaces."""
+
+    nodes = tuple(NODES)
+    registry_url = f"http://{CONTROL_PLANE}:{REGISTRY_PORT}"
+
+    @contextlib.contextmanager
+    def running(self):
+        if os.geteuid() != 0:
+            sys.exit("Docker is not running, and a cluster without it needs root: start Docker, or run as root")
+        if not all((isolation.CGROUPS / name).is_dir() for name in ("memory", "unified")):
+            sys.exit("Docker is not running, and a cluster without it needs cgroup v1 in hybrid mode: start Docker")
+        log = self.state / "cluster.log"
+        sandbox = isolation.Sandbox(f"real-kubelet-{os.getpid()}", "control_plane", [self.state], log)
+        try:
+            (self.state / "cluster.pid").write_text(str(sandbox.first_pid()))
+            wait_until("the nodes to be ready", lambda: sandbox.has_exited() or self._is_ready(), interval=1)
+            if sandbox.has_exited():
+                sys.exit(f"the cluster did not start:\n{log.read_text()}")
+            self.apply(*map(self._volume, range(VOLUMES)))
+            yield
+        finally:
+            sandbox.stop()
+
+    def _is_ready(self):
+        # A node is tainted until it is ready. The kubeconfig is written after the namespaces are set up.
+        return (self.kubeconfig.exists() and self.get("serviceaccount", "default")
+                and sum(not node["spec"].get("taints") for node in self.list("nodes")) == len(self.nodes))
+
+    def _volume(self, number):
+        """Returns a PersistentVolume on the first node."""
+        folder = self.state / "volumes" / str(number)
+        folder.mkdir(parents=True)
+        folder.chmod(0o777)
+        first_node = {"key": "kubernetes.io/hostname", "operator": "In", "values": self.nodes[:1]}
+        return {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"volume-{number}"}, "spec": {
+            "capacity": {"storage": "10Gi"}, "accessModes": ["ReadWriteOnce"], "hostPath": {"path": str(folder)},
+            "nodeAffinity": {"required": {"nodeSelectorTerms": [{"matchExpressions": [first_node]}]}}}}
+
+    def _enter_control_plane(self, *namespaces):
+        return ["nsenter", f"--target={(self.state / 'cluster.pid').read_text()}", *namespaces]
+
+    def client_command(self):
+        return self._enter_control_plane("--net")
+
+    def node_command(self, node):
+        return [*self._enter_control_plane("--pid", "--mount"),
+                "nsenter", f"--target={Switch(self.state, node).pid()}", *isolation.NAMESPACES]
+
+    def stop_kubelet(self, node):
+        Switch(self.state / node, "kubelet").turn_off()
+
+    def start_kubelet(self, node):
+        Switch(self.state / node, "kubelet").turn_on()
+
+    def kill_node(self, node):
+        Switch(self.state, node).turn_off()
+
+    def start_node(self, node):
+        Switch(self.state, node).turn_on()
+
+    def node_log(self, node):
+        logs = (self.state / node / f"{program}.log" for program in ("kubelet", "containerd"))
+        return "".join(log.read_text(errors="replace") for log in logs)
