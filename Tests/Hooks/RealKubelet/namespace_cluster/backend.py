@@ -37,6 +37,7 @@ class NamespaceCluster(Cluster):
             yield
         finally:
             sandbox.stop()
+            (self.state / "cluster.pid").unlink(missing_ok=True)
 
     def _is_ready(self):
         # A node is tainted until it is ready. The kubeconfig is written after the namespaces are set up.
