@@ -12,7 +12,7 @@ PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-m
   chrome-devtools-protocol-server cortex-api
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
-  minio weed tofu ccache chromium curl ip pdftotext promtool prometheus-node-exporter prometheus-redis-exporter
+  minio weed tofu ccache chromium curl docker-registry ip pdftotext promtool prometheus-node-exporter prometheus-redis-exporter
 SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
 # All tests and what they run. `--build-tests` would also build the tools of every dependency.
 TESTS := hippocampusPackageTests

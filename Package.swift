@@ -51,6 +51,7 @@ let shared: [Target] = [
 
 let hooks: [Target] = [
   .systemLibrary(name: "CLibYAML", path: "Sources/Hooks/CLibYAML"),
+  library("Hooks/ImageRegistry", ["HTTPClient", "JSON", .crypto]),
   library("Hooks/Kubernetes", ["CLibYAML", "HTTPClient", "JSON", .logging]),
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],
@@ -60,12 +61,13 @@ let hooks: [Target] = [
   library(
     "Hooks/PodHook",
     [
-      "Coordination", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS", .hummingbirdCore,
-      .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras,
+      "Coordination", "ImageRegistry", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS",
+      .hummingbirdCore, .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras,
     ]),
   executable("Hooks/exactly-one-pod-hook", ["PodHook"]),
   executable("Hooks/at-least-semaphore-pod-hook", ["PodHook"]),
 
+  tests("Hooks/ImageRegistry", [.crypto]),
   tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
   tests("Hooks/Coordination", ["LockHistories"]),
@@ -138,7 +140,7 @@ let support: [Target] = [
   supportLibrary("LocalKubelet", ["JSONPatchSupport", "LocalServers", .asyncHTTPClient, .yams]),
   supportLibrary("LockHistories", []),
   supportLibrary(
-    "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .nioEmbedded]),
+    "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .crypto, .nioEmbedded]),
   tool(
     "Tests/Support/demo", ["LocalKubelet", "exactly-one-pod-hook", "at-least-semaphore-pod-hook"]),
   // Building the tests must also build every executable. They are listed on this small target

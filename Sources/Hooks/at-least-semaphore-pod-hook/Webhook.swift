@@ -15,6 +15,7 @@ struct Webhook: AsyncParsableCommand {
   @OptionGroup var webhook: WebhookOptions
   @OptionGroup(title: "Sidecar") var injection: InjectionOptions
   @OptionGroup(title: "Sidecar") var heartbeats: HeartbeatOptions
+  @OptionGroup(title: "Images") var registry: RegistryOptions
   @OptionGroup(title: "Cluster") var cluster: ClusterOptions
   @OptionGroup(title: "Queue") var queue: QueueOptions
   @OptionGroup(title: "Store") var store: StoreOptions
@@ -30,6 +31,7 @@ struct Webhook: AsyncParsableCommand {
       &reader, image: AtLeastSemaphorePodHook.image,
       probePort: AtLeastSemaphorePodHook.probePort, access: stores.sidecarAccess)
     let clusterConfiguration = cluster.resolve(&reader, environment: ProcessEnvironment.current)
+    let registries = registry.resolve(&reader, cluster: clusterConfiguration)
     let identity = HookIdentity.atLeastSemaphore(variant: hook.resolve(&reader))
     let level = logging.resolve(&reader)
     let traces = OTLPConfiguration(reader: &reader, serviceName: AtLeastSemaphorePodHook.name)
@@ -49,8 +51,8 @@ struct Webhook: AsyncParsableCommand {
       locks: locks, claimTTL: configuration.claimTTL, heartbeatInterval: heartbeatInterval,
       gauges: gauges)
     let process = try await WebhookProcess(
-      configuration: configuration, cluster: clusterConfiguration, identity: identity,
-      template: template, claims: claims,
+      configuration: configuration, cluster: clusterConfiguration, registries: registries,
+      identity: identity, template: template, claims: claims,
       claimTTL: min(configuration.claimTTL, permits.staleAfter),
       store: .semaphores(permits, locks: locks, history: gauges.history), services: [gauges],
       telemetry: telemetry)

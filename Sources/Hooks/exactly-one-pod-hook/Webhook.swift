@@ -14,6 +14,7 @@ struct Webhook: AsyncParsableCommand {
   @OptionGroup var webhook: WebhookOptions
   @OptionGroup(title: "Sidecar") var injection: InjectionOptions
   @OptionGroup(title: "Sidecar") var release: ReleaseOptions
+  @OptionGroup(title: "Images") var registry: RegistryOptions
   @OptionGroup(title: "Cluster") var cluster: ClusterOptions
   @OptionGroup(title: "Cluster") var usurpation: UsurpationOptions
   @OptionGroup(title: "Store") var store: StoreOptions
@@ -30,6 +31,7 @@ struct Webhook: AsyncParsableCommand {
     let releaseDelay = release.resolve(&reader)
     var clusterConfiguration = cluster.resolve(&reader, environment: ProcessEnvironment.current)
     usurpation.resolve(&reader, &clusterConfiguration)
+    let registries = registry.resolve(&reader, cluster: clusterConfiguration)
     let identity = HookIdentity.exactlyOne(variant: hook.resolve(&reader))
     let level = logging.resolve(&reader)
     let traces = OTLPConfiguration(reader: &reader, serviceName: "exactly-one-pod-hook")
@@ -46,8 +48,8 @@ struct Webhook: AsyncParsableCommand {
       store: lockStore, claimTTL: template.usesNativeSidecar ? configuration.claimTTL : nil,
       releaseDelay: releaseDelay)
     let process = try await WebhookProcess(
-      configuration: configuration, cluster: clusterConfiguration, identity: identity,
-      template: template, claims: claims, claimTTL: configuration.claimTTL,
+      configuration: configuration, cluster: clusterConfiguration, registries: registries,
+      identity: identity, template: template, claims: claims, claimTTL: configuration.claimTTL,
       store: .locks(lockStore), telemetry: telemetry)
     try await process.run()
   }

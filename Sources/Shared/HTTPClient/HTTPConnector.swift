@@ -27,6 +27,7 @@ struct HTTPConnector: Sendable {
   private static func makeContext(
     _ configuration: HTTPUpstreamConfiguration
   ) throws(HTTPUpstreamError) -> NIOSSLContext {
+    if let shared = configuration.tlsContext { return shared }
     let usesDefaults =
       configuration.caFile == nil && configuration.caCertificates == nil
       && configuration.identity == nil

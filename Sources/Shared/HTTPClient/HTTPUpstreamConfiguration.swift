@@ -1,3 +1,5 @@
+package import NIOSSL
+
 /// The server, pool limits and timeouts of the HTTP client ``HTTPUpstream``.
 package struct HTTPUpstreamConfiguration: Sendable {
   package var origin: HTTPOrigin
@@ -12,6 +14,8 @@ package struct HTTPUpstreamConfiguration: Sendable {
   package var caCertificates: [UInt8]?
   /// The client certificate for mutual TLS.
   package var identity: HTTPClientIdentity?
+  /// A TLS context that several clients share. It replaces the three settings above.
+  package var tlsContext: NIOSSLContext?
   /// A proxy to tunnel through with `CONNECT`. It is used only for `https` origins.
   package var proxy: HTTPProxy?
   /// The maximum number of connections per event loop.

@@ -1,3 +1,4 @@
+import Core
 import Synchronization
 
 /// Caches the auth token that etcd issues for a user and password. Concurrent calls share one

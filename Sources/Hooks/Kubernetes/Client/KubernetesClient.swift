@@ -1,10 +1,11 @@
 import Core
+import FoundationEssentials
 import HTTPClient
 import JSON
 package import NIOCore
 import NIOHTTP1
 
-/// A minimal Kubernetes API client for Pods, Events and the server version.
+/// A minimal Kubernetes API client for Pods, pull Secrets, Events and the server version.
 ///
 /// Every call has its own timeout. Objects are read in place from the response's JSON, so unused
 /// fields are never decoded.
@@ -143,6 +144,28 @@ package final class KubernetesClient: Sendable {
   /// A typical Pod has about 10 KB of JSON, and parsing needs as much again.
   private static let pageSize = 100
   private static let pageBytes = 8 << 20
+
+  // MARK: Secrets
+
+  /// Returns the Docker configuration file in an image pull Secret.
+  package func pullSecret(
+    _ name: String, in namespace: String, timeout: Duration
+  ) async throws(KubernetesError) -> [UInt8] {
+    let path = "\(PercentEncoding.encode(namespace))/secrets/\(PercentEncoding.encode(name))"
+    let body = try await perform(Request(target: "/api/v1/namespaces/\(path)", timeout: timeout))
+    let keys = [
+      "kubernetes.io/dockerconfigjson": ".dockerconfigjson",
+      "kubernetes.io/dockercfg": ".dockercfg",
+    ]
+    guard let secret = try? JSONDocument(parsing: body).root,
+      let type = try? secret.field("type")?.string, let key = keys[type],
+      let encoded = try? secret.field("data", key)?.string, let file = Data(base64Encoded: encoded)
+    else {
+      throw KubernetesError(
+        .malformed, "its type is not kubernetes.io/dockerconfigjson or dockercfg")
+    }
+    return Array(file)
+  }
 
   // MARK: Events
 

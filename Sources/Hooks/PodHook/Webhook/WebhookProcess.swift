@@ -22,12 +22,16 @@ package struct WebhookProcess: Sendable {
   ///   - services: Additional services that run while the stores do.
   /// - Throws: `FatalError` if a port or the certificates cannot be used.
   package init(
-    configuration: WebhookConfiguration, cluster: ClusterConfiguration, identity: HookIdentity,
+    configuration: WebhookConfiguration, cluster: ClusterConfiguration,
+    registries: RegistryConfiguration?, identity: HookIdentity,
     template: SidecarTemplate, claims: any ClaimProvider, claimTTL: Duration, store: HookStore,
     services: [any Service] = [], telemetry: Telemetry
   ) async throws {
     let (time, logger) = (SystemTime(), telemetry.logger)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
+    let images = try registries.map {
+      try RegistryImageLookup($0, cluster: cluster, logger: logger)
+    }
     let cluster = ClusterServices(
       cluster, identity: identity, template: template, claims: claims, claimTTL: claimTTL,
       store: store, replica: replica, time: time, logger: logger)
@@ -36,7 +40,7 @@ package struct WebhookProcess: Sendable {
     await cluster.fenceDetector?.refresh()
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims, fenceDetector: cluster.fenceDetector,
-      claimCollector: cluster.claimCollector)
+      claimCollector: cluster.claimCollector, images: images)
 
     let stores = claims.stores
     let certificates = try ServingCertificates(

@@ -44,7 +44,8 @@ spec:
         - port: 15020
           protocol: TCP
   egress:
-    # API servers. List their addresses here if you know them.
+    # API servers, and image registries on port 443. List their addresses here if you know them,
+    # and add the ports of private registries and mirrors.
     - ports:
         - port: 443
           protocol: TCP

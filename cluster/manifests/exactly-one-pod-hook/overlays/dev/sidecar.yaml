@@ -7,8 +7,10 @@ metadata:
     app.kubernetes.io/name: exactly-one-pod-hook
     app.kubernetes.io/part-of: hippocampus
 spec:
+  # The webhook reads images from any registry, and from the CDN that it redirects to.
+  # network_policy.yaml limits the ports.
   outboundTrafficPolicy:
-    mode: REGISTRY_ONLY
+    mode: ALLOW_ANY
   egress:
     - hosts:
         - ./*

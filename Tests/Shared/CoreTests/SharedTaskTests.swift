@@ -1,4 +1,4 @@
-import EtcdClient
+import Core
 import Testing
 
 @Suite struct SharedTaskTests {

@@ -1,0 +1,162 @@
+import Core
+package import NIOCore
+import Synchronization
+
+/// An image's digest and how to run it.
+package struct ResolvedImage: Sendable {
+  /// The digest of the index, or of the manifest if the image has only one platform.
+  package let digest: ContentDigest
+  package let configuration: ImageConfiguration
+  /// Why the registry could not confirm the tag, if this is the result of an earlier look-up.
+  package internal(set) var staleReason: RegistryError?
+}
+
+/// Reads images from their mirrors or registries, and caches them.
+///
+/// A digest is read once. A tag is checked on every call with one `HEAD` request, so a Pod that is
+/// created just after a push gets the new image. If the registry is unavailable, the tag's last
+/// known image is returned. Results are never shared between different credentials.
+package final class ImageResolver: Sendable {
+  private struct Key: Hashable {
+    let image: String
+    let scopes: [ContentDigest]
+  }
+
+  /// A look-up in progress.
+  private struct Flight {
+    let tenant: String
+    let started = ContinuousClock.now
+    let task: SharedTask<Result<ResolvedImage, RegistryError>>
+  }
+
+  /// Bound the memory for responses. One tenant's slow registry cannot block the others.
+  private static let maximumFlights = (total: 32, perTenant: 16)
+  private static let flightTimeout = Duration.seconds(30)
+
+  private let transport: RegistryTransport
+  private let caches = RepositoryClient.Caches()
+  private let images = BoundedCache<Key, ResolvedImage>(capacity: 256)
+  /// The latest failure of each image, which a caller that timed out would otherwise never see.
+  private let failures = BoundedCache<Key, String>(capacity: 64, lifetime: .seconds(1200))
+  private let flights = Mutex<[Key: Flight]>([:])
+
+  package init(_ settings: RegistrySettings, eventLoop: any EventLoop) {
+    transport = RegistryTransport(settings, eventLoop: eventLoop)
+  }
+
+  /// Returns an image's digest and configuration. Concurrent calls share one look-up.
+  ///
+  /// - Parameters:
+  ///   - image: The image to read.
+  ///   - keyring: The passwords to try before anonymous access.
+  ///   - tenant: Who asks, such as a namespace. Each has a limit on concurrent look-ups.
+  ///   - timeout: How long to wait. The look-up continues afterwards, so that a retry succeeds.
+  package func resolve(
+    _ image: ImageReference, keyring: RegistryKeyring, tenant: String, timeout: Duration
+  ) async throws(RegistryError) -> ResolvedImage {
+    let clients = clients(for: image, keyring: keyring)
+    let key = Key(image: "\(image)", scopes: clients.joined().map(\.scope))
+    if image.digest != nil, let known = images[key] { return known }
+    do throws(RegistryError) {
+      let flight = try flight(for: key, tenant: tenant) {
+        try await self.read(image, from: clients, key: key)
+      }
+      // With a result to fall back on, later callers do not wait again for the same slow request.
+      let wait = images[key] == nil ? timeout : timeout - flight.started.duration(to: .now)
+      if let result = await flight.task.value(within: wait) { return try result.get() }
+      let advice = "check the webhook's egress to \(image.registry), or use --registry-mirrors"
+      throw RegistryError(
+        .timeout,
+        "the registry did not respond in time, but a retry may succeed; "
+          + (failures[key].map { "the last failure was: \($0)" } ?? "if not, \(advice)"))
+    } catch {
+      guard var known = images[key] else { throw error }
+      known.staleReason = error
+      return known
+    }
+  }
+
+  /// Returns the clients to try, grouped by server.
+  private func clients(for image: ImageReference, keyring: RegistryKeyring) -> [[RepositoryClient]]
+  {
+    transport.settings.endpoints(for: image).map { endpoint in
+      let logins: [String?] = keyring.authorizations(
+        registry: endpoint.name, repository: image.repository)
+      return (logins + [nil]).map {
+        RepositoryClient(
+          endpoint, repository: image.repository, login: $0, transport: transport, caches: caches)
+      }
+    }
+  }
+
+  /// Joins the look-up for `key`, or starts it.
+  private func flight(
+    for key: Key, tenant: String, _ read: @escaping @Sendable () async throws -> ResolvedImage
+  ) throws(RegistryError) -> Flight {
+    let flight: Flight? = flights.withLock { flights in
+      if let running = flights[key] { return running }
+      guard flights.count < Self.maximumFlights.total,
+        flights.values.count(where: { $0.tenant == tenant }) < Self.maximumFlights.perTenant
+      else { return nil }
+      let task = SharedTask<Result<ResolvedImage, RegistryError>> {
+        defer { self.flights.withLock { $0[key] = nil } }
+        do {
+          return .success(try await withDeadline(.now + Self.flightTimeout, read))
+        } catch {
+          return .failure(RegistryError(error))
+        }
+      }
+      flights[key] = Flight(tenant: tenant, task: task)
+      return flights[key]
+    }
+    guard let flight else { throw RegistryError(.unavailable, "too many look-ups are in progress") }
+    return flight
+  }
+
+  private func read(
+    _ image: ImageReference, from servers: [[RepositoryClient]], key: Key
+  ) async throws(RegistryError) -> ResolvedImage {
+    var errors: [RegistryError] = []
+    var summary: String { errors.map(\.description).joined(separator: "; then ") }
+    for clients in servers {
+      do throws(RegistryError) {
+        let resolved = try await read(image, tryingLoginsOf: clients, key: key)
+        images[key] = resolved
+        failures[key] = nil
+        return resolved
+      } catch {
+        errors.append(error)
+        failures[key] = summary
+      }
+    }
+    if errors.contains(where: { $0.kind == .unavailable }) {
+      throw RegistryError(.unavailable, summary)
+    }
+    // The image was deleted, or access to it was revoked.
+    images[key] = nil
+    throw RegistryError(errors.first?.kind ?? .invalid, summary)
+  }
+
+  private func read(
+    _ image: ImageReference, tryingLoginsOf clients: [RepositoryClient], key: Key
+  ) async throws(RegistryError) -> ResolvedImage {
+    var refusal: RegistryError?
+    for client in clients {
+      do {
+        let digest =
+          if let pinned = image.digest { pinned } else { try await client.digest(ofTag: image.tag) }
+        if let known = images[key], known.digest == digest { return known }
+        // The tag has moved, so its previous image is no longer a fallback.
+        images[key] = nil
+        return ResolvedImage(
+          digest: digest, configuration: try await client.configuration(of: digest))
+      } catch let error as RegistryError where [.denied, .notFound].contains(error.kind) {
+        // Some registries hide private images behind a 404.
+        refusal = refusal ?? error
+      } catch {
+        throw RegistryError(error)
+      }
+    }
+    throw refusal ?? ImageDocument.notAnImage
+  }
+}

@@ -1,0 +1,141 @@
+import Core
+import HTTPClient
+import NIOCore
+import NIOHTTP1
+
+/// Sends requests to registries, token servers and CDNs. It follows redirects, reuses connections,
+/// and applies the SSRF guard to each of them.
+struct RegistryTransport: Sendable {
+  /// An `Authorization` header and the only server that may receive it.
+  struct Authorization: Sendable {
+    let origin: HTTPOrigin
+    let value: String
+  }
+
+  struct Request: Sendable {
+    var method = HTTPMethod.GET
+    var origin: HTTPOrigin
+    var target: String
+    var authorization: Authorization?
+    /// Whether the look-up began at a listed server. Others cannot redirect to a private one.
+    let mayReachListedOrigins: Bool
+  }
+
+  struct Response: Sendable {
+    /// The server that responded, after redirects.
+    let origin: HTTPOrigin
+    let status: Int
+    let headers: HTTPHeaders
+    let body: [UInt8]
+  }
+
+  let settings: RegistrySettings
+  let eventLoop: any EventLoop
+  /// Clients that are bound to a checked address. An evicted client's connections close when idle.
+  private let guarded = BoundedCache<HTTPOrigin, HTTPUpstream>(capacity: 32, lifetime: .seconds(60))
+  private let listed = BoundedCache<HTTPOrigin, HTTPUpstream>(capacity: 32)
+
+  init(_ settings: RegistrySettings, eventLoop: any EventLoop) {
+    self.settings = settings
+    self.eventLoop = eventLoop
+  }
+
+  func send(_ request: Request) async throws(RegistryError) -> Response {
+    var request = request
+    for _ in 0...5 {
+      let response = try await sendOnce(request)
+      guard [301, 302, 303, 307, 308].contains(response.status) else { return response }
+      let location = response.headers.first(name: "location") ?? ""
+      (request.origin, request.target) = try Self.resolve(location, from: request.origin)
+    }
+    throw RegistryError(.invalid, "\(request.origin) redirects too often")
+  }
+
+  /// Resolves an absolute URL or path that the server `base` sent.
+  static func resolve(
+    _ location: String, from base: HTTPOrigin
+  ) throws(RegistryError) -> (origin: HTTPOrigin, target: String) {
+    let prefix = location.hasPrefix("//") ? "https:" : location.hasPrefix("/") ? "\(base)" : ""
+    guard let url = try? ServerURL(prefix + location), let origin = HTTPOrigin(url) else {
+      throw RegistryError(.invalid, "\(base) refers to an invalid URL")
+    }
+    return (origin.lowercased, url.target)
+  }
+
+  private func sendOnce(_ request: Request) async throws(RegistryError) -> Response {
+    let origin = request.origin
+    let isListed = request.mayReachListedOrigins && settings.listedOrigins.contains(origin)
+    let clients = isListed ? listed : guarded
+    // A listed host is connected to by name. Of other hosts, some addresses may be unreachable.
+    var addresses: [String?] = [nil]
+    let known = clients[origin]
+    if known == nil, !isListed { addresses = try await publicAddresses(of: origin) }
+    var reason = ""
+    for address in addresses.prefix(3) {
+      do throws(HTTPUpstreamError) {
+        let client = if let known { known } else { try makeClient(for: origin, at: address) }
+        let response = try await exchange(request, with: client)
+        if known == nil { clients[origin] = client }
+        return response
+      } catch {
+        clients[origin] = nil
+        reason = "\(error)".oneLine()
+        guard error.kind == .notConnected else {
+          throw RegistryError(error.kind == .malformed ? .invalid : .unavailable, reason)
+        }
+      }
+    }
+    throw RegistryError(
+      .unavailable,
+      "\(reason) (check the webhook's egress, or use --registry-mirrors; "
+        + "a private CA needs --registry-ca-file)")
+  }
+
+  private func publicAddresses(of origin: HTTPOrigin) async throws(RegistryError) -> [String] {
+    let advice = "to allow it, add \(origin) to --private-registries"
+    guard origin.usesTLS else { throw RegistryError(.blocked, "\(origin) is not HTTPS; \(advice)") }
+    do {
+      let addresses = settings.resolver.resolve(
+        origin.host, deadline: .now() + .seconds(5), on: eventLoop)
+      return try await addresses.get().map(\.description)
+    } catch is AddressGuard.BlockedAddressError {
+      throw RegistryError(.blocked, "\(origin.host) has no public address; \(advice)")
+    } catch {
+      throw RegistryError(
+        .unavailable,
+        "\(origin.host): \(error) (if the nodes use a mirror, set --registry-mirrors)")
+    }
+  }
+
+  private func makeClient(
+    for origin: HTTPOrigin, at address: String?
+  ) throws(HTTPUpstreamError) -> HTTPUpstream {
+    var configuration = HTTPUpstreamConfiguration(origin: origin)
+    configuration.address = address
+    configuration.tlsContext = settings.tls
+    configuration.proxy = settings.proxies?.proxy(forHost: origin.host, port: origin.port)
+    configuration.connectTimeout = .seconds(2)
+    configuration.responseTimeout = .seconds(8)
+    // Content is verified by its digest, so truncation is detected.
+    configuration.allowsCloseDelimitedBodies = true
+    return try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoop)
+  }
+
+  private func exchange(
+    _ request: Request, with client: HTTPUpstream
+  ) async throws(HTTPUpstreamError) -> Response {
+    var headers: HTTPHeaders = [
+      "Accept": (ImageDocument.manifestTypes + ["*/*"]).joined(separator: ", "),
+      "User-Agent": "hippocampus",
+    ]
+    if let authorization = request.authorization, authorization.origin == request.origin {
+      headers.add(name: "Authorization", value: authorization.value)
+    }
+    let response = try await client.send(
+      HTTPUpstreamRequest(request.method, request.target, headers: headers))
+    let body = try await response.collect(upTo: ImageDocument.maximumBytes)
+    return Response(
+      origin: request.origin, status: response.status, headers: response.headers,
+      body: Array(body.readableBytesView))
+  }
+}

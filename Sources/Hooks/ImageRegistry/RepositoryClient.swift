@@ -1,0 +1,180 @@
+import Core
+import HTTPClient
+import JSON
+import NIOHTTP1
+
+/// Reads images from one repository on one server, with one password or none.
+struct RepositoryClient: Sendable {
+  /// What clients share. Keys begin with a client's `scope`.
+  struct Caches: Sendable {
+    /// Keeps the progress of failed look-ups: Docker Hub's rate limit counts each manifest read.
+    let documents = BoundedCache<[ContentDigest], ImageDocument>(capacity: 512)
+    /// A token is valid for at least 60 seconds.
+    let tokens = BoundedCache<ContentDigest, RegistryTransport.Authorization>(
+      capacity: 64, lifetime: .seconds(60))
+  }
+
+  let endpoint: RegistryEndpoint
+  /// The `Authorization` value for Basic authentication.
+  let login: String?
+  /// Identifies the endpoint and the password without containing the latter.
+  let scope: ContentDigest
+  private let repository: String
+  private let transport: RegistryTransport
+  private let caches: Caches
+
+  init(
+    _ endpoint: RegistryEndpoint, repository: String, login: String?,
+    transport: RegistryTransport, caches: Caches
+  ) {
+    self.endpoint = endpoint
+    self.login = login
+    self.repository = repository
+    self.transport = transport
+    self.caches = caches
+    let identity = "\(endpoint.origin)\(endpoint.path)\(endpoint.query) \(login ?? "")"
+    scope = ContentDigest(of: Array(identity.utf8))
+  }
+
+  /// Returns the digest that a tag points to now. `HEAD` is exempt from Docker Hub's rate limit.
+  func digest(ofTag tag: String) async throws -> ContentDigest {
+    let head = try await send(.HEAD, "manifests/\(tag)")
+    if head.status != 405 { try check(head) }
+    if let text = head.headers.first(name: "docker-content-digest"),
+      let digest = ContentDigest(text)
+    {
+      return digest
+    }
+    let bytes = try await read("manifests/\(tag)")
+    let digest = ContentDigest(of: bytes)
+    caches.documents[[scope, digest]] = try ImageDocument(parsing: bytes)
+    return digest
+  }
+
+  /// Returns the configuration of a manifest, or the one that an index's platforms share.
+  func configuration(of digest: ContentDigest, depth: Int = 0) async throws -> ImageConfiguration {
+    switch try await document(digest, in: "manifests") {
+    case .manifest(let blob):
+      if case .configuration(let found) = try await document(blob, in: "blobs") { return found }
+    case .index(let platforms) where depth < 2:
+      return try await commonConfiguration(of: platforms, depth: depth + 1)
+    default: break
+    }
+    throw ImageDocument.notAnImage
+  }
+
+  private func commonConfiguration(
+    of platforms: [ContentDigest], depth: Int
+  ) async throws -> ImageConfiguration {
+    try await withThrowingTaskGroup(of: ImageConfiguration.self) { group in
+      for platform in platforms {
+        group.addTask { try await configuration(of: platform, depth: depth) }
+      }
+      var found: Set<ImageConfiguration> = []
+      var failure = ImageDocument.notForLinux
+      while let result = await group.nextResult() {
+        do {
+          found.insert(try result.get())
+        } catch let error as RegistryError where error.kind == .notFound {
+          // A mirror may hold only the platform that its cluster uses.
+          failure = error
+        }
+      }
+      guard let configuration = found.first else { throw failure }
+      guard found.count == 1 else {
+        throw RegistryError(
+          .invalid,
+          "its command or stop signal differs between linux/amd64 and linux/arm64; "
+            + "name one platform's image by its digest")
+      }
+      return configuration
+    }
+  }
+
+  private func document(_ digest: ContentDigest, in folder: String) async throws -> ImageDocument {
+    if let known = caches.documents[[scope, digest]] { return known }
+    let bytes = try await read("\(folder)/\(digest)")
+    guard digest.matches(bytes) else {
+      throw RegistryError(
+        .invalid, "\(endpoint.origin) sent content that does not match its digest")
+    }
+    let document = try ImageDocument(parsing: bytes)
+    caches.documents[[scope, digest]] = document
+    return document
+  }
+
+  // MARK: Requests
+
+  private func read(_ path: String) async throws -> [UInt8] {
+    let response = try await send(.GET, path)
+    try check(response)
+    return response.body
+  }
+
+  /// Sends a request, and repeats it once if the server asks for authentication.
+  private func send(_ method: HTTPMethod, _ path: String) async throws -> RegistryTransport.Response
+  {
+    var request = RegistryTransport.Request(
+      method: method, origin: endpoint.origin, target: "\(endpoint.path)/\(path)\(endpoint.query)",
+      authorization: caches.tokens[scope], mayReachListedOrigins: isListed)
+    let response = try await transport.send(request)
+    guard response.status == 401, let value = try await authorization(for: response) else {
+      return response
+    }
+    request.authorization = .init(origin: response.origin, value: value)
+    caches.tokens[scope] = request.authorization
+    return try await transport.send(request)
+  }
+
+  private var isListed: Bool { transport.settings.listedOrigins.contains(endpoint.origin) }
+
+  /// Responds to a 401 (https://distribution.github.io/distribution/spec/auth/token/).
+  private func authorization(for response: RegistryTransport.Response) async throws -> String? {
+    // The target of a redirect gets an anonymous token at most.
+    let login = response.origin == endpoint.origin ? login : nil
+    let challenges = response.headers["www-authenticate"].flatMap(AuthenticationChallenge.parse)
+    guard let bearer = challenges.first(where: { $0.scheme == "bearer" })?.parameters else {
+      return challenges.contains { $0.scheme == "basic" } ? login : nil
+    }
+    let realm = try RegistryTransport.resolve(bearer["realm"] ?? "", from: response.origin)
+    let scopes = (bearer["scope"] ?? "repository:\(repository):pull").split(separator: " ")
+    var query = scopes.map { "scope=\(PercentEncoding.encode(String($0)))" }
+    if let service = bearer["service"] {
+      query.append("service=\(PercentEncoding.encode(service))")
+    }
+    let target =
+      realm.target + (realm.target.contains("?") ? "&" : "?") + query.joined(separator: "&")
+    let granted = try await transport.send(
+      .init(
+        origin: realm.origin, target: target,
+        authorization: login.map { .init(origin: realm.origin, value: $0) },
+        mayReachListedOrigins: isListed))
+    try check(granted)
+    let root = try? JSONDocument(parsing: granted.body, limits: .init(values: 1024)).root
+    let tokens = ["token", "access_token"].compactMap { root?[$0]?.string }
+    guard let token = tokens.first(where: { !$0.isEmpty }), token.utf8.count <= 16 << 10,
+      token.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
+    else { throw RegistryError(.invalid, "\(granted.origin) sent no valid token") }
+    return "Bearer \(token)"
+  }
+
+  private func check(_ response: RegistryTransport.Response) throws(RegistryError) {
+    let event = "\(response.origin) responded with status \(response.status)"
+    let options = "--registry-config or --read-pull-secrets"
+    switch response.status {
+    case 200: return
+    case 401, 403:
+      let reason =
+        login == nil
+        ? "the image does not exist, or needs credentials from \(options)"
+        : "the image does not exist, or the credentials for \(endpoint.name) do not allow it"
+      throw RegistryError(.denied, "\(event): \(reason)")
+    case 404: throw RegistryError(.notFound, "\(event): it has no such image")
+    case 429:
+      throw RegistryError(
+        .unavailable, "\(event), a rate limit: use --registry-mirrors, or log in with \(options)")
+    case 408, 500...: throw RegistryError(.unavailable, event)
+    default: throw RegistryError(.invalid, event)
+    }
+  }
+}

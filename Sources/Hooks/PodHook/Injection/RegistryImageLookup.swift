@@ -1,0 +1,89 @@
+import Core
+import ImageRegistry
+import Kubernetes
+import Logging
+import Metrics
+import NIOCore
+import NIOPosix
+import ServiceKit
+
+/// Reads the commands of images from their registries, with the Pod's and the webhook's passwords.
+struct RegistryImageLookup: ImageLookup {
+  private let resolver: ImageResolver
+  private let keyringFile: ReloadingFile<RegistryKeyring>?
+  /// `nil` without `--read-pull-secrets`.
+  private let secrets: KubernetesClient?
+  private let logger: Logger
+  private let outcomes = Dictionary(
+    uniqueKeysWithValues: (["resolved", "stale"] + RegistryError.Kind.allCases.map(\.rawValue)).map
+    {
+      ($0, Counter(label: "image_lookups_total", dimensions: [("outcome", $0)]))
+    })
+
+  /// - Throws: `FatalError` if the file in `--registry-config` cannot be used.
+  init(_ configuration: RegistryConfiguration, cluster: ClusterConfiguration, logger: Logger) throws
+  {
+    let group = MultiThreadedEventLoopGroup.singleton
+    resolver = ImageResolver(configuration.settings, eventLoop: group.next())
+    keyringFile = try configuration.keyringFile.map { path in
+      try ReloadingFile("registry configuration", path: path, limit: 1 << 20, logger: logger) {
+        try RegistryKeyring(parsing: $0)
+      }
+    }
+    secrets = (configuration.readsPullSecrets ? cluster.access : nil).map {
+      KubernetesClient($0, eventLoopGroup: group, readFile: ClusterConfiguration.readFile)
+    }
+    self.logger = logger
+    if configuration.hasInvalidProxy {
+      logger.warning(
+        "HTTPS_PROXY is ignored: image look-ups connect directly",
+        metadata: ["allowed": "http://[user:password@]host:port"])
+    }
+  }
+
+  func command(
+    ofImage image: String, pullSecrets: [String], namespace: String, timeout: Duration
+  ) async throws(ImageLookupError) -> ImageCommand {
+    let deadline = ContinuousClock.now + timeout
+    let (keyring, problems) = await keyring(pullSecrets, in: namespace, before: .now + timeout / 2)
+    do throws(RegistryError) {
+      let reference = try ImageReference(image)
+      let resolved = try await resolver.resolve(
+        reference, keyring: keyring, tenant: namespace, timeout: deadline - .now)
+      outcomes[resolved.staleReason == nil ? "resolved" : "stale"]?.increment()
+      if let reason = resolved.staleReason {
+        logger.warning(
+          "using the last known digest of an image",
+          metadata: ["image": "\(image)", "digest": "\(resolved.digest)", "reason": "\(reason)"])
+      }
+      return ImageCommand(
+        entrypoint: resolved.configuration.entrypoint, arguments: resolved.configuration.arguments,
+        stopSignal: resolved.configuration.stopSignal,
+        pinnedImage: reference.digest == nil ? "\(image)@\(resolved.digest)" : image)
+    } catch {
+      outcomes[error.kind.rawValue]?.increment()
+      throw ImageLookupError(description: ([error.description] + problems).joined(separator: "; "))
+    }
+  }
+
+  /// Returns the Pod's passwords followed by the webhook's. Like the kubelet, it skips Secrets
+  /// that cannot be used; `problems` says why.
+  private func keyring(
+    _ names: [String], in namespace: String, before deadline: ContinuousClock.Instant
+  ) async -> (RegistryKeyring, problems: [String]) {
+    var keyring = RegistryKeyring()
+    var problems: [String] = []
+    for name in names.prefix(16) where !name.isEmpty {
+      guard let secrets else { break }
+      do {
+        let file = try await secrets.pullSecret(name, in: namespace, timeout: deadline - .now)
+        keyring.append(try RegistryKeyring(parsing: file))
+      } catch {
+        problems.append("the pull Secret \(name) was skipped: \(error)".oneLine(to: 500))
+      }
+    }
+    keyringFile?.refresh()
+    if let keyringFile { keyring.append(keyringFile.value) }
+    return (keyring, problems)
+  }
+}

@@ -1,0 +1,173 @@
+import Core
+import ImageRegistry
+import TestSupport
+import Testing
+
+/// Behavior that `docker-registry` does not show: redirects, delays and invalid responses.
+@Suite struct StubRegistryTests {
+  private let image = StubImage()
+
+  @Test(arguments: ["127.0.0.1:9/app", "internal.example/app", "localhost/app"])
+  func privateAddressesAreBlocked(name: String) async {
+    let message = await expectFailure(.blocked, "--private-registries") {
+      try await ImageResolver().resolve(name)
+    }
+    #expect(!message.contains("10.0.0.7"))
+  }
+
+  @Test(arguments: ["https://internal.example/x", "http://public.example/x"], [307, 401])
+  func redirectsAndRealmsAreGuarded(url: String, status: Int) async throws {
+    try await StubServer.with { _ in
+      .init(status: status, headers: ["Location: \(url)", "WWW-Authenticate: Bearer realm=\(url)"])
+    } _: { server in
+      await expectFailure(.blocked, "--private-registries") {
+        try await ImageResolver(listing: server.port).resolve("\(server.address)/app")
+      }
+    }
+  }
+
+  @Test func theTargetOfARedirectGetsNoCredentials() async throws {
+    try await StubServer.with { request in
+      // Like a gateway that redirects to another registry, which has its own tokens.
+      if request.target.hasPrefix("/token") { return .init(body: #"{"token": "anonymous"}"#) }
+      if request.authorization == "Bearer anonymous" { return image.reply(to: request) }
+      return .init(status: 401, headers: [#"WWW-Authenticate: Bearer realm="/token""#])
+    } _: { other in
+      try await StubServer.with { request in
+        if request.target.contains("/blobs/") {
+          return .init(status: 307, headers: ["Location: http://\(other.address)/blobs/?signed"])
+        }
+        if request.authorization != nil { return image.reply(to: request) }
+        return .init(status: 401, headers: ["WWW-Authenticate: Basic"])
+      } _: { server in
+        let found = try await ImageResolver(listing: server.port, other.port)
+          .resolve("\(server.address)/app", .init(server.address, "secret"))
+        #expect(found.configuration.arguments == ["serve"])
+        #expect(other.requests.map(\.authorization) == [nil, nil, "Bearer anonymous"])
+      }
+    }
+  }
+
+  @Test func aLookUpContinuesAfterItsCallerTimesOut() async throws {
+    let isOpen = Observed(false)
+    try await StubServer.with { request in
+      try await isOpen.first { $0 ? () : nil }
+      return image.reply(to: request)
+    } _: { server in
+      let resolver = ImageResolver(listing: server.port)
+      let name = "\(server.address)/app@\(image.digest)"
+      for _ in 1...3 {
+        await expectFailure(.timeout, "retry") { try await resolver.resolve(name, timeout: .zero) }
+      }
+      isOpen.update { $0 = true }
+      try await waitUntil("the configuration is requested") { server.requests.count == 2 }
+      for _ in 1...2 { #expect(try await resolver.resolve(name).digest == image.digest) }
+      #expect(server.requests.count == 2)
+    }
+  }
+
+  @Test func oneTenantCannotUseUpAllLookUps() async throws {
+    let isOpen = Observed(false)
+    try await StubServer.with { request in
+      if request.target.contains("slow") { try await isOpen.first { $0 ? () : nil } }
+      return image.reply(to: request)
+    } _: { server in
+      defer { isOpen.update { $0 = true } }
+      let resolver = ImageResolver(listing: server.port)
+      let name = "\(server.address)/app"
+      for tag in 1...16 { _ = try? await resolver.resolve("\(name):slow\(tag)", timeout: .zero) }
+      await expectFailure(.unavailable, "too many") { try await resolver.resolve(name) }
+      #expect(try await resolver.resolve(name, tenant: "other").digest == image.digest)
+    }
+  }
+
+  @Test func retriesDoNotReadAManifestAgain() async throws {
+    let status = Observed(503)
+    try await StubServer.with { request in
+      var reply = image.reply(to: request)
+      if request.target.contains("/blobs/") { reply.status = status.current }
+      return reply
+    } _: { server in
+      let resolver = ImageResolver(listing: server.port)
+      let name = "\(server.address)/app"
+      await expectFailure(.unavailable, "503") { try await resolver.resolve(name) }
+      status.update { $0 = 200 }
+      for _ in 1...2 { #expect(try await resolver.resolve(name).digest == image.digest) }
+      #expect(server.requests.map(\.method) == ["HEAD", "GET", "GET", "HEAD", "GET", "HEAD"])
+    }
+  }
+
+  @Test(arguments: [401, 403, 404])
+  func aRefusalEndsTheUseOfAKnownTag(refusal: Int) async throws {
+    let status = Observed(200)
+    try await StubServer.with { request in
+      var reply = image.reply(to: request)
+      reply.status = status.current
+      return reply
+    } _: { server in
+      let resolver = ImageResolver(listing: server.port)
+      var outcomes: [Bool] = []
+      for next in [200, 429, refusal, 429] {
+        status.update { $0 = next }
+        outcomes.append((try? await resolver.resolve("\(server.address)/app")) != nil)
+      }
+      #expect(outcomes == [true, true, false, false])
+    }
+  }
+
+  @Test func aMirrorMayLackAPlatformAndTheDigestHeader() async throws {
+    let entries = [("amd64", image.digest), ("arm64", ContentDigest(of: []))].map {
+      """
+      {"mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": "\($1)",
+        "platform": {"os": "linux", "architecture": "\($0)"}}
+      """
+    }
+    let index = #"{"manifests": [\#(entries.joined(separator: ","))]}"#
+    try await StubServer.with { request in
+      if request.target.contains("latest") { return .init(body: index) }
+      if request.target.contains("\(ContentDigest(of: []))") { return .init(status: 404) }
+      return image.reply(to: request)
+    } _: { server in
+      let found = try await ImageResolver(mirrors: ["*=http://\(server.address)"]).resolve("app")
+      #expect(found.digest == ContentDigest(of: Array(index.utf8)))
+      #expect(found.configuration.arguments == ["serve"])
+    }
+  }
+
+  private static let invalidReplies: [(String, StubServer.Reply)] = [
+    (
+      "does not match", .init(headers: ["Docker-Content-Digest: \(StubImage().digest)"], body: "{}")
+    ),
+    ("not JSON", .init(body: "private text")),
+    ("not a container image", .init(body: #"{"schemaVersion": 1, "name": "private text"}"#)),
+    ("status 400", .init(status: 400, body: "private text")),
+    ("more than", .init(body: String(repeating: " ", count: 513 << 10))),
+    ("too often", .init(status: 302, headers: ["Location: /again"])),
+    ("invalid URL", .init(status: 302, headers: ["Location: ftp://example.com/"])),
+  ]
+
+  @Test(arguments: invalidReplies.indices)
+  func invalidResponsesAreRefusedAndNotRepeated(index: Int) async throws {
+    let (text, reply) = Self.invalidReplies[index]
+    try await StubServer.with { _ in
+      reply
+    } _: { server in
+      let message = await expectFailure(.invalid, text) {
+        try await ImageResolver(listing: server.port).resolve("\(server.address)/app")
+      }
+      #expect(!message.contains("private text"))
+    }
+  }
+
+  @Test func aTokenMustFitInAHeader() async throws {
+    try await StubServer.with { request in
+      request.target.hasPrefix("/token")
+        ? .init(body: #"{"token": "two\nlines"}"#)
+        : .init(status: 401, headers: [#"WWW-Authenticate: Bearer realm="/token""#])
+    } _: { server in
+      await expectFailure(.invalid, "no valid token") {
+        try await ImageResolver(listing: server.port).resolve("\(server.address)/app")
+      }
+    }
+  }
+}

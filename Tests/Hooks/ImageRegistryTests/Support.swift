@@ -1,0 +1,125 @@
+import Core
+import ImageRegistry
+import JSON
+import NIOCore
+import NIOPosix
+import TestSupport
+import Testing
+
+extension ImageResolver {
+  /// A resolver that lists the plain HTTP servers on these local ports.
+  convenience init(
+    listing ports: Int..., mirrors: [String] = [],
+    _ change: (inout RegistrySettings) -> Void = { _ in }
+  ) {
+    var settings = RegistrySettings()
+    settings.privateOrigins = ports.compactMap { RegistrySettings.origin("http://127.0.0.1:\($0)") }
+    settings.mirrors = mirrors.compactMap { RegistrySettings.Mirror($0) }
+    // No test reaches the internet.
+    settings.resolver.resolver = ScriptedResolver([
+      "registry-1.docker.io": [[]], "internal.example": [["10.0.0.7"]],
+      "127.0.0.1": [["127.0.0.1"]],
+      "localhost": [["127.0.0.1"]],
+    ])
+    change(&settings)
+    self.init(settings, eventLoop: MultiThreadedEventLoopGroup.singleton.next())
+  }
+
+  func resolve(
+    _ image: String, _ keyring: RegistryKeyring = RegistryKeyring(), tenant: String = "default",
+    timeout: Duration = .seconds(120)
+  ) async throws -> ResolvedImage {
+    try await resolve(ImageReference(image), keyring: keyring, tenant: tenant, timeout: timeout)
+  }
+}
+
+extension RegistryKeyring {
+  /// The user `reader` with each of the passwords, in order.
+  init(_ registry: String, _ passwords: String...) throws {
+    self.init()
+    for password in passwords {
+      let file: JSONValue = [registry: ["username": "reader", "password": .string(password)]]
+      append(try RegistryKeyring(parsing: file.encoded))
+    }
+  }
+}
+
+/// Expects an error of this kind whose message contains `text`, and returns the message.
+@discardableResult
+func expectFailure(
+  _ kind: RegistryError.Kind, _ text: String, at location: SourceLocation = #_sourceLocation,
+  _ body: () async throws -> ResolvedImage
+) async -> String {
+  let error = await #expect(throws: RegistryError.self, sourceLocation: location) {
+    try await body()
+  }
+  let message = error?.description ?? ""
+  #expect(error?.kind == kind && message.contains(text), "\(message)", sourceLocation: location)
+  return message
+}
+
+/// An HTTP server whose responses a test chooses.
+struct StubServer: Sendable {
+  struct Reply: Sendable {
+    var status = 200
+    var headers: [String] = []
+    var body = ""
+  }
+
+  struct Request: Sendable {
+    let method: String
+    let target: String
+    let authorization: String?
+  }
+
+  let port: Int
+  private let log: Observed<[Request]>
+
+  var requests: [Request] { log.current }
+  var address: String { "127.0.0.1:\(port)" }
+
+  static func with(
+    _ respond: @escaping @Sendable (Request) async throws -> Reply,
+    _ body: (StubServer) async throws -> Void
+  ) async throws {
+    let log = Observed<[Request]>([])
+    try await withScriptedServer { peer in
+      while true {
+        let head = try await peer.readHead()
+        let words = head.split(separator: " ").map(String.init)
+        let request = Request(
+          method: words[0], target: words[1],
+          authorization: ScriptedConnection.header("authorization", of: head))
+        log.update { $0.append(request) }
+        let reply = try await respond(request)
+        let lines = ["HTTP/1.1 \(reply.status) Stub", "Content-Length: \(reply.body.utf8.count)"]
+        try await peer.write(
+          (lines + reply.headers + ["", request.method == "HEAD" ? "" : reply.body])
+            .joined(separator: "\r\n"))
+      }
+    } _: { port in
+      try await body(StubServer(port: port, log: log))
+    }
+  }
+}
+
+/// A single-platform image for a stub to serve.
+struct StubImage: Sendable {
+  let configuration: String
+  let manifest: String
+  var digest: ContentDigest { ContentDigest(of: Array(manifest.utf8)) }
+
+  init(_ run: String = #"{"Cmd": ["serve"]}"#) {
+    configuration = #"{"os": "linux", "rootfs": {}, "config": \#(run)}"#
+    manifest = """
+      {"config": {"mediaType": "application/vnd.oci.image.config.v1+json",
+        "digest": "\(ContentDigest(of: Array(configuration.utf8)))"}}
+      """
+  }
+
+  func reply(to request: StubServer.Request) -> StubServer.Reply {
+    request.target.contains("/blobs/")
+      ? .init(body: configuration)
+      : .init(headers: ["Docker-Content-Digest: \(digest)"], body: manifest)
+  }
+}

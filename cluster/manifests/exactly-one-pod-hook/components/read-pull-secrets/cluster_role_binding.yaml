@@ -1,0 +1,15 @@
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: exactly-one-pod-hook-read-pull-secrets
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/part-of: hippocampus
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: exactly-one-pod-hook-read-pull-secrets
+subjects:
+  - kind: ServiceAccount
+    name: exactly-one-pod-hook
+    namespace: exactly-one-pod-hook
