@@ -94,6 +94,15 @@ class DocumentedOverlayTests(unittest.TestCase):
             """))
         self.assertIn({"name": "FENCE", "value": "liveness"}, container["env"])
 
+    def test_each_hook_can_be_allowed_to_read_pull_secrets(self):
+        for hook in ("exactly-one-pod-hook", "at-least-semaphore-pod-hook"):
+            objects = render_sibling(
+                f"{hook}/overlays/dev", "resources: [../dev]\ncomponents: [../../components/read-pull-secrets]\n")
+            self.assertEqual(problems(objects), [])
+            deployment = next(item for item in objects if item["kind"] == "Deployment")
+            self.assertIn({"name": "READ_PULL_SECRETS", "value": "true"},
+                          deployment["spec"]["template"]["spec"]["containers"][0]["env"])
+
     def test_the_documented_agent_overlay_renders(self):
         text = (ROOT / "cluster/applications/cortex-api/agent.md").read_text(encoding="utf-8")
         servers = '{"mcpServers": {"a": {"url": "https://example.org/mcp"}}}'

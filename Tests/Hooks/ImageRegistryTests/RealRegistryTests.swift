@@ -135,7 +135,8 @@ import Testing
         }
         let resolver = ImageResolver(listing: registry.port, realm.port)
         for _ in 1...2 {
-          #expect(try await resolver.resolve(name, keyring).configuration.entrypoint == ["/app"])
+          let found = try await resolver.resolve(name, keyring)
+          #expect(found.configuration.entrypoint == ["/app"])
         }
         #expect(
           realm.requests.map(\.target) == [
@@ -165,7 +166,8 @@ import Testing
             // The proxy leads every address to this machine.
             $0.resolver.resolver = ScriptedResolver(["localhost": [["93.184.216.34"]]])
           }
-          #expect(try await resolver.resolve("\(host)/app:1").configuration.entrypoint == ["/app"])
+          let found = try await resolver.resolve("\(host)/app:1")
+          #expect(found.configuration.entrypoint == ["/app"])
         }
         // One connection each. A host that is not listed is reached at its checked address.
         let targets = proxy.requests.map { String($0.split(separator: " ")[1]) }

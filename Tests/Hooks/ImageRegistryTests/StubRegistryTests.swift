@@ -61,7 +61,10 @@ import Testing
       }
       isOpen.update { $0 = true }
       try await waitUntil("the configuration is requested") { server.requests.count == 2 }
-      for _ in 1...2 { #expect(try await resolver.resolve(name).digest == image.digest) }
+      for _ in 1...2 {
+        let found = try await resolver.resolve(name)
+        #expect(found.digest == image.digest)
+      }
       #expect(server.requests.count == 2)
     }
   }
@@ -77,7 +80,8 @@ import Testing
       let name = "\(server.address)/app"
       for tag in 1...16 { _ = try? await resolver.resolve("\(name):slow\(tag)", timeout: .zero) }
       await expectFailure(.unavailable, "too many") { try await resolver.resolve(name) }
-      #expect(try await resolver.resolve(name, tenant: "other").digest == image.digest)
+      let found = try await resolver.resolve(name, tenant: "other")
+      #expect(found.digest == image.digest)
     }
   }
 
@@ -92,7 +96,10 @@ import Testing
       let name = "\(server.address)/app"
       await expectFailure(.unavailable, "503") { try await resolver.resolve(name) }
       status.update { $0 = 200 }
-      for _ in 1...2 { #expect(try await resolver.resolve(name).digest == image.digest) }
+      for _ in 1...2 {
+        let found = try await resolver.resolve(name)
+        #expect(found.digest == image.digest)
+      }
       #expect(server.requests.map(\.method) == ["HEAD", "GET", "GET", "HEAD", "GET", "HEAD"])
     }
   }
