@@ -96,8 +96,12 @@ class DocumentedOverlayTests(unittest.TestCase):
 
     def test_each_hook_can_be_allowed_to_read_pull_secrets(self):
         for hook in ("exactly-one-pod-hook", "at-least-semaphore-pod-hook"):
-            objects = render_sibling(
-                f"{hook}/overlays/dev", "resources: [../dev]\ncomponents: [../../components/read-pull-secrets]\n")
+            objects = render_sibling(f"{hook}/overlays/dev", textwrap.dedent("""
+                resources:
+                  - ../dev
+                components:
+                  - ../../components/read-pull-secrets
+                """))
             self.assertEqual(problems(objects), [])
             deployment = next(item for item in objects if item["kind"] == "Deployment")
             self.assertIn({"name": "READ_PULL_SECRETS", "value": "true"},
