@@ -14,6 +14,12 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case invalidLength = "invalid_length"
   case invalidExpiration = "invalid_expiration"
   case invalidPolicy = "invalid_policy"
+  /// `fence` or `image-commands` is malformed.
+  case invalidAnnotation = "invalid_annotation"
+  /// `standby` is malformed, or the Pod could not be Ready while it waits.
+  case invalidStandby = "invalid_standby"
+  /// No permitted fence could stop the Pod, for example because a command is unknown.
+  case cannotFence = "cannot_fence"
   /// The Pod cannot be read unambiguously, or the request has no namespace.
   case ambiguous
   /// Windows Pods are not supported.

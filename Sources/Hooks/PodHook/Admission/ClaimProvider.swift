@@ -31,9 +31,16 @@ package protocol ClaimProvider: Sendable {
   func releaseInBackground(_ key: NamespacedKey, token: Token)
 
   /// The sidecar's arguments, other than the key and token, for these annotations.
-  ///
-  /// - Parameter otherContainers: The number of containers in the Pod, excluding the sidecar.
-  func sidecarArguments(_ annotations: PodAnnotations, otherContainers: Int) -> SidecarArguments
+  func sidecarArguments(_ annotations: PodAnnotations, fencing: PodFencing) -> SidecarArguments
+}
+
+/// How one Pod is stopped after a loss.
+package struct PodFencing: Sendable {
+  let fence: Fence
+  /// Whether `restart-all` stands in for the supervisor.
+  let isFallback: Bool
+  /// The number of containers in the Pod, excluding the sidecar.
+  let otherContainers: Int
 }
 
 /// The result of trying to acquire a claim.

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import JSON
 import Kubernetes
 
@@ -9,17 +10,21 @@ struct GuardedPodAdmission {
   let request: AdmissionRequest
   let pod: GuardedPod
   let annotations: PodAnnotations
+  let plan: PodPlan
   let key: NamespacedKey
   let deadline: Duration
+
+  /// The API server may cut longer warnings.
+  private static let maximumWarningBytes = 256
 
   private var claims: any ClaimProvider { admission.claims }
   private var injection: SidecarInjection {
     SidecarInjection(
-      identity: admission.identity, template: admission.currentTemplate, pod: pod.manifest)
+      identity: admission.identity, template: admission.template, pod: pod.manifest, plan: plan)
   }
 
   func decide() async throws -> PodAdmission.Verdict {
-    if let port = try await reinvokedProbePort() { return try reinvoked(port) }
+    if let verdict = try await reinvocation() { return verdict }
     let holder = Holder(
       pod: pod.name, isGeneratedName: pod.isGeneratedName, owner: pod.owner,
       since: admission.wallClock())
@@ -33,30 +38,42 @@ struct GuardedPodAdmission {
       if !isDryRun { admission.claimCollector?.track(key, token) }
       do throws(JSONError) {
         return try admit(
-          isDryRun ? .dryRun : .granted, token: token, fencingToken: fencingToken)
+          isDryRun ? .dryRun : .granted, token: token, hasClaim: true, fencingToken: fencingToken)
       } catch {
         if !isDryRun { claims.releaseInBackground(key, token: token) }
         throw error
       }
     case .refused(let outcome, let message):
       guard annotations.policy == .wait else { return verdict(.denied(message), outcome) }
-      return isDryRun
-        ? try admit(.dryRun, token: ClaimResult.placeholder, fencingToken: nil)
-        : try admit(.waiting, token: .random(), fencingToken: nil)
+      return try admit(
+        isDryRun ? .dryRun : .waiting, token: isDryRun ? ClaimResult.placeholder : .random(),
+        hasClaim: false, fencingToken: nil)
     }
   }
 
   private func admit(
-    _ outcome: AdmissionOutcome, token: Token, fencingToken: UInt64?
+    _ outcome: AdmissionOutcome, token: Token, hasClaim: Bool, fencingToken: UInt64?
   ) throws(JSONError) -> PodAdmission.Verdict {
-    let injection = injection
-    let sidecar = claims.sidecarArguments(annotations, otherContainers: injection.others.count)
+    let fencing = PodFencing(
+      fence: plan.fence, isFallback: plan.isFallback, otherContainers: plan.containers.count)
+    let sidecar = claims.sidecarArguments(annotations, fencing: fencing)
     let injected = try injection.inject(
-      .init(key: key, token: token, arguments: sidecar.arguments, fencingToken: fencingToken))
+      .init(
+        key: key, token: token, arguments: sidecar.arguments, hasClaim: hasClaim,
+        fencingToken: fencingToken))
+    var warnings = sidecar.warnings + injected.warnings
+    if let weakness = admission.template.fenceWarning { warnings.append(weakness) }
     return verdict(
-      AdmissionResponse(
-        patch: injected.patch.bytes, warnings: sidecar.warnings + injected.warnings),
-      outcome, claim: outcome == .granted ? token : nil)
+      response(injected.patch, warnings: warnings), outcome,
+      claim: outcome == .granted ? token : nil)
+  }
+
+  private func response(_ patch: JSONPatch, warnings: [String] = []) -> AdmissionResponse {
+    AdmissionResponse(
+      patch: patch.isEmpty ? nil : patch.bytes,
+      warnings: (plan.warnings + warnings).map {
+        String($0.prefix(bytes: Self.maximumWarningBytes))
+      })
   }
 
   private func verdict(
@@ -74,60 +91,39 @@ struct GuardedPodAdmission {
   /// same name. A copy of a running Pod has a token that is already bound, and an earlier copy has
   /// a different name. The request's UID cannot be used, because it changes on every call.
   ///
-  /// - Returns: `nil` if this is not a reinvocation. Otherwise the sidecar's probe port, which is
-  ///   itself `nil` if it has none.
-  private func reinvokedProbePort() async throws -> Int?? {
+  /// - Returns: `nil` if this is not a reinvocation.
+  private func reinvocation() async throws -> PodAdmission.Verdict? {
     let existing = injection.existing
     guard existing.count == 1, let sidecar = existing.first else { return nil }
-    let arguments = try sidecar.node.field("args")?.elements.compactMap(\.string) ?? []
+    let arguments = try sidecar.node.strings("args")
     guard arguments.count > 2, arguments[0] == "sidecar",
-      arguments[1].replacingDoubleDollars == key.description
+      arguments[1] == key.description.escapingDollars
     else { return nil }
-    let port = Self.probePort(arguments)
     let token = Token(arguments[2])
+    var hasClaim = true
     if token == ClaimResult.placeholder {
       guard request.isDryRun else { return nil }
       // The sidecar may come from an older dry run, so check the store's current state.
       let current = try await claims.dryRunAcquire(
         key, annotations, for: Holder(pod: pod.name, since: 0), deadline: deadline)
-      if case .refused = current, annotations.policy != .wait { return nil }
-      return .some(port)
+      if case .refused = current { hasClaim = false }
+      guard hasClaim || annotations.policy == .wait else { return nil }
+    } else {
+      guard let holder = try await claims.pendingHolder(key, token: token, deadline: deadline),
+        holder.pod == pod.name, holder.isGeneratedName == pod.isGeneratedName
+      else { return nil }
     }
-    guard let holder = try await claims.pendingHolder(key, token: token, deadline: deadline),
-      holder.pod == pod.name, holder.isGeneratedName == pod.isGeneratedName
-    else { return nil }
-    return .some(port)
-  }
-
-  /// Changes only the Istio annotations, in case Istio's proxy was injected after the first call.
-  private func reinvoked(_ port: Int?) throws(JSONError) -> PodAdmission.Verdict {
+    // Containers that other webhooks added since can change the plan.
+    guard try injection.fitsPlan(sidecar, hasClaim: hasClaim) else {
+      let fencingToken = try pod.annotations.field(admission.identity.fencingTokenAnnotation)
+      return try admit(
+        .reinvoked, token: token, hasClaim: hasClaim,
+        fencingToken: fencingToken?.string.flatMap { UInt64($0) })
+    }
+    // Keep the sidecar as it is, including what other webhooks changed in it.
+    let port = arguments.value(after: "--probe-address")?.split(separator: ":").last
     var patch = JSONPatch()
-    try injection.writeIstioAnnotations(probePort: port, to: &patch)
-    return verdict(
-      patch.isEmpty ? .allowed : AdmissionResponse(patch: patch.bytes), .reinvoked)
-  }
-
-  private static func probePort(_ arguments: [String]) -> Int? {
-    guard let flag = arguments.firstIndex(of: "--probe-address"), flag + 1 < arguments.count,
-      let text = arguments[flag + 1].split(separator: ":").last
-    else { return nil }
-    return Int(text)
-  }
-}
-
-extension String {
-  /// The string with `$$` unescaped to `$`, as the kubelet does for container arguments.
-  fileprivate var replacingDoubleDollars: String {
-    var text = ""
-    var followsDollar = false
-    for scalar in unicodeScalars {
-      if scalar == "$", followsDollar {
-        followsDollar = false
-        continue
-      }
-      followsDollar = scalar == "$"
-      text.unicodeScalars.append(scalar)
-    }
-    return text
+    try injection.writeSurroundings(probePort: port.flatMap { Int($0) }, to: &patch)
+    return verdict(response(patch), .reinvoked)
   }
 }

@@ -68,15 +68,19 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   package func sidecarArguments(
-    _ annotations: PodAnnotations, otherContainers: Int
+    _ annotations: PodAnnotations, fencing: PodFencing
   ) -> SidecarArguments {
     let expiration = annotations.expiration
-    // Each container needs time to stop, but the margin may use at most a third of the lease.
-    let desiredMargin = 3 + 2 * otherContainers
+    let (isSupervised, otherContainers) = (fencing.fence == .supervisor, fencing.otherContainers)
+    // Supervisors act in parallel, but the kubelet stops one container after another. The margin
+    // may use at most a third of the lease.
+    let desiredMargin = isSupervised ? 3 : 3 + 2 * otherContainers
     let margin = min(desiredMargin, max(expiration / 3, 0))
     var sidecar = SidecarArguments(arguments: [
       "--expiration-seconds", String(expiration), "--fence-margin-seconds", String(margin),
     ])
+    // The kubelet does not restart the containers of a terminating Pod.
+    if fencing.isFallback { sidecar.arguments.append("--cover-grace-period") }
     if releaseDelay > .zero {
       sidecar.arguments += ["--release-delay-seconds", String(releaseDelay.components.seconds)]
     }
@@ -85,7 +89,7 @@ package struct LockClaimProvider: ClaimProvider {
         "expiration \(expiration) is below \(Self.minimumSafeExpiration): "
           + "a slow node or store can cost a healthy Pod its lock")
     }
-    if margin < desiredMargin {
+    if margin < desiredMargin, !isSupervised {
       sidecar.warnings.append(
         "expiration \(expiration) is short for \(otherContainers + 1) containers: they have only "
           + "\(margin) s to stop before the lock can expire")

@@ -73,7 +73,7 @@ package struct PermitClaimProvider: ClaimProvider {
   }
 
   package func sidecarArguments(
-    _ annotations: PodAnnotations, otherContainers: Int
+    _ annotations: PodAnnotations, fencing: PodFencing
   ) -> SidecarArguments {
     SidecarArguments(arguments: [
       "--length", String(annotations.length), "--lock-seconds", String(annotations.expiration),

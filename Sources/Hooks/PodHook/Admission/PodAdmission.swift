@@ -22,20 +22,18 @@ struct PodAdmission: Sendable {
   let identity: HookIdentity
   let template: SidecarTemplate
   let claims: any ClaimProvider
-  /// Overrides the template's fence: how a Pod that loses its lock or permit is stopped.
+  /// Tells whether a Pod that cannot use the supervisor can fall back to `restart-all`.
   var fenceDetector: FenceDetector?
   /// Tracks each granted claim, in case its Pod is never created.
   var claimCollector: OrphanedClaimCollector?
+  /// Finds the commands of containers that have none; `nil` if look-ups are off.
+  var images: (any ImageLookup)?
+  /// Whether the reaper runs, and so can set the `holder` label that `standby: ready` needs.
+  var canLabelHolders = false
+  /// The clock of the deadlines.
+  var time: any MonotonicTime = SystemTime()
   /// Returns Unix time in seconds.
   var wallClock: @Sendable () -> Int = { WallClock.now.seconds }
-
-  /// The template with the currently detected fence.
-  var currentTemplate: SidecarTemplate {
-    guard let fenceDetector else { return template }
-    var template = template
-    template.fence = fenceDetector.current
-    return template
-  }
 
   /// Reviews a request. Errors become refusals, so the webhook fails closed.
   ///
@@ -52,17 +50,18 @@ struct PodAdmission: Sendable {
       let annotations = try PodAnnotations(
         reading: guarded.annotations, of: identity, by: claims.annotationRules)
       key = NamespacedKey(namespace: request.namespace, key: annotations.key)
-      if try guarded.manifest.spec?.field("os", "name")?.string == "windows" {
-        return refuse(.windows, .denied("windows pods are not supported"), key, pod)
-      }
       guard !request.namespace.isEmpty else {
         return refuse(.ambiguous, .denied("the request has no namespace"), nil, pod)
       }
+      let planner = PodPlanner(
+        admission: self, pod: guarded.manifest, annotations: annotations,
+        namespace: request.namespace, deadline: deadline)
       let decision = GuardedPodAdmission(
         admission: self, request: request, pod: guarded, annotations: annotations,
+        plan: try await planner.plan(),
         key: NamespacedKey(namespace: request.namespace, key: annotations.key), deadline: deadline)
       return try await decision.decide()
-    } catch let error as PodAnnotations.ValidationError {
+    } catch let error as PodRefusal {
       return refuse(error.outcome, .denied(error.message), key, pod)
     } catch let error as any ClaimError {
       return refuse(error.outcome, .failed(error.description), key, pod)
@@ -71,11 +70,39 @@ struct PodAdmission: Sendable {
     }
   }
 
+  /// The message with which Pods of a workload would be refused, whatever the store says.
+  ///
+  /// - Parameter template: A Pod template, with `metadata` and `spec`.
+  /// - Returns: `nil` if the template does not opt in to this hook, or if nothing is wrong with it.
+  func refusal(
+    forTemplate template: JSONNode, namespace: String, deadline: Duration
+  ) async -> String? {
+    do {
+      guard let pod = try guardedPod(template) else { return nil }
+      let annotations = try PodAnnotations(
+        reading: pod.annotations, of: identity, by: claims.annotationRules)
+      _ = try await PodPlanner(
+        admission: self, pod: pod.manifest, annotations: annotations, namespace: namespace,
+        deadline: deadline
+      ).plan()
+      return nil
+    } catch let error as PodRefusal {
+      return error.message
+    } catch {
+      return "the Pod cannot be read: \(error)"
+    }
+  }
+
   /// The Pod, if the request creates one that opts in to this hook.
   private func guardedPod(_ request: AdmissionRequest) throws -> GuardedPod? {
     guard request.operation == "CREATE", request.kind.kind == "Pod", request.kind.group.isEmpty,
-      let object = request.object,
-      let annotations = try object.field("metadata", "annotations"),
+      let object = request.object
+    else { return nil }
+    return try guardedPod(object)
+  }
+
+  private func guardedPod(_ object: JSONNode) throws -> GuardedPod? {
+    guard let annotations = try object.field("metadata", "annotations"),
       try annotations.field(identity.guardAnnotation)?.string == "true",
       // Skip mirror Pods: the kubelet runs a static Pod regardless of admission.
       try annotations.field("kubernetes.io/config.mirror") == nil

@@ -10,27 +10,11 @@ package struct PodAnnotations: Sendable, Hashable {
     case wait
   }
 
-  /// The annotation that is missing or invalid.
-  enum ValidationError: Error, Hashable {
-    case key, length, expiration, policy
-
-    var outcome: AdmissionOutcome {
-      switch self {
-      case .key: .invalidKey
-      case .length: .invalidLength
-      case .expiration: .invalidExpiration
-      case .policy: .invalidPolicy
-      }
-    }
-
-    var message: String {
-      switch self {
-      case .key: "valid key is not set"
-      case .length: "valid length is not set"
-      case .expiration: "valid expiration is not set"
-      case .policy: "policy must be \"deny\" or \"wait\""
-      }
-    }
+  /// Whether a Pod reports Ready while it waits.
+  enum Standby: String, Sendable {
+    case unready
+    /// The Pod is Ready while it waits, and has the `holder` label while it does not.
+    case ready
   }
 
   static let maximumKeyBytes = 4096
@@ -49,31 +33,74 @@ package struct PodAnnotations: Sendable, Hashable {
   /// In seconds.
   let expiration: Int
   let policy: Policy
+  let standby: Standby
+  /// The containers that may run without the lock or permit.
+  let unguardedContainers: Set<String>
+  /// What images run, by container name. An entry replaces the registry look-up.
+  let imageCommands: [String: ImageCommand]
+  /// Whether the Pod asks for the fallback fence, because an image must be PID 1.
+  let asksForRestartAll: Bool
 
-  /// - Throws: `ValidationError`, or `JSONError` if an annotation appears twice.
+  /// - Throws: `PodRefusal`, or `JSONError` if an annotation appears twice.
   init(reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules) throws {
     guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
       // The key becomes a process argument.
       key.utf8.count <= Self.maximumKeyBytes, !key.utf8.contains(0)
-    else { throw ValidationError.key }
+    else { throw PodRefusal(.invalidKey, "valid key is not set") }
     var length = 1
     if let range = rules.length {
       let text = try annotations.field(identity.lengthAnnotation)?.string
-      guard let number = Self.number(text, in: range) else { throw ValidationError.length }
+      guard let number = Self.number(text, in: range) else {
+        throw PodRefusal(.invalidLength, "valid length is not set")
+      }
       length = number
     }
     let expiration = try annotations.field(identity.expirationAnnotation)?.string
     guard let seconds = Self.number(expiration, in: rules.expiration) else {
-      throw ValidationError.expiration
-    }
-    let policy = try annotations.field(identity.policyAnnotation)
-    guard let chosen = policy.map({ Policy(rawValue: $0.string ?? "") }) ?? .deny else {
-      throw ValidationError.policy
+      throw PodRefusal(.invalidExpiration, "valid expiration is not set")
     }
     self.key = key
     self.length = length
     self.expiration = seconds
-    self.policy = chosen
+
+    // A value that is not a string is treated as empty.
+    func text(_ name: String) throws -> String? {
+      try annotations.field(name).map { $0.string ?? "" }
+    }
+    guard let standby = Standby(rawValue: try text(identity.standbyAnnotation) ?? "unready") else {
+      throw PodRefusal(.invalidStandby, "standby must be \"ready\" or \"unready\"")
+    }
+    self.standby = standby
+    policy = try Self.policy(text(identity.policyAnnotation), standby: standby)
+    let names = try text(identity.unguardedContainersAnnotation) ?? ""
+    unguardedContainers = Set(names.split { $0 == "," || $0.isWhitespace }.map(String.init))
+    imageCommands = try text(identity.imageCommandsAnnotation).map(Self.imageCommands) ?? [:]
+    let fence = try text(identity.fenceAnnotation)
+    asksForRestartAll = fence == Fence.restartAll.rawValue
+    guard fence == nil || asksForRestartAll else {
+      throw PodRefusal(.invalidAnnotation, "fence must be \"restart-all\" or omitted")
+    }
+  }
+
+  private static func policy(_ text: String?, standby: Standby) throws -> Policy {
+    guard let text else { return standby == .ready ? .wait : .deny }
+    guard let policy = Policy(rawValue: text) else {
+      throw PodRefusal(.invalidPolicy, "policy must be \"deny\" or \"wait\"")
+    }
+    guard policy == .wait || standby == .unready else {
+      throw PodRefusal(.invalidStandby, "standby: ready needs policy: wait; remove policy: deny")
+    }
+    return policy
+  }
+
+  private static func imageCommands(_ text: String) throws -> [String: ImageCommand] {
+    guard let commands = ImageCommands.parse(text, allowsImage: false) else {
+      throw PodRefusal(
+        .invalidAnnotation,
+        #"image-commands must be JSON such as {"app": {"entrypoint": ["/app"], "cmd": ["serve"]}}"#
+          + #"; the only other field is "stopSignal""#)
+    }
+    return commands
   }
 
   /// Parses an integer in `range` that consists only of ASCII digits.

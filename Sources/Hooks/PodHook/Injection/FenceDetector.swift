@@ -4,8 +4,8 @@ import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Implements `--fence auto`: periodically reads the API server's version and picks the strongest
-/// supported fence, that is, the way to stop a Pod that has lost its lock.
+/// Periodically reads the API server's version, to tell whether `--fence auto` can fall back to
+/// `restart-all`.
 final class FenceDetector: Service {
   /// The first Kubernetes version that accepts `RestartAllContainers`.
   static let restartAllVersion = KubernetesVersion(major: 1, minor: 36)
@@ -16,7 +16,7 @@ final class FenceDetector: Service {
   private let time: any MonotonicTime
   private let logger: Logger
   /// `nil` until the version has been read.
-  private let detected = Mutex<Fence?>(nil)
+  private let isSupported = Mutex<Bool?>(nil)
 
   init(
     time: any MonotonicTime, logger: Logger,
@@ -27,36 +27,32 @@ final class FenceDetector: Service {
     self.logger = logger
   }
 
-  /// The detected fence. Defaults to the strongest one while the version is unknown.
-  var current: Fence { detected.withLock { $0 } ?? .restartAll }
+  /// `false` while the version is unknown.
+  var supportsRestartAll: Bool { isSupported.withLock { $0 } ?? false }
 
   /// Reads the API server's version and returns whether that succeeded.
   @discardableResult
   func refresh() async -> Bool {
     do {
       let version = try await version()
-      let fence = version < Self.restartAllVersion ? Fence.liveness : .restartAll
-      let previous = detected.withLock { detected in
-        defer { detected = fence }
-        return detected
-      }
-      if previous != fence {
+      let current = version >= Self.restartAllVersion
+      if isSupported.withLock({ exchange(&$0, with: current) }) != current {
         logger.notice(
-          "fence chosen by the API server's version",
-          metadata: ["version": "\(version)", "fence": "\(fence.rawValue)"])
+          current
+            ? "Pods that cannot use the supervisor fall back to fence restart-all"
+            : "Pods that cannot use the supervisor are refused",
+          metadata: ["version": "\(version)"])
       }
       return true
     } catch {
-      logger.warning(
-        "could not read the API server's version",
-        metadata: ["fence": "\(current.rawValue)", "reason": "\(error)"])
+      logger.warning("could not read the API server's version", metadata: ["reason": "\(error)"])
       return false
     }
   }
 
   func run() async throws {
     try? await cancelWhenGracefulShutdown {
-      var hasVersion = self.detected.withLock { $0 } != nil
+      var hasVersion = self.isSupported.withLock { $0 } != nil
       while true {
         try await self.time.sleep(for: hasVersion ? Self.interval : Self.retryInterval)
         hasVersion = await self.refresh()

@@ -13,6 +13,12 @@ struct PodManifest {
     let index: Int
     let node: JSONNode
     let name: String
+
+    /// Whether this is the sidecar of either hook, in any variant.
+    var isHookSidecar: Bool {
+      HookIdentity.sidecarNames.contains { name == $0 || name.hasPrefix($0 + "-") }
+        && (try? node.strings("args").first) == "sidecar"
+    }
   }
 
   let root: JSONNode
@@ -45,6 +51,34 @@ struct PodManifest {
     try spec?.field(list.rawValue)?.isArray ?? false
   }
 
+  /// The index in `initContainers`, before any patch, from which containers start after a native
+  /// sidecar. A single existing sidecar keeps its place.
+  func sidecarIndex(named name: String, position: SidecarTemplate.Position) -> Int {
+    let existing = containers.filter { $0.name == name }
+    if existing.count == 1, existing[0].list == .initContainers { return existing[0].index }
+    return position == .first ? 0 : .max
+  }
+
+  func restartPolicy(of container: Container) throws(JSONError) -> String {
+    if let own = try container.node.field("restartPolicy")?.string { return own }
+    return try spec?.field("restartPolicy")?.string ?? "Always"
+  }
+
+  /// Whether the containers' first processes are not PID 1, even without a supervisor.
+  func sharesProcessNamespace() throws(JSONError) -> Bool {
+    if try spec?.field("hostPID")?.bool == true { return true }
+    return try spec?.field("shareProcessNamespace")?.bool == true
+  }
+
+  /// See https://kubernetes.io/docs/concepts/services-networking/dns-pod-service/.
+  func usesClusterDNS() throws(JSONError) -> Bool {
+    switch try spec?.field("dnsPolicy")?.string {
+    case "ClusterFirstWithHostNet": true
+    case "Default", "None": false
+    default: !isHostNetwork
+    }
+  }
+
   /// The Pod's `name`, or its `generateName` prefix if it has no name yet.
   func name() throws(JSONError) -> (text: String, isGenerated: Bool) {
     if let name = try metadata?.field("name")?.string, !name.isEmpty { return (name, false) }
@@ -75,6 +109,19 @@ struct PodManifest {
     return containers.contains { $0.name == "istio-proxy" }
   }
 
+  /// The original of a probe that Istio has redirected to `path` on its agent.
+  ///
+  /// See https://istio.io/latest/docs/ops/configuration/mesh/app-health-check/.
+  func istioProbe(at path: String) throws(JSONError) -> JSONNode? {
+    let proxy = containers.first { $0.name == "istio-proxy" }
+    for variable in try proxy?.node.field("env")?.elements ?? []
+    where try variable.field("name")?.string == "ISTIO_KUBE_APP_PROBERS" {
+      let text = try variable.field("value")?.string ?? ""
+      return try? JSONDocument(parsing: Array(text.utf8)).root.field(path)
+    }
+    return nil
+  }
+
   /// The numeric ports that a container declares, probes, or serves as a hook's sidecar.
   ///
   /// - Parameter probes: The probes to include; `nil` includes all of them.
@@ -92,12 +139,19 @@ struct PodManifest {
         }
       }
     }
-    let arguments = try container.field("args")?.elements.compactMap(\.string) ?? []
+    let arguments = try container.strings("args")
     for (flag, value) in zip(arguments, arguments.dropFirst()) where flag == "--probe-address" {
       if let number = value.split(separator: ":").last.flatMap({ Int($0) }) {
         ports.insert(number)
       }
     }
     return ports
+  }
+}
+
+extension JSONNode {
+  /// The strings in the array `name`; empty if it is missing.
+  func strings(_ name: String) throws(JSONError) -> [String] {
+    try field(name)?.elements.compactMap(\.string) ?? []
   }
 }

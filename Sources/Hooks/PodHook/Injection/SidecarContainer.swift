@@ -1,10 +1,12 @@
 import Coordination
 import JSON
+import LeaseFile
 
 /// Writes the JSON of the injected container that holds one Pod's lock or semaphore permit.
 struct SidecarContainer {
   let identity: HookIdentity
   let template: SidecarTemplate
+  let plan: PodPlan
   let key: NamespacedKey
   let token: Token
   /// A non-secret ID derived from `token`, which proves ownership of the lock or permit.
@@ -13,10 +15,16 @@ struct SidecarContainer {
   let extraArguments: [String]
   /// The probe port; `nil` for a `hostNetwork` Pod, whose sidecar listens on a Unix socket.
   let port: Int?
-  /// Whether the Pod has the Guaranteed QoS class.
-  let isGuaranteed: Bool
+  /// Whether later containers start only once the sidecar holds the lock or permit.
+  let hasStartupGate: Bool
+  let resources: SidecarResources
   /// The Pod's termination grace period in seconds.
   let gracePeriod: Int
+
+  /// The name of the file in the volume that provides the sidecar's `/etc/resolv.conf`.
+  static let resolverFileName = "resolv.conf"
+
+  private var isSupervised: Bool { plan.fence == .supervisor }
 
   /// Listens on all addresses, including IPv6, because the kubelet probes the Pod's primary IP.
   var probeAddress: String { port.map { ":\($0)" } ?? "unix:@\(socketName)" }
@@ -27,37 +35,75 @@ struct SidecarContainer {
       container.field("name", identity.containerName)
       container.field("image", template.image)
       if let policy = template.imagePullPolicy { container.field("imagePullPolicy", policy) }
-      container.array("args") { list in
-        for argument in arguments { list.string(Self.literal(argument)) }
-      }
+      container.array("args") { $0.strings(arguments.map(\.escapingDollars)) }
       container.key("env")
       container.raw(Self.environment)
-      container.object("resources") { writeResources(to: &$0) }
-      if template.usesNativeSidecar {
-        container.field("restartPolicy", "Always")
-        if template.fence == .restartAll {
-          container.key("restartPolicyRules")
-          container.raw(Self.restartPolicyRules)
-        }
-        container.object("startupProbe") { probe in
-          writeProbe("/startupz", to: &probe)
-          probe.field("periodSeconds", 1)
-          probe.field("timeoutSeconds", 1)
-          probe.field("failureThreshold", 2_147_483_647)
-        }
-      }
+      container.object("resources") { resources.write(to: &$0) }
+      if template.usesNativeSidecar { writeLifecycle(to: &container) }
       container.key("securityContext")
       container.raw(Self.securityContext)
-      if template.secret != nil {
-        container.array("volumeMounts") { list in
-          list.object { mount in
-            mount.field("name", identity.secretVolumeName)
-            mount.field("mountPath", SidecarTemplate.secretPath)
-            mount.field("readOnly", true)
-          }
-        }
+      let mounts = mounts
+      if !mounts.isEmpty {
+        container.key("volumeMounts")
+        JSONValue.array(mounts).write(to: &container)
       }
     }
+  }
+
+  /// Writes the fields that only a native sidecar has.
+  private func writeLifecycle(to container: inout JSONWriter) {
+    container.field("restartPolicy", "Always")
+    if plan.fence == .restartAll {
+      container.key("restartPolicyRules")
+      container.raw(Self.restartPolicyRules)
+    }
+    if hasStartupGate {
+      container.object("startupProbe") { probe in
+        // With `?wait`, the sidecar delays its response for up to 20 s.
+        writeProbe("/startupz", query: isSupervised ? "?wait" : "", to: &probe)
+        probe.field("periodSeconds", 1)
+        probe.field("timeoutSeconds", isSupervised ? 25 : 1)
+        probe.field("failureThreshold", 2_147_483_647)
+      }
+    }
+    guard isSupervised else { return }
+    // The kubelet starts the next container only after this hook has returned.
+    let install = ["/" + SupervisorDirectory.programName, "install", identity.leaseDirectory]
+    container.object("lifecycle") { lifecycle in
+      lifecycle.object("postStart") { Self.writeExec(install, to: &$0) }
+    }
+    guard plan.standby == .unready else { return }
+    container.object("readinessProbe") { probe in
+      // An exec probe starts a process each time.
+      let seconds = port == nil ? 2 : 1
+      writeProbe("/held", to: &probe)
+      probe.field("periodSeconds", seconds)
+      probe.field("timeoutSeconds", seconds)
+      probe.field("failureThreshold", 3)
+    }
+  }
+
+  private var mounts: [JSONValue] {
+    var mounts: [JSONValue] = []
+    if template.secret != nil {
+      mounts.append([
+        "name": .string(identity.secretVolumeName),
+        "mountPath": .string(SidecarTemplate.secretPath), "readOnly": true,
+      ])
+    }
+    if isSupervised {
+      mounts.append([
+        "name": .string(identity.leaseVolumeName), "mountPath": .string(identity.leaseDirectory),
+      ])
+    }
+    if plan.resolverConfiguration != nil {
+      mounts.append([
+        "name": .string(identity.resolverVolumeName),
+        "mountPath": .string(SidecarTemplate.resolverPath),
+        "subPath": .string(Self.resolverFileName), "readOnly": true,
+      ])
+    }
+    return mounts
   }
 
   /// Writes the liveness probe that stops an application container when the lock is lost.
@@ -74,10 +120,11 @@ struct SidecarContainer {
   private var arguments: [String] {
     var list = ["sidecar", key.description, token.text] + extraArguments
     list += [
-      "--fence", template.usesNativeSidecar ? template.fence.rawValue : Fence.none.rawValue,
+      "--fence", plan.fence.rawValue,
       "--termination-grace-period-seconds", String(gracePeriod),
       "--probe-address", probeAddress,
     ]
+    if isSupervised { list += ["--shared-directory", identity.leaseDirectory] }
     if !template.usesNativeSidecar { list.append("--ungated") }
     if let variant = identity.variant { list += ["--variant", variant] }
     list += template.storeArguments
@@ -85,48 +132,22 @@ struct SidecarContainer {
     return list
   }
 
-  /// Escapes `$` as `$$`, so that the kubelet does not expand `$(NAME)` in a key.
-  private static func literal(_ argument: String) -> String {
-    guard argument.utf8.contains(UInt8(ascii: "$")) else { return argument }
-    // Iterate over scalars: the kubelet also sees a `$` that is part of a grapheme cluster.
-    var text = ""
-    for scalar in argument.unicodeScalars {
-      text.unicodeScalars.append(scalar)
-      if scalar == "$" { text.unicodeScalars.append(scalar) }
-    }
-    return text
-  }
-
-  /// In a Guaranteed Pod, requests equal limits, so that the sidecar preserves the QoS class.
-  private func writeResources(to resources: inout JSONWriter) {
-    let cpuLimit = template.cpuLimit ?? (isGuaranteed ? template.cpuRequest : nil)
-    resources.object("requests") { requests in
-      requests.field("cpu", isGuaranteed ? cpuLimit ?? template.cpuRequest : template.cpuRequest)
-      requests.field("memory", isGuaranteed ? template.memoryLimit : template.memoryRequest)
-    }
-    resources.object("limits") { limits in
-      if let cpuLimit { limits.field("cpu", cpuLimit) }
-      limits.field("memory", template.memoryLimit)
-    }
-  }
-
-  private func writeProbe(_ path: String, to probe: inout JSONWriter) {
-    let path = "\(path)/\(lockID)"
+  private func writeProbe(_ path: String, query: String = "", to probe: inout JSONWriter) {
+    let path = "\(path)/\(lockID)\(query)"
     if let port {
       probe.object("httpGet") { get in
         get.field("path", path)
         get.field("port", port)
       }
     } else {
-      probe.object("exec") { exec in
-        exec.array("command") { list in
-          for argument in [
-            identity.executable, "sidecar", "check", "--probe-address", probeAddress,
-            "--path", path,
-          ] { list.string(argument) }
-        }
-      }
+      Self.writeExec(
+        [identity.executable, "sidecar", "check", "--probe-address", probeAddress, "--path", path],
+        to: &probe)
     }
+  }
+
+  private static func writeExec(_ command: [String], to handler: inout JSONWriter) {
+    handler.object("exec") { $0.array("command") { $0.strings(command) } }
   }
 
   // MARK: - Fields that are the same in every Pod

@@ -8,6 +8,7 @@ struct SidecarInjection {
   let identity: HookIdentity
   let template: SidecarTemplate
   let pod: PodManifest
+  let plan: PodPlan
 
   /// The lock or permit that the sidecar will hold.
   struct Grant {
@@ -15,6 +16,8 @@ struct SidecarInjection {
     let token: Token
     /// Additional sidecar arguments.
     let arguments: [String]
+    /// Whether the webhook has acquired the lock or permit. Otherwise the sidecar waits for it.
+    let hasClaim: Bool
     /// Increases with each lock acquisition. `nil` for a permit or if the Pod must still wait.
     let fencingToken: UInt64?
   }
@@ -31,29 +34,74 @@ struct SidecarInjection {
   }
 
   /// All other containers.
-  var others: [PodManifest.Container] {
-    pod.containers.filter { $0.name != identity.containerName }
-  }
+  private var others: [PodManifest.Container] { plan.containers.map(\.container) }
 
   func inject(_ grant: Grant) throws(JSONError) -> Result {
     var result = Result()
     let others = others
     let port = pod.isHostNetwork ? nil : try freePort(beside: others)
     let sidecar = SidecarContainer(
-      identity: identity, template: template, key: grant.key, token: grant.token,
+      identity: identity, template: template, plan: plan, key: grant.key, token: grant.token,
       lockID: grant.token.publicID, extraArguments: grant.arguments, port: port,
-      isGuaranteed: try QualityOfService.isGuaranteed(pod, others),
+      hasStartupGate: plan.hasStartupGate(hasClaim: grant.hasClaim),
+      resources: try SidecarResources(template, pod: pod, containers: others),
       gracePeriod: try gracePeriod())
     try writeMetadata(grant, sidecar, to: &result.patch)
-    // Patch the probes first, because inserting the sidecar can shift container indexes.
+    // Patch the other containers first, because inserting the sidecar can shift their indexes.
+    try writeSurroundings(probePort: port, to: &result.patch)
     try writeFence(sidecar, others, to: &result)
     try place(sidecar, in: &result.patch)
-    if let secret = template.secret { try writeVolume(secret, to: &result.patch) }
     return result
   }
 
+  /// Whether an existing sidecar has the fence and the startup gate that the plan requires.
+  func fitsPlan(_ sidecar: PodManifest.Container, hasClaim: Bool) throws(JSONError) -> Bool {
+    let fence = try sidecar.node.strings("args").value(after: "--fence")
+    let hasGate = try sidecar.node.field("startupProbe") != nil
+    return fence == plan.fence.rawValue
+      && hasGate == (template.usesNativeSidecar && plan.hasStartupGate(hasClaim: hasClaim))
+  }
+
+  /// Writes the changes that do not depend on the token: the supervisors, the volumes and their
+  /// annotations. Writes nothing if the Pod already has them.
+  func writeSurroundings(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
+    let outerPrograms = Set(
+      others.filter { $0.isHookSidecar && $0.name < identity.containerName }
+        .map { HookIdentity.supervisorPath(ofSidecar: $0.name) })
+    var resolved: [(name: String, command: ImageCommand)] = []
+    for container in plan.containers {
+      try ContainerPatch(identity: identity, plan: container, outerPrograms: outerPrograms)
+        .write(to: &patch)
+      if container.isSupervised, let source = container.command.source {
+        resolved.append((container.container.name, source))
+      }
+    }
+    try writeAnnotation(
+      identity.resolvedCommandsAnnotation, resolved.isEmpty ? nil : ImageCommands.encode(resolved),
+      to: &patch)
+    try writeAnnotation(identity.resolverAnnotation, plan.resolverConfiguration, to: &patch)
+    try writeIstioAnnotations(probePort: probePort, to: &patch)
+    try writeVolumes(to: &patch)
+    // A copy of the holder must not receive its traffic.
+    if try pod.labels?.field(identity.holderLabel) != nil {
+      patch.remove(JSONPointer("metadata", "labels", identity.holderLabel))
+    }
+  }
+
+  /// Sets an annotation, or removes it if `value` is `nil`.
+  private func writeAnnotation(
+    _ name: String, _ value: String?, to patch: inout JSONPatch
+  ) throws(JSONError) {
+    let present = try pod.annotations?.field(name)
+    if let value, present?.string != value {
+      patch.add(JSONPointer("metadata", "annotations", name)) { $0.string(value) }
+    } else if value == nil, present != nil {
+      patch.remove(JSONPointer("metadata", "annotations", name))
+    }
+  }
+
   /// Adds the probe port and the Redis or etcd ports to Istio's excluded ports.
-  func writeIstioAnnotations(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
+  private func writeIstioAnnotations(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
     guard try pod.isInIstioMesh() else { return }
     let lists = [
       ("excludeInboundPorts", probePort.map { [$0] } ?? []),
@@ -81,13 +129,8 @@ struct SidecarInjection {
   private func writeMetadata(
     _ grant: Grant, _ sidecar: SidecarContainer, to patch: inout JSONPatch
   ) throws(JSONError) {
-    let annotation = JSONPointer("metadata", "annotations", identity.fencingTokenAnnotation)
-    if let fencingToken = grant.fencingToken {
-      patch.add(annotation) { $0.string(String(fencingToken)) }
-    } else if try pod.annotations?.field(identity.fencingTokenAnnotation) != nil {
-      patch.remove(annotation)
-    }
-    try writeIstioAnnotations(probePort: sidecar.port, to: &patch)
+    try writeAnnotation(
+      identity.fencingTokenAnnotation, grant.fencingToken.map { String($0) }, to: &patch)
     if pod.labels?.isObject != true {
       patch.add(JSONPointer("metadata", "labels")) { $0.object { _ in } }
     }
@@ -125,31 +168,55 @@ struct SidecarInjection {
     patch.add(JSONPointer("spec", list.rawValue, position)) { sidecar.write(to: &$0) }
   }
 
-  private func writeVolume(_ secret: String, to patch: inout JSONPatch) throws(JSONError) {
+  /// Adds the sidecar's volumes. A volume with one of their names that came with a copied manifest
+  /// is replaced if it differs, and removed if it is no longer needed.
+  private func writeVolumes(to patch: inout JSONPatch) throws(JSONError) {
     let volumes = try pod.spec?.field("volumes")
-    let write = { (writer: inout JSONWriter) in
-      writer.object { volume in
-        volume.field("name", identity.secretVolumeName)
-        volume.object("secret") { $0.field("secretName", secret) }
+    var missing = requiredVolumes
+    var stale: [Int] = []
+    for (index, volume) in (volumes?.elements ?? []).enumerated() {
+      let name = try volume.field("name")?.string ?? ""
+      if let position = missing.firstIndex(where: { $0["name"]?.string == name }) {
+        let required = missing.remove(at: position)
+        var present = try JSONValue(volume)
+        // The API server adds this default.
+        present["secret"]?["defaultMode"] = nil
+        if present != required {
+          patch.replace(JSONPointer("spec", "volumes", String(index)), required.write)
+        }
+      } else if name == identity.leaseVolumeName || name == identity.resolverVolumeName {
+        stale.append(index)
       }
     }
-    for (index, volume) in (volumes?.elements ?? []).enumerated()
-    where try volume.field("name")?.string == identity.secretVolumeName {
-      // The volume came with a copied manifest and may name an outdated Secret.
-      if try volume.field("secret", "secretName")?.string != secret {
-        patch.replace(JSONPointer("spec", "volumes", String(index)), write)
-      }
-      return
+    patch.edit(volumes, at: JSONPointer("spec", "volumes"), removing: stale, appending: missing)
+  }
+
+  private var requiredVolumes: [JSONValue] {
+    var volumes: [JSONValue] = []
+    if let secret = template.secret {
+      volumes.append([
+        "name": .string(identity.secretVolumeName), "secret": ["secretName": .string(secret)],
+      ])
     }
-    if volumes?.isArray == true {
-      patch.add(JSONPointer("spec", "volumes", "-"), write)
-    } else {
-      patch.add(JSONPointer("spec", "volumes")) { writer in
-        writer.beginArray()
-        write(&writer)
-        writer.endArray()
-      }
+    if plan.fence == .supervisor {
+      // A volume on disk can be mounted with `noexec`.
+      volumes.append([
+        "name": .string(identity.leaseVolumeName),
+        "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"],
+      ])
     }
+    if plan.resolverConfiguration != nil {
+      let field = "metadata.annotations['\(identity.resolverAnnotation)']"
+      let item: JSONValue = [
+        "path": .string(SidecarContainer.resolverFileName),
+        "fieldRef": ["apiVersion": "v1", "fieldPath": .string(field)],
+      ]
+      volumes.append([
+        "name": .string(identity.resolverVolumeName),
+        "downwardAPI": ["defaultMode": 0o644, "items": [item]],
+      ])
+    }
+    return volumes
   }
 
   /// The configured probe port, or the next lower port that no other container uses.
@@ -176,7 +243,7 @@ struct SidecarInjection {
   private func writeFence(
     _ sidecar: SidecarContainer, _ others: [PodManifest.Container], to result: inout Result
   ) throws(JSONError) {
-    let usesLivenessFence = template.usesNativeSidecar && template.fence == .liveness
+    let usesLivenessFence = plan.fence == .liveness
     if usesLivenessFence, sidecar.port == nil {
       result.warnings.append(
         "fence liveness needs a port: the containers of this hostNetwork Pod are not stopped "
@@ -220,7 +287,7 @@ struct SidecarInjection {
   ) throws(JSONError) -> Set<String> {
     var activeLockIDs: Set<String> = []
     for container in containers {
-      let arguments = try container.node.field("args")?.elements.compactMap(\.string) ?? []
+      let arguments = try container.node.strings("args")
       if arguments.count > 2, arguments[0] == "sidecar" {
         activeLockIDs.insert(Token(arguments[2]).publicID)
       }

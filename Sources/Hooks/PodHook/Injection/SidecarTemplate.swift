@@ -20,12 +20,14 @@ package struct SidecarTemplate: Sendable {
   package var usesNativeSidecar = true
   var position = Position.first
   /// How the application is stopped when its lock or permit is lost.
-  var fence = Fence.restartAll
-  /// Whether the fence is chosen from the API server's version.
+  var fence = Fence.supervisor
+  /// Whether a Pod that cannot use the supervisor may fall back to `restart-all`.
   var isFenceAutomatic = false
   var probePort: Int
   var cpuRequest = "10m"
   var cpuLimit: String?
+  /// The CPU request and limit in a Guaranteed Pod, unless `cpuLimit` is set.
+  var guaranteedCPU = "250m"
   var memoryRequest = "32Mi"
   var memoryLimit = "32Mi"
   /// The name of a Secret in the Pod's namespace that contains the store's credentials.
@@ -38,6 +40,29 @@ package struct SidecarTemplate: Sendable {
   var secretArguments: [String] = []
   /// The store's ports, which bypass Istio's proxy.
   var storePorts: [Int] = []
+  /// Whether the sidecar needs DNS to reach the store.
+  var storeHasHostNames = false
+  /// The webhook's `/etc/resolv.conf`, for Pods that do not use cluster DNS; `nil` if unknown.
+  var resolverConfiguration: String?
+
+  /// An ordinary container cannot stop the application, whatever the configured fence is.
+  var effectiveFence: Fence { usesNativeSidecar ? fence : .none }
+
+  /// How the configured fence is weaker than the supervisor, for the log and for each admission.
+  var fenceWarning: String? {
+    guard usesNativeSidecar else {
+      return "sidecars are ordinary containers: applications can run without their lock"
+    }
+    return switch fence {
+    case .supervisor: nil
+    case .restartAll:
+      "--fence restart-all can overlap if the kubelet is busy or down, or the Pod is terminating; "
+        + "--fence auto prevents this"
+    case .liveness:
+      "--fence liveness lets an application run after its lock is lost; --fence auto prevents this"
+    case .none: "fencing is off: an application keeps running after its lock is lost"
+    }
+  }
 
   /// Logs warnings about settings that break or weaken the injected sidecars.
   package func warn(_ logger: Logger) {
@@ -45,15 +70,10 @@ package struct SidecarTemplate: Sendable {
       logger.warning(
         "the store needs credentials or certificates that no sidecar gets: set --sidecar-secret")
     }
-    if !usesNativeSidecar {
-      logger.warning(
-        "sidecars are ordinary containers: applications can run without their lock"
-      )
-    } else if fence == .none {
-      logger.warning("fencing is off: an application keeps running after its lock is lost")
-    }
+    if let fenceWarning { logger.warning("\(fenceWarning)") }
   }
 
+  static let resolverPath = "/etc/resolv.conf"
   /// Where the Secret is mounted in the sidecar.
   static let secretPath = "/var/run/secrets/hippocampus"
 }

@@ -1,11 +1,15 @@
 package import ArgumentParser
+import Core
 package import ServiceKit
 
 /// The `webhook` options for the injected sidecar, which holds a Pod's lock or permit in the store
 /// (Redis or etcd), and for the fence, which stops the application if that is lost.
 package struct InjectionOptions: ParsableArguments {
   @Option(
-    help: "How to stop a Pod after a loss: auto, restart-all, liveness or none (default: auto).",
+    help: """
+      How to stop a Pod after a loss: auto, supervisor, restart-all, liveness or none (default: \
+      auto, which is supervisor with restart-all as the fallback).
+      """,
     completion: .choices(of: FenceChoice.self))
   package var fence: String?
 
@@ -36,6 +40,13 @@ package struct InjectionOptions: ParsableArguments {
   @Option(help: "The sidecar's CPU limit (default: none).")
   package var sidecarCPULimit: String?
 
+  @Option(
+    help: """
+      The sidecar's CPU request and limit in a Guaranteed Pod, unless --sidecar-cpu-limit is set \
+      (default: 250m).
+      """)
+  package var sidecarGuaranteedCPU: String?
+
   @Option(help: "The sidecar's memory request (default: 32Mi).")
   package var sidecarMemoryRequest: String?
 
@@ -49,14 +60,15 @@ package struct InjectionOptions: ParsableArguments {
 
   private enum FenceChoice: String, CaseIterable {
     case auto
+    case supervisor
     case restartAll = "restart-all"
     case liveness
     case none
 
-    /// `auto` uses the strongest fence until the API server's version is known.
     var fence: Fence {
       switch self {
-      case .auto, .restartAll: .restartAll
+      case .auto, .supervisor: .supervisor
+      case .restartAll: .restartAll
       case .liveness: .liveness
       case .none: .none
       }
@@ -91,6 +103,8 @@ package struct InjectionOptions: ParsableArguments {
     template.cpuRequest =
       quantity("sidecar-cpu-request", sidecarCPURequest, &reader) ?? template.cpuRequest
     template.cpuLimit = quantity("sidecar-cpu-limit", sidecarCPULimit, &reader)
+    template.guaranteedCPU =
+      quantity("sidecar-guaranteed-cpu", sidecarGuaranteedCPU, &reader) ?? template.guaranteedCPU
     template.memoryRequest =
       quantity("sidecar-memory-request", sidecarMemoryRequest, &reader) ?? template.memoryRequest
     template.memoryLimit =
@@ -113,7 +127,22 @@ package struct InjectionOptions: ParsableArguments {
     template.storeArguments = access.arguments
     template.secretArguments = access.secretArguments
     template.storePorts = access.ports.sorted()
+    template.storeHasHostNames = access.hosts.contains { IPAddress($0) == nil }
+    template.resolverConfiguration = Self.resolverConfiguration(
+      environment: ProcessEnvironment.current)
     return template
+  }
+
+  /// The webhook's own DNS settings, with which it reaches the store.
+  ///
+  /// - Returns: `nil` outside a cluster, where they would not be valid in a Pod.
+  static func resolverConfiguration(
+    environment: [String: String], path: String = SidecarTemplate.resolverPath
+  ) -> String? {
+    guard environment["KUBERNETES_SERVICE_HOST"]?.isEmpty == false,
+      let bytes = try? SmallFile.read(path, limit: 16 << 10), !bytes.isEmpty
+    else { return nil }
+    return String(decoding: bytes, as: UTF8.self)
   }
 
   /// The numeric value of a validated quantity.

@@ -1,3 +1,5 @@
+import LeaseFile
+
 /// The annotation, label and container names that one installation of the lock or semaphore
 /// admission webhook uses.
 ///
@@ -35,12 +37,35 @@ package struct HookIdentity: Sendable, Hashable {
 
   package var containerName: String { variant.map { "\(sidecarName)-\($0)" } ?? sidecarName }
   package var secretVolumeName: String { "\(containerName)-secret" }
+  var leaseVolumeName: String { "\(containerName)-lease" }
+  var resolverVolumeName: String { "\(containerName)-dns" }
+
+  /// The directory under which every hook mounts its lease volume.
+  static let leaseRoot = "/.hippocampus/"
+  /// Where the sidecar and the supervised containers mount the lease volume.
+  var leaseDirectory: String { Self.leaseRoot + containerName }
+  var supervisorPath: String { Self.supervisorPath(ofSidecar: containerName) }
+
+  static func supervisorPath(ofSidecar name: String) -> String {
+    SupervisorDirectory(path: leaseRoot + name).programPath
+  }
+
+  /// The names of both hooks' sidecars, without a variant.
+  static let sidecarNames = [exactlyOne(variant: nil), atLeastSemaphore(variant: nil)]
+    .map(\.sidecarName)
 
   package var guardAnnotation: String { name(guardName) }
   package var keyAnnotation: String { name("key") }
   package var lengthAnnotation: String { name("length") }
   package var expirationAnnotation: String { name("expiration") }
   package var policyAnnotation: String { name("policy") }
+  var fenceAnnotation: String { name("fence") }
+  var unguardedContainersAnnotation: String { name("unguarded-containers") }
+  var imageCommandsAnnotation: String { name("image-commands") }
+  /// Records the commands that the webhook took from an image or from `image-commands`.
+  var resolvedCommandsAnnotation: String { name("resolved-commands") }
+  /// Contains the sidecar's `/etc/resolv.conf` in a Pod that does not use cluster DNS.
+  var resolverAnnotation: String { name("resolv-conf") }
   package var fencingTokenAnnotation: String { name("fencing-token") }
   /// Whether a Pod that waits reports Ready: `ready` or `unready`.
   package var standbyAnnotation: String { name("standby") }

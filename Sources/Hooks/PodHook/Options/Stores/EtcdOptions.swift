@@ -94,7 +94,7 @@ struct EtcdSettings: Sendable {
       arguments: ["--etcd-addresses", text],
       secretArguments: ["--etcd-credentials-directory", SidecarTemplate.secretPath],
       needsSecret: access.needsSecret(usesTLS: usesTLS),
-      ports: Set(addresses.map(\.port)))
+      ports: Set(addresses.map(\.port)), hosts: Set(addresses.map(\.host)))
     if timeout != Self.defaultTimeout { access.arguments += ["--etcd-timeout", timeout.text] }
     return access
   }

@@ -115,7 +115,7 @@ struct RedisSettings: Sendable {
       arguments: [option, Self.text(addresses)],
       secretArguments: ["--redis-credentials-directory", SidecarTemplate.secretPath],
       needsSecret: access.needsSecret(usesTLS: addresses.contains(where: \.usesTLS)),
-      ports: Set(addresses.map(\.port)))
+      ports: Set(addresses.map(\.port)), hosts: Set(addresses.map(\.host)))
   }
 
   func warn(of addresses: [RedisAddress], _ logger: Logger) {

@@ -8,6 +8,8 @@ package struct SidecarStoreAccess: Sendable {
   var needsSecret = false
   /// The stores' ports, which bypass Istio's proxy.
   var ports: Set<Int> = []
+  /// The stores' host names or IP addresses.
+  var hosts: Set<String> = []
 
   package static func + (left: SidecarStoreAccess, right: SidecarStoreAccess) -> SidecarStoreAccess
   {
@@ -19,6 +21,7 @@ package struct SidecarStoreAccess: Sendable {
     }
     sum.needsSecret = left.needsSecret || right.needsSecret
     sum.ports.formUnion(right.ports)
+    sum.hosts.formUnion(right.hosts)
     return sum
   }
 }

@@ -1,0 +1,147 @@
+import JSON
+import Kubernetes
+
+/// Patches one container so that it runs under this hook's supervisor, or so that it no longer
+/// does. It changes only the fields that differ, so a second pass changes nothing.
+struct ContainerPatch {
+  let identity: HookIdentity
+  let plan: ContainerPlan
+  /// The supervisors of other hooks that run outside this hook's.
+  let outerPrograms: Set<String>
+
+  /// The fields that can have an `exec` action.
+  private static let handlers = [
+    ["startupProbe"], ["livenessProbe"], ["readinessProbe"], ["lifecycle", "postStart"],
+    ["lifecycle", "preStop"],
+  ]
+  private static let defaultTerminationLog = "/dev/termination-log"
+
+  private var node: JSONNode { plan.container.node }
+
+  func write(to patch: inout JSONPatch) throws(JSONError) {
+    var command = plan.command.unsupervised
+    if let probes = plan.probes {
+      command = plan.command.chain.wrapped(
+        in: wrapper("run", options: try runOptions(probes)), inside: outerPrograms)
+      if try node.field("image")?.string ?? "" != plan.command.image {
+        patch.add(pointer(["image"])) { $0.string(plan.command.image) }
+      }
+    }
+    set(["command"], from: try node.strings("command"), to: command, in: &patch)
+    set(["args"], from: try node.strings("args"), to: plan.command.arguments, in: &patch)
+    for path in Self.handlers { try writeHandler(at: path, to: &patch) }
+    try writeMounts(to: &patch)
+  }
+
+  /// The kubelet expands `$(NAME)` in exec probes but not in hooks. The wrapper contains no `$`,
+  /// so both behave as before.
+  private func writeHandler(at path: [String], to patch: inout JSONPatch) throws(JSONError) {
+    var handler: JSONNode? = node
+    for name in path { handler = try handler?.field(name) }
+    guard let given = try handler?.field("exec")?.strings("command"), !given.isEmpty else { return }
+    let chain = CommandChain(given, program: identity.supervisorPath)
+    let command =
+      plan.isSupervised
+      ? chain.wrapped(in: wrapper("exec"), inside: outerPrograms) : chain.unwrapped
+    set(path + ["exec", "command"], from: given, to: command, in: &patch)
+  }
+
+  private func wrapper(_ mode: String, options: [String] = []) -> [String] {
+    [
+      identity.supervisorPath, mode, "--directory", identity.leaseDirectory, "--container",
+      plan.container.name,
+    ] + options + ["--"]
+  }
+
+  private func runOptions(_ probes: ContainerProbes) throws(JSONError) -> [String] {
+    var options: [String] = []
+    if let signal = try node.field("lifecycle", "stopSignal")?.string ?? plan.command.stopSignal,
+      !signal.isEmpty
+    {
+      options += ["--stop-signal", Self.signalName(signal).escapingDollars]
+    }
+    if let path = try node.field("terminationMessagePath")?.string, !path.isEmpty,
+      path != Self.defaultTerminationLog
+    {
+      options += ["--termination-log", path.escapingDollars]
+    }
+    options += probes.listeners.flatMap { ["--probe", $0] }
+    if probes.isWaitSensitive { options += ["--after-wait", "restart"] }
+    return options
+  }
+
+  /// Container runtimes also accept names in lower case and without `SIG`.
+  private static func signalName(_ signal: String) -> String {
+    let name = signal.uppercased()
+    return Int(name) != nil || name.hasPrefix("SIG") ? name : "SIG" + name
+  }
+
+  /// Leaves exactly one read-only mount of the lease volume in a supervised container, and none in
+  /// any other. Mounts that would hide the volume's files are removed.
+  private func writeMounts(to patch: inout JSONPatch) throws(JSONError) {
+    let mounts = try node.field("volumeMounts")
+    let elements = mounts?.elements ?? []
+    let directory = identity.leaseDirectory
+    var isMissing = plan.isSupervised
+    var stale: [Int] = []
+    for (index, mount) in elements.enumerated() {
+      let path = try mount.field("mountPath")?.string ?? ""
+      guard
+        try mount.field("name")?.string == identity.leaseVolumeName || path == directory
+          || path.hasPrefix(directory + "/")
+      else { continue }
+      if isMissing, try JSONValue(mount) == leaseMount {
+        isMissing = false
+      } else {
+        stale.append(index)
+      }
+    }
+    patch.edit(
+      mounts, at: pointer(["volumeMounts"]), removing: stale,
+      appending: isMissing ? [leaseMount] : [])
+  }
+
+  private var leaseMount: JSONValue {
+    [
+      "name": .string(identity.leaseVolumeName), "mountPath": .string(identity.leaseDirectory),
+      "readOnly": true,
+    ]
+  }
+
+  private func set(
+    _ path: [String], from old: [String], to new: [String], in patch: inout JSONPatch
+  ) {
+    guard old != new else { return }
+    guard !new.isEmpty else { return patch.remove(pointer(path)) }
+    patch.add(pointer(path)) { writer in
+      writer.beginArray()
+      writer.strings(new)
+      writer.endArray()
+    }
+  }
+
+  private func pointer(_ path: [String]) -> JSONPointer {
+    JSONPointer(
+      tokens: ["spec", plan.container.list.rawValue, String(plan.container.index)] + path)
+  }
+}
+
+extension JSONPatch {
+  /// Removes and appends elements of a list that may be missing. A list that becomes empty is
+  /// removed.
+  ///
+  /// - Parameter indexes: In ascending order.
+  mutating func edit(
+    _ list: JSONNode?, at pointer: JSONPointer, removing indexes: [Int],
+    appending values: [JSONValue]
+  ) {
+    if indexes.isEmpty, values.isEmpty { return }
+    guard indexes.count < list?.elements.count ?? 0 else {
+      return values.isEmpty ? remove(pointer) : add(pointer, JSONValue.array(values).write)
+    }
+    for index in indexes.reversed() {
+      remove(JSONPointer(tokens: pointer.tokens + [String(index)]))
+    }
+    for value in values { add(JSONPointer(tokens: pointer.tokens + ["-"]), value.write) }
+  }
+}

@@ -1,0 +1,100 @@
+import JSON
+
+/// How a container's probes and lifecycle hooks behave while its supervisor waits for the lease.
+struct ContainerProbes {
+  /// A network probe that fails while the supervisor waits.
+  struct Unanswerable {
+    /// The field name, such as `livenessProbe`.
+    let kind: String
+    /// What to change, as the end of a sentence about the probe.
+    let advice: String
+  }
+
+  /// The values of the supervisor's `--probe` option, such as `http:8080`.
+  private(set) var listeners: [String] = []
+  private(set) var unanswerable: [Unanswerable] = []
+  /// Whether waiting uses up something that the kubelet provides once per start: the postStart
+  /// hook, the startup probe, or the liveness probe's initial delay.
+  let isWaitSensitive: Bool
+  let hasHTTPPostStart: Bool
+
+  /// Each probe's field, with the last path component that Istio gives it.
+  private static let kinds = [
+    ("startupProbe", "startupz"), ("livenessProbe", "livez"), ("readinessProbe", "readyz"),
+  ]
+  private static let actions = [("httpGet", "http"), ("grpc", "grpc"), ("tcpSocket", "tcp")]
+  private static let defaultPeriod = 10
+
+  init(_ container: PodManifest.Container, in pod: PodManifest) throws(JSONError) {
+    let postStart = try container.node.field("lifecycle", "postStart")
+    let liveness = try container.node.field("livenessProbe")
+    let delay = try liveness?.field("initialDelaySeconds")?.integer ?? 0
+    let period = try liveness?.field("periodSeconds")?.integer ?? Self.defaultPeriod
+    let hasStartupProbe = try container.node.field("startupProbe")?.isObject == true
+    isWaitSensitive = postStart?.isObject == true || hasStartupProbe || delay > period
+    hasHTTPPostStart = try postStart?.field("httpGet")?.isObject == true
+
+    var targets: [(scheme: String, port: Int)] = []
+    for (kind, istioName) in Self.kinds {
+      guard var probe = try container.node.field(kind) else { continue }
+      let istioPath = "/app-health/\(container.name)/\(istioName)"
+      if try probe.field("httpGet", "path")?.string == istioPath {
+        // Istio's agent receives this probe and forwards it to the original port.
+        guard let original = try pod.istioProbe(at: istioPath) else { continue }
+        probe = original
+      }
+      for (field, scheme) in Self.actions {
+        guard let action = try probe.field(field),
+          let port = try Self.ownPort(of: action, container, pod)
+        else { continue }
+        if try action.field("scheme")?.string == "HTTPS" {
+          unanswerable.append(.init(kind: kind, advice: "uses HTTPS; use HTTP, tcpSocket or exec"))
+        } else if pod.isHostNetwork, !(try Self.declaredPorts(container).contains(port)) {
+          // Only a declared port keeps other Pods that bind it off this node.
+          unanswerable.append(.init(kind: kind, advice: "uses host port \(port); add it to ports"))
+        } else {
+          targets.append((scheme, port))
+        }
+      }
+    }
+    for (scheme, port) in targets where !listeners.contains("\(scheme):\(port)") {
+      // Any listener satisfies a TCP probe.
+      if scheme == "tcp", targets.contains(where: { $0.port == port && $0.scheme != "tcp" }) {
+        continue
+      }
+      listeners.append("\(scheme):\(port)")
+    }
+  }
+
+  /// Whether the kubelet would restart the container, or skip part of its start, if it had to wait.
+  var needsStartupGate: Bool {
+    isWaitSensitive || unanswerable.contains { $0.kind != "readinessProbe" }
+  }
+
+  /// The port that a probe connects to; `nil` if it belongs to another host or container.
+  private static func ownPort(
+    of action: JSONNode, _ container: PodManifest.Container, _ pod: PodManifest
+  ) throws(JSONError) -> Int? {
+    let host = try action.field("host")?.string ?? ""
+    guard host.isEmpty || (pod.isHostNetwork && ["127.0.0.1", "::1", "localhost"].contains(host))
+    else { return nil }
+    let target = try action.field("port")
+    var port = target?.integer
+    if let name = target?.string {
+      for declared in try container.node.field("ports")?.elements ?? []
+      where try declared.field("name")?.string == name {
+        port = try declared.field("containerPort")?.integer
+      }
+    }
+    guard let port, (1...65535).contains(port) else { return nil }
+    if try declaredPorts(container).contains(port) { return port }
+    for other in pod.containers where try declaredPorts(other).contains(port) { return nil }
+    return port
+  }
+
+  private static func declaredPorts(
+    _ container: PodManifest.Container
+  ) throws(JSONError) -> Set<Int> {
+    try PodManifest.ports(of: container.node, probes: [])
+  }
+}
