@@ -1,4 +1,5 @@
 import Coordination
+import JSON
 import Synchronization
 
 /// Finds the commands of containers that have no `command`: in the `image-commands` annotation, in

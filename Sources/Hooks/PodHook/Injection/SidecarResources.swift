@@ -17,11 +17,10 @@ struct SidecarResources {
     // The sidecar shares the Pod-level resources. Values of its own might not fit into them.
     let podLevel = try pod.spec?.field("resources")
     entries = []
-    for entry in ordinary
-    where try podLevel?.field("requests", entry.name) == nil
-      && podLevel?.field("limits", entry.name) == nil
-    {
-      entries.append(entry)
+    for entry in ordinary {
+      let request = try podLevel?.field("requests", entry.name)
+      let limit = try podLevel?.field("limits", entry.name)
+      if request == nil, limit == nil { entries.append(entry) }
     }
     // Any Pod-level value overrides the containers' values for the QoS class.
     guard entries.count == ordinary.count, try Self.areGuaranteed(containers) else { return }
