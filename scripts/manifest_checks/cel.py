@@ -1,4 +1,5 @@
-"""Evaluates the CEL expressions of webhooks and admission policies on recorded and synthetic Pods.
+"""Evaluates the CEL expressions of webhooks and admission policies on recorded and synthetic Pods,
+and on workloads with such Pods as their templates.
 """
 
 import json
@@ -13,12 +14,15 @@ def problems(group: list, root, hooks: list) -> list:
     environment = celpy.Environment()
     programs = {}
 
-    def evaluate(expression: str, pod: dict):
+    def evaluate(expression: str, subject: dict):
         if expression not in programs:
             programs[expression] = environment.program(environment.compile(expression))
-        return bool(programs[expression].evaluate({"object": celpy.json_to_cel(pod)}))
+        return bool(programs[expression].evaluate({"object": celpy.json_to_cel(subject), "oldObject": None}))
 
     for item in group:
+        # These depend on the user who sends the request. A real API server evaluates them in Tests/Hooks/EndToEnd.
+        if item["metadata"]["name"] in (hook.label_policy for hook in hooks):
+            continue
         if item["kind"] == "ValidatingAdmissionPolicy":
             places = [("", item["spec"])]
         else:
@@ -31,15 +35,14 @@ def problems(group: list, root, hooks: list) -> list:
             if hook is None:
                 found += [f"{name}: no hook has this name"] if conditions else []
                 continue
-            for title, pod in _pods(root, hooks):
-                annotations = pod["metadata"].get("annotations") or {}
-                guarded = MIRROR not in annotations and hook.guards(annotations)
+            subjects = _workloads if place.get("name") == hook.workload_webhook else _guarded_pods
+            for title, subject, guarded in subjects(root, hook, hooks):
                 try:
-                    matched = all(evaluate(expression, pod) for expression in conditions)
+                    matched = all(evaluate(expression, subject) for expression in conditions)
                     if matched != guarded:
                         found.append(f"{name}: matchConditions on {title}: {matched}, not {guarded}")
                     if matched and "validations" in place:
-                        found += (f"{name}: {text}" for text in _validations(place, pod, title, hook, hooks, evaluate))
+                        found += (f"{name}: {text}" for text in _validations(place, subject, title, hook, hooks, evaluate))
                 except celpy.CELEvalError as error:
                     found.append(f"{name}: on {title}: {error}")
     return found
@@ -58,6 +61,23 @@ def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, evaluat
                 found.append(f"{'refuses' if other is hook else 'accepts'} {title}"
                              f" with {other.sidecar} in {kind}")
     return found
+
+
+def _guarded_pods(root, hook, hooks: list):
+    """Yields a title, a Pod, and whether the hook must see it."""
+    for title, pod in _pods(root, hooks):
+        annotations = pod["metadata"].get("annotations") or {}
+        yield title, pod, MIRROR not in annotations and hook.guards(annotations)
+
+
+def _workloads(root, hook, hooks: list):
+    """Like `_guarded_pods`, for both places where a workload can have its template."""
+    yield "a Job without metadata in its template", {"spec": {"template": {"spec": {}}}}, False
+    for title, pod in _pods(root, hooks):
+        guarded = hook.guards(pod["metadata"].get("annotations") or {})
+        workload = {"spec": {"template": {"metadata": pod["metadata"]}}}
+        yield f"a Deployment of {title}", workload, guarded
+        yield f"a CronJob of {title}", {"spec": {"jobTemplate": workload}}, guarded
 
 
 def _pods(root, hooks: list):

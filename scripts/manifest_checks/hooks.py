@@ -14,6 +14,7 @@ KINDS = {"Certificate", "Deployment", "Issuer", "MutatingWebhookConfiguration", 
          "Service", "ServiceAccount", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"}
 WEBHOOK = {"failurePolicy": "Fail", "matchPolicy": "Equivalent", "reinvocationPolicy": "IfNeeded",
            "sideEffects": "NoneOnDryRun", "timeoutSeconds": 5}
+WORKLOAD_WEBHOOK = {**WEBHOOK, "failurePolicy": "Ignore", "reinvocationPolicy": "Never", "sideEffects": "None"}
 REQUIRED_ANNOTATIONS = ("key", "length", "expiration")
 NUMERIC_LIMITS = {"length": 100_000, "expiration": 31_536_000}
 STORES = ("REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS", "ETCD_ADDRESSES")
@@ -34,6 +35,15 @@ class Hook:
     @property
     def domain(self) -> str:
         return f"{self.name}.kaidotio.github.io"
+
+    @property
+    def workload_webhook(self) -> str:
+        return f"workloads.{self.domain}"
+
+    @property
+    def label_policy(self) -> str:
+        """The admission policy that limits the service account to the holder label."""
+        return f"{self.name}-holder-label"
 
     @property
     def guard_annotation(self) -> str:
@@ -96,13 +106,17 @@ def _installed(hook: Hook, group: list) -> list:
         if item["metadata"].get("labels", {}).get("app.kubernetes.io/name") != hook.name:
             found.append(f"{name}: app.kubernetes.io/name is not {hook.name}")
     webhooks = [w for item in group for w in item.get("webhooks") or []]
-    if [w["name"] for w in webhooks] != [hook.domain]:
-        found.append(f"expected exactly one webhook, named {hook.domain}")
-    policies = [item["spec"] for item in group if item["kind"] == "ValidatingAdmissionPolicy"]
+    expected = {hook.domain: WEBHOOK, hook.workload_webhook: WORKLOAD_WEBHOOK}
+    if [w["name"] for w in webhooks] != list(expected):
+        found.append(f"expected the webhooks {' and '.join(expected)}")
+    policies = {item["metadata"]["name"]: item["spec"] for item in group if item["kind"] == "ValidatingAdmissionPolicy"}
+    bound = {item["spec"]["policyName"] for item in group if item["kind"] == "ValidatingAdmissionPolicyBinding"}
+    found += [f"there is no bound policy {name}" for name in (hook.name, hook.label_policy)
+              if name not in bound & set(policies)]
     for webhook in webhooks:
-        found += [f"webhook {webhook['name']}: {key} is not {value}" for key, value in WEBHOOK.items()
-                  if webhook.get(key) != value]
-        for policy in policies:
+        found += [f"webhook {webhook['name']}: {key} is not {value}"
+                  for key, value in expected.get(webhook["name"], {}).items() if webhook.get(key) != value]
+        if webhook["name"] == hook.domain and (policy := policies.get(hook.name)):
             if policy.get("matchConditions") != webhook.get("matchConditions"):
                 found.append("webhook and policy have different matchConditions")
             constraints = policy["matchConstraints"]
@@ -157,27 +171,23 @@ def _guarded(hooks: list, item: dict) -> list:
                   for key, most in NUMERIC_LIMITS.items() if key in own
                   and not (re.fullmatch("[0-9]{1,9}", own[key]) and 1 <= int(own[key]) <= most)]
         length = own.get("length", "1")
-        if item["kind"] == "Deployment" and length.isdigit() and not _can_roll_out(item["spec"], int(length)):
+        if item["kind"] == "Deployment" and length.isdigit() and own.get("standby") != "ready" \
+                and not _can_roll_out(item["spec"], int(length)):
             found.append(f"{hook.name}: with {length} at a time a rolling update would never finish")
     return found
 
 
 def _can_roll_out(spec: dict, length: int) -> bool:
-    """Returns whether a rollout can progress: a surge Pod gets a permit, or an old Pod may stop."""
-    strategy = spec.get("strategy") or {}
-    if strategy.get("type") == "Recreate":
+    """Returns whether a rollout can progress: enough old Pods may stop to free a permit.
+
+    Unless there are more replicas than permits, the webhook corrects the strategy.
+    """
+    strategy, replicas = spec.get("strategy") or {}, spec.get("replicas", 1)
+    if strategy.get("type") == "Recreate" or replicas <= length:
         return True
-    replicas = spec.get("replicas", 1)
-    rolling = strategy.get("rollingUpdate") or {}
-
-    def share(key: str, rounding: int) -> int:
-        value = str(rolling.get(key, "25%"))
-        return (int(value[:-1]) * replicas + rounding) // 100 if value.endswith("%") else int(value)
-
-    surge, unavailable = share("maxSurge", 99), share("maxUnavailable", 0)
-    if surge == unavailable == 0:
-        unavailable = 1
-    return (surge > 0 and length > replicas) or unavailable > replicas - length
+    value = str((strategy.get("rollingUpdate") or {}).get("maxUnavailable", "25%"))
+    unavailable = int(value[:-1]) * replicas // 100 if value.endswith("%") else int(value)
+    return unavailable > replicas - length
 
 
 def _containers(group: list) -> list:

@@ -16,8 +16,15 @@ VIOLATIONS = [
     (f"Deployment/{HOOK}", "spec.template.spec.volumes", [], "no Pod mounts the certificate's secret"),
     (WEBHOOK, "webhooks.0.namespaceSelector.matchExpressions", [], "does not exclude the namespace kube-system"),
     (WEBHOOK, "webhooks.0.matchConditions.0", REMOVED, "matchConditions on a Pod"),
+    (WEBHOOK, "webhooks.1.matchConditions.0", REMOVED, "matchConditions on a CronJob"),
     (POLICY, "spec.validations.0.expression", "true", "which has no sidecar"),
     (f"ValidatingAdmissionPolicyBinding/{HOOK}", "spec.policyName", "other", "its policy is missing"),
+]
+INSTALLATION_VIOLATIONS = [
+    (f"Deployment/{HOOK}", "spec.template.spec.containers.0.image", f"ghcr.io/kaidotio/hippocampus/{HOOK}:other",
+     "image and SIDECAR_IMAGE must be the same"),
+    (WEBHOOK, "webhooks.1.failurePolicy", "Fail", "failurePolicy is not Ignore"),
+    (f"ValidatingAdmissionPolicyBinding/{HOOK}-holder-label", "spec.policyName", HOOK, "there is no bound policy"),
 ]
 
 
@@ -28,13 +35,13 @@ class WebhookTests(unittest.TestCase):
                 found = problems(change(rendered(f"{HOOK}/overlays/dev"), name, path, value))
                 self.assertTrue(any(expected in text for text in found), found)
 
-    def test_webhook_and_sidecar_have_one_image(self):
+    def test_each_violation_of_an_installation_is_found(self):
         known = hooks.find(ROOT / "cluster")
         source = str(next(hook.directory for hook in known if hook.name == HOOK) / "manifests")
-        objects = change(rendered(f"{HOOK}/overlays/dev"), f"Deployment/{HOOK}",
-                         "spec.template.spec.containers.0.image", f"ghcr.io/kaidotio/hippocampus/{HOOK}:other")
-        self.assertRegex(" ".join(hooks.problems(known, {source: (True, objects)})),
-                         "image and SIDECAR_IMAGE must be the same")
+        for name, path, value, expected in INSTALLATION_VIOLATIONS:
+            with self.subTest(f"{name} {path}"):
+                objects = change(rendered(f"{HOOK}/overlays/dev"), name, path, value)
+                self.assertIn(expected, " ".join(hooks.problems(known, {source: (True, objects)})))
 
 
 if __name__ == "__main__":

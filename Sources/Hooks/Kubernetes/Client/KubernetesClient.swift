@@ -110,6 +110,33 @@ package final class KubernetesClient: Sendable {
     }
   }
 
+  /// Sets a label of the Pod with this UID, or removes it if `value` is nil. Does nothing if the
+  /// Pod is gone, and fails if its name was reused.
+  package func setLabel(
+    _ name: String, to value: String?, of pod: PodReference
+  ) async throws(KubernetesError) {
+    var patch = JSONWriter()
+    patch.object {
+      $0.object("metadata") {
+        // The UID is immutable, so this acts as a precondition.
+        $0.field("uid", pod.uid)
+        $0.object("labels") {
+          $0.key(name)
+          if let value { $0.string(value) } else { $0.null() }
+        }
+      }
+    }
+    do throws(KubernetesError) {
+      _ = try await perform(
+        Request(
+          method: .PATCH, target: PodSelector.path(pod.namespace, pod: pod.name), body: patch.bytes,
+          contentType: "application/merge-patch+json", maximumResponseBytes: 8 << 20,
+          timeout: .seconds(5)))
+    } catch {
+      guard error.kind == .notFound else { throw error }
+    }
+  }
+
   /// Lists Pods page by page, with a consistent read
   /// (https://kubernetes.io/docs/reference/using-api/api-concepts).
   ///

@@ -11,6 +11,8 @@ struct ClusterServices: Sendable {
   private(set) var fenceDetector: FenceDetector?
   /// `nil` unless the reaper is enabled and sidecars are native.
   private(set) var claimCollector: OrphanedClaimCollector?
+  /// Whether the reaper runs, which maintains the holder label.
+  private(set) var labelsHolders = false
   /// Everything that must run. Empty without access to the API server.
   private(set) var services: [any Service] = []
 
@@ -40,6 +42,7 @@ struct ClusterServices: Sendable {
       services.append(detector)
     }
     guard configuration.isReaperEnabled else { return }
+    labelsHolders = true
     let metrics = ReaperMetrics()
     let releaser: any ResourceReleaser =
       switch store {
@@ -48,8 +51,8 @@ struct ClusterServices: Sendable {
       }
     services.append(
       PodReaper(
-        client: client, identity: identity, releaser: releaser,
-        usurpedLocks: configuration.deletesUsurped ? store.lockStore : nil,
+        client: client, identity: identity, store: store, releaser: releaser,
+        deletesUsurped: configuration.deletesUsurped,
         election: LeaderElection(
           store.lockStore, of: identity.name("reaper"), candidate: replica,
           now: WallClock.now.seconds, time: time, logger: logger),

@@ -8,8 +8,10 @@ import Logging
 /// leader's work must be idempotent.
 struct LeaderElection: Sendable {
   private static let ttl = Duration.seconds(15)
-  /// How often the leader renews and the other candidates try to acquire.
+  /// How often the leader renews.
   private static let interval = Duration.seconds(3)
+  /// How often the other candidates try to acquire. Holder labels are not updated between leaders.
+  private static let candidateInterval = Duration.milliseconds(500)
   private static let storeTimeout = Duration.seconds(2)
 
   private let store: any LockStore
@@ -58,7 +60,7 @@ struct LeaderElection: Sendable {
         }
       }
       try Task.checkCancellation()
-      try await time.sleep(for: Self.interval.jittered)
+      try await time.sleep(for: Self.candidateInterval.jittered)
     }
   }
 

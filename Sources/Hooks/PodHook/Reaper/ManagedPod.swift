@@ -1,6 +1,7 @@
 import Coordination
 import JSON
 import Kubernetes
+import LeaseFile
 
 /// What the reaper, which releases the locks and permits of stopped Pods, keeps about one Pod. The
 /// webhook acquires these at admission as a *claim*, which the Pod's sidecar then takes over.
@@ -8,9 +9,9 @@ struct ManagedPod: Sendable, Hashable {
   enum Stage: Sendable, Hashable {
     /// Not bound to a node, so nothing can run.
     case unscheduled
-    /// On a node, but the sidecar's startup probe is not known to have succeeded.
+    /// On a node, but not known to hold its lock or permit.
     case starting
-    /// The sidecar's startup probe has succeeded, so the application may run.
+    /// Known to hold its lock or permit, so the application may run.
     case started
     /// Rejected by the kubelet. It will never run, but only a claim that no sidecar has taken over
     /// proves that it never did.
@@ -26,10 +27,18 @@ struct ManagedPod: Sendable, Hashable {
   let stage: Stage
   /// Whether the application starts only after the sidecar holds the lock.
   let usesNativeSidecar: Bool
+  /// Whether its containers run under supervisors. They are then running even while the Pod waits.
+  let isSupervised: Bool
+  /// Whether it has `standby: ready`.
+  let isStandbyReady: Bool
+  let hasHolderLabel: Bool
+  let isBeingDeleted: Bool
   /// Whether an application container is running.
   let runsApplication: Bool
   /// Increases when the sidecar exits because it lost its lock or permit.
   let losses: Int
+  /// The container runs that a supervisor ended because the lock or permit was lost.
+  let fencedRuns: [ContainerStatus.Termination]
 
   /// Returns `nil` if the Pod lacks the hook's key annotation or label.
   init?(_ pod: KubernetesPod, of identity: HookIdentity) throws(JSONError) {
@@ -39,8 +48,22 @@ struct ManagedPod: Sendable, Hashable {
     reference = pod.reference
     self.key = NamespacedKey(namespace: pod.reference.namespace, key: key)
     self.claimID = claimID
-    usesNativeSidecar = try pod.hasInitContainer(identity.containerName)
+    let arguments = try pod.initContainerArguments(identity.containerName)
+    usesNativeSidecar = arguments != nil
+    isSupervised = arguments.map(Self.selectsSupervisor) ?? false
+    isStandbyReady = try pod.annotation(identity.standbyAnnotation) == "ready"
+    hasHolderLabel = try pod.label(identity.holderLabel) == "true"
+    isBeingDeleted = pod.isBeingDeleted
     let sidecar = pod.containers.first { $0.name == identity.containerName }
+    let isHolding =
+      if isStandbyReady {
+        hasHolderLabel
+      } else if isSupervised {
+        sidecar?.isReady == true
+      } else {
+        // Only a native sidecar has the startup probe that makes `isStarted` meaningful.
+        sidecar?.isInit == true && sidecar?.isStarted == true
+      }
     stage =
       if pod.hasStopped {
         .stopped
@@ -48,8 +71,7 @@ struct ManagedPod: Sendable, Hashable {
         .rejected
       } else if pod.node == nil {
         .unscheduled
-      } else if let sidecar, sidecar.isInit, sidecar.isStarted {
-        // Only a native sidecar has the startup probe that makes `isStarted` meaningful.
+      } else if isHolding {
         .started
       } else {
         .starting
@@ -61,10 +83,19 @@ struct ManagedPod: Sendable, Hashable {
     let code = Int(Fence.exitCode)
     let hasLost = sidecar?.state == .terminated(exitCode: code)
     losses = (sidecar?.lastExitCode == code ? sidecar?.restarts ?? 0 : 0) + (hasLost ? 1 : 0)
+    fencedRuns = pod.containers.compactMap(\.latestTermination).filter {
+      $0.exitCode == SupervisorDirectory.fencedExitCode
+        && $0.message.hasPrefix(SupervisorDirectory.fencedMessagePrefix)
+    }
   }
 
-  /// Whether the Pod must hold its lock now. Only native sidecars give that guarantee.
-  var needsLock: Bool { usesNativeSidecar && runsApplication }
+  private static func selectsSupervisor(_ arguments: [String]) -> Bool {
+    zip(arguments, arguments.dropFirst()).contains { $0 == ("--fence", Fence.supervisor.rawValue) }
+  }
+
+  /// Whether the Pod must hold its lock now. That follows from a running container only if a
+  /// startup probe held the container back.
+  var needsLock: Bool { usesNativeSidecar && !isSupervised && runsApplication }
 
   /// Whether a lock or permit in Redis or etcd belongs to this Pod.
   func holds(_ token: Token, _ holder: Holder?) -> Bool {

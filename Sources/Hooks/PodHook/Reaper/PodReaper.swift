@@ -7,7 +7,7 @@ import ServiceLifecycle
 import Synchronization
 
 /// Watches Pods and releases their locks or permits in Redis or etcd as soon as they have provably
-/// stopped. Only the elected replica does this.
+/// stopped. It also maintains the holder label. Only the elected replica does this.
 ///
 /// Sidecars normally release on their own. The reaper covers those that were killed or never
 /// started. A forced deletion, a lost node or Pod garbage collection does not prove that a Pod has
@@ -15,10 +15,10 @@ import Synchronization
 struct PodReaper: Service {
   let client: KubernetesClient
   let identity: HookIdentity
+  let store: HookStore
   let releaser: any ResourceReleaser
-  /// The lock store, used to find *usurped* Pods, which run while another Pod holds their lock.
-  /// `nil` disables their deletion.
-  let usurpedLocks: (any LockStore)?
+  /// Whether to delete *usurped* Pods, which run while another Pod holds their lock.
+  let deletesUsurped: Bool
   let election: LeaderElection
   let events: PodEventRecorder
   let metrics: ReaperMetrics
@@ -49,13 +49,14 @@ struct PodReaper: Service {
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await term.watch() }
       group.addTask { try await term.releaseQueue.run() }
+      group.addTask { try await term.labelHolders() }
       group.addTask {
         while true {
           try await self.time.sleep(for: Self.waitingCheckInterval)
           term.reportWaiting()
         }
       }
-      if let locks = usurpedLocks { group.addTask { try await term.deleteUsurped(by: locks) } }
+      if deletesUsurped { group.addTask { try await term.deleteUsurped() } }
       defer { group.cancelAll() }
       try await group.next()
     }
@@ -68,7 +69,7 @@ struct PodReaper: Service {
     let (reason, action, note) =
       switch kind {
       case .acquired:
-        (name + "Acquired", "Start", "Acquired the \(noun) for \(pod.key); starting containers.")
+        (name + "Acquired", "Start", "Acquired the \(noun) for \(pod.key); starting the application.")
       case .released:
         (name + "Released", "Release", "Released the \(noun) for \(pod.key).")
       case .lost:
@@ -79,7 +80,7 @@ struct PodReaper: Service {
       case .waiting:
         (
           "WaitingFor" + name, "Wait",
-          "Waiting for a \(noun) for \(pod.key) before starting containers."
+          "Waiting for a \(noun) for \(pod.key) before starting the application."
         )
       }
     events.report(
@@ -137,6 +138,16 @@ private final class LeaderTerm: Sendable {
     }
   }
 
+  func labelHolders() async throws {
+    let (client, label, time) = (reaper.client, reaper.identity.holderLabel, reaper.time)
+    let labeler = HolderLabeler(
+      reaper.store, metrics: reaper.metrics, time: time, logger: reaper.logger
+    ) { pod, isHolder in
+      try await client.setLabel(label, to: isHolder ? "true" : nil, of: pod)
+    }
+    try await labeler.run { self.tracker.withLock { $0.labelCandidates(now: time.now) } }
+  }
+
   func reportWaiting() {
     let now = reaper.time.now
     for pod in tracker.withLock({ $0.waiting(now: now) }) {
@@ -144,10 +155,10 @@ private final class LeaderTerm: Sendable {
     }
   }
 
-  func deleteUsurped(by locks: any LockStore) async throws {
+  func deleteUsurped() async throws {
     let time = reaper.time
     let deleter = UsurpedPodDeleter(
-      client: reaper.client, identity: reaper.identity, locks: locks, time: time)
+      client: reaper.client, identity: reaper.identity, locks: reaper.store.lockStore, time: time)
     var usurped = UsurpedPodDetector()
     while true {
       try await time.sleep(for: UsurpedPodDetector.interval)

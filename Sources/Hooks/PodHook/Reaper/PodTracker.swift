@@ -25,10 +25,30 @@ struct PodTracker: Sendable {
     /// When this replica first saw the Pod in its current stage.
     var since: Duration
     var isReported = false
+    /// When this replica last saw the Pod change.
+    var changedAt: Duration
+    /// When the containers exited after the most recent loss, as the kubelet reported it.
+    var fencedAt = ""
+
+    /// Records the Pod's new state.
+    ///
+    /// - Returns: Whether it shows a new loss of the lock or permit.
+    mutating func update(_ next: ManagedPod, now: Duration) -> Bool {
+      defer { pod = next }
+      if next != pod { changedAt = now }
+      if next.stage != pod.stage { (since, isReported) = (now, false) }
+      // One loss stops several containers, which the kubelet may report one by one. Only a run that
+      // started after the previous loss shows a new one.
+      let runs = next.fencedRuns.filter { $0.startedAt >= fencedAt && $0.finishedAt > fencedAt }
+      fencedAt = runs.map(\.finishedAt).max() ?? fencedAt
+      return !runs.isEmpty || next.losses > pod.losses
+    }
   }
 
   /// A Pod that takes longer than this to start is assumed to be waiting for another Pod.
   private static let waitingThreshold = Duration.seconds(5)
+  /// How long after a Pod's last change a handover counts as likely.
+  private static let settlingTime = Duration.seconds(30)
 
   private let identity: HookIdentity
   private var podsByUID: [String: TrackedPod] = [:]
@@ -68,18 +88,15 @@ struct PodTracker: Sendable {
 
   private mutating func update(_ pod: ManagedPod, now: Duration) -> [Action] {
     let last = podsByUID[pod.reference.uid]
-    if let last, last.pod.stage == pod.stage {
-      podsByUID[pod.reference.uid]?.pod = pod
-    } else {
-      podsByUID[pod.reference.uid] = TrackedPod(pod: pod, since: now)
-    }
-    if pod.stage == .stopped || pod.stage == .rejected {
-      return last?.pod.stage == pod.stage ? [] : [.release(pod)]
-    }
+    var tracked = last ?? TrackedPod(pod: pod, since: now, changedAt: now)
+    let hasLost = tracked.update(pod, now: now)
+    podsByUID[pod.reference.uid] = tracked
     // A previous leader has reported anything that happened before the Pod was first seen.
+    var actions: [Action] = hasLost && last != nil ? [.report(pod, .lost)] : []
+    if pod.stage == .stopped || pod.stage == .rejected {
+      return last?.pod.stage == pod.stage ? actions : actions + [.release(pod)]
+    }
     guard let last else { return [] }
-    var actions: [Action] = []
-    if pod.losses > last.pod.losses { actions.append(.report(pod, .lost)) }
     if pod.stage == .started, last.pod.stage != .started { actions.append(.report(pod, .acquired)) }
     return actions
   }
@@ -89,12 +106,26 @@ struct PodTracker: Sendable {
     var pods: [ManagedPod] = []
     for (uid, tracked) in podsByUID
     where tracked.pod.usesNativeSidecar && tracked.pod.stage == .starting && !tracked.isReported
-      && now - tracked.since >= Self.waitingThreshold
+      && !tracked.pod.isBeingDeleted && now - tracked.since >= Self.waitingThreshold
     {
       podsByUID[uid]?.isReported = true
       pods.append(tracked.pod)
     }
     return pods
+  }
+
+  /// The Pods that have the holder label or may get it. Empty during a list, when a Pod whose label
+  /// must be removed first may be missing.
+  func labelCandidates(now: Duration) -> [NamespacedKey: HolderLabeler.Candidates] {
+    guard missing == nil else { return [:] }
+    var byKey: [NamespacedKey: HolderLabeler.Candidates] = [:]
+    for tracked in podsByUID.values where tracked.pod.isStandbyReady || tracked.pod.hasHolderLabel {
+      byKey[tracked.pod.key, default: .init()].pods.append(tracked.pod)
+      if tracked.pod.isBeingDeleted || now - tracked.changedAt < Self.settlingTime {
+        byKey[tracked.pod.key]?.isChanging = true
+      }
+    }
+    return byKey
   }
 
   /// The Pods that must hold their lock, for each key that has more than one started Pod.

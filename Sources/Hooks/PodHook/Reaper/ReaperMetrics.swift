@@ -25,6 +25,7 @@ struct ReaperMetrics: Sendable {
   let leading = Gauge(label: "reaper_leading")
   let pods = Gauge(label: "reaper_pods")
   let watchFailures = Counter(label: "reaper_watch_failures_total")
+  let labelFailures = Counter(label: "reaper_label_failures_total")
   let usurped = Counter(label: "reaper_usurped_pods_total")
   private let released = Dictionary(
     uniqueKeysWithValues: Cause.allCases.map {
@@ -37,6 +38,7 @@ struct ReaperMetrics: Sendable {
     "reaper_leading": "1 while this replica is the reaper's leader.",
     "reaper_pods": "Pods with the sidecar that this replica tracks.",
     "reaper_watch_failures_total": "Failed Pod list and watch requests.",
+    "reaper_label_failures_total": "Failed requests to add or remove a Pod's holder label.",
     "reaper_usurped_pods_total":
       "Pods deleted because they kept running while another Pod held their lock.",
     "reaper_released_total": "Locks and permits that the reaper released before expiry, by cause.",

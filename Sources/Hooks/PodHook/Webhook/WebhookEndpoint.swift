@@ -12,8 +12,8 @@ import ServiceContextModule
 import ServiceKit
 import Tracing
 
-/// Handles `POST /mutate`: parses an AdmissionReview, gets a verdict from `PodAdmission`, and
-/// responds before the API server's timeout.
+/// Handles `POST /mutate`: parses an AdmissionReview, gets a verdict from `PodAdmission` or
+/// `WorkloadAdmission`, and responds before the API server's timeout.
 struct WebhookEndpoint: Sendable {
   static let path = "/mutate"
   /// The maximum body size in bytes. etcd limits a Pod to a few MiB.
@@ -77,11 +77,13 @@ struct WebhookEndpoint: Sendable {
       }
       defer { reservation.resize(to: 0) }
       let review = try await read(request, deadline: deadline)
+      if let kind = WorkloadKind(review.kind) {
+        return await reviewWorkload(review, kind: kind, deadline: deadline)
+      }
       let verdict = await decide(request, review, deadline: deadline)
       metrics.record(verdict.outcome, time.now - start)
       events?.add(verdict, at: admission.wallClock())
-      let response = Self.response(
-        .ok, "application/json", ByteBuffer(bytes: verdict.response.encoded(uid: review.uid)))
+      let response = Self.response(verdict.response, to: review)
       guard let key = verdict.key, let token = verdict.claim else {
         return Reply(response: response, claim: nil)
       }
@@ -94,6 +96,23 @@ struct WebhookEndpoint: Sendable {
       let text = ByteBuffer(string: error.message + "\n")
       return Reply(response: Self.response(error.status, "text/plain", text), claim: nil)
     }
+  }
+
+  /// Workloads are only logged. The admission metrics and the status page describe Pods.
+  private func reviewWorkload(
+    _ review: AdmissionRequest, kind: WorkloadKind, deadline: Duration
+  ) async -> Reply {
+    let response = await WorkloadAdmission(pods: admission)
+      .review(review, kind: kind, deadline: deadline)
+    for warning in response.warnings where !review.isDryRun {
+      logger.notice(
+        "workload admitted with a warning",
+        metadata: [
+          "kind": "\(review.kind.kind)", "namespace": "\(review.namespace)",
+          "name": "\(review.name)", "reason": "\(warning)",
+        ])
+    }
+    return Reply(response: Self.response(response, to: review), claim: nil)
   }
 
   /// Validates the request head and returns the maximum size of its body.
@@ -166,6 +185,10 @@ struct WebhookEndpoint: Sendable {
       }
     }
     return subtractingMargin(timeout)
+  }
+
+  private static func response(_ body: AdmissionResponse, to review: AdmissionRequest) -> Response {
+    response(.ok, "application/json", ByteBuffer(bytes: body.encoded(uid: review.uid)))
   }
 
   private static func response(

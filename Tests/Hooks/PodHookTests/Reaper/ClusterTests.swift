@@ -26,4 +26,22 @@ struct ClusterTests {
       #expect(ending?.isBeingDeleted == true)
     }
   }
+
+  @Test("A label is set and removed only on the Pod with the given UID")
+  func labels() async throws {
+    try await ReaperCluster.with { cluster in
+      let (client, label) = (cluster.client, WatchedPods.identity.holderLabel)
+      let pod = try await cluster.create("app", node: "node-1")
+      try await client.setLabel(label, to: "true", of: pod)
+      let namesake = PodReference(namespace: pod.namespace, name: pod.name, uid: "earlier")
+      await #expect(throws: KubernetesError.self) {
+        try await client.setLabel(label, to: nil, of: namesake)
+      }
+      #expect(try await client.pod(pod)?.label(label) == "true")
+      try await client.setLabel(label, to: nil, of: pod)
+      #expect(try await client.pod(pod)?.label(label) == nil)
+      try await client.setLabel(
+        label, to: nil, of: PodReference(namespace: pod.namespace, name: "gone", uid: "gone"))
+    }
+  }
 }

@@ -74,6 +74,41 @@ enum WatchedPods {
     return try KubernetesPod(JSONDocument(parsing: pod.encoded).root)
   }
 
+  static let fencedMessage = "fenced: the lease has expired"
+
+  /// A Pod with the supervisor fence. Its containers run whether it waits or holds its lock.
+  ///
+  /// - Parameters:
+  ///   - isReady: Whether the sidecar is ready.
+  ///   - isLabeled: Whether the Pod has the holder label.
+  static func supervised(
+    _ name: String = "app-0", standby: String = "unready", isReady: Bool = false,
+    isLabeled: Bool = false, isBeingDeleted: Bool = false,
+    containers: [JSONValue] = [Report.running(started: true).status("app")]
+  ) throws -> KubernetesPod {
+    var metadata: JSONValue = [
+      "namespace": "demo", "name": .string(name), "uid": .string("uid-\(name)"),
+    ]
+    metadata["annotations"] = [
+      identity.keyAnnotation: "k", identity.standbyAnnotation: .string(standby),
+    ]
+    metadata["labels"] = [identity.lockIDLabel: .string(Token("t").publicID)]
+    if isLabeled { metadata["labels"]?[identity.holderLabel] = "true" }
+    if isBeingDeleted { metadata["deletionTimestamp"] = "2026-11-21T09:00:00Z" }
+    let sidecar: JSONValue = [
+      "name": .string(identity.containerName), "args": ["sidecar", "--fence", "supervisor"],
+    ]
+    var report = Report.running(started: true).status(identity.containerName)
+    report["ready"] = .bool(isReady)
+    var pod: JSONValue = ["metadata": metadata]
+    pod["spec"] = ["nodeName": "node-1", "initContainers": [sidecar]]
+    pod["status"] = [
+      "phase": "Running", "initContainerStatuses": [report],
+      "containerStatuses": .array(containers),
+    ]
+    return try KubernetesPod(JSONDocument(parsing: pod.encoded).root)
+  }
+
   /// A Pod that the kubelet has terminated.
   static func stopped(_ name: String = "app-0", claim: Token = Token("t")) throws -> KubernetesPod {
     try pod(

@@ -1,6 +1,9 @@
 # Three Pods compete for two licences. The third is rejected, and the ReplicaSet retries until a
 # permit is free. With the annotation at-least-semaphore-pod-hook.kaidotio.github.io/policy: wait,
-# it is admitted as a hot standby, and its containers start when it acquires a permit.
+# it is admitted, and its application starts when it acquires a permit.
+#
+# The third replica is never Ready, so `kubectl rollout status` never finishes, and the webhook warns
+# about that. hot-standby.yaml avoids it.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -59,7 +59,7 @@ spec:
           args:
             - webhook
           env:
-            # Releases the locks and permits of stopped Pods immediately.
+            # Releases the locks and permits of stopped Pods immediately, and labels holders.
             - name: ENABLE_REAPER
               value: "true"
             # The image injected into guarded Pods. Pin it together with the image above.

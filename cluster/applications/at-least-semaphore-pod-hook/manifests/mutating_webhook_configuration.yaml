@@ -48,3 +48,60 @@ webhooks:
     reinvocationPolicy: IfNeeded
     sideEffects: NoneOnDryRun
     timeoutSeconds: 5
+  # Changes a Deployment strategy that can never finish, and warns about workloads that cannot roll
+  # out or whose Pods will be refused. It never rejects a workload.
+  - name: workloads.at-least-semaphore-pod-hook.kaidotio.github.io
+    admissionReviewVersions:
+      - v1
+    clientConfig:
+      service:
+        name: at-least-semaphore-pod-hook
+        namespace: at-least-semaphore-pod-hook
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups:
+          - apps
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - daemonsets
+          - deployments
+          - statefulsets
+        scope: Namespaced
+      - apiGroups:
+          - batch
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - cronjobs
+          - jobs
+        scope: Namespaced
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - at-least-semaphore-pod-hook
+    matchConditions:
+      - name: guarded
+        expression: >-
+          [has(object.spec.jobTemplate) ? object.spec.jobTemplate.spec.template : object.spec.template].exists(t,
+          has(t.metadata) && has(t.metadata.annotations) &&
+          'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod' in t.metadata.annotations &&
+          t.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'] == 'true')
+      # Controllers update metadata, such as finalizers. That starts no rollout.
+      - name: spec-changed
+        expression: oldObject == null || object.spec != oldObject.spec
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    reinvocationPolicy: Never
+    sideEffects: None
+    timeoutSeconds: 5

@@ -103,6 +103,19 @@ groups:
         annotations:
           summary: Nobody frees what dead Pods held, for the webhooks in {{ $labels.namespace }}
           description: >-
-            The next Pod starts only when the lease of the one before has ended. The log of the webhooks says
-            what is missing: mostly the API server, or the right to read Pods.
+            The next Pod starts only when the lease of the one before has ended, and holder labels are not
+            updated. The log of the webhooks says what is missing: mostly the API server, or the right to read Pods.
+          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+
+      - alert: AtLeastSemaphoreHolderLabelFailing
+        expr: |
+          sum by (namespace) (increase(reaper_label_failures_total[2m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: The webhooks in {{ $labels.namespace }} cannot update the holder label
+          description: >-
+            A Service that selects the label may send traffic to a standby, or to no Pod. The log names the key
+            and the API server's response: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=at-least-semaphore-pod-hook --tail=-1
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts

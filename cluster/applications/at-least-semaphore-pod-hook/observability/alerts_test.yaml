@@ -193,3 +193,19 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="AtLeastSemaphoreReaperAway",alertstate="firing",namespace="hippocampus",severity="warning"}
             value: 1
+
+  - name: one label update fails, and later all do
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="at-least-semaphore-pod-hook",version="v1"}
+        values: 1x40
+      - series: reaper_label_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 0x5 1x15 1+60x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
+        eval_time: 20m
+      - expr: ALERTS{alertname="AtLeastSemaphoreHolderLabelFailing"}
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="AtLeastSemaphoreHolderLabelFailing",alertstate="firing",namespace="hippocampus",severity="critical"}
+            value: 1

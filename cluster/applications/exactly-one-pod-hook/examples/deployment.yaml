@@ -1,7 +1,10 @@
 # Two Deployments share one key, so at most one blue or green Pod runs. The other Pod is rejected,
 # and its ReplicaSet retries until the lock is free. With the annotation
-# exactly-one-pod-hook.kaidotio.github.io/policy: wait, it is admitted as a hot standby, and its
-# containers start when it acquires the lock.
+# exactly-one-pod-hook.kaidotio.github.io/policy: wait, it is admitted, and its application starts
+# when it acquires the lock.
+#
+# The default strategy would wait for the new Pod before it stops the old one, so the webhook changes
+# it to maxSurge: 0, maxUnavailable: 1, with a warning.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -10,9 +13,6 @@ metadata:
     app.kubernetes.io/name: blue
 spec:
   replicas: 1
-  # A rolling update would start the new Pod before the old one stops, and never finish.
-  strategy:
-    type: Recreate
   selector:
     matchLabels:
       app.kubernetes.io/name: blue
@@ -61,8 +61,6 @@ metadata:
     app.kubernetes.io/name: green
 spec:
   replicas: 1
-  strategy:
-    type: Recreate
   selector:
     matchLabels:
       app.kubernetes.io/name: green

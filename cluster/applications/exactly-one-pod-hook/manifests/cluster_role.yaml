@@ -12,6 +12,8 @@ rules:
       - get
       - list
       - watch
+      # For the holder label. validating_admission_policy.yaml forbids every other change.
+      - patch
   - apiGroups:
       - events.k8s.io
     resources:

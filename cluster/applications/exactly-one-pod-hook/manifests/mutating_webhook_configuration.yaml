@@ -48,3 +48,60 @@ webhooks:
     reinvocationPolicy: IfNeeded
     sideEffects: NoneOnDryRun
     timeoutSeconds: 5
+  # Changes a Deployment strategy that can never finish, and warns about workloads that cannot roll
+  # out or whose Pods will be refused. It never rejects a workload.
+  - name: workloads.exactly-one-pod-hook.kaidotio.github.io
+    admissionReviewVersions:
+      - v1
+    clientConfig:
+      service:
+        name: exactly-one-pod-hook
+        namespace: exactly-one-pod-hook
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups:
+          - apps
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - daemonsets
+          - deployments
+          - statefulsets
+        scope: Namespaced
+      - apiGroups:
+          - batch
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - cronjobs
+          - jobs
+        scope: Namespaced
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - exactly-one-pod-hook
+    matchConditions:
+      - name: guarded
+        expression: >-
+          [has(object.spec.jobTemplate) ? object.spec.jobTemplate.spec.template : object.spec.template].exists(t,
+          has(t.metadata) && has(t.metadata.annotations) &&
+          'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod' in t.metadata.annotations &&
+          t.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'] == 'true')
+      # Controllers update metadata, such as finalizers. That starts no rollout.
+      - name: spec-changed
+        expression: oldObject == null || object.spec != oldObject.spec
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    reinvocationPolicy: Never
+    sideEffects: None
+    timeoutSeconds: 5

@@ -45,3 +45,56 @@ spec:
         carries no container exactly-one-pod-sidecar: the exactly-one-pod-hook webhook did not see
         it, or another webhook removed the sidecar
       reason: Forbidden
+---
+# RBAC cannot limit `patch` to one label. Without this policy, the webhook's service account could
+# change the image of any Pod.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-holder-label
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    resourceRules:
+      - apiGroups:
+          - ""
+        apiVersions:
+          - v1
+        operations:
+          - UPDATE
+        resources:
+          - pods
+        scope: Namespaced
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: >-
+        request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  variables:
+    - name: holder
+      expression: "'exactly-one-pod-hook.kaidotio.github.io/holder'"
+    - name: metadata
+      expression: dyn(object.metadata)
+    - name: oldMetadata
+      expression: dyn(oldObject.metadata)
+    - name: labels
+      expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
+    - name: oldLabels
+      expression: "has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+  validations:
+    - expression: "'exactly-one-pod-hook.kaidotio.github.io/managed' in variables.oldLabels"
+      message: exactly-one-pod-hook may change only Pods that have its sidecar
+      reason: Forbidden
+    - expression: >-
+        object.spec == oldObject.spec &&
+        [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
+        name in ['labels', 'managedFields'] ||
+        (name in variables.metadata && name in variables.oldMetadata &&
+        variables.metadata[name] == variables.oldMetadata[name]))) &&
+        [variables.labels, variables.oldLabels].all(labels, labels.all(name,
+        name == variables.holder ||
+        (name in variables.labels && name in variables.oldLabels &&
+        variables.labels[name] == variables.oldLabels[name])))
+      message: exactly-one-pod-hook may change only the label exactly-one-pod-hook.kaidotio.github.io/holder
+      reason: Forbidden

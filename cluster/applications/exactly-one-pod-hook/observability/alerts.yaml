@@ -71,22 +71,23 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneLocksLost
-        # With the restart-all fence, a sidecar exits when it loses its lock, before it can be
-        # scraped.
+        # With the supervisor fence, a sidecar survives a loss and counts it. With restart-all it
+        # exits before it can be scraped, so restarts count too.
         expr: |
           count by (namespace, pod) (
             (changes(process_start_time_seconds[30m]) >= 3 and on (instance) lock_held)
             or
-            increase(lock_lost_total[30m]) >= 3
+            sum without (reason) (increase(lock_lost_total[30m])) >= 3
           )
         for: 1m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.namespace }}/{{ $labels.pod }} loses its lock again and again"
+          summary: "{{ $labels.namespace }}/{{ $labels.pod }} repeatedly loses its lock, or its sidecar restarts"
           description: >-
-            Its application is stopped each time. The last state of its sidecar says why: kubectl -n
-            {{ $labels.namespace }} describe pod {{ $labels.pod }}
+            Each loss stops the application and is recorded as a LockLost event: kubectl -n {{ $labels.namespace }}
+            describe pod {{ $labels.pod }}. The sidecar logs "lock lost" with the reason. Without such events,
+            the sidecar is crashing.
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneCertificateExpires
@@ -126,8 +127,8 @@ groups:
         annotations:
           summary: Nobody frees what dead Pods held, for the webhooks in {{ $labels.namespace }}
           description: >-
-            The next Pod starts only when the lease of the one before has ended. The log of the webhooks says
-            what is missing: mostly the API server, or the right to read Pods.
+            The next Pod starts only when the lease of the one before has ended, and holder labels are not
+            updated. The log of the webhooks says what is missing: mostly the API server, or the right to read Pods.
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneUsurped
@@ -141,4 +142,17 @@ groups:
           description: >-
             It is over, but for some time two Pods of a key ran. Look at what they write to first. Which Pod it
             was is in the webhook's log: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
+          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+
+      - alert: ExactlyOneHolderLabelFailing
+        expr: |
+          sum by (namespace) (increase(reaper_label_failures_total[2m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: The webhooks in {{ $labels.namespace }} cannot update the holder label
+          description: >-
+            A Service that selects the label may send traffic to a standby, or to no Pod. The log names the key
+            and the API server's response: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts

@@ -123,7 +123,7 @@ tests:
           - labels: ALERTS{alertname="ExactlyOnePodsCutOff",alertstate="firing",namespace="shop",severity="critical"}
             value: 1
 
-  - name: a Pod whose containers restart every five minutes, and one with the fence liveness
+  - name: a restart-all Pod that restarts every five minutes, and a supervised Pod whose losses have different reasons
     interval: 1m
     input_series:
       - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
@@ -133,7 +133,9 @@ tests:
       - series: lock_held{namespace="bank",pod="ledger-1",instance="10.0.0.3:65531"}
         values: 1x30
       - series: lock_lost_total{namespace="bank",pod="ledger-1",instance="10.0.0.3:65531",reason="expiring"}
-        values: 0x5 1x5 2x5 3x5 4x10
+        values: 0x5 1x5 2x20
+      - series: lock_lost_total{namespace="bank",pod="ledger-1",instance="10.0.0.3:65531",reason="taken"}
+        values: 0x15 1x15
       - series: process_start_time_seconds{namespace="shop",pod="web-1",instance="10.0.0.4:80"}
         values: 0+60x30
     promql_expr_test:
@@ -239,4 +241,20 @@ tests:
         eval_time: 25m
         exp_samples:
           - labels: ALERTS{alertname="ExactlyOneUsurped",alertstate="firing",namespace="hippocampus",severity="warning"}
+            value: 1
+
+  - name: one label update fails, and later all do
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x40
+      - series: reaper_label_failures_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 0x5 1x15 1+60x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
+        eval_time: 20m
+      - expr: ALERTS{alertname="ExactlyOneHolderLabelFailing"}
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneHolderLabelFailing",alertstate="firing",namespace="hippocampus",severity="critical"}
             value: 1

@@ -1,4 +1,5 @@
-# For both hooks on nodes older than Kubernetes 1.36, which do not support the default fence.
+# For both hooks: selects the liveness fence instead of the supervisor. It does not guarantee mutual
+# exclusion, and each admission warns about that.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

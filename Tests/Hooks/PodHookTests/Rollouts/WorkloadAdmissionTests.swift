@@ -1,0 +1,134 @@
+import JSON
+import JSONPatchSupport
+import Kubernetes
+import Testing
+
+@testable import PodHook
+
+@Suite("Rollouts: workload admission")
+struct WorkloadAdmissionTests {
+  private let fixture = AdmissionFixture()
+
+  private static func rolling(_ surge: JSONValue, _ unavailable: JSONValue) -> JSONValue {
+    ["type": "RollingUpdate", "rollingUpdate": ["maxSurge": surge, "maxUnavailable": unavailable]]
+  }
+
+  private static func spec(
+    replicas: Int = 1, strategy: JSONValue = rolling("25%", "25%"),
+    annotations: [String: JSONValue?] = [:]
+  ) -> JSONValue {
+    let container = Pods.container("app", ["command": ["/app"]])
+    let template = Pods.pod(annotations: annotations, spec: ["containers": [container]])
+    return ["replicas": .number(String(replicas)), "strategy": strategy, "template": template]
+  }
+
+  private func review(_ kind: WorkloadKind, _ spec: JSONValue) async throws -> AdmissionResponse {
+    let request = try Reviews.request(Reviews.creation(of: ["spec": spec]))
+    return await WorkloadAdmission(pods: fixture.hook)
+      .review(request, kind: kind, deadline: fixture.time.now + .seconds(4))
+  }
+
+  private func problem(
+    _ kind: WorkloadKind, _ spec: JSONValue, capacity: Int
+  ) throws -> RolloutCheck.Problem? {
+    try RolloutCheck(capacity: capacity)
+      .problem(of: kind, spec: JSONDocument(parsing: spec.encoded).root)
+  }
+
+  @Test("The default strategy of a single replica is changed once, without using the store")
+  func defaultStrategy() async throws {
+    let response = try await review(.deployment, Self.spec())
+    let patch = try JSONValue(parsing: try #require(response.patch))
+    let changed = try JSONPatch.apply(patch, to: ["spec": Self.spec()])
+    let expected = Self.spec(strategy: Self.rolling(0, 1))
+    #expect(changed == ["spec": expected])
+    #expect(response.warnings.count == 1)
+    #expect(response.warnings.first?.contains("maxSurge: 0, maxUnavailable: 1") == true)
+    let again = try await review(.deployment, expected)
+    #expect(again.patch == nil && again.warnings.isEmpty)
+    #expect(fixture.store.script.calls.isEmpty)
+  }
+
+  @Test("A strategy is blocked if all permits are in use and maxUnavailable resolves to 0")
+  func strategies() throws {
+    let cases: [(replicas: Int, capacity: Int, strategy: JSONValue, isBlocked: Bool)] = [
+      (1, 1, Self.rolling(1, 0), true),
+      (1, 1, Self.rolling("1%", "99%"), true),
+      (1, 1, Self.rolling(1, "100%"), false),
+      (1, 1, Self.rolling(1, 1), false),
+      (1, 1, Self.rolling(0, "25%"), false),
+      (1, 1, ["type": "Recreate"], false),
+      (0, 1, Self.rolling(1, 0), false),
+      (3, 3, Self.rolling("25%", "25%"), true),
+      (4, 4, Self.rolling("25%", "25%"), false),
+      (2, 3, Self.rolling(5, 0), false),
+      // The API server rejects these, which a change would hide.
+      (1, 1, Self.rolling(0, 0), false),
+      (1, 1, Self.rolling("many", 0), false),
+      (1, 1, Self.rolling(1, "-1%"), false),
+      (1, 1, Self.rolling(1, "9223372036854775807%"), false),
+    ]
+    for (replicas, capacity, strategy, isBlocked) in cases {
+      let spec = Self.spec(replicas: replicas, strategy: strategy)
+      #expect(
+        try problem(.deployment, spec, capacity: capacity) == (isBlocked ? .blockedStrategy : nil),
+        "\(replicas) of \(capacity), \(strategy)")
+    }
+    #expect(try problem(.statefulSet, Self.spec(), capacity: 1) == nil)
+  }
+
+  @Test("A DaemonSet surges only in a rolling update")
+  func daemonSets() throws {
+    var onDelete = Self.rolling(1, 0)
+    onDelete["type"] = "OnDelete"
+    let problems = try [Self.rolling(0, 1), Self.rolling("10%", 0), onDelete].map {
+      try problem(.daemonSet, ["updateStrategy": $0], capacity: 1)
+    }
+    #expect(problems == [.onePodPerNode, .surgingDaemonSet, .onePodPerNode])
+  }
+
+  @Test(
+    "Pods that can never all be Ready get a warning that names the annotation",
+    arguments: [WorkloadKind.deployment, .statefulSet, .daemonSet])
+  func tooManyPods(kind: WorkloadKind) async throws {
+    let response = try await review(kind, Self.spec(replicas: 2))
+    #expect(response.denial == nil && response.patch == nil && response.warnings.count == 1)
+    let warning = try #require(response.warnings.first)
+    #expect(warning.hasSuffix("\(fixture.identity.standbyAnnotation): ready"))
+    #expect(warning.count <= 256)
+  }
+
+  @Test("Ready standbys need no change", arguments: [1, 2])
+  func readyStandbys(replicas: Int) async throws {
+    var pods = fixture.hook
+    pods.canLabelHolders = true
+    let spec = Self.spec(replicas: replicas, annotations: ["standby": "ready"])
+    let response = await WorkloadAdmission(pods: pods).review(
+      try Reviews.request(Reviews.creation(of: ["spec": spec])), kind: .deployment,
+      deadline: fixture.time.now + .seconds(4))
+    #expect(response.patch == nil && response.warnings.isEmpty)
+  }
+
+  @Test(
+    "The refusal that the Pods would meet becomes a warning",
+    arguments: [WorkloadKind.deployment, .statefulSet, .daemonSet, .job, .cronJob])
+  func refusedPods(kind: WorkloadKind) async throws {
+    let spec = Self.spec(annotations: ["expiration": "soon"])
+    let response = try await review(kind, kind == .cronJob ? ["jobTemplate": ["spec": spec]] : spec)
+    #expect(response.denial == nil && response.patch == nil && response.warnings.count == 1)
+    #expect(
+      response.warnings.first?.hasSuffix("will refuse the Pods: valid expiration is not set")
+        == true)
+  }
+
+  @Test("Unguarded and malformed workloads are left alone")
+  func unguarded() async throws {
+    let specs: [JSONValue] = [
+      Self.spec(annotations: ["exactly-one-pod": "false"]), [:], ["template": 1], "text",
+    ]
+    for spec in specs {
+      let response = try await review(.deployment, spec)
+      #expect(response.denial == nil && response.patch == nil && response.warnings.isEmpty)
+    }
+  }
+}
