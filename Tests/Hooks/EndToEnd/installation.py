@@ -70,7 +70,8 @@ class Installation:
         return f"127.0.0.1:{self.redis[address[0]].port}"
 
     def apply(self, *kinds):
-        items = [self._adapted(rendered(self.name)[kind, self.name]) for kind in kinds or KINDS]
+        items = [self._adapted(item) for kind in kinds or KINDS
+                 for item in rendered(self.name).values() if item["kind"] == kind]
         self.cluster.kubectl("apply", "--server-side", "--validate=false", "-f", "-",
                              content={"apiVersion": "v1", "kind": "List", "items": items})
 
@@ -106,7 +107,7 @@ class Installation:
 
     def _narrow(self, match):
         """Restricts the namespace selector to the tests' namespaces."""
-        match["namespaceSelector"]["matchExpressions"].append(
+        match.setdefault("namespaceSelector", {"matchExpressions": []})["matchExpressions"].append(
             {"key": "kubernetes.io/metadata.name", "operator": "In", "values": self.cluster.namespaces})
 
     def stop(self):

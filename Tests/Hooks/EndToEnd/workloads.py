@@ -49,16 +49,6 @@ class Workloads(Case):
         self.assertEqual(found["spec"]["containers"][0]["image"], "example.test/app:2")
         self.run_pod(found)
 
-    def test_a_rolling_update_is_refused(self):
-        name = self.unique("web")
-        self.create(workload("Deployment", name, hook_annotations(LOCK, self.unique("key"))))
-        old = self.run_pod(self.pods(f"app={name}")[0])
-        self.cluster.kubectl("set", "image", f"deployment/{name}", "app=example.test/app:2", namespace=self.namespace_a)
-        new = poll(lambda: next((found["metadata"]["name"] for found in self.api.items(
-            "replicasets", self.namespace_a, labelSelector=f"app={name}")
-            if found["metadata"]["name"] not in old.name), None), "there is a second ReplicaSet")
-        self.assertIn("lock already taken", self.event(new, "denied the request"))
-
     def test_the_next_job_starts_when_one_is_done(self):
         annotations = hook_annotations(LOCK, self.unique("key"))
         names = [self.unique("import"), self.unique("export")]

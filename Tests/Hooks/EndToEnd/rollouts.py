@@ -1,0 +1,106 @@
+"""Admission of the workloads themselves: the change of strategy, and warnings."""
+
+import json
+
+from api import poll
+from cluster import Refused
+from fixture import Case
+from manifests import LOCK, SEMAPHORE, cron_job, hook_annotations, job, workload
+
+STOP_FIRST = {"maxSurge": 0, "maxUnavailable": 1}
+CHANGED = "changed spec.strategy.rollingUpdate to maxSurge: 0, maxUnavailable: 1"
+
+
+class Rollouts(Case):
+    needs_controllers = True
+
+    def guarded(self, kind="Deployment", hook=LOCK, replicas=1, annotations=None, **spec):
+        annotations = hook_annotations(hook, self.unique("key"), **annotations or {})
+        return workload(kind, self.unique("web"), annotations, replicas, **spec)
+
+    def kubectl(self, *words, content=None):
+        return self.cluster.kubectl(*words, content=content, namespace=self.namespace_a)
+
+    def apply(self, content, *flags):
+        """Applies a Deployment for the duration of the test, and returns kubectl's warnings."""
+        self.addCleanup(self.api.delete, "deployments", self.namespace_a, content["metadata"]["name"])
+        return self.kubectl("apply", *flags, "-f", "-", content=content).warnings
+
+    def dry_run(self, content):
+        """Returns the object as it would be stored, and kubectl's warnings."""
+        output = self.kubectl("create", "--dry-run=server", "--output=json", "-f", "-", content=content)
+        return json.loads(output), output.warnings
+
+    def stored(self, content):
+        return self.api.read("deployments", self.namespace_a, content["metadata"]["name"])
+
+    def test_a_single_replica_with_the_default_strategy_rolls_out_and_back(self):
+        content = self.guarded()
+        name = content["metadata"]["name"]
+        self.assertIn(CHANGED, self.apply(content))
+        running = self.run_pod(self.pods(f"app={name}")[0])
+        for command, image in ((("set", "image", f"deployment/{name}", "app=example.test/app:2"), "example.test/app:2"),
+                               (("rollout", "undo", f"deployment/{name}"), "example.test/app:1"),
+                               (("rollout", "restart", f"deployment/{name}"), "example.test/app:1")):
+            self.assertNotIn(CHANGED, self.kubectl(*command).warnings)
+            poll(lambda: "deletionTimestamp" in self.api.read("pods", self.namespace_a, running.name)["metadata"],
+                 "the old Pod is deleted")
+            running.end()
+            found = self.pods(f"app={name}")[0]
+            self.assertEqual(found["spec"]["containers"][0]["image"], image)
+            running = self.run_pod(found)
+            self.kubectl("rollout", "status", f"deployment/{name}")
+
+    def test_applying_again_changes_nothing(self):
+        explicit = {"strategy": {"rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}}
+        for flags in ((), ("--server-side",)):
+            for spec in ({}, explicit):
+                with self.subTest(flags=flags, spec=spec):
+                    content = self.guarded(**spec)
+                    self.assertIn(CHANGED, self.apply(content, *flags))
+                    first = poll(lambda: (found := self.stored(content))["status"].get("observedGeneration") and found,
+                                 "the controller has seen the Deployment")
+                    self.assertEqual(first["spec"]["strategy"]["rollingUpdate"], STOP_FIRST)
+                    self.assertEqual(CHANGED in self.apply(content, *flags), spec is explicit)
+                    self.assertEqual(self.stored(content)["metadata"]["generation"], first["metadata"]["generation"])
+                    self.assertEqual(self.kubectl("diff", *flags, "-f", "-", content=content), "")
+
+    def test_a_deployment_that_was_scaled_up_is_changed_when_its_rollout_begins(self):
+        content = self.guarded(replicas=0)
+        deployment = f"deployment/{content['metadata']['name']}"
+        self.assertEqual(self.apply(content), "")
+        self.kubectl("scale", deployment, "--replicas=1")
+        # An update of the metadata starts no rollout.
+        self.assertEqual(self.kubectl("label", deployment, "team=a").warnings, "")
+        self.assertEqual(self.stored(content)["spec"]["strategy"]["rollingUpdate"]["maxSurge"], "25%")
+        self.assertIn(CHANGED, self.kubectl("rollout", "restart", deployment).warnings)
+        self.assertEqual(self.stored(content)["spec"]["strategy"]["rollingUpdate"], STOP_FIRST)
+
+    def test_a_semaphore_needs_the_change_only_if_all_permits_are_in_use(self):
+        for replicas, length, is_changed in ((2, 3, False), (3, 3, True), (4, 4, False)):
+            with self.subTest(replicas=replicas, length=length):
+                found, warnings = self.dry_run(
+                    self.guarded(hook=SEMAPHORE, replicas=replicas, annotations={"length": str(length)}))
+                self.assertEqual(found["spec"]["strategy"]["rollingUpdate"] == STOP_FIRST, is_changed)
+                self.assertEqual(bool(warnings), is_changed, warnings)
+
+    def test_what_can_never_roll_gets_a_warning_unless_standbys_are_ready(self):
+        for kind in ("Deployment", "StatefulSet", "DaemonSet"):
+            for standby in ("unready", "ready"):
+                with self.subTest(kind=kind, standby=standby):
+                    content = self.guarded(kind, replicas=2, annotations={"standby": standby})
+                    if kind == "DaemonSet":
+                        del content["spec"]["replicas"]
+                    _, warnings = self.dry_run(content)
+                    self.assertRegex(warnings, "^$" if standby == "ready" else "will never finish.*/standby: ready")
+
+    def test_a_template_whose_pods_will_be_refused_gets_a_warning(self):
+        annotations = hook_annotations(LOCK, "key", expiration="soon")
+        for content in (workload("Deployment", "web", annotations), job("import", annotations),
+                        cron_job("backup", annotations)):
+            with self.subTest(content["kind"]):
+                self.assertIn("will refuse the Pods: valid expiration is not set", self.dry_run(content)[1])
+
+    def test_an_invalid_strategy_is_still_rejected(self):
+        with self.assertRaisesRegex(Refused, "maxUnavailable"):
+            self.dry_run(self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}}))
