@@ -34,6 +34,16 @@ struct PodPlanner {
     if try pod.spec?.field("os", "name")?.string == "windows" {
       throw PodRefusal(.windows, "windows pods are not supported")
     }
+    // A controller that selects this label would replace each Pod that loses it, without end. Copies
+    // of admitted Pods only have it removed.
+    if try pod.labels?.field(identity.holderLabel) != nil,
+      try pod.labels?.field(identity.managedLabel) == nil
+    {
+      throw PodRefusal(
+        .invalidStandby,
+        "only the webhook may set the label \(identity.holderLabel): use it only in a Service's "
+          + "selector")
+    }
     var plan = PodPlan(
       fence: template.effectiveFence, containers: try unsupervisedContainers(),
       standby: annotations.standby)

@@ -1,4 +1,5 @@
 import Coordination
+import CoreMetrics
 import Kubernetes
 import Logging
 import Synchronization

@@ -69,7 +69,10 @@ struct PodReaper: Service {
     let (reason, action, note) =
       switch kind {
       case .acquired:
-        (name + "Acquired", "Start", "Acquired the \(noun) for \(pod.key); starting the application.")
+        (
+          name + "Acquired", "Start",
+          "Acquired the \(noun) for \(pod.key); starting the application."
+        )
       case .released:
         (name + "Released", "Release", "Released the \(noun) for \(pod.key).")
       case .lost:

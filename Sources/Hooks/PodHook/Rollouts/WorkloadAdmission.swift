@@ -26,7 +26,8 @@ struct WorkloadAdmission: Sendable {
     if let refusal = await pods.refusal(
       forTemplate: template, namespace: request.namespace, deadline: deadline)
     {
-      response.warnings.insert("\(identity.name("webhook")) will refuse the Pods: \(refusal)", at: 0)
+      response.warnings.insert(
+        "\(identity.name("webhook")) will refuse the Pods: \(refusal)", at: 0)
     }
     return response
   }

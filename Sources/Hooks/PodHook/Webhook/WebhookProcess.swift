@@ -36,7 +36,7 @@ package struct WebhookProcess: Sendable {
     await cluster.fenceDetector?.refresh()
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims, fenceDetector: cluster.fenceDetector,
-      claimCollector: cluster.claimCollector)
+      claimCollector: cluster.claimCollector, canLabelHolders: cluster.labelsHolders)
 
     let stores = claims.stores
     let certificates = try ServingCertificates(

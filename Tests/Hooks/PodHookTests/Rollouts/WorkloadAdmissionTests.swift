@@ -121,6 +121,14 @@ struct WorkloadAdmissionTests {
         == true)
   }
 
+  @Test("A template must not set the holder label")
+  func holderLabel() async throws {
+    var spec = Self.spec()
+    spec["template"]?["metadata"]?["labels"] = [fixture.identity.holderLabel: "true"]
+    let response = try await review(.statefulSet, spec)
+    #expect(response.warnings.first?.contains("only the webhook may set the label") == true)
+  }
+
   @Test("Unguarded and malformed workloads are left alone")
   func unguarded() async throws {
     let specs: [JSONValue] = [
