@@ -110,7 +110,8 @@ final class HolderLabeler: Sendable {
   private func relabel(
     _ pods: [ManagedPod], holders: Set<String>, labeled: inout Set<String>
   ) async throws {
-    let isHolder = { (pod: ManagedPod) in pod.isStandbyReady && holders.contains(pod.reference.uid)
+    func isHolder(_ pod: ManagedPod) -> Bool {
+      pod.isStandbyReady && holders.contains(pod.reference.uid)
     }
     for pod in pods where !isHolder(pod) {
       guard pod.hasHolderLabel || labeled.contains(pod.reference.uid) else { continue }
