@@ -58,7 +58,7 @@ struct ContainerPatch {
     if let signal = try node.field("lifecycle", "stopSignal")?.string ?? plan.command.stopSignal,
       !signal.isEmpty
     {
-      options += ["--stop-signal", Self.signalName(signal).escapingDollars]
+      options += ["--stop-signal", signal.escapingDollars]
     }
     if let path = try node.field("terminationMessagePath")?.string, !path.isEmpty,
       path != Self.defaultTerminationLog
@@ -68,12 +68,6 @@ struct ContainerPatch {
     options += probes.listeners.flatMap { ["--probe", $0] }
     if probes.isWaitSensitive { options += ["--after-wait", "restart"] }
     return options
-  }
-
-  /// Container runtimes also accept names in lower case and without `SIG`.
-  private static func signalName(_ signal: String) -> String {
-    let name = signal.uppercased()
-    return Int(name) != nil || name.hasPrefix("SIG") ? name : "SIG" + name
   }
 
   /// Leaves exactly one read-only mount of the lease volume in a supervised container, and none in

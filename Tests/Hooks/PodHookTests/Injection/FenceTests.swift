@@ -23,7 +23,7 @@ import Testing
     ]
   }
 
-  @Test(arguments: Fence.allCases, [true, false])
+  @Test(arguments: [Fence.restartAll, .liveness, .none], [true, false])
   func onlyANativeSidecarHasAFence(fence: Fence, usesNativeSidecar: Bool) async throws {
     let admitted = try await webhookFixture(fence, usesNativeSidecar: usesNativeSidecar).admit(
       Pods.pod())
@@ -34,6 +34,19 @@ import Testing
     let app = admitted.pod.container("app")
     #expect((app?["livenessProbe"] != nil) == (usesNativeSidecar && fence == .liveness))
     #expect(app?["restartPolicyRules"] == nil)
+  }
+
+  @Test(arguments: [
+    (Fence.restartAll, true, "--fence restart-all"), (.liveness, true, "--fence liveness"),
+    (.none, true, "fencing is off"), (.supervisor, false, "sidecars are ordinary containers"),
+  ])
+  func weakerFencesWarnOnEachAdmission(
+    fence: Fence, usesNativeSidecar: Bool, start: String
+  ) async throws {
+    let admitted = try await webhookFixture(fence, usesNativeSidecar: usesNativeSidecar).admit(
+      Pods.pod())
+    #expect(admitted.verdict.response.warnings.map { $0.hasPrefix(start) } == [true])
+    #expect(admitted.pod.container("app")?["command"] == nil)
   }
 
   @Test func livenessProbesAreAddedWhereMissing() async throws {
@@ -53,7 +66,7 @@ import Testing
     #expect(admitted.pod.container("b")?["livenessProbe"] == own)
     #expect(admitted.pod.container("c")?["livenessProbe"] == probe)
     for name in ["init", "mesh"] { #expect(admitted.pod.container(name) == pod.container(name)) }
-    let warnings = admitted.verdict.response.warnings
+    let warnings = admitted.podWarnings
     #expect(
       warnings == [
         "container b keeps its own livenessProbe: it is not stopped when the lock is lost"
@@ -63,8 +76,8 @@ import Testing
   @Test func withoutAPortThereIsNoProbeAndAWarning() async throws {
     let admitted = try await webhookFixture(.liveness).admit(Pods.pod(spec: ["hostNetwork": true]))
     #expect(admitted.pod.container("app")?["livenessProbe"] == nil)
-    #expect(admitted.verdict.response.warnings.count == 1)
-    #expect(admitted.verdict.response.warnings.first?.contains("hostNetwork") == true)
+    #expect(admitted.podWarnings.count == 1)
+    #expect(admitted.podWarnings.first?.contains("hostNetwork") == true)
   }
 
   @Test func reinvocationRecognizesTheInjectedProbe() async throws {
@@ -79,7 +92,7 @@ import Testing
     let first = try await webhookFixture.admit(Pods.pod())
     webhookFixture.time.advance(by: .seconds(120))
     let second = try await webhookFixture.admit(first.pod)
-    #expect(second.verdict.response.warnings == [])
+    #expect(second.podWarnings == [])
     #expect(second.pod.container("app")?["livenessProbe"] == Self.probe(second.token))
   }
 
@@ -97,7 +110,7 @@ import Testing
     let app = Pods.container("app", ["livenessProbe": own])
     let admitted = try await webhookFixture(.liveness).admit(Pods.pod(spec: ["containers": [app]]))
     #expect(admitted.pod.container("app")?["livenessProbe"] == own)
-    #expect(admitted.verdict.response.warnings.count == 1)
+    #expect(admitted.podWarnings.count == 1)
   }
 
   /// With two variants, the second leaves the first one's probe unchanged.
@@ -109,7 +122,7 @@ import Testing
     let first = try await webhookFixture(.liveness).admit(pod)
     let second = try await webhookFixture(.liveness, variant: "blue").admit(first.pod)
     #expect(second.pod.container("app")?["livenessProbe"] == Self.probe(first.token))
-    #expect(second.verdict.response.warnings.count == 1)
+    #expect(second.podWarnings.count == 1)
     #expect(second.sidecar.argument("--probe-address") == ":65530")
   }
 
@@ -124,8 +137,13 @@ import Testing
       Pods.pod(expiration: "\(expiration)", spec: ["containers": .array(containers)]))
     #expect(admitted.sidecar.argument("--fence-margin-seconds") == "\(margin)")
     let isCapped = margin < 3 + 2 * (more + 1)
-    let warnings = admitted.verdict.response.warnings
+    let warnings = admitted.podWarnings
     #expect(warnings.contains { $0.contains("is short for") } == isCapped)
     #expect(warnings.allSatisfy { $0.utf8.count < 256 })
   }
+}
+
+extension Admitted {
+  /// The warnings without the last one, which is about the webhook's fence.
+  fileprivate var podWarnings: [String] { verdict.response.warnings.dropLast() }
 }

@@ -20,7 +20,7 @@ import Testing
     init(_ change: (inout SidecarTemplate) -> Void) {
       func template(port: Int) -> SidecarTemplate {
         var template = SidecarTemplate(
-          image: "hook:1", probePort: port, secret: "store", storePorts: [6379])
+          image: "hook:1", fence: .restartAll, probePort: port, secret: "store", storePorts: [6379])
         change(&template)
         return template
       }

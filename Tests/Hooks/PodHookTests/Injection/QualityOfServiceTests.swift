@@ -25,7 +25,7 @@ import Testing
   }
 
   private static let limited: JSONValue = [
-    "requests": ["cpu": "10m", "memory": "32Mi"], "limits": ["cpu": "10m", "memory": "32Mi"],
+    "requests": ["cpu": "250m", "memory": "32Mi"], "limits": ["cpu": "250m", "memory": "32Mi"],
   ]
   private static let ordinary: JSONValue = [
     "requests": ["cpu": "10m", "memory": "32Mi"], "limits": ["memory": "32Mi"],
@@ -59,13 +59,13 @@ import Testing
     #expect(try await resources(spec) == Self.limited)
   }
 
-  @Test func podLevelResourcesTakePrecedence() async throws {
-    var spec = spec(nil)
+  /// The containers' requests must fit into the Pod's, which may have nothing to spare.
+  @Test func sidecarSharesPodLevelResources() async throws {
+    var spec = spec(Self.guaranteed)
     spec["resources"] = Self.guaranteed
-    #expect(try await resources(spec) == Self.limited)
-    var other = self.spec(Self.guaranteed)
-    other["resources"] = ["requests": ["cpu": "3", "memory": "3Gi"]]
-    #expect(try await resources(other) == Self.ordinary)
+    #expect(try await resources(spec) == ["requests": [:], "limits": [:]])
+    spec["resources"] = ["limits": ["memory": "1Gi"]]
+    #expect(try await resources(spec) == ["requests": ["cpu": "10m"], "limits": [:]])
   }
 
   @Test func differentRequestsAndLimitsAreMadeEqual() async throws {

@@ -43,7 +43,8 @@ import Testing
     let review = try Reviews.recorded(name)
     let before = try #require(review["request"]?["object"])
     let verdict = try await webhookFixture.review(review)
-    #expect(verdict.outcome == .granted && verdict.response.warnings == [])
+    #expect(verdict.outcome == .granted)
+    #expect(verdict.response.warnings == [template.fenceWarning])
     return (before, try Admitted(verdict, before, webhookFixture.identity))
   }
 

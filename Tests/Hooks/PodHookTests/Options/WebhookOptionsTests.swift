@@ -15,7 +15,7 @@ import Testing
     InvalidOption("claim-seconds", "2m", "1 to 3600"),
     InvalidOption("lameduck", "3", "a duration such as 1m30s"),
     InvalidOption("lameduck", "301s", "0s to 5m"),
-    InvalidOption("fence", "restartall", "auto, restart-all, liveness, none"),
+    InvalidOption("fence", "restartall", "auto, supervisor, restart-all, liveness, none"),
     InvalidOption("sidecar-image", "an image", "the name of an image"),
     InvalidOption("sidecar-image-pull-policy", "always", "Always, IfNotPresent, Never"),
     InvalidOption("sidecar-position", "middle", "first, last"),
@@ -79,7 +79,7 @@ import Testing
     let template = read.template
     #expect(template.image == "default:1" && template.imagePullPolicy == nil)
     #expect(
-      template.usesNativeSidecar && template.position == .first && template.fence == .restartAll)
+      template.usesNativeSidecar && template.position == .first && template.fence == .supervisor)
     #expect(template.probePort == 65531 && template.secret == nil)
     #expect(template.cpuRequest == "10m" && template.cpuLimit == nil)
     #expect(template.memoryRequest == "32Mi" && template.memoryLimit == "32Mi")
@@ -108,11 +108,24 @@ import Testing
   }
 
   @Test(arguments: [
-    ("auto", Fence.restartAll), ("restart-all", .restartAll), ("liveness", .liveness),
+    ("auto", Fence.supervisor), ("supervisor", .supervisor), ("restart-all", .restartAll),
+    ("liveness", .liveness),
     ("none", .none),
   ])
   func fences(text: String, fence: Fence) throws {
     #expect(try WebhookCommand.read(["--fence", text]).template.fence == fence)
+  }
+
+  @Test func guaranteedCPU() throws {
+    #expect(try WebhookCommand.read([]).template.guaranteedCPU == "250m")
+    #expect(
+      try WebhookCommand.read(["--sidecar-guaranteed-cpu", "1"]).template.guaranteedCPU == "1")
+  }
+
+  @Test(arguments: [("10.0.0.1:6379", false), ("[::1]:6379", false), ("redis.store:6379", true)])
+  func storeNeedsDNSOnlyForNames(address: String, isName: Bool) throws {
+    let template = try WebhookCommand.read(["--redis-addresses", address]).template
+    #expect(template.storeHasHostNames == isName)
   }
 
   @Test(arguments: ["0", "1", "10m", "0.5", "1.25", "500k", "64Mi", "1Gi", "1G"])

@@ -73,7 +73,7 @@ struct LeaderElectionTests {
     }
   }
 
-  @Test("The fence follows the API server's version, and is restart-all while that is unknown")
+  @Test("restart-all counts as supported only once the API server's version says so")
   func fences() async throws {
     let versions = Observed<[Int?]>([nil, 35, 36, nil])
     let fence = FenceDetector(time: time, logger: logger) {
@@ -81,18 +81,11 @@ struct LeaderElectionTests {
       guard let minor else { throw CancellationError() }
       return KubernetesVersion(major: 1, minor: minor)
     }
-    var seen = [fence.current]
+    var seen = [fence.supportsRestartAll]
     for _ in 0..<4 {
       await fence.refresh()
-      seen.append(fence.current)
+      seen.append(fence.supportsRestartAll)
     }
-    #expect(seen == [.restartAll, .restartAll, .liveness, .restartAll, .restartAll])
-    let admission = PodAdmission(
-      identity: .exactlyOne(variant: nil),
-      template: SidecarTemplate(image: "hook:1", fence: .liveness, probePort: 1),
-      claims: LockClaimProvider(store: store, claimTTL: nil, wallClock: { 0 }),
-      fenceDetector: fence,
-      wallClock: { 0 })
-    #expect(admission.currentTemplate.fence == .restartAll)
+    #expect(seen == [false, false, false, true, true])
   }
 }

@@ -10,13 +10,13 @@ import Testing
 struct AdmissionFixture {
   let time = ManualTime()
   let store: ScriptedStore
-  let hook: PodAdmission
+  var hook: PodAdmission
   let identity: HookIdentity
 
   /// 2026-11-21T09:00:00Z
   static let today = 1_795_251_600
   static let key = NamespacedKey(namespace: "demo", key: "k")
-  static let template = SidecarTemplate(image: "hook:1", probePort: 65531)
+  static let template = SidecarTemplate(image: "hook:1", fence: .restartAll, probePort: 65531)
 
   init(
     _ template: SidecarTemplate = Self.template, variant: String? = nil,
@@ -37,7 +37,7 @@ struct AdmissionFixture {
       releaseDelay: releaseDelay,
       wallClock: { Self.today })
     hook = PodAdmission(
-      identity: identity, template: template, claims: claims, wallClock: { Self.today })
+      identity: identity, template: template, claims: claims, time: time, wallClock: { Self.today })
   }
 
   func review(_ review: JSONValue) async throws -> PodAdmission.Verdict {

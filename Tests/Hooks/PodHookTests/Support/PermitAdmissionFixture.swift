@@ -15,7 +15,7 @@ struct PermitAdmissionFixture {
   let hook: PodAdmission
   let identity: HookIdentity
 
-  static let template = SidecarTemplate(image: "hook:1", probePort: 65530)
+  static let template = SidecarTemplate(image: "hook:1", fence: .restartAll, probePort: 65530)
 
   /// - Parameter locks: A shared lock store; `nil` creates one.
   init(

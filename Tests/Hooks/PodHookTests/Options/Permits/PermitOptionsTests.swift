@@ -11,7 +11,7 @@ import Testing
     #expect(read.faults == [])
     #expect(read.webhook.claimTTL == .seconds(120) && read.webhook.port == 9443)
     #expect(read.heartbeatInterval == .seconds(30) && read.queue.staleAfter == .seconds(120))
-    #expect(read.template.probePort == 65530 && read.template.fence == .restartAll)
+    #expect(read.template.probePort == 65530 && read.template.fence == .supervisor)
     #expect(read.queue.mode == .redis && read.store.mode == .redlock)
     #expect(read.queue.address.host == "127.0.0.1" && read.queue.address.port == 6379)
     #expect(

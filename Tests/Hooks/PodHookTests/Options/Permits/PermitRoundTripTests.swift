@@ -57,7 +57,9 @@ import Testing
   }
 
   @Test func sidecarReadsCredentialsFromTheSecret() async throws {
-    let webhook = try PermitWebhookCommand.read(["--sidecar-secret", "store"])
+    let webhook = try PermitWebhookCommand.read([
+      "--sidecar-secret", "store", "--fence", "restart-all",
+    ])
     let admitted = try await PermitAdmissionFixture(webhook.template).admit(Pods.permitPod())
     let directory = "/var/run/secrets/hippocampus"
     #expect(admitted.sidecar.argument("--redis-credentials-directory") == directory)
