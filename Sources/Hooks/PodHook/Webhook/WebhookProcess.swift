@@ -40,7 +40,8 @@ package struct WebhookProcess: Sendable {
     await cluster.fenceDetector?.refresh()
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims, fenceDetector: cluster.fenceDetector,
-      claimCollector: cluster.claimCollector, images: images)
+      claimCollector: cluster.claimCollector, images: images,
+      canLabelHolders: cluster.labelsHolders)
 
     let stores = claims.stores
     let certificates = try ServingCertificates(
