@@ -1,0 +1,142 @@
+"""`make e2e`: runs scenarios against both hooks on a cluster with real kubelets.
+
+    make e2e                                   everything
+    make e2e SKIP=chaos                        everything but ten minutes of random faults
+    make e2e ONLY="rollouts cut-off/plain"     groups or single scenarios
+    make e2e ONLY=chaos SEED=7 CHAOS_SECONDS=120
+"""
+
+import argparse
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+import sys
+import threading
+import time
+import traceback
+
+import environment
+import installation
+import scenarios.semaphore
+from case import SCENARIOS, Case
+from commands import CommandError, wait_until
+from heartbeats import Failure
+from workloads import LABELS
+
+LOGS = pathlib.Path(__file__).resolve().parents[3] / ".build/log/e2e"
+# Seconds between the starts of two scenarios. Starting Pods is what costs CPU time.
+STAGGER = 2.5
+TIMELINE_LINES = 30
+
+
+class Runner:
+    """Runs scenarios and prints one line for each."""
+
+    def __init__(self, cluster, options):
+        self.cluster = cluster
+        self.options = options
+        self.passed = []
+        self._webhook = {}
+
+    def run_all(self, selected):
+        self.cluster.install(installation.SEMAPHORE, scenarios.semaphore.WEBHOOK, self.options.manifests)
+        self._run_side_by_side([scenario for scenario in selected if not scenario.alone])
+        for scenario in selected:
+            if scenario.alone:
+                self._prepare_to_run_alone(scenario)
+                self._run(scenario)
+
+    def _run_side_by_side(self, selected):
+        slots = threading.Semaphore(self.options.jobs)
+
+        def run_in_slot(scenario):
+            try:
+                self._run(scenario)
+            finally:
+                slots.release()
+
+        # Daemon threads, so that Ctrl-C does not wait for them. The longest scenarios start first.
+        threads = [threading.Thread(target=run_in_slot, args=[scenario], daemon=True)
+                   for scenario in sorted(selected, key=lambda scenario: -scenario.limit)]
+        for thread in threads:
+            slots.acquire()
+            thread.start()
+            time.sleep(STAGGER)
+        for thread in threads:
+            thread.join()
+
+    def _prepare_to_run_alone(self, scenario):
+        if scenario.webhook != self._webhook:
+            self.cluster.install(installation.LOCK, scenario.webhook, self.options.manifests)
+            self._webhook = scenario.webhook
+        pods = ["get", "pods", "--all-namespaces", f"--selector=app={LABELS['app']}", "--output=name"]
+        wait_until("the Pods of earlier scenarios to end", lambda: not self.cluster.kubectl(*pods).stdout, interval=1)
+
+    def _run(self, scenario):
+        case = Case(self.cluster, scenario, self.options.seed)
+        try:
+            case.set_up()
+            figures = scenario.function(case)
+        except (Failure, CommandError, TimeoutError, subprocess.TimeoutExpired) as error:
+            self._report_failure(scenario, case, str(error))
+        except Exception:
+            self._report_failure(scenario, case, traceback.format_exc())
+        else:
+            self.passed.append(scenario)
+            self._print("PASS", scenario, case, figures)
+        finally:
+            case.tear_down()
+
+    def _report_failure(self, scenario, case, reason):
+        folder, timeline = LOGS / scenario.name, case.timeline()
+        details = [*timeline[-TIMELINE_LINES:], f"diagnostics: {folder}"]
+        self._print("FAIL", scenario, case, "\n        ".join([reason.strip(), *details]))
+        shutil.rmtree(folder, ignore_errors=True)
+        shutil.copytree(case.folder, folder / "heartbeats")
+        (folder / "timeline.txt").write_text("\n".join([reason, f"0.00 is {case.started:.3f}", *timeline, ""]))
+        self.cluster.collect_diagnostics(folder, [case.namespace])
+
+    @staticmethod
+    def _print(result, scenario, case, text):
+        # One write, so that the lines of different threads do not mix.
+        print(f"{result}  {scenario.name:<44} {time.time() - case.started:4.0f} s  {text}\n", end="", flush=True)
+
+
+def matching(words):
+    """Returns the scenarios that the words name, by group or by full name."""
+    known = {name for scenario in SCENARIOS for name in (scenario.group, scenario.name)}
+    if unknown := set(words) - known:
+        sys.exit(f"unknown scenarios: {', '.join(sorted(unknown))}. Choose from:\n" + "\n".join(sorted(known)))
+    return [scenario for scenario in SCENARIOS if {scenario.group, scenario.name} & set(words)]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    environment.add_arguments(parser)
+    parser.add_argument("--seed", type=int, default=random.randrange(1_000_000), help="of random faults and delays")
+    parser.add_argument("--jobs", type=int, default=10, help="how many scenarios run side by side")
+    parser.add_argument("--skip", default=os.environ.get("SKIP", ""), help="groups or scenarios to leave out")
+    parser.add_argument("only", nargs="*", help="groups or scenarios to run; the default is all")
+    options = parser.parse_args()
+    skipped = matching(options.skip.split())
+    selected = [scenario for scenario in matching(options.only) or SCENARIOS if scenario not in skipped]
+    if not selected:
+        sys.exit("no scenario is selected")
+
+    started = time.monotonic()
+    with environment.cluster(options) as cluster:
+        print(f"{len(selected)} scenarios, seed {options.seed}", flush=True)
+        runner = Runner(cluster, options)
+        runner.run_all(selected)
+        failed = [scenario.name for scenario in selected if scenario not in runner.passed]
+        if failed:
+            cluster.collect_diagnostics(LOGS / "cluster")
+    print(f"{len(runner.passed)} of {len(selected)} scenarios passed in {time.monotonic() - started:.0f} s")
+    if failed:
+        sys.exit(f"Repeat the failed ones with: make e2e SEED={options.seed} ONLY=\"{' '.join(failed)}\"")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,7 @@
+"""The scenarios, one module for each group. Those that run alone do so in this order.
+
+Scenarios observe only what a user can: heartbeats, kubectl and the processes on a node.
+"""
+
+from . import cut_off, lifecycle, jobs, dns, entrypoints, processes, semaphore, rollouts  # noqa: F401
+from . import timing, other_fences, nodes, chaos  # noqa: F401

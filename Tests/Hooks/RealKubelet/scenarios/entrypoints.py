@@ -1,0 +1,98 @@
+"""Containers without a `command` run what their image says, or are refused with advice."""
+
+import json
+
+import images
+from case import require, scenario
+from commands import CommandError
+from heartbeats import Failure
+from workloads import FOLDER, beat_arguments, beat_script, container, lock
+
+PRINT_ARGUMENTS = {"/bin/show": b"#!/bin/sh\nprintf '[%s]' \"$@\"\n"}
+# For each container: the image's configuration, the container's fields, and what it must print.
+COMBINATIONS = {
+    "entrypoint": ({"entrypoint": ["show", "a b", ""]}, {}, "[a b][]"),
+    "cmd": ({"cmd": ["/bin/show", "--", "c"]}, {}, "[--][c]"),
+    "both": ({"entrypoint": ["show", "e"], "cmd": ["c"]}, {}, "[e][c]"),
+    "both-args": ({"entrypoint": ["show", "e"], "cmd": ["c"]}, {"args": ["a"]}, "[e][a]"),
+    "cmd-args": ({"cmd": ["false"]}, {"args": ["show", "a"]}, "[a]"),
+    "both-command": ({"entrypoint": ["false"], "cmd": ["c"]}, {"command": ["show", "x"]}, "[x]"),
+    # The kubelet expands variables in the Pod's fields, but not in the image's.
+    "image-variables": ({"entrypoint": ["show", "$(WORD)"], "cmd": ["$$(WORD)", "$$"]}, {}, "[$(WORD)][$$(WORD)][$$]"),
+    "pod-variables": ({"entrypoint": ["false"]}, {"command": ["show", "$(WORD)"], "args": ["$(WORD)", "$$(WORD)"]},
+                      "[word][word][$(WORD)]"),
+}
+
+
+@scenario()
+def scratch_image(case):
+    case.start_pair(container(image=images.BEAT, args=beat_arguments("app", "--ignore-term")))
+    return case.expect_fencing()
+
+
+@scenario()
+def combinations(case):
+    containers = []
+    for name, (configuration, fields, _) in COMBINATIONS.items():
+        image = case.cluster.images.publish(f"show-{name}", base=images.BUSYBOX, files=PRINT_ARGUMENTS, **configuration)
+        containers.append(container(name, image=image, env=[{"name": "WORD", "value": "word"}], **fields))
+    # The unguarded Pod shows that the expectations are what Kubernetes does.
+    for pod, annotations in [("unguarded", {}), ("guarded", lock())]:
+        case.create(pod, *containers, annotations=annotations, restartPolicy="Never")
+        case.wait_for_end(pod)
+        for name, (_, _, expected) in COMBINATIONS.items():
+            found = case.logs(pod, name)
+            require(found == expected, f"{pod}/{name} printed {found!r} instead of {expected!r}")
+    return f"{len(COMBINATIONS)} combinations as in an unguarded Pod"
+
+
+@scenario()
+def stop_signal(case):
+    """Both the fence and the kubelet stop the application with its image's STOPSIGNAL."""
+    traps = "".join(f"trap 'echo {name} >> {FOLDER}/$POD.signals; exit' {name}; " for name in ("QUIT", "TERM"))
+    image = case.cluster.images.publish("stop-signal", base=images.BUSYBOX, stop_signal="SIGQUIT",
+                                        entrypoint=["sh", "-c", f"{traps}{beat_script('app')} & wait"])
+    case.start_pair(container(image=image))
+    figures = case.expect_fencing()
+    case.delete("standby")
+    for pod in ("holder", "standby"):
+        file = case.folder / f"{pod}.signals"
+        found = case.wait(f"a signal to {pod}", lambda: file.exists() and file.read_text().split(), timeout=20)
+        require(found == ["QUIT"], f"{pod} received {found} instead of QUIT")
+    return figures
+
+
+@scenario()
+def command_from_annotation(case):
+    commands = {"app": {"entrypoint": ["sh", "-c"], "cmd": [f"exec {beat_script('app')}"]}}
+    case.start_pair(container(), annotations=lock(image_commands=json.dumps(commands)))
+    case.delete("holder")
+    return case.expect_handover()
+
+
+def expect_no_silent_fallback(case, image, advice):
+    """Kubernetes 1.36 has a fallback, which must come with a warning. Older versions must refuse the Pod."""
+    version = json.loads(case.kubectl("version", "--output=json").stdout)["serverVersion"]
+    has_fallback = int(version["minor"].rstrip("+")) >= 36
+    try:
+        warnings = case.create("pod", container("mystery", image=image))
+    except CommandError as refusal:
+        require(not has_fallback, f"refused although there is a fallback: {refusal.stderr}")
+        require("mystery" in refusal.stderr and advice in refusal.stderr,
+                f"the refusal does not name the container and {advice!r}: {refusal.stderr}")
+        return "refused with advice"
+    if has_fallback and any("restart-all" in warning for warning in warnings):
+        return "admitted with a warning"
+    raise Failure(f"admitted without a safe fence; warnings: {warnings}")
+
+
+@scenario()
+def unknown_image(case):
+    return expect_no_silent_fallback(case, "images.test/unknown:1", advice="command")
+
+
+@scenario()
+def image_that_must_be_pid_1(case):
+    image = case.cluster.images.publish("s6", base=images.BUSYBOX, entrypoint=["/init"],
+                                        files={"/init": b"#!/bin/sh\nexec sleep 600\n"})
+    return expect_no_silent_fallback(case, image, advice="PID 1")

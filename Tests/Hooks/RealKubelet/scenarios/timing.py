@@ -1,0 +1,70 @@
+"""How long handovers and starts take. Random delays keep the samples out of step with the kubelet's 1 s cycle."""
+
+import random
+import statistics
+
+from case import require, scenario
+from workloads import application, lock
+
+ROUNDS = 7
+HANDOVER_LIMIT = 0.5
+START_OVERHEAD_LIMIT = 1.0
+GUARANTEED = {"limits": {"cpu": "100m", "memory": "32Mi"}}
+
+
+def describe(samples):
+    return f"{statistics.median(samples):.2f} s ({min(samples):.2f} to {max(samples):.2f})"
+
+
+@scenario(alone=True)
+def handover(case):
+    generator = random.Random(case.seed)
+    case.create("pod-0", node=case.cluster.nodes[0])
+    case.wait_for_heartbeat("pod-0")
+    gaps = []
+    for number in range(1, ROUNDS + 1):
+        old, new = f"pod-{number - 1}", f"pod-{number}"
+        case.start_standby(new, node=case.cluster.nodes[number % 2])
+        case.sleep(generator.uniform(1.5, 2.5))
+        case.delete(old)
+        case.wait_for_heartbeat(new)
+        gaps.append(case.history().handover(old, new))
+    case.history().require_no_overlap(pods=ROUNDS + 1)
+    figures = f"median {describe(gaps)}"
+    require(statistics.median(gaps) <= HANDOVER_LIMIT, f"{figures}; the limit is {HANDOVER_LIMIT} s")
+    return figures
+
+
+def compare_starts(case, resources):
+    """Measures from creation to the first heartbeat, with guarded and unguarded Pods in turn."""
+    generator = random.Random(case.seed)
+
+    def measure(name, annotations):
+        case.sleep(generator.uniform(1, 2))
+        created = case.note(f"measure {name}")
+        case.create(name, application(key=name, resources=resources), annotations=annotations, node=case.holder_node)
+        seconds = case.wait_for_heartbeat(name, key=name, since=created).start - created
+        quality = case.pod(name)["status"]["qosClass"]
+        require(not resources or quality == "Guaranteed", f"{name} is {quality} instead of Guaranteed")
+        case.delete(name)
+        return seconds
+
+    measure("image-pull", lock("image-pull", policy=None))
+    unguarded, guarded = [], []
+    for number in range(ROUNDS):
+        unguarded.append(measure(f"unguarded-{number}", {}))
+        guarded.append(measure(f"guarded-{number}", lock(f"guarded-{number}", policy=None)))
+    overhead = statistics.median(guarded) - statistics.median(unguarded)
+    figures = f"guarding adds {overhead:.2f} s: median {describe(guarded)}, unguarded {describe(unguarded)}"
+    require(overhead <= START_OVERHEAD_LIMIT, f"{figures}; the limit is {START_OVERHEAD_LIMIT} s")
+    return figures
+
+
+@scenario(alone=True)
+def start(case):
+    return compare_starts(case, resources={})
+
+
+@scenario(alone=True, limit=240)
+def start_guaranteed(case):
+    return compare_starts(case, GUARANTEED)
