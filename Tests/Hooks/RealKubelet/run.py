@@ -41,7 +41,8 @@ class Runner:
         self._webhook = {}
 
     def run_all(self, selected):
-        self.cluster.install(installation.SEMAPHORE, scenarios.semaphore.WEBHOOK, self.options.manifests)
+        if any(scenario.group == "semaphore" for scenario in selected):
+            self.cluster.install(installation.SEMAPHORE, scenarios.semaphore.WEBHOOK, self.options.manifests)
         self._run_side_by_side([scenario for scenario in selected if not scenario.alone])
         for scenario in selected:
             if scenario.alone:
@@ -132,7 +133,9 @@ def main():
         runner.run_all(selected)
         failed = [scenario.name for scenario in selected if scenario not in runner.passed]
         if failed:
-            cluster.collect_diagnostics(LOGS / "cluster")
+            cluster.collect_diagnostics(LOGS / "cluster", installation.HOOKS)
+            for node in cluster.nodes:
+                (LOGS / "cluster" / f"{node}.log").write_text(cluster.node_log(node))
     print(f"{len(runner.passed)} of {len(selected)} scenarios passed in {time.monotonic() - started:.0f} s")
     if failed:
         sys.exit(f"Repeat the failed ones with: make e2e SEED={options.seed} ONLY=\"{' '.join(failed)}\"")
