@@ -236,12 +236,12 @@ class Case:
         history.require_no_overlap(pods=2)
         return f"overlap 0, gap {history.handover('holder', 'standby'):.2f} s"
 
-    def expect_fencing(self, sources=("app",)):
+    def expect_fencing(self, sources=("app",), watch=8):
         """Cuts `holder` off, and checks that it stays stopped beside `standby`, also once the store is back."""
         self.wait_for_heartbeat("holder")
         with self.partitioned("holder") as cut:
             self.expect_handover(sources)
-            self.sleep(8)
+            self.sleep(watch)
         self.sleep(4)
         figures = self.expect_handover(sources)
         self.wait_for_heartbeat("standby", timeout=5)

@@ -10,8 +10,9 @@ DAEMONIZING = container(command=shell(
 
 @scenario()
 def plain(case):
+    """Watches for longer than the others, to see further restarts after the kubelet's back-off."""
     case.start_pair()
-    return case.expect_fencing()
+    return case.expect_fencing(watch=25)
 
 
 @scenario()
