@@ -21,8 +21,10 @@ COPY Tests Tests
 RUN --mount=type=cache,id=hippocampus-$TARGETARCH,target=/source/.build,sharing=locked \
     swift build -c release --static-swift-stdlib --product "$PRODUCT" \
     && mkdir -p /out "/libraries/usr/lib/$(uname -m)-linux-gnu" \
-    && cp "$(swift build -c release --static-swift-stdlib --show-bin-path)/$PRODUCT" /out/ \
-    && strip --strip-all "/out/$PRODUCT" \
+    && built=$(swift build -c release --static-swift-stdlib --show-bin-path) \
+    && strip --strip-all -o "/out/$PRODUCT" "$built/$PRODUCT" \
+    # A hook's sidecar copies the supervisor into the containers that it guards.
+    && case "$PRODUCT" in *-pod-hook) cp "$built/pod-supervisor" /out/ ;; esac \
     # ENTRYPOINT cannot expand a build argument, so it uses this link.
     && ln -s "$PRODUCT" /out/entrypoint \
     # distroless/cc has the C and C++ runtimes, but no zlib.

@@ -52,8 +52,8 @@ faults: build-tests ## Inject faults into locks and semaphores at full length; F
 build-tests: dependencies
 	@scripts/build $(TESTS)
 
-.PHONY: $(PRODUCTS) provider-constant
-$(PRODUCTS) provider-constant: # One program, built as for the demo and the tests.
+.PHONY: $(PRODUCTS) pod-supervisor provider-constant
+$(PRODUCTS) pod-supervisor provider-constant: # One program, built as for the demo and the tests.
 	@scripts/build $@
 	@echo ".build/release/$@ is built"
 
@@ -97,6 +97,9 @@ docs: build-tests ## Write the API reference of the libraries (DocC) into .build
 
 .PHONY: build
 build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binaries into .build/dist
+
+# The images of both hooks contain the supervisor.
+dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook: dist-pod-supervisor
 
 dist-%:
 	@scripts/install c-libraries

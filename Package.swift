@@ -4,7 +4,7 @@ import PackageDescription
 // A component imports Shared and its own folder, never another component; `make lint` checks this.
 // A target's first argument is its folder in Sources/ or Tests/.
 
-/// The released programs.
+/// The released programs that have an image.
 let executables = [
   "exactly-one-pod-hook", "at-least-semaphore-pod-hook", "cortex-api", "http-kvs", "redis-proxy",
   "exporter-merger", "chrome-devtools-protocol-server",
@@ -55,7 +55,7 @@ let hooks: [Target] = [
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),
-  library("Hooks/LeaseFile", []),
+  optimized(library("Hooks/LeaseFile", [])),
   library("Hooks/Coordination", ["EtcdClient", "JSON", "Redis", .metrics]),
   library(
     "Hooks/PodHook",
@@ -63,9 +63,13 @@ let hooks: [Target] = [
       "Coordination", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS", .hummingbirdCore,
       .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras,
     ]),
-  executable("Hooks/exactly-one-pod-hook", ["PodHook"]),
-  executable("Hooks/at-least-semaphore-pod-hook", ["PodHook"]),
+  .systemLibrary(name: "CSupervisor", path: "Sources/Hooks/CSupervisor"),
+  optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "LeaseFile"])),
+  // Building a hook also builds the supervisor, which is part of its image.
+  executable("Hooks/exactly-one-pod-hook", ["PodHook", "pod-supervisor"]),
+  executable("Hooks/at-least-semaphore-pod-hook", ["PodHook", "pod-supervisor"]),
 
+  tests("Hooks/LeaseFile"),
   tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
   tests("Hooks/Coordination", ["LockHistories"]),
@@ -160,7 +164,7 @@ let support: [Target] = [
 let package = Package(
   name: "hippocampus",
   platforms: [.macOS(.v15)],
-  products: executables.map { .executable(name: $0, targets: [$0]) },
+  products: (executables + ["pod-supervisor"]).map { .executable(name: $0, targets: [$0]) },
   dependencies: [
     github("apple/swift-argument-parser", "1.8.2"),
     github("apple/swift-certificates", "1.21.1"),
@@ -283,6 +287,25 @@ func library(
 
 func executable(_ folder: String, _ dependencies: [Target.Dependency]) -> Target {
   tool("Sources/\(folder)", dependencies)
+}
+
+/// A stripped executable that needs no shared library, not even libc. A test target must not depend
+/// on it directly: SwiftPM would apply these flags to the test executable.
+func staticExecutable(_ folder: String, _ dependencies: [Target.Dependency]) -> Target {
+  let target = executable(folder, dependencies)
+  target.linkerSettings = [
+    .unsafeFlags([
+      "-static-executable", "-use-ld=lld", "-Xlinker", "--gc-sections", "-Xlinker", "--strip-all",
+    ])
+  ]
+  return target
+}
+
+/// Optimises a target even under the `-Onone` of scripts/build, so that tests can check its memory
+/// use.
+func optimized(_ target: Target) -> Target {
+  target.swiftSettings?.append(.unsafeFlags(["-Xfrontend", "-O"], .when(configuration: .release)))
+  return target
 }
 
 /// An executable at any path.

@@ -1,0 +1,20 @@
+import Glibc
+
+/// The end of this process's arguments. They are not converted to strings, so that bytes that are
+/// not UTF-8 stay unchanged.
+struct Command {
+  private let arguments: UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>
+  private let program: String
+
+  init(startingAt index: Int) {
+    arguments = CommandLine.unsafeArgv + index
+    program = CommandLine.arguments[index]
+  }
+
+  /// Replaces this process with the command. Returns only on failure, with a shell's exit codes.
+  func execute() -> Failure {
+    if let file = arguments.pointee { execvp(file, arguments) }
+    let exitCode: Int32 = errno == ENOENT || errno == ENOTDIR ? 127 : 126
+    return .cannot("run '\(program)'", exitCode: exitCode)
+  }
+}

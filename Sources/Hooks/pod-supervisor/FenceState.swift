@@ -1,0 +1,49 @@
+import LeaseFile
+
+/// Decides from the lease and the time what happens to a running application.
+struct FenceState {
+  /// Why an application was stopped. The raw value is part of the termination message.
+  enum Reason: String {
+    case expired = "the Pod's lock or permit was lost or not renewed in time"
+    case revoked = "the Pod's lease was revoked or is unreadable"
+    case superseded = "the Pod's lock or permit was lost and then acquired again"
+    case watchdogEnded = "the supervisor or its watchdog process was suspended or killed"
+  }
+
+  enum Action {
+    /// Decide again at the given instant at the latest.
+    case wait(until: Duration)
+    /// Send the stop signal and decide again. This is returned at most once.
+    case stop
+    case kill(Reason)
+  }
+
+  /// The longest time for which a revocation goes unnoticed.
+  private static let pollInterval = Duration.milliseconds(100)
+
+  /// The term in which the application started.
+  private let term: UInt64
+  /// Set with the stop signal. A renewal cannot undo that signal, so this never moves later.
+  private var killDeadline: Duration?
+
+  init(term: UInt64) { self.term = term }
+
+  /// Whether the stop signal was due. The application's exit status then no longer counts.
+  var isStopping: Bool { killDeadline != nil }
+
+  mutating func nextAction(lease: LocalLease?, now: Duration) -> Action {
+    guard let lease else { return .kill(isStopping ? .expired : .revoked) }
+    guard lease.term == term else { return .kill(.superseded) }
+    let nextPoll = now + Self.pollInterval
+
+    if let promised = killDeadline {
+      let deadline = min(promised, lease.deadlines?.kill ?? promised)
+      killDeadline = deadline
+      return now < deadline ? .wait(until: min(deadline, nextPoll)) : .kill(.expired)
+    }
+    guard let deadlines = lease.deadlines else { return .wait(until: nextPoll) }
+    if now < deadlines.stop { return .wait(until: min(deadlines.stop, nextPoll)) }
+    killDeadline = deadlines.kill
+    return now < deadlines.kill ? .stop : .kill(.expired)
+  }
+}

@@ -1,0 +1,98 @@
+import Glibc
+import LeaseFile
+
+/// The parsed command line.
+enum Invocation {
+  case install(SupervisorDirectory)
+  case run(Options)
+  case exec(Options)
+
+  private static let help = """
+    runs a container's command only while its Pod holds a lock or permit
+
+    pod-supervisor install DIR
+      Copies this program into the directory that the sidecar shares.
+    pod-supervisor run --directory DIR --container NAME [OPTION VALUE]... -- COMMAND...
+      Waits for a valid lease and runs COMMAND. Kills it and exits with 42 when the lease ends.
+      --stop-signal SIGNAL        Sent before the kill; a name or a number. Default: SIGTERM.
+      --termination-log PATH      Default: /dev/termination-log.
+      --probe http|tcp|grpc:PORT  Responds to the kubelet's probes while waiting. Repeatable.
+      --probe-user-agent VALUE    Identifies an HTTP probe, besides kube-probe/*. Repeatable.
+      --after-wait restart        After more than 2 s of waiting, exits with 75 instead of
+                                  running COMMAND, so that the kubelet starts the container anew.
+    pod-supervisor exec --directory DIR --container NAME -- COMMAND...
+      Runs COMMAND if the container's application runs. Exits with 0 if its supervisor waits.
+    """
+
+  /// Parses the process's arguments, which start with the program's name.
+  init(_ arguments: [String]) throws(Failure) {
+    let words = arguments.dropFirst().prefix { $0 != "--" }
+    switch words.first {
+    case _ where words.contains("--help"), "-h", "help", nil:
+      throw Failure(Self.help, exitCode: 2)
+    case "install":
+      guard arguments.count == 3 else { throw .usage("install takes one directory") }
+      self = .install(SupervisorDirectory(path: arguments[2]))
+    case "run", "exec":
+      let start = words.endIndex + 1
+      guard start < arguments.count else { throw .usage("a command must follow --") }
+      let isRun = words.first == "run"
+      let options = try Options(words.dropFirst(), Command(startingAt: start), isRun: isRun)
+      self = isRun ? .run(options) : .exec(options)
+    case let other?:
+      throw .usage("the subcommand must be install, run or exec, not '\(other)'")
+    }
+  }
+}
+
+/// The options of `run` and `exec`.
+struct Options {
+  let command: Command
+  private(set) var directory = SupervisorDirectory(path: "")
+  private(set) var container = ""
+  private(set) var stopSignal = SIGTERM
+  private(set) var terminationLog: String?
+  private(set) var probePorts: [UInt16] = []
+  private(set) var probeUserAgents: [String] = []
+  private(set) var restartsAfterWait = false
+
+  fileprivate init(_ words: ArraySlice<String>, _ command: Command, isRun: Bool) throws(Failure) {
+    self.command = command
+    var words = words
+    while let name = words.popFirst() {
+      guard let value = words.popFirst() else { throw .usage("\(name) needs a value") }
+      switch name {
+      case "--directory": directory = SupervisorDirectory(path: value)
+      case "--container": container = value
+      case "--termination-log" where isRun: terminationLog = value
+      case "--probe-user-agent" where isRun: probeUserAgents.append(value)
+      case "--probe" where isRun:
+        let port = try Self.port(ofProbe: value)
+        if !probePorts.contains(port) { probePorts.append(port) }
+      case "--stop-signal" where isRun:
+        guard let number = Signals.number(of: value) else {
+          throw .usage("--stop-signal must be a signal such as SIGQUIT or 3, not '\(value)'")
+        }
+        stopSignal = number
+      case "--after-wait" where isRun:
+        guard value == "restart" else {
+          throw .usage("--after-wait must be restart, not '\(value)'")
+        }
+        restartsAfterWait = true
+      default: throw .usage("unknown option '\(name)'")
+      }
+    }
+    guard !directory.path.isEmpty, !container.isEmpty else {
+      throw .usage("--directory and --container are required")
+    }
+  }
+
+  /// The protocol is only validated: several probes can share a port, so it is detected for each
+  /// connection.
+  private static func port(ofProbe probe: String) throws(Failure) -> UInt16 {
+    for prefix in ["http:", "tcp:", "grpc:"] where probe.hasPrefix(prefix) {
+      if let port = UInt16(probe.dropFirst(prefix.count)), port > 0 { return port }
+    }
+    throw .usage("--probe must be http:PORT, tcp:PORT or grpc:PORT, not '\(probe)'")
+  }
+}

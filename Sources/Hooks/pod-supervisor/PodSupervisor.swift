@@ -1,0 +1,40 @@
+import Glibc
+import LeaseFile
+
+/// A static program that runs a container's application only while the Pod's lease is valid.
+///
+/// It runs in images that contain nothing else and counts against their memory limits, so it uses
+/// only Glibc and one thread.
+@main
+enum PodSupervisor {
+  static func main() {
+    do {
+      switch try Invocation(CommandLine.arguments) {
+      case .install(let directory): try Installer.install(into: directory)
+      case .run(let options): try Supervisor(options).run()
+      case .exec(let options): try executeUnlessWaiting(options)
+      }
+    } catch {
+      Log.write(error.message)
+      exit(error.exitCode)
+    }
+  }
+
+  /// Runs an exec probe or lifecycle hook if the application runs, and skips it if the supervisor
+  /// waits. The kubelet can start a hook before the supervisor has reported either.
+  private static func executeUnlessWaiting(_ options: Options) throws(Failure) {
+    let deadline = LocalLease.now + .seconds(10)
+    while LocalLease.now < deadline {
+      let state: SupervisorDirectory.State?
+      do { state = try options.directory.state(of: options.container) } catch {
+        throw Failure(error.description)
+      }
+      switch state {
+      case .running: throw options.command.execute()
+      case .waiting: return
+      case nil: usleep(10_000)
+      }
+    }
+    throw Failure("container \(options.container) has no supervisor that runs or waits")
+  }
+}

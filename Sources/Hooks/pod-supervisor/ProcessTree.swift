@@ -1,0 +1,110 @@
+import CSupervisor
+import Glibc
+
+/// The descendants of this process.
+enum ProcessTree {
+  enum Termination {
+    case exited(Int32)
+    case signaled(Int32)
+
+    /// The code that a shell or a container runtime reports.
+    var exitCode: Int32 {
+      switch self {
+      case .exited(let code): code
+      case .signaled(let signal): 128 + signal
+      }
+    }
+  }
+
+  /// Keeps descendants in the tree when their parents exit, as if this process were PID 1.
+  static func adoptOrphans() throws(Failure) {
+    guard supervisor_prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 else { throw .cannot("adopt orphans") }
+  }
+
+  /// Reaps the children that have exited, and returns how `child` ended if it is one of them.
+  static func reap(watching child: pid_t) -> Termination? {
+    var status: Int32 = 0
+    while case let pid = waitpid(-1, &status, WNOHANG), pid > 0 {
+      guard pid == child else { continue }
+      let signal = status & 0x7f
+      return signal == 0 ? .exited((status >> 8) & 0xff) : .signaled(signal)
+    }
+    return nil
+  }
+
+  /// Kills all descendants and waits until they are gone. PID 1 kills its whole namespace.
+  ///
+  /// Returns early if a process cannot be found or signaled. The caller must then exit, on which
+  /// the kernel or the container runtime kills what is left.
+  static func killAll() {
+    if getpid() == 1 { kill(-1, SIGKILL) }
+    while hasLiveChildren() {
+      let results = descendants().map { send(SIGKILL, to: $0) }
+      if results.isEmpty || results.contains(false) { return }
+      usleep(2000)
+    }
+  }
+
+  /// Sends a signal, and returns `false` if that is not permitted.
+  ///
+  /// Without `CAP_KILL`, even root cannot signal a process that has changed its user. That change
+  /// needed `CAP_SETUID`, with which this process can become the same user for a moment.
+  @discardableResult
+  static func send(_ signal: Int32, to pid: pid_t) -> Bool {
+    if kill(pid, signal) == 0 || errno == ESRCH { return true }
+    let ownUser = geteuid()
+    guard let user = statusField("Uid", of: pid), seteuid(uid_t(user)) == 0 else {
+      return kill(pid, signal) == 0 || errno == ESRCH
+    }
+    let isSent = kill(pid, signal) == 0 || errno == ESRCH
+    seteuid(ownUser)
+    // A change of user resets this to the system's default.
+    _ = supervisor_prctl(PR_SET_DUMPABLE, 0)
+    return isSent
+  }
+
+  private static func hasLiveChildren() -> Bool {
+    while true {
+      let pid = waitpid(-1, nil, WNOHANG)
+      if pid <= 0 { return pid == 0 }
+    }
+  }
+
+  /// Parents come before their children.
+  private static func descendants() -> [pid_t] {
+    // The numbers in another PID namespace's /proc would name the wrong processes.
+    var link = [CChar](repeating: 0, count: 16)
+    guard readlink("/proc/self", &link, link.count - 1) > 0, atoi(link) == getpid(),
+      let directory = opendir("/proc")
+    else { return [] }
+    defer { closedir(directory) }
+
+    var children: [pid_t: [pid_t]] = [:]
+    while let entry = readdir(directory) {
+      let pid = withUnsafePointer(to: &entry.pointee.d_name.0) { atoi($0) }
+      guard pid > 0, let parent = statusField("PPid", of: pid) else { continue }
+      children[pid_t(parent), default: []].append(pid)
+    }
+    var found: [pid_t] = []
+    var pending = [getpid()]
+    while let parent = pending.popLast() {
+      let next = children.removeValue(forKey: parent) ?? []
+      found += next
+      pending += next
+    }
+    return found
+  }
+
+  /// The first number of a line near the start of `/proc/PID/status`.
+  private static func statusField(_ name: String, of pid: pid_t) -> Int? {
+    let file = open("/proc/\(pid)/status", O_RDONLY)
+    guard file >= 0 else { return nil }
+    defer { close(file) }
+    return withUnsafeTemporaryAllocation(of: CChar.self, capacity: 512) { buffer in
+      guard let text = buffer.baseAddress else { return nil }
+      text[max(0, read(file, text, buffer.count - 1))] = 0
+      let label = "\n\(name):"
+      return strstr(text, label).map { atol($0 + label.utf8.count) }
+    }
+  }
+}

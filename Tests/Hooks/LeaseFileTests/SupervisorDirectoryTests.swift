@@ -1,0 +1,55 @@
+import FoundationEssentials
+import Glibc
+import LeaseFile
+import Testing
+
+@Suite final class SupervisorDirectoryTests {
+  private let directory = SupervisorDirectory(
+    path: FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path)
+
+  init() throws {
+    try FileManager.default.createDirectory(
+      atPath: directory.path, withIntermediateDirectories: false)
+  }
+
+  deinit { try? FileManager.default.removeItem(atPath: directory.path) }
+
+  @Test func storesAndRevokesALease() throws {
+    #expect(directory.lease.read() == nil)
+    for lease in [LocalLease(term: .max, fencingToken: .max), LocalLease(term: 2)] {
+      try directory.lease.write(lease)
+      #expect(directory.lease.read() == lease)
+    }
+    try directory.lease.remove()
+    try directory.lease.remove()
+    #expect(directory.lease.read() == nil)
+  }
+
+  @Test func reportsLastUntilTheirDescriptorsAreClosed() throws {
+    try directory.createStateFile()
+    let waiting = try directory.report(.waiting, container: "a")
+    #expect(try directory.state(of: "a") == .waiting)
+    #expect(try directory.state(of: "b") == nil)
+    #expect(!directory.hasRunningApplication)
+
+    let running = try ["a", "b"].map { try directory.report(.running, container: $0) }
+    try directory.createStateFile()
+    #expect(try directory.state(of: "a") == .running)
+    close(waiting)
+    close(running[0])
+    #expect(try directory.state(of: "a") == nil)
+    #expect(directory.hasRunningApplication)
+    close(running[1])
+    #expect(!directory.hasRunningApplication)
+  }
+
+  @Test func nothingRunsWithoutAStateFile() {
+    #expect(throws: LeaseFileError.self) { try self.directory.report(.running, container: "a") }
+    #expect(!directory.hasRunningApplication)
+  }
+
+  @Test func anUnreadableStateFileCountsAsRunning() {
+    #expect(symlink("elsewhere", directory.path + "/state") == 0)
+    #expect(directory.hasRunningApplication)
+  }
+}

@@ -1,0 +1,154 @@
+"""Tests that a supervised application runs as it would without the supervisor."""
+
+import os
+import pathlib
+import signal
+import subprocess
+
+import containers
+from containers import children, python, shell, status
+from testbed import eventually
+
+# Prints the number of each signal that it receives, and exits on SIGTERM.
+SIGNAL_PRINTER = """
+all = signal.valid_signals()
+signal.pthread_sigmask(signal.SIG_BLOCK, all)
+{setup}
+print('started')
+while (number := signal.sigwait(all)) != signal.SIGTERM:
+    print(int(number))
+"""
+
+
+class AsPID1(containers.SupervisorTest):
+    def run_to_end(self, command, **settings):
+        self.volume.grant(token=7)
+        self.container = self.start(command, **settings)
+        return self.container.finish()
+
+    def open_terminal(self):
+        keyboard, terminal = os.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        return keyboard, terminal
+
+    def test_exit_codes_pass_through_silently(self):
+        for script, code in [("exit 0", 0), ("exit 42", 42), ("exit 255", 255), ("kill -KILL $$", 137)]:
+            self.assertEqual(self.run_to_end(shell(script)), (code, ""))
+            self.assertEqual(self.container.errors, "")
+            self.assertFalse(self.termination_log.exists())
+
+    def test_arguments_and_environment_are_unchanged(self):
+        script = "cat /proc/$$/cmdline /proc/$$/environ"
+        command = [*shell(script), "", "--", "--help", "$(A) ü", "\udcff"]
+        variables = [f"PATH={os.defpath}", "A=\udcfe"]
+        expected = [*command, *variables, "HIPPOCAMPUS_FENCING_TOKEN=7", ""]
+        self.assertEqual(self.run_to_end(command, prefix=["env", "-i", *variables]), (0, "\0".join(expected)))
+
+    def test_descriptors_and_signal_settings_are_unchanged(self):
+        prefix = ["env", "--ignore-signal=CHLD,HUP"]
+        for command in (["ls", "/proc/self/fd"], ["grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"]):
+            expected = subprocess.run([*prefix, *command], capture_output=True, text=True).stdout
+            self.assertEqual(self.run_to_end(command, prefix=prefix), (0, expected))
+
+    def test_a_command_that_cannot_run(self):
+        for program, code, reason in [("absent", 127, "No such file or directory"), ("/", 126, "Permission denied")]:
+            self.assertEqual(self.run_to_end([program], env={"PATH": os.defpath}), (code, ""))
+            self.assertEqual(self.container.errors, f"pod-supervisor: cannot run '{program}': {reason}\n")
+            self.assertEqual(self.termination_log.read_text(), f"cannot run '{program}': {reason}")
+
+    def test_forwards_every_signal_to_the_main_process_only(self):
+        container = self.start_holding(python(SIGNAL_PRINTER.format(
+            setup="child = os.posix_spawnp('sleep', ['sleep', '1000'], os.environ)")))
+        for number in sorted(signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP, signal.SIGTERM}):
+            container.signal(number)
+            self.assertEqual(container.line(), str(int(number)))
+        [child] = children(children(container.watchdog)[0])
+        self.assertEqual(int(status(child, "ShdPnd"), 16), 0)
+        container.signal(signal.SIGTERM)
+        self.assertEqual(container.finish(), (0, ""))
+
+    def test_signals_to_the_group_or_the_parent_do_not_come_back(self):
+        container = self.start_holding(python(SIGNAL_PRINTER.format(
+            setup="os.kill(0, 40); os.kill(os.getppid(), 41); os.kill(os.getppid(), signal.SIGSTOP)")))
+        container.signal(42)
+        self.assertEqual([container.line(), container.line()], ["40", "42"])
+        container.signal(signal.SIGTERM)
+        self.assertEqual(container.finish(), (0, ""))
+
+    def test_reaps_orphans(self):
+        container = self.start_holding(shell("(true &); (true &); echo started; exec sleep 1000"))
+        eventually(lambda: len(children(container.watchdog)) == 1, "only the application is left")
+
+    def test_everything_ends_with_the_application(self):
+        self.assertEqual(self.run_to_end(shell("(setsid sleep 1000 &); sleep 1000 & exit 3")), (3, ""))
+
+    def test_the_application_owns_the_terminal(self):
+        keyboard, terminal = self.open_terminal()
+        setup = "assert os.getpid() == os.getsid(0) == os.tcgetpgrp(os.open('/dev/tty', os.O_RDWR))"
+        inner = self.new_volume()
+        inner.grant()
+        application = python(SIGNAL_PRINTER.format(setup=setup))
+        for command in (application, inner.wrap("run", application)):
+            container = self.start_holding(command, terminal=terminal)
+            os.write(keyboard, b"\x03")
+            self.assertEqual(container.line(), str(int(signal.SIGINT)))
+            # A second SIGINT would arrive before this.
+            container.signal(signal.SIGTERM)
+            self.assertEqual(container.finish(), (0, ""))
+
+    def test_ctrl_z_does_not_suspend_the_application(self):
+        keyboard, terminal = self.open_terminal()
+        container = self.start_holding(shell("echo started; read line; echo $line"), terminal=terminal)
+        os.write(keyboard, b"\x1aawake\n")
+        self.assertEqual(container.finish(), (0, "awake\n"))
+
+    def test_a_shell_has_job_control(self):
+        keyboard, terminal = self.open_terminal()
+        script = "sh -c 'echo started; read line; echo $line'; echo $?; fg >/dev/null"
+        container = self.start_holding(["bash", "--norc", "-ic", script], terminal=terminal, stderr=terminal)
+        os.write(keyboard, b"\x1a")
+        self.assertEqual(container.line(), str(128 + signal.SIGTSTP))
+        os.write(keyboard, b"resumed\n")
+        self.assertEqual(container.finish(), (0, "resumed\n"))
+
+
+class InASharedPIDNamespace(AsPID1):
+    is_pid_1 = False
+
+
+class Namespace(containers.SupervisorTest):
+    def test_the_application_can_signal_all_processes(self):
+        self.volume.grant()
+        container = self.start(shell("sleep 1000 & kill -TERM -1; wait $!; echo $?"))
+        self.assertEqual(container.finish(), (0, "143\n"))
+
+    def test_runs_in_an_empty_read_only_image_as_another_user(self):
+        self.volume.grant()
+        root = self.volume.path
+        user = ["--userspec", "1234:1234"] if containers.IS_ROOT else []
+        read_only = shell(f'mount --bind -o ro {root} {root} && exec "$0" "$@"')
+        supervisor = ["/pod-supervisor", "run", "--directory", "/", "--container", "app", "--"]
+        container = containers.Container(
+            [*read_only, "/usr/sbin/chroot", *user, root, *supervisor, "/pod-supervisor", "--help"], is_pid_1=True)
+        self.addCleanup(container.stop)
+        self.assertEqual(container.finish(), (2, ""))
+        self.assertIn("pod-supervisor install DIR", container.errors)
+
+    def test_uses_less_than_3_mib(self):
+        def kibibytes(pid, field):
+            text = pathlib.Path(f"/proc/{pid}/smaps_rollup").read_text()
+            return int(text.partition(f"\n{field}:")[2].split()[0])
+
+        container = self.start(shell("echo started; exec sleep 1000"))
+        container.line("stderr")
+        eventually(lambda: kibibytes(container.supervisor, "Rss") < 3072, "a waiting supervisor is small")
+        self.volume.grant()
+        self.assertEqual(container.line(), "started")
+        processes = [container.supervisor, container.watchdog]
+        polls = int(status(processes[0], "voluntary_ctxt_switches"))
+        eventually(lambda: int(status(processes[0], "voluntary_ctxt_switches")) > polls + 5, "the lease is polled")
+        for pid in processes:
+            self.assertLess(kibibytes(pid, "Rss"), 3072)
+        # The two share their code, which Pss counts once.
+        self.assertLess(sum(kibibytes(pid, "Pss") for pid in processes), 3072)
