@@ -31,9 +31,9 @@ help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: ## Show both hooks at work, with real Redis servers, webhooks and sidecars
+demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars and supervisors
 	@[ -x .build/release/demo ] || echo "The first build takes about 6 minutes on two cores."
-	@echo "The demo itself takes about 30 seconds."
+	@echo "The demo itself takes about 40 seconds."
 	@scripts/install redis-server
 	@scripts/build demo
 	@.build/release/demo
@@ -95,13 +95,6 @@ e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; ON
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
 	  --manifests '$(or $(MANIFESTS),.)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
-
-.PHONY: e2e-api
-e2e-api: ## Test the hooks behind a local kube-apiserver, or in your cluster with KUBECONFIG=FILE
-	@scripts/install $(CONTROL_PLANE) redis-server
-	@scripts/build demo
-	@KUBECONFIG="$(KUBECONFIG)" WEBHOOK_HOST="$(WEBHOOK_HOST)" \
-	  "$$(scripts/python-environment)" -B Tests/Hooks/EndToEnd/run.py
 
 .PHONY: docs
 docs: build-tests ## Write the API reference of the libraries (DocC) into .build/documentation

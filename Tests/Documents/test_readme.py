@@ -17,7 +17,7 @@ class Readme(unittest.TestCase):
         }, placeholders={r"(blue|green)-[\w…-]+": r"\1-<pod>", r"\d+ s\b": "<seconds>"})
 
     def test_contributing(self):
-        run_pages(self, "CONTRIBUTING.md", skipped={"kind ": "it needs Docker and is slow"})
+        run_pages(self, "CONTRIBUTING.md")
 
     def test_every_page_with_commands_is_tested(self):
         tests = "".join(path.read_text(encoding="utf-8") for path in pathlib.Path(__file__).parent.glob("test_*.py"))

@@ -1,4 +1,4 @@
-"""Plain HTTP to the API server through `kubectl proxy`, which supports every kind of credentials."""
+"""Plain HTTP to the API server through `kubectl proxy`."""
 
 import contextlib
 import http.client

@@ -2,7 +2,6 @@
 
 import atexit
 import functools
-import os
 import random
 import signal
 import time
@@ -15,31 +14,21 @@ from kubelet import RunningPod
 from manifests import LOCK, SEMAPHORE, hook_annotations, pod
 from testbed import eventually, free_port
 
-# Set only by run.py, so that an unrelated KUBECONFIG never selects the cluster.
-KUBECONFIG = os.environ.get("END_TO_END_KUBECONFIG")
-
 
 class ClusterFixture:
     def __init__(self):
         self.hooks = {name: Installation(name, free_port()) for name in (LOCK, SEMAPHORE)}
-        self.cluster = Cluster(KUBECONFIG)
+        self.cluster = Cluster()
         # Clean up on SIGTERM, as on Ctrl-C. SIGINT is set too, because background processes ignore
         # it.
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, signal.default_int_handler)
         atexit.register(self.stop)
-        print(f"In {self.cluster.description}", flush=True)
-        self.cluster.refuse_installed(list(self.hooks))
         self.cluster.prepare()
-        host = self.cluster.webhook_host()
         for hook in self.hooks.values():
-            hook.start(self.cluster, host)
+            hook.start(self.cluster)
         for hook in self.hooks.values():
-            try:
-                self.wait_for(hook)
-            except AssertionError as error:
-                raise SystemExit(f"{error}\nDoes the API server reach this machine as {host}? If not, set WEBHOOK_HOST"
-                                 " to an address at which it does.") from error
+            self.wait_for(hook)
 
     def wait_for(self, hook):
         """Waits until the API server calls the webhook successfully. A dry run claims nothing."""
@@ -49,13 +38,8 @@ class ClusterFixture:
             f"the API server calls {hook.name}", ignoring=Refused)
 
     def stop(self):
-        atexit.unregister(self.stop)
-        try:
-            if not self.cluster.control_plane:
-                self.cluster.clean()
-        finally:
-            for each in [*self.hooks.values(), self.cluster]:
-                each.stop()
+        for each in [*self.hooks.values(), self.cluster]:
+            each.stop()
 
 
 @functools.cache
@@ -72,16 +56,11 @@ class Case(unittest.TestCase):
     cluster.
     """
 
-    # Whether the tests need workload controllers to create Pods.
-    needs_controllers = False
-
     @classmethod
     def setUpClass(cls):
         cls.fixture = shared()
         cls.cluster, cls.api = cls.fixture.cluster, cls.fixture.cluster.api
         cls.namespace_a, cls.namespace_b = cls.cluster.namespaces
-        if cls.needs_controllers and not cls.cluster.has_controllers:
-            raise unittest.SkipTest("this cluster has no controllers that make Pods")
 
     def unique(self, name):
         return f"{name}-{''.join(random.choices('bcdfghjklmnpqrstvwxz', k=5))}"

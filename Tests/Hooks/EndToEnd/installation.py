@@ -8,11 +8,11 @@ import tempfile
 
 import yaml
 
-from cluster import RUN_LABEL
 from control_plane import ca_bundle, self_signed_certificate
 from servers import Hook, Redis
 from testbed import ROOT, TIMEOUT
 
+HOST = "127.0.0.1"
 NAMES = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook")
 SERVER = re.compile(r"[\w.-]+\.svc\.cluster\.local:6379")
 KINDS = ("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "MutatingWebhookConfiguration")
@@ -41,9 +41,9 @@ class Installation:
         # Local servers, by the in-cluster address that each replaces.
         self.redis = {}
 
-    def start(self, cluster, host):
-        self.cluster, self.host = cluster, host
-        self.certificate = self_signed_certificate(pathlib.Path(self.certificates.name), host)
+    def start(self, cluster):
+        self.cluster = cluster
+        self.certificate = self_signed_certificate(pathlib.Path(self.certificates.name), HOST)
         self.kubeconfig = cluster.service_account(self.name)
         self.apply("ClusterRole", "ClusterRoleBinding")
         self.serve()
@@ -59,9 +59,8 @@ class Installation:
         # Replaces the volume that a kubelet would mount.
         environment["KUBECONFIG"] = str(self.kubeconfig)
         environment |= {"REDIS_TIMEOUT": redis_timeout, "CLAIM_SECONDS": "3600"}
-        listens = "127.0.0.1" if self.host.startswith("127.") else "0.0.0.0"
         self.hook = Hook(self.name, [
-            *container["args"], "--host", listens, "--port", self.port, "--certDir", self.certificates.name],
+            *container["args"], "--host", HOST, "--port", self.port, "--certDir", self.certificates.name],
             environment)
 
     def _redis(self, address):
@@ -76,39 +75,21 @@ class Installation:
                              content={"apiVersion": "v1", "kind": "List", "items": items})
 
     def remove(self, kind):
-        self.cluster.kubectl("delete", kind, self._unique_name(self.name))
-
-    def _unique_name(self, name):
-        return f"{name}-{self.cluster.suffix}"
+        self.cluster.kubectl("delete", kind, self.name)
 
     def _adapted(self, item):
         item = yaml.safe_load(yaml.safe_dump(item))
-        metadata, spec = item["metadata"], item.get("spec") or {}
-        metadata["name"] = self._unique_name(metadata["name"])
-        metadata["labels"][RUN_LABEL] = self.cluster.suffix
-        metadata.pop("annotations", None)
-        if "policyName" in spec:
-            spec["policyName"] = self._unique_name(spec["policyName"])
-        if "roleRef" in item:
-            item["roleRef"]["name"] = self._unique_name(item["roleRef"]["name"])
+        item["metadata"].pop("annotations", None)
         for subject in item.get("subjects") or []:
             subject["namespace"] = self.cluster.namespaces[0]
         for webhook in item.get("webhooks") or []:
-            self._narrow(webhook)
             # What cert-manager would do.
             webhook["clientConfig"]["caBundle"] = ca_bundle(self.certificate)
             path = webhook["clientConfig"].pop("service")["path"]
-            webhook["clientConfig"]["url"] = f"https://{self.host}:{self.port}{path}"
+            webhook["clientConfig"]["url"] = f"https://{HOST}:{self.port}{path}"
             # The maximum that Kubernetes allows.
             webhook["timeoutSeconds"] = 30
-        if "matchConstraints" in spec:
-            self._narrow(spec["matchConstraints"])
         return item
-
-    def _narrow(self, match):
-        """Restricts the namespace selector to the tests' namespaces."""
-        match.setdefault("namespaceSelector", {"matchExpressions": []})["matchExpressions"].append(
-            {"key": "kubernetes.io/metadata.name", "operator": "In", "values": self.cluster.namespaces})
 
     def stop(self):
         for process in filter(None, (self.hook, *self.redis.values())):

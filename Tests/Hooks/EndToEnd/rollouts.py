@@ -12,8 +12,6 @@ CHANGED = "changed spec.strategy.rollingUpdate to maxSurge: 0, maxUnavailable: 1
 
 
 class Rollouts(Case):
-    needs_controllers = True
-
     def guarded(self, kind="Deployment", hook=LOCK, replicas=1, annotations=None, **spec):
         annotations = hook_annotations(hook, self.unique("key"), **annotations or {})
         return workload(kind, self.unique("web"), annotations, replicas, **spec)

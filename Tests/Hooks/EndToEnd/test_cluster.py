@@ -3,7 +3,6 @@
 import unittest
 
 import bare_pods
-import existing_cluster
 import holder_label
 import outages
 import rollouts
@@ -13,8 +12,7 @@ import workloads
 # The order matters. The tests between NewClaim and ExpiredClaim use the minute for which that claim is held.
 # HolderLabel and Outages come after them because they restart the webhooks, which forget their claims.
 CASES = (stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
-         existing_cluster.ExistingCluster, rollouts.Rollouts, stopped_pods.ExpiredClaim, holder_label.HolderLabel,
-         outages.Outages)
+         rollouts.Rollouts, stopped_pods.ExpiredClaim, holder_label.HolderLabel, outages.Outages)
 
 
 def load_tests(loader, *_):

@@ -8,8 +8,6 @@ from fixture import Case
 
 
 class Workloads(Case):
-    needs_controllers = True
-
     def job_pods(self, name, count=1):
         return self.pods(f"job-name={name}", count)
 

@@ -89,7 +89,8 @@ final class Demonstration {
     narrator.say(
       "both webhooks serve TLS, on the ports \(cluster.hooks[0].port) and "
         + "\(cluster.hooks[1].port), and are ready")
-    narrator.say("the kubelet is simulated: a real one needs longer to start and stop containers")
+    narrator.say(
+      "kubelet and controllers are simulated: real ones take longer to start and retry Pods")
     try await runDeployments(deployments[0], deployments[1], in: cluster)
     try await runStandby(standbys[0], standbys[1], in: cluster)
     try await runJobs(jobs[0], jobs[1], in: cluster)
