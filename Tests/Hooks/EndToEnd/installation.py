@@ -13,7 +13,6 @@ from servers import Hook, Redis
 from testbed import ROOT, TIMEOUT
 
 HOST = "127.0.0.1"
-NAMES = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook")
 SERVER = re.compile(r"[\w.-]+\.svc\.cluster\.local:6379")
 KINDS = ("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "MutatingWebhookConfiguration")
 
