@@ -107,7 +107,7 @@ extension Pods {
 
   /// The words that the lock webhook puts in front of a command.
   static func wrapper(
-    _ mode: String = "run", container: String = "app", _ options: [String] = [],
+    _ options: [String] = [], mode: String = "run", container: String = "app",
     variant: String? = nil
   ) -> [String] {
     let directory = leaseDirectory + (variant.map { "-\($0)" } ?? "")

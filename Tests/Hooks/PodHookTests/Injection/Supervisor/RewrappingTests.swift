@@ -100,7 +100,7 @@ import Testing
       ["name": "data", "mountPath": .string(Pods.leaseDirectory + "/lease")],
       ["name": name, "mountPath": "/writable"],
     ]
-    let stale = Pods.wrapper(container: "other", ["--probe", "tcp:1"])
+    let stale = Pods.wrapper(["--probe", "tcp:1"], container: "other")
     let absent = Pods.wrapper(variant: "absent")
     var pod = Pods.app(
       ["command": .words(stale + absent + stale + ["/app"]), "volumeMounts": mounts],
@@ -136,7 +136,8 @@ import Testing
     let run = Pods.wrapper(signal) + Pods.wrapper(signal, variant: "blue")
     #expect(pod.command() == run + ["/ep", "cmd"])
     let probe = pod.container("app")?["readinessProbe"]?["exec"]?["command"]?.words
-    #expect(probe == Pods.wrapper("exec") + Pods.wrapper("exec", variant: "blue") + ["check"])
+    #expect(
+      probe == Pods.wrapper(mode: "exec") + Pods.wrapper(mode: "exec", variant: "blue") + ["check"])
     for hook in hooks { #expect(pod.command(of: hook.identity.containerName) == nil) }
     #expect(images.calls.count == 1)
   }

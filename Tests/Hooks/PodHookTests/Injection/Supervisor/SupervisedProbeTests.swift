@@ -80,7 +80,8 @@ import Testing
     let app = try #require(admitted.pod.container("app"))
     let handlers = probes.map { app[$0] } + ["postStart", "preStop"].map { app["lifecycle"]?[$0] }
     for handler in handlers {
-      #expect(handler?["exec"]?["command"]?.words == Pods.wrapper("exec") + ["check", "$(A)"])
+      #expect(
+        handler?["exec"]?["command"]?.words == Pods.wrapper(mode: "exec") + ["check", "$(A)"])
     }
   }
 
