@@ -38,10 +38,13 @@ enum ProcessTree {
   /// the kernel or the container runtime kills what is left.
   static func killAll() {
     if getpid() == 1 { kill(-1, SIGKILL) }
+    var pause: useconds_t = 1000
     while hasLiveChildren() {
       let results = descendants().map { send(SIGKILL, to: $0) }
       if results.isEmpty || results.contains(false) { return }
-      usleep(2000)
+      usleep(pause)
+      // A process in uninterruptible I/O can take arbitrarily long to die.
+      pause = min(pause + 1000, 100_000)
     }
   }
 

@@ -14,10 +14,12 @@ struct Supervisor {
   private static let restartExitCode: Int32 = 75
 
   private let options: Options
+  private let storage: LeaseStorage
   private let signals: Signals
 
   init(_ options: Options) throws(Failure) {
     self.options = options
+    storage = options.directory.lease
     signals = try Signals()
   }
 
@@ -42,7 +44,7 @@ struct Supervisor {
   }
 
   private var validLease: LocalLease? {
-    options.directory.lease.read().flatMap { $0.isValid(at: LocalLease.now) ? $0 : nil }
+    storage.read().flatMap { $0.isValid(at: LocalLease.now) ? $0 : nil }
   }
 
   private func report(_ state: SupervisorDirectory.State) throws(Failure) -> Int32 {
@@ -97,7 +99,7 @@ struct Supervisor {
       // The lease is read after the exit is seen, so that an exit past the deadline is fenced.
       let termination = ProcessTree.reap(watching: watchdog.pid)
       let now = LocalLease.now
-      switch (fence.nextAction(lease: options.directory.lease.read(), now: now), termination) {
+      switch (fence.nextAction(lease: storage.read(), now: now), termination) {
       case (.kill(let reason), _): return .failure(.fenced(reason))
       case (_, .some) where fence.isStopping: return .failure(.fenced(.expired))
       case (_, .signaled): return .failure(.fenced(.watchdogEnded))

@@ -127,7 +127,8 @@ class Namespace(containers.SupervisorTest):
         self.volume.grant()
         root = self.volume.path
         user = ["--userspec", "1234:1234"] if containers.IS_ROOT else []
-        read_only = shell(f'mount --bind -o ro {root} {root} && exec "$0" "$@"')
+        (root / "proc").mkdir()
+        read_only = shell(f'mount --bind -o ro {root} {root} && mount --rbind /proc {root}/proc && exec "$0" "$@"')
         supervisor = ["/pod-supervisor", "run", "--directory", "/", "--container", "app", "--"]
         container = containers.Container(
             [*read_only, "/usr/sbin/chroot", *user, root, *supervisor, "/pod-supervisor", "--help"], is_pid_1=True)
