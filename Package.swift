@@ -51,6 +51,7 @@ let shared: [Target] = [
 
 let hooks: [Target] = [
   .systemLibrary(name: "CLibYAML", path: "Sources/Hooks/CLibYAML"),
+  library("Hooks/ImageRegistry", ["HTTPClient", "JSON", .crypto]),
   library("Hooks/Kubernetes", ["CLibYAML", "HTTPClient", "JSON", .logging]),
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],
@@ -60,8 +61,8 @@ let hooks: [Target] = [
   library(
     "Hooks/PodHook",
     [
-      "Coordination", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS", .hummingbirdCore,
-      .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras,
+      "Coordination", "ImageRegistry", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS",
+      .hummingbirdCore, .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras,
     ]),
   .systemLibrary(name: "CSupervisor", path: "Sources/Hooks/CSupervisor"),
   optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "LeaseFile"])),
@@ -69,6 +70,7 @@ let hooks: [Target] = [
   executable("Hooks/exactly-one-pod-hook", ["PodHook", "pod-supervisor"]),
   executable("Hooks/at-least-semaphore-pod-hook", ["PodHook", "pod-supervisor"]),
 
+  tests("Hooks/ImageRegistry", [.crypto]),
   tests("Hooks/LeaseFile"),
   tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
@@ -142,7 +144,7 @@ let support: [Target] = [
   supportLibrary("LocalKubelet", ["JSONPatchSupport", "LocalServers", .asyncHTTPClient, .yams]),
   supportLibrary("LockHistories", []),
   supportLibrary(
-    "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .nioEmbedded]),
+    "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .crypto, .nioEmbedded]),
   tool(
     "Tests/Support/demo", ["LocalKubelet", "exactly-one-pod-hook", "at-least-semaphore-pod-hook"]),
   // Building the tests must also build every executable. They are listed on this small target
