@@ -14,10 +14,12 @@ def problems(group: list, root, hooks: list) -> list:
     environment = celpy.Environment()
     programs = {}
 
-    def evaluate(expression: str, subject: dict):
+    def evaluate(expression: str, subject: dict, old: dict | None = None):
         if expression not in programs:
             programs[expression] = environment.program(environment.compile(expression))
-        return bool(programs[expression].evaluate({"object": celpy.json_to_cel(subject), "oldObject": None}))
+        variables = {"object": subject, "oldObject": old, "request": {"operation": "UPDATE" if old else "CREATE"}}
+        return bool(programs[expression].evaluate(
+            {name: celpy.json_to_cel(value) for name, value in variables.items()}))
 
     for item in group:
         # These depend on the user who sends the request. A real API server evaluates them in Tests/Hooks/EndToEnd.
@@ -45,6 +47,8 @@ def problems(group: list, root, hooks: list) -> list:
                         found += (f"{name}: {text}" for text in _validations(place, subject, title, hook, hooks, evaluate))
                 except celpy.CELEvalError as error:
                     found.append(f"{name}: on {title}: {error}")
+            if "validations" in place:
+                found += (f"{name}: {text}" for text in _image_changes(place, hook, evaluate))
     return found
 
 
@@ -61,6 +65,23 @@ def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, evaluat
                 found.append(f"{'refuses' if other is hook else 'accepts'} {title}"
                              f" with {other.sidecar} in {kind}")
     return found
+
+
+def _image_changes(policy: dict, hook, evaluate):
+    """An update may change any image but that of a container whose command the webhook filled in."""
+    def pod(annotations: dict, changed: str | None = None) -> dict:
+        lists = {"initContainers": ("init", "it"), "containers": ("app", "cmd")}
+        return {"metadata": {"annotations": annotations}, "spec": {
+            kind: [{"name": name, "image": "new" if name == changed else "old"} for name in names]
+            for kind, names in lists.items()}}
+
+    record = {f"{hook.domain}/resolved-commands": '{"init":{"cmd":["it"]},"app":{"cmd":[]}}'}
+    for annotations, fixed in ((record, ("init", "app")), ({}, ())):
+        for changed in (None, "init", "it", "app", "cmd"):
+            accepted = all(evaluate(v["expression"], pod(annotations, changed), pod(annotations))
+                           for v in policy["validations"])
+            if accepted == (changed in fixed):
+                yield f"{'accepts' if accepted else 'refuses'} an update with a new image for {changed}"
 
 
 def _guarded_pods(root, hook, hooks: list):

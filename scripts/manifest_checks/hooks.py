@@ -120,8 +120,10 @@ def _installed(hook: Hook, group: list) -> list:
             if policy.get("matchConditions") != webhook.get("matchConditions"):
                 found.append("webhook and policy have different matchConditions")
             constraints = policy["matchConstraints"]
+            # The policy also checks image changes.
+            rules = [{**rule, "operations": [*rule["operations"], "UPDATE"]} for rule in webhook.get("rules") or []]
             if constraints.get("namespaceSelector") != webhook.get("namespaceSelector") \
-                    or constraints.get("resourceRules") != webhook.get("rules"):
+                    or constraints.get("resourceRules") != rules:
                 found.append("webhook and policy match different objects")
     for container in _containers(group):
         images = {container["image"], _environment(container).get("SIDECAR_IMAGE")}

@@ -44,6 +44,22 @@ class Pods(Case):
         self.assertIn(DENIED.format(LOCK) + "the command of container app is unknown", text)
         self.create(pod(self.unique("known"), annotations))
 
+    def test_an_image_whose_command_was_filled_in_cannot_change_in_place(self):
+        for hook in (LOCK, SEMAPHORE):
+            annotations = hook_annotations(hook, self.unique("key"), length="1") | {
+                f"{hook}.kaidotio.github.io/image-commands": '{"app": {"cmd": ["/app"]}}'}
+            found = self.create(pod(self.unique("image"), annotations, containers=[
+                {"name": "app", "image": "app:1"}, {"name": "log", "image": "log:1", "command": ["/log"]}]))
+            path = self.api.path("pods", self.namespace_a, found["metadata"]["name"])
+            containers = found["spec"]["containers"]
+            containers[1]["image"] = "log:2"
+            status, reply = self.api.request("PATCH", path, {"spec": {"containers": containers}})
+            self.assertEqual(status, 200, reply)
+            containers[0]["image"] = "app:2"
+            status, reply = self.api.request("PATCH", path, {"spec": {"containers": containers}})
+            self.assertEqual(status, 403, reply)
+            self.assertIn("replace the Pod, or set command", reply["message"])
+
     def test_a_bad_annotation_is_named(self):
         text = self.refusal(pod(self.unique("bad"), hook_annotations(LOCK, "")))
         self.assertIn(DENIED.format(LOCK) + "valid key is not set", text)

@@ -1,5 +1,6 @@
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
-# removed it or this webhook's configuration is missing.
+# removed it or this webhook's configuration is missing. Also rejects a new image for a container
+# whose command the webhook took from the old image.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -22,6 +23,7 @@ spec:
           - v1
         operations:
           - CREATE
+          - UPDATE
         resources:
           - pods
         scope: Namespaced
@@ -37,6 +39,7 @@ spec:
         !('kubernetes.io/config.mirror' in object.metadata.annotations)
   validations:
     - expression: >-
+        request.operation == 'UPDATE' ||
         (has(object.spec.initContainers) &&
         object.spec.initContainers.exists(c, c.name == 'at-least-semaphore-pod-sidecar')) ||
         object.spec.containers.exists(c, c.name == 'at-least-semaphore-pod-sidecar')
@@ -44,6 +47,20 @@ spec:
         this Pod is annotated at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod: "true" but
         carries no container at-least-semaphore-pod-sidecar: the at-least-semaphore-pod-hook webhook did not see
         it, or another webhook removed the sidecar
+      reason: Forbidden
+    # The annotation is a JSON object without white space, keyed by container name.
+    - expression: >-
+        request.operation == 'CREATE' || !has(oldObject.metadata.annotations) ||
+        !('at-least-semaphore-pod-hook.kaidotio.github.io/resolved-commands' in oldObject.metadata.annotations) ||
+        [oldObject.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/resolved-commands']].all(resolved,
+        object.spec.containers.all(c, !resolved.contains('"' + c.name + '":{') ||
+        oldObject.spec.containers.exists(old, old.name == c.name && old.image == c.image)) &&
+        (!has(object.spec.initContainers) ||
+        object.spec.initContainers.all(c, !resolved.contains('"' + c.name + '":{') ||
+        oldObject.spec.initContainers.exists(old, old.name == c.name && old.image == c.image))))
+      message: >-
+        the image of this container cannot be changed in place, because at-least-semaphore-pod-hook filled in its
+        command for the current image: replace the Pod, or set command in its manifest
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to one label. Without this policy, the webhook's service account could
