@@ -21,9 +21,7 @@ package struct SupervisorDirectory: Sendable {
   package static let programName = "pod-supervisor"
   /// The exit code of a container that was stopped because its lock or permit was lost.
   package static let fencedExitCode: Int32 = 42
-  /// The start of such a container's termination message. It distinguishes the container from an
-  /// application that exits with the same code.
-  package static let fencedMessagePrefix = "fenced: "
+  private static let fencedMessagePrefix = "fenced: "
 
   /// Each state has a range of this many bytes, in which a hash of the container's name is the
   /// offset.
@@ -39,6 +37,17 @@ package struct SupervisorDirectory: Sendable {
   package var programPath: String { "\(path)/\(Self.programName)" }
   package var lease: LeaseStorage { LeaseStorage(path: "\(path)/lease") }
   private var statePath: String { "\(path)/state" }
+
+  /// The termination message of a fenced container. It distinguishes the container from an
+  /// application that exits with the same code, and names the lease in case the Pod has several.
+  package func fencedMessage(_ reason: String) -> String {
+    "\(Self.fencedMessagePrefix)\(reason) (\(path))"
+  }
+
+  /// Whether a termination message says that this directory's lease was lost.
+  package func isFencedMessage(_ message: String) -> Bool {
+    message.hasPrefix(Self.fencedMessagePrefix) && message.hasSuffix(" (\(path))")
+  }
 
   /// Creates the state file unless it exists. It must never be replaced, which would hide its locks.
   package func createStateFile() throws(LeaseFileError) {

@@ -21,9 +21,7 @@ struct Failure: Error {
     Failure("\(problem); see pod-supervisor --help", exitCode: 2)
   }
 
-  static func fenced(_ reason: FenceState.Reason) -> Failure {
-    Failure(
-      SupervisorDirectory.fencedMessagePrefix + reason.rawValue,
-      exitCode: SupervisorDirectory.fencedExitCode)
+  static func fenced(_ reason: FenceState.Reason, by directory: SupervisorDirectory) -> Failure {
+    Failure(directory.fencedMessage(reason.rawValue), exitCode: SupervisorDirectory.fencedExitCode)
   }
 }

@@ -29,7 +29,9 @@ struct Supervisor {
       let term = try waitForLease()
       // The descriptor stays open until this process exits, which is after the kill.
       _ = try report(.running)
-      guard let lease = validLease, lease.term == term else { throw Failure.fenced(.revoked) }
+      guard let lease = validLease, lease.term == term else {
+        throw Failure.fenced(.revoked, by: options.directory)
+      }
       if let token = lease.fencingToken { setenv("HIPPOCAMPUS_FENCING_TOKEN", String(token), 1) }
 
       try ProcessTree.adoptOrphans()
@@ -100,9 +102,10 @@ struct Supervisor {
       let termination = ProcessTree.reap(watching: watchdog.pid)
       let now = LocalLease.now
       switch (fence.nextAction(lease: storage.read(), now: now), termination) {
-      case (.kill(let reason), _): return .failure(.fenced(reason))
-      case (_, .some) where fence.isStopping: return .failure(.fenced(.expired))
-      case (_, .signaled): return .failure(.fenced(.watchdogEnded))
+      case (.kill(let reason), _): return .failure(.fenced(reason, by: options.directory))
+      case (_, .some) where fence.isStopping:
+        return .failure(.fenced(.expired, by: options.directory))
+      case (_, .signaled): return .failure(.fenced(.watchdogEnded, by: options.directory))
       case (_, .exited(let code)): return .success(code)
       case (.stop, nil): watchdog.forward(options.stopSignal)
       case (.wait(let instant), nil): waitForInput(on: [signals.descriptor], until: instant)

@@ -83,9 +83,9 @@ struct ManagedPod: Sendable, Hashable {
     let code = Int(Fence.exitCode)
     let hasLost = sidecar?.state == .terminated(exitCode: code)
     losses = (sidecar?.lastExitCode == code ? sidecar?.restarts ?? 0 : 0) + (hasLost ? 1 : 0)
+    let directory = SupervisorDirectory(path: identity.leaseDirectory)
     fencedRuns = pod.containers.compactMap(\.latestTermination).filter {
-      $0.exitCode == SupervisorDirectory.fencedExitCode
-        && $0.message.hasPrefix(SupervisorDirectory.fencedMessagePrefix)
+      $0.exitCode == SupervisorDirectory.fencedExitCode && directory.isFencedMessage($0.message)
     }
   }
 

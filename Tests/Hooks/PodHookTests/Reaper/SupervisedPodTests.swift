@@ -82,8 +82,16 @@ struct SupervisedPodTests {
     #expect(try events(running, first, both, again, again) == [.lost, .lost])
     // The previous leader has reported the first loss.
     #expect(try events(both, both, again) == [.lost])
-    let ownExit = restarted("a", ran: 10...20, message: "")
-    #expect(try events(running, WatchedPods.supervised(containers: [ownExit])) == [])
+  }
+
+  @Test(
+    "Neither an application's own exit code 42 nor another hook's loss is reported",
+    arguments: ["", "fenced: revoked (\(HookIdentity.exactlyOne(variant: "b").leaseDirectory))"])
+  func notLost(message: String) throws {
+    let pod = try WatchedPods.supervised(containers: [
+      restarted("a", ran: 10...20, message: message)
+    ])
+    #expect(try events(WatchedPods.supervised(), pod) == [])
   }
 
   @Test("Labels are maintained only when all Pods are known, and sooner for those that change")

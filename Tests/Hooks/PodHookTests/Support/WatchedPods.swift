@@ -74,7 +74,7 @@ enum WatchedPods {
     return try KubernetesPod(JSONDocument(parsing: pod.encoded).root)
   }
 
-  static let fencedMessage = "fenced: the lease has expired"
+  static let fencedMessage = "fenced: the lease has expired (\(identity.leaseDirectory))"
 
   /// A Pod with the supervisor fence. Its containers run whether it waits or holds its lock.
   ///
