@@ -6,7 +6,7 @@ import Testing
 @testable import PodHook
 
 @Suite("Reaper: supervised Pods")
-struct SupervisedPodTests {
+struct SupervisedTrackingTests {
   /// The Events that a new leader reports for these states of a Pod.
   private func events(_ pods: KubernetesPod...) throws -> [PodTracker.EventKind] {
     var tracker = PodTracker(WatchedPods.identity)
