@@ -14,10 +14,12 @@ struct Supervisor {
   private static let restartExitCode: Int32 = 75
 
   private let options: Options
+  private let storage: LeaseStorage
   private let signals: Signals
 
   init(_ options: Options) throws(Failure) {
     self.options = options
+    storage = options.directory.lease
     signals = try Signals()
   }
 
@@ -27,7 +29,9 @@ struct Supervisor {
       let term = try waitForLease()
       // The descriptor stays open until this process exits, which is after the kill.
       _ = try report(.running)
-      guard let lease = validLease, lease.term == term else { throw Failure.fenced(.revoked) }
+      guard let lease = validLease, lease.term == term else {
+        throw Failure.fenced(.revoked, by: options.directory)
+      }
       if let token = lease.fencingToken { setenv("HIPPOCAMPUS_FENCING_TOKEN", String(token), 1) }
 
       try ProcessTree.adoptOrphans()
@@ -42,7 +46,7 @@ struct Supervisor {
   }
 
   private var validLease: LocalLease? {
-    options.directory.lease.read().flatMap { $0.isValid(at: LocalLease.now) ? $0 : nil }
+    storage.read().flatMap { $0.isValid(at: LocalLease.now) ? $0 : nil }
   }
 
   private func report(_ state: SupervisorDirectory.State) throws(Failure) -> Int32 {
@@ -97,10 +101,11 @@ struct Supervisor {
       // The lease is read after the exit is seen, so that an exit past the deadline is fenced.
       let termination = ProcessTree.reap(watching: watchdog.pid)
       let now = LocalLease.now
-      switch (fence.nextAction(lease: options.directory.lease.read(), now: now), termination) {
-      case (.kill(let reason), _): return .failure(.fenced(reason))
-      case (_, .some) where fence.isStopping: return .failure(.fenced(.expired))
-      case (_, .signaled): return .failure(.fenced(.watchdogEnded))
+      switch (fence.nextAction(lease: storage.read(), now: now), termination) {
+      case (.kill(let reason), _): return .failure(.fenced(reason, by: options.directory))
+      case (_, .some) where fence.isStopping:
+        return .failure(.fenced(.expired, by: options.directory))
+      case (_, .signaled): return .failure(.fenced(.watchdogEnded, by: options.directory))
       case (_, .exited(let code)): return .success(code)
       case (.stop, nil): watchdog.forward(options.stopSignal)
       case (.wait(let instant), nil): waitForInput(on: [signals.descriptor], until: instant)
