@@ -66,6 +66,7 @@ struct ContainerPatch {
       options += ["--termination-log", path.escapingDollars]
     }
     options += probes.listeners.flatMap { ["--probe", $0] }
+    options += probes.userAgents.flatMap { ["--probe-user-agent", $0.escapingDollars] }
     if probes.isWaitSensitive { options += ["--after-wait", "restart"] }
     return options
   }

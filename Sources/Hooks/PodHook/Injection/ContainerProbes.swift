@@ -12,6 +12,8 @@ struct ContainerProbes {
 
   /// The values of the supervisor's `--probe` option, such as `http:8080`.
   private(set) var listeners: [String] = []
+  /// The `User-Agent` headers that probes set. The supervisor recognizes HTTP probes by this header.
+  private(set) var userAgents: [String] = []
   private(set) var unanswerable: [Unanswerable] = []
   /// Whether waiting uses up something that the kubelet provides once per start: the postStart
   /// hook, the startup probe, or the liveness probe's initial delay.
@@ -54,6 +56,7 @@ struct ContainerProbes {
           unanswerable.append(.init(kind: kind, advice: "uses host port \(port); add it to ports"))
         } else {
           targets.append((scheme, port))
+          if let agent = try Self.userAgent(of: action) { userAgents.append(agent) }
         }
       }
     }
@@ -69,6 +72,16 @@ struct ContainerProbes {
   /// Whether the kubelet would restart the container, or skip part of its start, if it had to wait.
   var needsStartupGate: Bool {
     isWaitSensitive || unanswerable.contains { $0.kind != "readinessProbe" }
+  }
+
+  /// The first `User-Agent` header, unless the supervisor would take it for an option.
+  private static func userAgent(of action: JSONNode) throws(JSONError) -> String? {
+    for header in try action.field("httpHeaders")?.elements ?? []
+    where try header.field("name")?.string?.lowercased() == "user-agent" {
+      let value = try header.field("value")?.string ?? ""
+      return value.hasPrefix("--") ? nil : value
+    }
+    return nil
   }
 
   /// The port that a probe connects to; `nil` if it belongs to another host or container.

@@ -43,6 +43,16 @@ import Testing
     for (name, value) in fields { #expect(admitted.pod.container("app")?[name] == value) }
   }
 
+  @Test func supervisorLearnsAProbesOwnUserAgent() async throws {
+    let headers: JSONValue = [
+      ["name": "Accept", "value": "*/*"], ["name": "user-Agent", "value": "check $(A)"],
+    ]
+    let admitted = try await AdmissionFixture.supervising().admit(
+      Pods.app(["livenessProbe": ["httpGet": ["port": 80, "httpHeaders": headers]]]))
+    let options = ["--probe", "http:80", "--probe-user-agent", "check $$(A)"]
+    #expect(admitted.pod.command() == Pods.wrapper(options) + ["/app"])
+  }
+
   /// Another Pod on the node could need an undeclared port.
   @Test(arguments: [true, false])
   func hostPortsAreBoundOnlyIfDeclared(isDeclared: Bool) async throws {
