@@ -90,9 +90,10 @@ class Operations(unittest.TestCase):
         run_pages(self, {
             "docs/install.md": "",
             "docs/upgrade.md": """
-kubectl -n $component set env deployment/$component FENCE=liveness
+kubectl -n $component set env deployment/$component FENCE=supervisor
 kubectl -n $component rollout status deployment/$component
 kubectl apply -f cluster/applications/$component/examples/deployment.yaml
+kubectl apply -f Tests/Documents/affected_workloads.yaml
 """,
             "docs/observability.md": "",
             "docs/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
