@@ -89,7 +89,7 @@ struct PodPlanner {
       return Obstacle(
         problem: "the command of \(Self.list(unknown.map(\.name))) is unknown",
         advice: "set command, or the annotation \(identity.imageCommandsAnnotation)",
-        detail: "\(first.name): \(first.reason)")
+        detail: "container \(first.name): \(first.reason)")
     }
     for container in plan.containers where container.isSupervised {
       let name = container.container.name
@@ -110,6 +110,7 @@ struct PodPlanner {
   /// Marks the containers that the supervisor guards.
   private func selectContainers(_ plan: inout PodPlan) throws {
     let sidecarIndex = pod.sidecarIndex(named: identity.containerName, position: template.position)
+    let network = try ContainerProbes.Network(pod)
     var early: [String] = []
     for (index, container) in plan.containers.map(\.container).enumerated() {
       if annotations.unguardedContainers.contains(container.name)
@@ -120,7 +121,7 @@ struct PodPlanner {
       if container.list == .initContainers, container.index < sidecarIndex {
         early.append(container.name)
       } else {
-        plan.containers[index].probes = try ContainerProbes(container, in: pod)
+        plan.containers[index].probes = try ContainerProbes(container, in: network)
       }
     }
     guard plan.containers.contains(where: \.isSupervised) else {
@@ -162,7 +163,9 @@ struct PodPlanner {
     plan.fence = .restartAll
     plan.isFallback = true
     plan.warnings.append(
-      "using fence restart-all, which can overlap if the kubelet is busy or down; \(explanation)")
+      "using fence restart-all, which can overlap if the kubelet is busy or down; "
+        + "\(obstacle.problem): \(obstacle.advice)")
+    if let detail = obstacle.detail { plan.warnings.append(detail) }
   }
 
   /// A startup probe on the sidecar delays every start, so only Pods that need it get one.

@@ -10,6 +10,31 @@ struct ContainerProbes {
     let advice: String
   }
 
+  /// What all containers of a Pod share.
+  struct Network {
+    let isHost: Bool
+    /// The ports that any container declares.
+    private(set) var declaredPorts: Set<Int> = []
+    /// The originals of the probes that Istio has redirected to its agent, by their new path.
+    ///
+    /// See https://istio.io/latest/docs/ops/configuration/mesh/app-health-check/.
+    private(set) var istioProbes: [String: JSONNode] = [:]
+
+    init(_ pod: PodManifest) throws(JSONError) {
+      isHost = pod.isHostNetwork
+      for container in pod.containers {
+        declaredPorts.formUnion(try PodManifest.ports(of: container.node, probes: []))
+      }
+      let proxy = pod.containers.first { $0.name == "istio-proxy" }
+      for variable in try proxy?.node.field("env")?.elements ?? []
+      where try variable.field("name")?.string == "ISTIO_KUBE_APP_PROBERS" {
+        let text = try variable.field("value")?.string ?? ""
+        let probes = try? JSONDocument(parsing: Array(text.utf8)).root
+        for (path, probe) in probes?.members ?? [] { istioProbes[path] = probe }
+      }
+    }
+  }
+
   /// The values of the supervisor's `--probe` option, such as `http:8080`.
   private(set) var listeners: [String] = []
   private(set) var unanswerable: [Unanswerable] = []
@@ -25,7 +50,7 @@ struct ContainerProbes {
   private static let actions = [("httpGet", "http"), ("grpc", "grpc"), ("tcpSocket", "tcp")]
   private static let defaultPeriod = 10
 
-  init(_ container: PodManifest.Container, in pod: PodManifest) throws(JSONError) {
+  init(_ container: PodManifest.Container, in network: Network) throws(JSONError) {
     let postStart = try container.node.field("lifecycle", "postStart")
     let liveness = try container.node.field("livenessProbe")
     let delay = try liveness?.field("initialDelaySeconds")?.integer ?? 0
@@ -40,16 +65,19 @@ struct ContainerProbes {
       let istioPath = "/app-health/\(container.name)/\(istioName)"
       if try probe.field("httpGet", "path")?.string == istioPath {
         // Istio's agent receives this probe and forwards it to the original port.
-        guard let original = try pod.istioProbe(at: istioPath) else { continue }
+        guard let original = network.istioProbes[istioPath] else { continue }
         probe = original
       }
       for (field, scheme) in Self.actions {
         guard let action = try probe.field(field),
-          let port = try Self.ownPort(of: action, container, pod)
+          let port = try Self.port(of: action, container, network)
         else { continue }
+        let isDeclared = try PodManifest.ports(of: container.node, probes: []).contains(port)
+        // The port belongs to another container.
+        if !isDeclared, network.declaredPorts.contains(port) { continue }
         if try action.field("scheme")?.string == "HTTPS" {
           unanswerable.append(.init(kind: kind, advice: "uses HTTPS; use HTTP, tcpSocket or exec"))
-        } else if pod.isHostNetwork, !(try Self.declaredPorts(container).contains(port)) {
+        } else if network.isHost, !isDeclared {
           // Only a declared port keeps other Pods that bind it off this node.
           unanswerable.append(.init(kind: kind, advice: "uses host port \(port); add it to ports"))
         } else {
@@ -71,12 +99,12 @@ struct ContainerProbes {
     isWaitSensitive || unanswerable.contains { $0.kind != "readinessProbe" }
   }
 
-  /// The port that a probe connects to; `nil` if it belongs to another host or container.
-  private static func ownPort(
-    of action: JSONNode, _ container: PodManifest.Container, _ pod: PodManifest
+  /// The port that a probe connects to; `nil` if it is unknown or on another host.
+  private static func port(
+    of action: JSONNode, _ container: PodManifest.Container, _ network: Network
   ) throws(JSONError) -> Int? {
     let host = try action.field("host")?.string ?? ""
-    guard host.isEmpty || (pod.isHostNetwork && ["127.0.0.1", "::1", "localhost"].contains(host))
+    guard host.isEmpty || (network.isHost && ["127.0.0.1", "::1", "localhost"].contains(host))
     else { return nil }
     let target = try action.field("port")
     var port = target?.integer
@@ -87,14 +115,6 @@ struct ContainerProbes {
       }
     }
     guard let port, (1...65535).contains(port) else { return nil }
-    if try declaredPorts(container).contains(port) { return port }
-    for other in pod.containers where try declaredPorts(other).contains(port) { return nil }
     return port
-  }
-
-  private static func declaredPorts(
-    _ container: PodManifest.Container
-  ) throws(JSONError) -> Set<Int> {
-    try PodManifest.ports(of: container.node, probes: [])
   }
 }

@@ -109,19 +109,6 @@ struct PodManifest {
     return containers.contains { $0.name == "istio-proxy" }
   }
 
-  /// The original of a probe that Istio has redirected to `path` on its agent.
-  ///
-  /// See https://istio.io/latest/docs/ops/configuration/mesh/app-health-check/.
-  func istioProbe(at path: String) throws(JSONError) -> JSONNode? {
-    let proxy = containers.first { $0.name == "istio-proxy" }
-    for variable in try proxy?.node.field("env")?.elements ?? []
-    where try variable.field("name")?.string == "ISTIO_KUBE_APP_PROBERS" {
-      let text = try variable.field("value")?.string ?? ""
-      return try? JSONDocument(parsing: Array(text.utf8)).root.field(path)
-    }
-    return nil
-  }
-
   /// The numeric ports that a container declares, probes, or serves as a hook's sidecar.
   ///
   /// - Parameter probes: The probes to include; `nil` includes all of them.

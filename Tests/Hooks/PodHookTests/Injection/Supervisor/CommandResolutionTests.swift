@@ -121,7 +121,9 @@ import Testing
     #expect(admitted.sidecar["restartPolicyRules"] != nil && admitted.sidecar["lifecycle"] == nil)
     #expect(admitted.pod.container("app") == pod.container("app"))
     #expect(admitted.pod["spec"]?["volumes"] == nil)
-    #expect(admitted.verdict.response.warnings.map { $0.contains(reason) } == [true])
+    let warnings = admitted.verdict.response.warnings
+    #expect(warnings.first?.hasPrefix("using fence restart-all") == true)
+    #expect(warnings.last?.contains(reason) == true)
   }
 
   @Test(arguments: obstacles)
