@@ -106,7 +106,9 @@ import Testing
       ["command": .words(stale + absent + stale + ["/app"]), "volumeMounts": mounts],
       spec: ["volumes": [["name": name, "configMap": ["name": "own"]]]])
     pod["metadata"]?["labels"] = [:]
-    pod["metadata"]?["labels"]?[Pods.domain + "/holder"] = "true"
+    for label in ["/managed", "/holder"] {
+      pod["metadata"]?["labels"]?[Pods.domain + label] = "true"
+    }
     let admitted = try await AdmissionFixture.supervising().admit(pod).pod
     #expect(admitted.command() == Pods.wrapper() + absent + ["/app"])
     #expect(admitted.container("app")?["volumeMounts"] == [data, Pods.leaseMount])
