@@ -100,8 +100,7 @@ struct WorkloadAdmissionTests {
 
   @Test("Ready standbys need no change", arguments: [1, 2])
   func readyStandbys(replicas: Int) async throws {
-    var pods = fixture.hook
-    pods.canLabelHolders = true
+    let pods = AdmissionFixture.supervising().hook
     let spec = Self.spec(replicas: replicas, annotations: ["standby": "ready"])
     let response = await WorkloadAdmission(pods: pods).review(
       try Reviews.request(Reviews.creation(of: ["spec": spec])), kind: .deployment,
