@@ -98,7 +98,7 @@ class Case:
 
     def tear_down(self):
         self.cleanup.close()
-        self.kubectl("delete", "deployments,statefulsets,jobs,services,pods", "--all", "--now", "--wait=false")
+        self.kubectl("delete", workloads.KINDS, "--all", "--now", "--wait=false")
 
     # Time
 

@@ -23,11 +23,11 @@ import scenarios.semaphore
 from case import SCENARIOS, Case
 from commands import CommandError, wait_until
 from heartbeats import Failure
-from workloads import LABELS
+from workloads import KINDS, SELECTOR
 
 LOGS = pathlib.Path(__file__).resolve().parents[3] / ".build/log/e2e"
 # Seconds between the starts of two scenarios. Starting Pods is what costs CPU time.
-STAGGER = 2.5
+STAGGER = 4
 TIMELINE_LINES = 30
 
 
@@ -41,6 +41,8 @@ class Runner:
         self._webhook = {}
 
     def run_all(self, selected):
+        # An interrupted run leaves these behind in a cluster that is kept.
+        self.cluster.kubectl("delete", KINDS, "--all-namespaces", f"--selector={SELECTOR}", "--now", "--wait=false")
         if any(scenario.group == "semaphore" for scenario in selected):
             self.cluster.install(installation.SEMAPHORE, scenarios.semaphore.WEBHOOK, self.options.manifests)
         self._run_side_by_side([scenario for scenario in selected if not scenario.alone])
@@ -72,7 +74,7 @@ class Runner:
         if scenario.webhook != self._webhook:
             self.cluster.install(installation.LOCK, scenario.webhook, self.options.manifests)
             self._webhook = scenario.webhook
-        pods = ["get", "pods", "--all-namespaces", f"--selector=app={LABELS['app']}", "--output=name"]
+        pods = ["get", "pods", "--all-namespaces", f"--selector={SELECTOR}", "--output=name"]
         wait_until("the Pods of earlier scenarios to end", lambda: not self.cluster.kubectl(*pods).stdout, interval=1)
 
     def _run(self, scenario):

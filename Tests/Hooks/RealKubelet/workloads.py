@@ -14,6 +14,8 @@ KEY = "key"
 FOLDER = "/heartbeats"
 PORT = 8080
 LABELS = {"app": "scenario"}
+SELECTOR = "app=scenario"
+KINDS = "deployments,statefulsets,jobs,services,pods"
 
 
 def lock(key=KEY, policy="wait", **annotations):
@@ -97,4 +99,4 @@ def pod(name, template):
 
 
 def _object(api_version, kind, **spec):
-    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": "workload"}, "spec": spec}
+    return {"apiVersion": api_version, "kind": kind, "metadata": {"name": "workload", "labels": LABELS}, "spec": spec}

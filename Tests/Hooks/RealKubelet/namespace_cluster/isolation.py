@@ -17,7 +17,8 @@ class Sandbox:
     def __init__(self, name, module, arguments, log):
         self._cgroups = [CGROUPS / folder / path / name for _, folder, path in _hierarchies()]
         for cgroup in self._cgroups:
-            _create_cgroup(cgroup)
+            # By default, all processes in the cgroup together would get the CPU time of one process outside it.
+            _create_cgroup(cgroup, cpu_shares=4096)
         enter = "".join(f"echo 0 >'{cgroup}/cgroup.procs'; " for cgroup in self._cgroups)
         with open(log, "ab") as output:
             self._process = subprocess.Popen(
@@ -65,6 +66,17 @@ def hide_machine():
     pathlib.Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
 
 
+def enter_system_slice():
+    """Puts this process and its later children into one cgroup, as systemd does with a node's daemons.
+
+    Otherwise each of their threads would have half the CPU weight of all Pods together, and busy daemons starve Pods.
+    """
+    for _, folder, _ in _hierarchies():
+        cgroup = CGROUPS / folder / "system.slice"
+        _create_cgroup(cgroup, cpu_shares=1024)
+        (cgroup / "cgroup.procs").write_text("0")
+
+
 def _hierarchies():
     """Yields the controllers of each hierarchy, its folder, and this process's path in it."""
     for line in pathlib.Path("/proc/self/cgroup").read_text().splitlines():
@@ -72,15 +84,14 @@ def _hierarchies():
         yield controllers, controllers.removeprefix("name=") or "unified", path.lstrip("/")
 
 
-def _create_cgroup(cgroup):
+def _create_cgroup(cgroup, cpu_shares):
     cgroup.mkdir()
     # A new cpuset is empty, and no process can enter it.
     for name in ("cpuset.cpus", "cpuset.mems"):
         if (cgroup / name).exists():
             (cgroup / name).write_text((cgroup.parent / name).read_text())
-    # By default, all processes in the cgroup together would get the CPU time of one process outside it.
     if (cgroup / "cpu.shares").exists():
-        (cgroup / "cpu.shares").write_text("4096")
+        (cgroup / "cpu.shares").write_text(str(cpu_shares))
 
 
 def _remove_cgroup(cgroup):

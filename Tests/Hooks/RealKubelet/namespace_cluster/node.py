@@ -106,6 +106,7 @@ def run_kubelet(folder, name, kubeconfig):
 def main(state, name):
     folder, kubeconfig = state / name, state / "kubeconfig"
     isolation.hide_machine()
+    isolation.enter_system_slice()
     mount_files(folder)
     join_network(name)
     start_containerd(folder, name)

@@ -4,7 +4,7 @@ import json
 import time
 
 from case import container_status, is_ready, require, scenario
-from workloads import (LABELS, LOCK_DOMAIN, PORT, application, beat_script, deployment, disruption_budget,
+from workloads import (LABELS, LOCK_DOMAIN, PORT, SELECTOR, application, beat_script, deployment, disruption_budget,
                        exec_action, lock, probe, service, stateful_set)
 
 HOLDER_LABEL = f"{LOCK_DOMAIN}/holder"
@@ -122,8 +122,7 @@ def drain_with_disruption_budget(case):
     node = case.pod(holder)["spec"]["nodeName"]
     case.cleanup.callback(case.cluster.kubectl, "uncordon", node)
     started = case.note(f"drain {node}")
-    case.cluster.kubectl("drain", node, f"--pod-selector=app={LABELS['app']}", "--delete-emptydir-data",
-                         "--timeout=60s")
+    case.cluster.kubectl("drain", node, f"--pod-selector={SELECTOR}", "--delete-emptydir-data", "--timeout=60s")
     seconds = time.time() - started
     wait_for_rollout(case, "deployment")
     case.wait_for_heartbeat()
