@@ -3,7 +3,7 @@
 import time
 
 from case import require, scenario
-from workloads import application, deployment, permit
+from workloads import application, deployment, lock, permit
 
 STALE_SECONDS = 12
 # The environment of the webhook of at-least-semaphore-pod-hook. By default a permit is stale after two minutes.
@@ -49,3 +49,17 @@ def lost_permit_stops_the_holder(case):
     require(len(history.of("standby")) == 1, "the new holder was restarted")
     case.wait_for_heartbeat("holder", since=case.delete("standby", "--now"))
     return f"stopped {stopped - reconnected:.1f} s after the store was back; ran again with a permit"
+
+
+@scenario(limit=240)
+def both_hooks_do_not_deadlock(case):
+    """The holder loses only its lock. It must not keep the only permit from the Pod that now has the lock."""
+    case.start_pair(annotations=lock() | permit(length=1))
+    for _ in range(3):
+        case.kill_sidecar("holder")
+        case.sleep(1)
+    stopped = case.wait_for_stop("holder").end
+    run = case.wait_for_heartbeat(timeout=90)
+    case.sleep(3)
+    case.history().require_no_overlap(pods=1)
+    return f"{run.pod} ran after {run.start - stopped:.1f} s, overlap 0"
