@@ -58,8 +58,9 @@ def both_hooks_do_not_deadlock(case):
     for _ in range(3):
         case.kill_sidecar("holder")
         case.sleep(1)
-    stopped = case.wait_for_stop("holder").end
-    run = case.wait_for_heartbeat(timeout=90)
+    case.wait_for_event("standby", "LockAcquired")
+    acquired = case.note("standby has the lock")
+    run = case.wait_for_heartbeat(timeout=75)
     case.sleep(3)
     case.history().require_no_overlap(pods=1)
-    return f"{run.pod} ran after {run.start - stopped:.1f} s, overlap 0"
+    return f"{run.pod} ran after {run.start - acquired:.1f} s, overlap 0"
