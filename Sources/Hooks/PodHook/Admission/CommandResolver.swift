@@ -7,6 +7,13 @@ import Synchronization
 struct CommandResolver {
   private typealias Lookup = Result<ImageCommand, ImageLookupError>
 
+  /// A container whose command was not found.
+  struct Unknown {
+    let name: String
+    let reason: String
+    var isTimeout = false
+  }
+
   /// `nil` if look-ups are off.
   let images: (any ImageLookup)?
   let annotated: [String: ImageCommand]
@@ -18,9 +25,9 @@ struct CommandResolver {
 
   /// Fills in the commands of the supervised containers.
   ///
-  /// - Returns: The containers whose command is still unknown, with the reason.
-  func resolve(_ plans: inout [ContainerPlan]) async throws -> [(name: String, reason: String)] {
-    var unknown: [(name: String, reason: String)] = []
+  /// - Returns: The containers whose command is still unknown.
+  func resolve(_ plans: inout [ContainerPlan]) async throws -> [Unknown] {
+    var unknown: [Unknown] = []
     var pending: [Int] = []
     for (index, plan) in plans.enumerated() where plan.isSupervised && plan.command.needsResolution
     {
@@ -28,7 +35,7 @@ struct CommandResolver {
         plans[index].command.resolve(with: known)
       } else if try plan.container.node.field("imagePullPolicy")?.string == "Never" {
         // The node's image can differ from the registry's.
-        unknown.append((plan.container.name, "its imagePullPolicy is Never"))
+        unknown.append(Unknown(name: plan.container.name, reason: "its imagePullPolicy is Never"))
       } else {
         pending.append(index)
       }
@@ -39,8 +46,9 @@ struct CommandResolver {
       let name = plans[index].container.name
       switch results[plans[index].command.image] {
       case .success(let command): plans[index].command.resolve(with: command)
-      case .failure(let error): unknown.append((name, error.description))
-      case nil: unknown.append((name, "this webhook does not look up images"))
+      case .failure(let error):
+        unknown.append(Unknown(name: name, reason: error.description, isTimeout: error.isTimeout))
+      case nil: unknown.append(Unknown(name: name, reason: "this webhook does not look up images"))
       }
     }
     return unknown

@@ -14,9 +14,6 @@ struct GuardedPodAdmission {
   let key: NamespacedKey
   let deadline: Duration
 
-  /// The API server may cut longer warnings.
-  private static let maximumWarningBytes = 256
-
   private var claims: any ClaimProvider { admission.claims }
   private var injection: SidecarInjection {
     SidecarInjection(
@@ -72,7 +69,7 @@ struct GuardedPodAdmission {
     AdmissionResponse(
       patch: patch.isEmpty ? nil : patch.bytes,
       warnings: (plan.warnings + warnings).map {
-        String($0.prefix(bytes: Self.maximumWarningBytes))
+        String($0.prefix(bytes: PodAdmission.maximumWarningBytes))
       })
   }
 

@@ -19,6 +19,9 @@ struct PodAdmission: Sendable {
     let claim: Token?
   }
 
+  /// The API server may cut longer warnings.
+  static let maximumWarningBytes = 256
+
   let identity: HookIdentity
   let template: SidecarTemplate
   let claims: any ClaimProvider
@@ -70,26 +73,29 @@ struct PodAdmission: Sendable {
     }
   }
 
-  /// The message with which Pods of a workload would be refused, whatever the store says.
+  /// The warnings or the refusal that Pods of a workload would get, whatever the store says. Only
+  /// the workload's controller sees them when it creates a Pod.
   ///
-  /// - Parameter template: A Pod template, with `metadata` and `spec`.
-  /// - Returns: `nil` if the template does not opt in to this hook, or if nothing is wrong with it.
-  func refusal(
-    forTemplate template: JSONNode, namespace: String, deadline: Duration
-  ) async -> String? {
+  /// - Parameter podTemplate: A Pod template, with `metadata` and `spec`.
+  /// - Returns: Nothing if the template does not opt in to this hook.
+  func warnings(
+    forTemplate podTemplate: JSONNode, namespace: String, deadline: Duration
+  ) async -> [String] {
+    let webhook = identity.name("webhook")
     do {
-      guard let pod = try guardedPod(template) else { return nil }
+      guard let pod = try guardedPod(podTemplate) else { return [] }
       let annotations = try PodAnnotations(
         reading: pod.annotations, of: identity, by: claims.annotationRules)
-      _ = try await PodPlanner(
+      var warnings = try await PodPlanner(
         admission: self, pod: pod.manifest, annotations: annotations, namespace: namespace,
         deadline: deadline
-      ).plan()
-      return nil
+      ).plan().warnings
+      if let weakness = template.fenceWarning { warnings.append(weakness) }
+      return warnings.map { String($0.prefix(bytes: Self.maximumWarningBytes)) }
     } catch let error as PodRefusal {
-      return error.message
+      return ["\(webhook) \(error.isTemporary ? "may" : "will") refuse the Pods: \(error.message)"]
     } catch {
-      return "the Pod cannot be read: \(error)"
+      return ["\(webhook) will refuse the Pods: the Pod cannot be read: \(error)"]
     }
   }
 

@@ -21,6 +21,9 @@ struct PodPlanner {
 
   private var identity: HookIdentity { admission.identity }
   private var template: SidecarTemplate { admission.template }
+  private var sidecarIndex: Int {
+    pod.sidecarIndex(named: identity.containerName, position: template.position)
+  }
 
   /// Why a Pod cannot use the supervisor.
   private struct Obstacle {
@@ -53,7 +56,9 @@ struct PodPlanner {
         try fallBack(&plan, because: obstacle)
       } else {
         plan = supervised
+        orderSidecars(&plan)
         plan.startupGate = try startupGate(plan)
+        plan.warnings += try capabilityWarnings(plan) + completionWarnings(plan)
       }
     }
     if plan.standby == .ready { try checkReadyStandby(plan) }
@@ -85,11 +90,16 @@ struct PodPlanner {
       images: admission.images, annotated: annotations.imageCommands, pod: pod,
       namespace: namespace, time: admission.time, deadline: deadline - Self.storeReserve)
     let unknown = try await resolver.resolve(&plan.containers)
-    if let first = unknown.first {
-      return Obstacle(
+    if let first = unknown.first(where: { !$0.isTimeout }) ?? unknown.first {
+      let obstacle = Obstacle(
         problem: "the command of \(Self.list(unknown.map(\.name))) is unknown",
         advice: "set command, or the annotation \(identity.imageCommandsAnnotation)",
         detail: "container \(first.name): \(first.reason)")
+      guard first.isTimeout else { return obstacle }
+      // A slow registry must not decide the fence for the Pod's whole life.
+      throw PodRefusal(
+        .cannotFence, "\(obstacle.problem) so far: retry, or \(obstacle.advice) (\(first.reason))",
+        isTemporary: true)
     }
     for container in plan.containers where container.isSupervised {
       let name = container.container.name
@@ -101,16 +111,33 @@ struct PodPlanner {
       if container.command.isInitSystem, try !pod.sharesProcessNamespace() {
         return Obstacle(
           problem: "container \(name) runs \(program), which must be PID 1",
-          advice: "set command to the application itself")
+          advice: "set command to the application itself, or to /.\(program) if that is not an "
+            + "init system")
       }
     }
+    plan.warnings += try checkStaleDigests(plan)
     return nil
+  }
+
+  /// Returns a warning for each digest that the registry could not confirm.
+  private func checkStaleDigests(_ plan: PodPlan) throws -> [String] {
+    try plan.containers.compactMap { entry in
+      guard let reason = entry.command.source?.staleReason else { return nil }
+      let name = entry.container.name
+      guard try entry.container.node.field("imagePullPolicy")?.string != "Always" else {
+        throw PodRefusal(
+          .cannotFence,
+          "container \(name) has imagePullPolicy Always, but its registry is unavailable: retry, "
+            + "or use IfNotPresent to run the last known digest (\(reason))", isTemporary: true)
+      }
+      return "container \(name) uses the last known digest of its image, which may be outdated: "
+        + reason
+    }
   }
 
   /// Marks the containers that the supervisor guards.
   private func selectContainers(_ plan: inout PodPlan) throws {
-    let sidecarIndex = pod.sidecarIndex(named: identity.containerName, position: template.position)
-    let network = try ContainerProbes.Network(pod)
+    let sidecarIndex = sidecarIndex
     var early: [String] = []
     for (index, container) in plan.containers.map(\.container).enumerated() {
       if annotations.unguardedContainers.contains(container.name)
@@ -121,14 +148,21 @@ struct PodPlanner {
       if container.list == .initContainers, container.index < sidecarIndex {
         early.append(container.name)
       } else {
-        plan.containers[index].probes = try ContainerProbes(container, in: network)
+        plan.containers[index].probes = try ContainerProbes(container)
       }
     }
     guard plan.containers.contains(where: \.isSupervised) else {
-      throw PodRefusal(
-        .cannotFence,
-        "no container is guarded: remove one from \(identity.unguardedContainersAnnotation)")
+      let hasOwnContainer = plan.containers.map(\.container).contains {
+        annotations.unguardedContainers.contains($0.name) && !Self.meshContainers.contains($0.name)
+      }
+      let advice =
+        hasOwnContainer
+        ? "remove one from \(identity.unguardedContainersAnnotation)"
+        : "service mesh containers never are; add an application container, or remove the "
+          + "annotation \(identity.guardAnnotation)"
+      throw PodRefusal(.cannotFence, "no container is guarded: \(advice)")
     }
+    try plan.assignNetworkProbes(of: pod)
     if !early.isEmpty {
       plan.warnings.append(
         "not guarded, because the sidecar starts later: \(Self.list(early)); "
@@ -168,6 +202,18 @@ struct PodPlanner {
     if let detail = obstacle.detail { plan.warnings.append(detail) }
   }
 
+  /// Makes each supervising sidecar a prerequisite of those that start after it.
+  private func orderSidecars(_ plan: inout PodPlan) {
+    for (index, container) in plan.containers.map(\.container).enumerated()
+    where container.isSupervisingSidecar {
+      if container.index < sidecarIndex {
+        plan.prerequisites.append(container.name)
+      } else {
+        plan.containers[index].isDependentSidecar = true
+      }
+    }
+  }
+
   /// A startup probe on the sidecar delays every start, so only Pods that need it get one.
   private func startupGate(_ plan: PodPlan) throws -> PodPlan.StartupGate {
     guard plan.standby == .unready else { return .never }
@@ -176,10 +222,10 @@ struct PodPlanner {
     if try sensitive.contains(where: { try pod.restartPolicy(of: $0.container) == "Never" }) {
       return .always
     }
-    // Sidecars must acquire in order. Otherwise two Pods can each hold what the other waits for.
-    let sidecarIndex = pod.sidecarIndex(named: identity.containerName, position: template.position)
-    let precedesAnotherHook = plan.containers.contains {
-      $0.container.isHookSidecar && $0.container.index >= sidecarIndex
+    // Sidecars must acquire in order, and one with another fence has no prerequisites.
+    let precedesAnotherHook = plan.containers.map(\.container).contains {
+      $0.isHookSidecar && !$0.isSupervisingSidecar
+        && ($0.list == .containers || $0.index >= sidecarIndex)
     }
     return sensitive.isEmpty && !precedesAnotherHook ? .never : .whenWaiting
   }
@@ -198,9 +244,7 @@ struct PodPlanner {
     for entry in plan.containers {
       guard let probes = entry.probes else { continue }
       let (container, name) = (entry.container, entry.container.name)
-      if container.list == .initContainers,
-        try container.node.field("restartPolicy")?.string != "Always"
-      {
+      if try container.runsToCompletion() {
         throw refusal(
           "cannot wait for init container \(name): move its work into the application, or name "
             + "it in \(identity.unguardedContainersAnnotation)")
@@ -208,13 +252,44 @@ struct PodPlanner {
       if try pod.restartPolicy(of: container) == "Never" {
         throw refusal("needs restartPolicy Always or OnFailure, but container \(name) has Never")
       }
-      if let probe = probes.unanswerable.first {
-        throw refusal("cannot answer the \(probe.kind) of container \(name): it \(probe.advice)")
+      if let first = probes.unanswerable.first {
+        throw refusal(
+          "cannot answer the \(first.probe.kind) of container \(first.probe.container): it "
+            + first.advice)
       }
       if probes.hasHTTPPostStart {
         throw refusal("cannot answer the httpGet postStart hook of container \(name): use exec")
       }
     }
+  }
+
+  // MARK: - Warnings
+
+  /// With `no_new_privs`, a program cannot gain capabilities that the supervisor does not have.
+  private func capabilityWarnings(_ plan: PodPlan) throws -> [String] {
+    let affected = try plan.containers.filter(\.isSupervised).map(\.container).filter {
+      let context = try $0.node.field("securityContext")
+      return try context?.field("allowPrivilegeEscalation")?.bool == false
+        && context?.field("capabilities", "add")?.elements.isEmpty == false && pod.isNonRoot($0)
+    }
+    guard !affected.isEmpty else { return [] }
+    return [
+      "file capabilities (setcap) are lost under the supervisor in "
+        + "\(Self.list(affected.map(\.name))): for low ports set the sysctl "
+        + "net.ipv4.ip_unprivileged_port_start, or use the annotation fence: restart-all"
+    ]
+  }
+
+  /// The sidecar runs until all regular containers have ended.
+  private func completionWarnings(_ plan: PodPlan) throws -> [String] {
+    guard try pod.spec?.field("restartPolicy")?.string ?? "Always" != "Always" else { return [] }
+    let names = plan.containers.filter { !$0.isSupervised }.map(\.container)
+      .filter { $0.list == .containers && !$0.isHookSidecar }.map(\.name)
+    guard !names.isEmpty else { return [] }
+    return [
+      "the Pod keeps its lock or permit until the end of unguarded \(Self.list(names)): use a "
+        + "native sidecar (an init container with restartPolicy: Always)"
+    ]
   }
 
   // MARK: - DNS

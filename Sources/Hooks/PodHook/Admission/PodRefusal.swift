@@ -3,9 +3,12 @@ struct PodRefusal: Error {
   let outcome: AdmissionOutcome
   /// What is wrong and what to change.
   let message: String
+  /// Whether the same Pod may be admitted later.
+  let isTemporary: Bool
 
-  init(_ outcome: AdmissionOutcome, _ message: String) {
+  init(_ outcome: AdmissionOutcome, _ message: String, isTemporary: Bool = false) {
     self.outcome = outcome
     self.message = message
+    self.isTemporary = isTemporary
   }
 }

@@ -6,6 +6,7 @@ import Kubernetes
 struct ContainerPatch {
   let identity: HookIdentity
   let plan: ContainerPlan
+  let standby: PodAnnotations.Standby
   /// The supervisors of other hooks that run outside this hook's.
   let outerPrograms: Set<String>
 
@@ -28,9 +29,23 @@ struct ContainerPatch {
       }
     }
     set(["command"], from: try node.strings("command"), to: command, in: &patch)
-    set(["args"], from: try node.strings("args"), to: plan.command.arguments, in: &patch)
+    set(["args"], from: try node.strings("args"), to: arguments, in: &patch)
     for path in Self.handlers { try writeHandler(at: path, to: &patch) }
     try writeMounts(to: &patch)
+  }
+
+  /// The container's `args`. This hook adds itself to the prerequisites of a later hook's sidecar,
+  /// and removes itself, because the API server may not call that hook again.
+  private var arguments: [String] {
+    var arguments = plan.command.arguments
+    guard plan.container.isHookSidecar else { return arguments }
+    let option = [SidecarContainer.prerequisiteOption, identity.leaseDirectory]
+    if let index = arguments.indices.first(where: { arguments[$0...].starts(with: option) }) {
+      if !plan.isDependentSidecar { arguments.removeSubrange(index..<index + option.count) }
+    } else if plan.isDependentSidecar {
+      arguments += option
+    }
+    return arguments
   }
 
   /// The kubelet expands `$(NAME)` in exec probes but not in hooks. The wrapper contains no `$`,
@@ -40,13 +55,16 @@ struct ContainerPatch {
     for name in path { handler = try handler?.field(name) }
     guard let given = try handler?.field("exec")?.strings("command"), !given.isEmpty else { return }
     let chain = CommandChain(given, program: identity.supervisorPath)
+    let mustFail = path == ["readinessProbe"] && standby == .unready
+    let options = mustFail ? ["--while-waiting", "fail"] : []
     let command =
       plan.isSupervised
-      ? chain.wrapped(in: wrapper("exec"), inside: outerPrograms) : chain.unwrapped
+      ? chain.wrapped(in: wrapper("exec", options: options), inside: outerPrograms)
+      : chain.unwrapped
     set(path + ["exec", "command"], from: given, to: command, in: &patch)
   }
 
-  private func wrapper(_ mode: String, options: [String] = []) -> [String] {
+  private func wrapper(_ mode: String, options: [String]) -> [String] {
     [
       identity.supervisorPath, mode, "--directory", identity.leaseDirectory, "--container",
       plan.container.name,
@@ -71,13 +89,14 @@ struct ContainerPatch {
     return options
   }
 
-  /// Leaves exactly one read-only mount of the lease volume in a supervised container, and none in
-  /// any other. Mounts that would hide the volume's files are removed.
+  /// Leaves exactly one read-only mount of the lease volume in a supervised container or a dependent
+  /// sidecar, and none in any other. Mounts that would hide the volume's files are removed.
   private func writeMounts(to patch: inout JSONPatch) throws(JSONError) {
     let mounts = try node.field("volumeMounts")
     let elements = mounts?.elements ?? []
     let directory = identity.leaseDirectory
-    var isMissing = plan.isSupervised
+    let leaseMount = SidecarContainer.leaseMount(ofSidecar: identity.containerName)
+    var isMissing = plan.isSupervised || plan.isDependentSidecar
     var stale: [Int] = []
     for (index, mount) in elements.enumerated() {
       let path = try mount.field("mountPath")?.string ?? ""
@@ -94,13 +113,6 @@ struct ContainerPatch {
     patch.edit(
       mounts, at: pointer(["volumeMounts"]), removing: stale,
       appending: isMissing ? [leaseMount] : [])
-  }
-
-  private var leaseMount: JSONValue {
-    [
-      "name": .string(identity.leaseVolumeName), "mountPath": .string(identity.leaseDirectory),
-      "readOnly": true,
-    ]
   }
 
   private func set(

@@ -24,10 +24,14 @@ package struct ImageCommand: Sendable, Hashable {
   var stopSignal: String?
   /// The image reference as it was given, with the digest that was read.
   var pinnedImage: String
+  /// Why the registry could not confirm the digest, if it is that of an earlier look-up.
+  var staleReason: String?
 }
 
 /// Why an image's configuration could not be read.
 package struct ImageLookupError: Error, CustomStringConvertible {
   /// What failed and, if an option would help, which one. It contains no credentials.
   package let description: String
+  /// Whether the look-up is still in progress, so that a retry may succeed.
+  var isTimeout = false
 }

@@ -19,6 +19,18 @@ struct PodManifest {
       HookIdentity.sidecarNames.contains { name == $0 || name.hasPrefix($0 + "-") }
         && (try? node.strings("args").first) == "sidecar"
     }
+
+    /// Whether this is a hook's sidecar that publishes a lease for supervisors.
+    var isSupervisingSidecar: Bool {
+      isHookSidecar && list == .initContainers
+        && (try? node.strings("args").value(after: "--fence")) == Fence.supervisor.rawValue
+    }
+
+    /// Whether this is an init container that is not a native sidecar.
+    func runsToCompletion() throws(JSONError) -> Bool {
+      guard list == .initContainers else { return false }
+      return try node.field("restartPolicy")?.string != "Always"
+    }
   }
 
   let root: JSONNode
@@ -62,6 +74,16 @@ struct PodManifest {
   func restartPolicy(of container: Container) throws(JSONError) -> String {
     if let own = try container.node.field("restartPolicy")?.string { return own }
     return try spec?.field("restartPolicy")?.string ?? "Always"
+  }
+
+  /// Whether the security contexts rule out root. The image's `USER` is not visible here.
+  func isNonRoot(_ container: Container) throws(JSONError) -> Bool {
+    func setting(_ name: String) throws(JSONError) -> JSONNode? {
+      if let own = try container.node.field("securityContext", name) { return own }
+      return try spec?.field("securityContext", name)
+    }
+    if let user = try setting("runAsUser")?.integer { return user != 0 }
+    return try setting("runAsNonRoot")?.bool == true
   }
 
   /// Whether the containers' first processes are not PID 1, even without a supervisor.

@@ -9,6 +9,9 @@ struct PodPlan {
   var standby: PodAnnotations.Standby
   /// Whether the Pod has to wait at the sidecar's startup probe instead of in its supervisors.
   var startupGate = StartupGate.always
+  /// The names of the supervising sidecars before this hook's. It holds its lock or permit only
+  /// while they hold theirs, so two Pods cannot each hold what the other waits for.
+  var prerequisites: [String] = []
   /// The sidecar's `/etc/resolv.conf`; `nil` uses the Pod's.
   var resolverConfiguration: String?
   /// Admission warnings for the user.
@@ -19,6 +22,11 @@ struct PodPlan {
     /// Only if the Pod is admitted without its lock or permit.
     case whenWaiting
     case always
+  }
+
+  /// Whether the sidecar's preStop hook has to tell the supervisors that the Pod is terminating.
+  var announcesTermination: Bool {
+    containers.contains { $0.probes?.hasUnwrappedPreStop == true }
   }
 
   func hasStartupGate(hasClaim: Bool) -> Bool {
@@ -32,6 +40,8 @@ struct ContainerPlan {
   var command: ContainerCommand
   /// `nil` unless the container runs under this hook's supervisor.
   var probes: ContainerProbes?
+  /// Whether this is another hook's sidecar that has this hook's as a prerequisite.
+  var isDependentSidecar = false
 
   var isSupervised: Bool { probes != nil }
 }

@@ -59,10 +59,13 @@ struct RegistryImageLookup: ImageLookup {
       return ImageCommand(
         entrypoint: resolved.configuration.entrypoint, arguments: resolved.configuration.arguments,
         stopSignal: resolved.configuration.stopSignal,
-        pinnedImage: reference.digest == nil ? "\(image)@\(resolved.digest)" : image)
+        pinnedImage: reference.digest == nil ? "\(image)@\(resolved.digest)" : image,
+        staleReason: resolved.staleReason?.description)
     } catch {
       outcomes[error.kind.rawValue]?.increment()
-      throw ImageLookupError(description: ([error.description] + problems).joined(separator: "; "))
+      throw ImageLookupError(
+        description: ([error.description] + problems).joined(separator: "; "),
+        isTimeout: error.kind == .timeout)
     }
   }
 

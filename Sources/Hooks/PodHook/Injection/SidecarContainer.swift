@@ -23,6 +23,16 @@ struct SidecarContainer {
 
   /// The name of the file in the volume that provides the sidecar's `/etc/resolv.conf`.
   static let resolverFileName = "resolv.conf"
+  /// Names a lease directory that must be valid for a sidecar to hold its own lock or permit.
+  static let prerequisiteOption = "--prerequisite-directory"
+
+  /// The read-only mount of a sidecar's lease volume in another container.
+  static func leaseMount(ofSidecar name: String) -> JSONValue {
+    [
+      "name": .string(HookIdentity.leaseVolumeName(ofSidecar: name)),
+      "mountPath": .string(HookIdentity.leaseRoot + name), "readOnly": true,
+    ]
+  }
 
   private var isSupervised: Bool { plan.fence == .supervisor }
 
@@ -68,9 +78,11 @@ struct SidecarContainer {
     }
     guard isSupervised else { return }
     // The kubelet starts the next container only after this hook has returned.
-    let install = ["/" + SupervisorDirectory.programName, "install", identity.leaseDirectory]
+    let (program, directory) = ("/" + SupervisorDirectory.programName, identity.leaseDirectory)
     container.object("lifecycle") { lifecycle in
-      lifecycle.object("postStart") { Self.writeExec(install, to: &$0) }
+      lifecycle.object("postStart") { Self.writeExec([program, "install", directory], to: &$0) }
+      guard plan.announcesTermination else { return }
+      lifecycle.object("preStop") { Self.writeExec([program, "terminating", directory], to: &$0) }
     }
     guard plan.standby == .unready else { return }
     container.object("readinessProbe") { probe in
@@ -96,6 +108,7 @@ struct SidecarContainer {
         "name": .string(identity.leaseVolumeName), "mountPath": .string(identity.leaseDirectory),
       ])
     }
+    mounts += plan.prerequisites.map(Self.leaseMount(ofSidecar:))
     if plan.resolverConfiguration != nil {
       mounts.append([
         "name": .string(identity.resolverVolumeName),
@@ -125,6 +138,7 @@ struct SidecarContainer {
       "--probe-address", probeAddress,
     ]
     if isSupervised { list += ["--shared-directory", identity.leaseDirectory] }
+    list += plan.prerequisites.flatMap { [Self.prerequisiteOption, HookIdentity.leaseRoot + $0] }
     if !template.usesNativeSidecar { list.append("--ungated") }
     if let variant = identity.variant { list += ["--variant", variant] }
     list += template.storeArguments

@@ -54,11 +54,17 @@ struct SidecarInjection {
     return result
   }
 
-  /// Whether an existing sidecar has the fence and the startup gate that the plan requires.
+  /// Whether an existing sidecar has the fence, the prerequisites, the preStop hook and the startup
+  /// gate that the plan requires.
   func fitsPlan(_ sidecar: PodManifest.Container, hasClaim: Bool) throws(JSONError) -> Bool {
-    let fence = try sidecar.node.strings("args").value(after: "--fence")
+    let arguments = try sidecar.node.strings("args")
+    let prerequisites = zip(arguments, arguments.dropFirst())
+      .filter { $0.0 == SidecarContainer.prerequisiteOption }.map(\.1)
+    let preStop = try sidecar.node.field("lifecycle", "preStop", "exec")?.strings("command") ?? []
     let hasGate = try sidecar.node.field("startupProbe") != nil
-    return fence == plan.fence.rawValue
+    return arguments.value(after: "--fence") == plan.fence.rawValue
+      && Set(prerequisites) == Set(plan.prerequisites.map { HookIdentity.leaseRoot + $0 })
+      && preStop.contains("terminating") == plan.announcesTermination
       && hasGate == (template.usesNativeSidecar && plan.hasStartupGate(hasClaim: hasClaim))
   }
 
@@ -70,8 +76,9 @@ struct SidecarInjection {
         .map { HookIdentity.supervisorPath(ofSidecar: $0.name) })
     var resolved: [(name: String, command: ImageCommand)] = []
     for container in plan.containers {
-      try ContainerPatch(identity: identity, plan: container, outerPrograms: outerPrograms)
-        .write(to: &patch)
+      try ContainerPatch(
+        identity: identity, plan: container, standby: plan.standby, outerPrograms: outerPrograms
+      ).write(to: &patch)
       if container.isSupervised, let source = container.command.source {
         resolved.append((container.container.name, source))
       }

@@ -23,12 +23,9 @@ struct WorkloadAdmission: Sendable {
     else { return .allowed }
     // Invalid annotations are reported as a refusal below.
     var response = (try? reviewRollout(kind, spec: spec, annotations: annotations)) ?? .allowed
-    if let refusal = await pods.refusal(
+    let podWarnings = await pods.warnings(
       forTemplate: template, namespace: request.namespace, deadline: deadline)
-    {
-      response.warnings.insert(
-        "\(identity.name("webhook")) will refuse the Pods: \(refusal)", at: 0)
-    }
+    response.warnings.insert(contentsOf: podWarnings, at: 0)
     return response
   }
 

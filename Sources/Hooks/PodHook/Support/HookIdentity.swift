@@ -37,7 +37,7 @@ package struct HookIdentity: Sendable, Hashable {
 
   package var containerName: String { variant.map { "\(sidecarName)-\($0)" } ?? sidecarName }
   package var secretVolumeName: String { "\(containerName)-secret" }
-  var leaseVolumeName: String { "\(containerName)-lease" }
+  var leaseVolumeName: String { Self.leaseVolumeName(ofSidecar: containerName) }
   var resolverVolumeName: String { "\(containerName)-dns" }
 
   /// The directory under which every hook mounts its lease volume.
@@ -45,6 +45,8 @@ package struct HookIdentity: Sendable, Hashable {
   /// Where the sidecar and the supervised containers mount the lease volume.
   var leaseDirectory: String { Self.leaseRoot + containerName }
   var supervisorPath: String { Self.supervisorPath(ofSidecar: containerName) }
+
+  static func leaseVolumeName(ofSidecar name: String) -> String { "\(name)-lease" }
 
   static func supervisorPath(ofSidecar name: String) -> String {
     SupervisorDirectory(path: leaseRoot + name).programPath

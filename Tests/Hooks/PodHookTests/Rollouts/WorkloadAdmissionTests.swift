@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Rollouts: workload admission")
 struct WorkloadAdmissionTests {
-  private let fixture = AdmissionFixture()
+  private let fixture = AdmissionFixture.supervising()
 
   private static func rolling(_ surge: JSONValue, _ unavailable: JSONValue) -> JSONValue {
     ["type": "RollingUpdate", "rollingUpdate": ["maxSurge": surge, "maxUnavailable": unavailable]]
@@ -100,11 +100,8 @@ struct WorkloadAdmissionTests {
 
   @Test("Ready standbys need no change", arguments: [1, 2])
   func readyStandbys(replicas: Int) async throws {
-    let pods = AdmissionFixture.supervising().hook
-    let spec = Self.spec(replicas: replicas, annotations: ["standby": "ready"])
-    let response = await WorkloadAdmission(pods: pods).review(
-      try Reviews.request(Reviews.creation(of: ["spec": spec])), kind: .deployment,
-      deadline: fixture.time.now + .seconds(4))
+    let response = try await review(
+      .deployment, Self.spec(replicas: replicas, annotations: ["standby": "ready"]))
     #expect(response.patch == nil && response.warnings.isEmpty)
   }
 
@@ -118,6 +115,17 @@ struct WorkloadAdmissionTests {
     #expect(
       response.warnings.first?.hasSuffix("will refuse the Pods: valid expiration is not set")
         == true)
+  }
+
+  @Test("The warnings that only the controller would see are shown too")
+  func podWarnings() async throws {
+    let spec = Self.spec(annotations: ["unguarded-containers": "agent"])
+    #expect(
+      try await review(.job, spec).warnings == [
+        "unguarded-containers names container agent, which the Pod lacks"
+      ])
+    let weak = try await AdmissionFixture().warnings(forTemplate: Pods.app())
+    #expect(weak.map { $0.hasPrefix("--fence restart-all can overlap") } == [true])
   }
 
   @Test("A template must not set the holder label")

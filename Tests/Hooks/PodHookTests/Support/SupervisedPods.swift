@@ -6,7 +6,7 @@ import Testing
 
 @testable import PodHook
 
-/// A registry with fixed images. It records the look-ups.
+/// A registry with fixed images. It records the look-ups. Those of the image `slow` time out.
 final class StubImages: ImageLookup {
   struct Call: Equatable {
     let image: String
@@ -20,12 +20,15 @@ final class StubImages: ImageLookup {
   private let images: [String: ImageCommand]
   private let recorded = Mutex<[Call]>([])
 
-  init(_ images: [String: (entrypoint: [String], cmd: [String])], stopSignal: String? = nil) {
+  init(
+    _ images: [String: (entrypoint: [String], cmd: [String])], stopSignal: String? = nil,
+    staleReason: String? = nil
+  ) {
     var commands: [String: ImageCommand] = [:]
     for (name, image) in images {
       commands[name] = ImageCommand(
         entrypoint: image.entrypoint, arguments: image.cmd, stopSignal: stopSignal,
-        pinnedImage: name + Self.digest)
+        pinnedImage: name + Self.digest, staleReason: staleReason)
     }
     self.images = commands
   }
@@ -37,7 +40,9 @@ final class StubImages: ImageLookup {
   ) async throws(ImageLookupError) -> ImageCommand {
     let call = Call(image: image, pullSecrets: pullSecrets, namespace: namespace, timeout: timeout)
     recorded.withLock { $0.append(call) }
-    guard let command = images[image] else { throw ImageLookupError(description: "no such image") }
+    guard let command = images[image] else {
+      throw ImageLookupError(description: "no such image", isTimeout: image == "slow")
+    }
     return command
   }
 }
@@ -77,10 +82,16 @@ extension AdmissionFixture {
     let message = try #require(verdict.response.denial?.message, sourceLocation: sourceLocation)
     #expect(verdict.outcome == outcome && store.calls == [], sourceLocation: sourceLocation)
     for part in parts { #expect(message.contains(part), sourceLocation: sourceLocation) }
-    let predicted = await hook.refusal(
+    let predicted = try await warnings(forTemplate: pod)
+    #expect(
+      predicted.map { $0.hasSuffix(" refuse the Pods: \(message)") } == [true],
+      sourceLocation: sourceLocation)
+  }
+
+  func warnings(forTemplate pod: JSONValue) async throws -> [String] {
+    await hook.warnings(
       forTemplate: try JSONDocument(parsing: pod.encoded).root, namespace: "demo",
       deadline: time.now + .seconds(9))
-    #expect(predicted == message, sourceLocation: sourceLocation)
   }
 }
 

@@ -1,6 +1,8 @@
 # Three Pods share two permits. Two run the server, and the third waits as a hot standby. All are
 # Ready, so rollouts, the PodDisruptionBudget and `kubectl drain` work as for any Deployment. The
 # Service selects the label that only the holders have.
+#
+# The webhook adds an emptyDir volume, so drain a node with `kubectl drain --delete-emptydir-data`.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,6 +1,8 @@
 # Two Pods share a lock. One runs the server, and the other waits as a hot standby. Both are Ready,
 # so rollouts, the PodDisruptionBudget and `kubectl drain` work as for any Deployment. The Service
 # selects the label that only the holder has.
+#
+# The webhook adds an emptyDir volume, so drain a node with `kubectl drain --delete-emptydir-data`.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

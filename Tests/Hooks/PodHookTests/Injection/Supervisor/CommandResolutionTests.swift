@@ -97,6 +97,22 @@ import Testing
       .expectRefusal(of: Self.pod(), .cannotFence, mentioning: "container app has nothing to run")
   }
 
+  @Test func timeoutIsRefusedInsteadOfFallingBack() async throws {
+    let (fixture, pod) = (await fixture().onKubernetes(minor: 36), Self.pod(["image": "slow"]))
+    try await fixture.expectRefusal(of: pod, .cannotFence, mentioning: "container app", "retry")
+    #expect(try await fixture.warnings(forTemplate: pod).first?.contains("may refuse") == true)
+  }
+
+  @Test func staleDigestWarnsUnlessTheImageIsAlwaysPulled() async throws {
+    let fixture = await AdmissionFixture.supervising(
+      StubImages(["nginx": (["/ep"], [])], staleReason: "status 503")
+    ).onKubernetes(minor: 36)
+    try await fixture.expectRefusal(
+      of: Self.pod(["imagePullPolicy": "Always"]), .cannotFence, mentioning: "Always", "status 503")
+    let warnings = try await fixture.admit(Self.pod()).verdict.response.warnings
+    #expect(warnings.map { $0.contains("last known digest") && $0.hasSuffix("503") } == [true])
+  }
+
   // MARK: - Fallback
 
   private static let obstacles: [(JSONValue, String)] = [
@@ -104,6 +120,7 @@ import Testing
     (pod(["imagePullPolicy": "Never"]), "imagePullPolicy is Never"),
     (pod(["image": "s6"]), "container app runs /init"),
     (pod(["command": ["/sbin/init"]]), "must be PID 1"),
+    (pod(["command": ["/init"]]), "/./init if that is not an init system"),
     (pod(annotations: ["fence": "restart-all"]), "asks for fence restart-all"),
   ]
 

@@ -26,7 +26,7 @@ import Testing
       let exec: JSONValue = ["exec": ["command": words()]]
       let choices: [JSONValue?] = [
         nil, nil, exec, ["httpGet": ["port": 80]], ["tcpSocket": ["port": "web"]],
-        ["httpGet": ["port": 443, "scheme": "HTTPS"]],
+        ["httpGet": ["port": 443, "scheme": "HTTPS"]], ["tcpSocket": ["port": 81]],
       ]
       return pick(choices)
     }

@@ -138,21 +138,70 @@ import Testing
     let run = Pods.wrapper(signal) + Pods.wrapper(signal, variant: "blue")
     #expect(pod.command() == run + ["/ep", "cmd"])
     let probe = pod.container("app")?["readinessProbe"]?["exec"]?["command"]?.words
-    #expect(
-      probe == Pods.wrapper(mode: "exec") + Pods.wrapper(mode: "exec", variant: "blue") + ["check"])
+    let checks = [nil, "blue"].flatMap {
+      Pods.wrapper(["--while-waiting", "fail"], mode: "exec", variant: $0)
+    }
+    #expect(probe == checks + ["check"])
     for hook in hooks { #expect(pod.command(of: hook.identity.containerName) == nil) }
     #expect(images.calls.count == 1)
   }
 
+  /// Expects that only the second sidecar depends on the other one, or that neither does.
+  private func expectPrerequisite(
+    _ isExpected: Bool, in pod: JSONValue, sourceLocation: SourceLocation = #_sourceLocation
+  ) throws {
+    let sidecars = pod["spec"]?["initContainers"]?.array ?? []
+    let first = try #require(sidecars.first?["name"]?.string)
+    let directories = sidecars.map { $0.argument("--prerequisite-directory") }
+    let expected: [String?] = [nil, isExpected ? "/.hippocampus/\(first)" : nil]
+    #expect(directories == expected, sourceLocation: sourceLocation)
+    let mounts = sidecars.map {
+      ($0["volumeMounts"]?.array ?? []).filter { $0["readOnly"] == true }
+    }
+    let lease = isExpected ? [SidecarContainer.leaseMount(ofSidecar: first)] : []
+    #expect(mounts == [[], lease], sourceLocation: sourceLocation)
+  }
+
   /// Otherwise two Pods could each get one lock and wait for the other forever.
-  @Test func waitingSidecarsAcquireInOrder() async throws {
+  @Test(arguments: [SidecarTemplate.Position.first, .last], [true, false])
+  func laterSidecarDependsOnTheEarlierOne(
+    position: SidecarTemplate.Position, isWaiting: Bool
+  ) async throws {
+    let hooks = [nil, "blue"].map { variant in
+      AdmissionFixture.supervising(images, variant: variant) { $0.position = position }
+    }
+    for hook in hooks where isWaiting { try await hook.occupy() }
+    var pod = podWithTwoLocks()
+    for _ in 0..<2 {
+      for hook in hooks { pod = try await hook.admit(pod).pod }
+      try expectPrerequisite(true, in: pod)
+      #expect(
+        pod["spec"]?["initContainers"]?.array?.allSatisfy { $0["startupProbe"] == nil } == true)
+    }
+  }
+
+  @Test func reinvocationRestoresAMissingPrerequisite() async throws {
+    let hooks = [nil, "blue"].map { AdmissionFixture.supervising(images, variant: $0) }
+    let first = try await hooks[0].admit(podWithTwoLocks())
+    var pod = try await hooks[1].admit(first.pod).pod
+    pod.editContainer(hooks[0].identity.containerName) { $0 = first.sidecar }
+    let second = try await hooks[0].admit(pod)
+    #expect(second.token == first.token)
+    try expectPrerequisite(true, in: second.pod)
+  }
+
+  @Test(arguments: [nil, "blue"] as [String?])
+  func sidecarWithAnotherFenceIsOrderedByTheStartupGate(changed: String?) async throws {
     var pod = podWithTwoLocks()
     for variant in [nil, "blue"] {
-      let hook = AdmissionFixture.supervising(images, variant: variant)
-      try await hook.occupy()
-      pod = try await hook.admit(pod).pod
+      pod = try await AdmissionFixture.supervising(images, variant: variant).admit(pod).pod
     }
-    let sidecars = pod["spec"]?["initContainers"]?.array ?? []
-    #expect(sidecars.map { $0["startupProbe"] != nil } == [true, false])
+    pod = try await AdmissionFixture(variant: changed).admit(pod).pod
+    try expectPrerequisite(false, in: pod)
+    let other = AdmissionFixture.supervising(images, variant: changed == nil ? "blue" : nil)
+    try await other.occupy()
+    pod = try await other.admit(pod).pod
+    try expectPrerequisite(false, in: pod)
+    #expect(pod["spec"]?["initContainers"]?[0]?["startupProbe"] != nil)
   }
 }

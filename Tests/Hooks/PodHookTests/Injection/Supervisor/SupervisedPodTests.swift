@@ -98,7 +98,37 @@ import Testing
   @Test func podWithoutGuardedContainersIsRefused() async throws {
     try await AdmissionFixture.supervising().expectRefusal(
       of: Pods.app(annotations: ["unguarded-containers": "app"]), .cannotFence,
-      mentioning: "no container is guarded")
+      mentioning: "no container is guarded", "/unguarded-containers")
+    try await AdmissionFixture.supervising().expectRefusal(
+      of: Pods.pod(spec: ["containers": [Pods.runnable("istio-proxy")]]), .cannotFence,
+      mentioning: "add an application container")
+  }
+
+  /// The Pod's security context, the container's `allowPrivilegeEscalation`, and whether to warn.
+  private static let privileges: [(JSONValue, Bool, Bool)] = [
+    (["runAsNonRoot": true], false, true), (["runAsUser": 1000], false, true),
+    (["runAsUser": 1000], true, false), (["runAsUser": 0], false, false), ([:], false, false),
+  ]
+
+  @Test(arguments: privileges)
+  func lostFileCapabilitiesWarn(podContext: JSONValue, escalates: Bool, warns: Bool) async throws {
+    let context: JSONValue = [
+      "allowPrivilegeEscalation": .bool(escalates), "capabilities": ["add": ["NET_BIND_SERVICE"]],
+    ]
+    let admitted = try await AdmissionFixture.supervising().admit(
+      Pods.app(["securityContext": context], spec: ["securityContext": podContext]))
+    let warnings = admitted.verdict.response.warnings
+    #expect(warnings.map { $0.hasSuffix("fence: restart-all") } == (warns ? [true] : []))
+  }
+
+  @Test(arguments: ["Always", "OnFailure", "Never"], ["containers", "initContainers"])
+  func unguardedContainerThatOutlivesAJobWarns(restartPolicy: String, list: String) async throws {
+    var pod = Pods.app(
+      annotations: ["unguarded-containers": "log"], spec: ["restartPolicy": .string(restartPolicy)])
+    pod.insertContainer(Pods.runnable("log"), in: list)
+    let warnings = try await AdmissionFixture.supervising().admit(pod).verdict.response.warnings
+    let warns = restartPolicy != "Always" && list == "containers"
+    #expect(warnings.map { $0.contains("unguarded container log") } == (warns ? [true] : []))
   }
 
   // MARK: - Standby

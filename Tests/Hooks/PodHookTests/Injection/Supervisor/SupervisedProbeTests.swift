@@ -27,14 +27,13 @@ import Testing
     (["readinessProbe": ["httpGet": ["port": "undeclared"]]], []),
     (["readinessProbe": ["httpGet": ["port": 80, "host": "example.test"]]], []),
     (["readinessProbe": ["httpGet": ["port": 9000]]], []),
-    (["readinessProbe": https], []),
   ]
 
   @Test(arguments: networkProbes)
-  func supervisorListensOnTheContainersOwnProbePorts(
+  func readyStandbyListensOnTheContainersOwnProbePorts(
     fields: [String: JSONValue], listeners: [String]
   ) async throws {
-    var pod = Pods.app(fields)
+    var pod = Pods.app(fields, annotations: ["standby": "ready"])
     pod.insertContainer(
       Pods.runnable("other", ["ports": [["containerPort": 9000]]]), in: "containers")
     let admitted = try await AdmissionFixture.supervising().admit(pod)
@@ -59,7 +58,7 @@ import Testing
     let probe: JSONValue = ["httpGet": ["host": "127.0.0.1", "port": 80]]
     let ports: JSONValue = isDeclared ? [["containerPort": 80]] : []
     let admitted = try await AdmissionFixture.supervising().admit(
-      Pods.app(["readinessProbe": probe, "ports": ports], spec: ["hostNetwork": true]))
+      Pods.app(["livenessProbe": probe, "ports": ports], spec: ["hostNetwork": true]))
     #expect(admitted.pod.command()?.contains("http:80") == isDeclared)
     let readiness = admitted.sidecar["readinessProbe"]
     #expect(readiness?["exec"]?["command"]?.words?.last == "/held/\(admitted.token.publicID)")
@@ -82,17 +81,75 @@ import Testing
     #expect(try await fixture.admit(pod).pod.command() == Pods.wrapper() + ["/app"])
   }
 
-  @Test func execProbesAndHooksAreWrapped() async throws {
+  @Test(arguments: ["ready", "unready"])
+  func execProbesAndHooksAreWrapped(standby: String) async throws {
     let probes = ["startupProbe", "livenessProbe", "readinessProbe"]
     var fields = Dictionary(uniqueKeysWithValues: probes.map { ($0, Self.exec) })
     fields["lifecycle"] = ["postStart": Self.exec, "preStop": Self.exec]
-    let admitted = try await AdmissionFixture.supervising().admit(Pods.app(fields))
+    let admitted = try await AdmissionFixture.supervising().admit(
+      Pods.app(fields, annotations: ["standby": .string(standby)]))
     let app = try #require(admitted.pod.container("app"))
-    let handlers = probes.map { app[$0] } + ["postStart", "preStop"].map { app["lifecycle"]?[$0] }
-    for handler in handlers {
-      #expect(
-        handler?["exec"]?["command"]?.words == Pods.wrapper(mode: "exec") + ["check", "$(A)"])
+    for name in probes + ["postStart", "preStop"] {
+      let handler = app[name] ?? app["lifecycle"]?[name]
+      let fails = name == "readinessProbe" && standby == "unready"
+      let wrapper = Pods.wrapper(fails ? ["--while-waiting", "fail"] : [], mode: "exec")
+      #expect(handler?["exec"]?["command"]?.words == wrapper + ["check", "$(A)"])
     }
+    #expect(admitted.sidecar["lifecycle"]?["preStop"] == nil)
+  }
+
+  @Test(arguments: [http, ["sleep": ["seconds": 5]]] as [JSONValue])
+  func sidecarAnnouncesATerminationThatAPreStopHookHides(action: JSONValue) async throws {
+    let fixture = AdmissionFixture.supervising()
+    var pod = try await fixture.admit(Pods.app()).pod
+    pod.editContainer { $0["lifecycle"] = ["preStop": action] }
+    let second = try await fixture.admit(pod)
+    #expect(second.verdict.outcome == .reinvoked)
+    #expect(
+      second.sidecar["lifecycle"]?["preStop"]?["exec"]?["command"]?.words == [
+        "/pod-supervisor", "terminating", Pods.leaseDirectory,
+      ])
+    #expect(try await fixture.create(second.pod).response.patch == nil)
+  }
+
+  @Test func unreadyStandbyDoesNotAnswerReadinessProbes() async throws {
+    let admitted = try await AdmissionFixture.supervising().admit(
+      Pods.app(["readinessProbe": Self.http, "livenessProbe": ["tcpSocket": ["port": 1]]]))
+    #expect(admitted.pod.command() == Pods.wrapper(["--probe", "tcp:1"]) + ["/app"])
+  }
+
+  /// A Pod with `app` and a container `web` that declares the ports 80 and 443.
+  private static func podWithSibling(
+    _ fields: [String: JSONValue], web: [String: JSONValue] = [:],
+    annotations: [String: JSONValue?] = [:]
+  ) -> JSONValue {
+    var pod = Pods.app(fields, annotations: annotations)
+    var sibling = Pods.runnable("web", web)
+    sibling["ports"] = [["containerPort": 80], ["containerPort": 443]]
+    pod.insertContainer(sibling, in: "containers")
+    return pod
+  }
+
+  @Test(arguments: ["", "app", "web"])
+  func siblingsPortIsAnsweredByItsOwner(unguarded: String) async throws {
+    let pod = Self.podWithSibling(
+      ["livenessProbe": Self.http], annotations: ["unguarded-containers": .string(unguarded)])
+    let admitted = try await AdmissionFixture.supervising().admit(pod).pod
+    #expect(admitted.command()?.contains("--probe") == false)
+    #expect(admitted.command(of: "web")?.contains("http:80") == (unguarded != "web"))
+  }
+
+  @Test func siblingsHTTPSPortIsUnanswerable() async throws {
+    try await AdmissionFixture.supervising().expectRefusal(
+      of: Self.podWithSibling(["livenessProbe": Self.https], annotations: ["standby": "ready"]),
+      .invalidStandby, mentioning: "livenessProbe of container app")
+  }
+
+  @Test func readinessProbeOnASiblingsAnsweredPortNeedsARestart() async throws {
+    let pod = Self.podWithSibling(["readinessProbe": Self.http], web: ["livenessProbe": Self.http])
+    let admitted = try await AdmissionFixture.supervising().admit(pod).pod
+    #expect(admitted.command() == Pods.wrapper(["--after-wait", "restart"]) + ["/app"])
+    #expect(admitted.command(of: "web")?.contains("--after-wait") == false)
   }
 
   /// A container's fields, whether it restarts after a wait, and whether it needs the gate.
@@ -104,6 +161,8 @@ import Testing
     (["lifecycle": ["postStart": ["sleep": ["seconds": 1]]]], true, true),
     (["startupProbe": exec], true, true),
     (["livenessProbe": https], false, true),
+    (["readinessProbe": http], false, false),
+    (["readinessProbe": http, "livenessProbe": ["tcpSocket": ["port": 80]]], true, true),
   ]
 
   @Test(arguments: sensitivities)
