@@ -296,9 +296,9 @@ final class Demonstration {
     return running.at
   }
 
-  /// The termination message of the Pod's last container that exited.
+  /// The termination message of the Pod's last container that exited, without the lease's path.
   private func lastMessage(_ pod: RunningPod) -> String {
-    "\"\(pod.exits.last?.message.filter { !$0.isNewline } ?? "")\""
+    "\"\(pod.exits.last?.message.split(separator: " (").first ?? "")\""
   }
 
   // MARK: - Jobs
