@@ -37,6 +37,17 @@ package struct SupervisorDirectory: Sendable {
   package var programPath: String { "\(path)/\(Self.programName)" }
   package var lease: LeaseStorage { LeaseStorage(path: "\(path)/lease") }
   private var statePath: String { "\(path)/state" }
+  private var terminationPath: String { "\(path)/terminating" }
+
+  /// Whether the sidecar's preStop hook has run. The kubelet runs it when the Pod begins to
+  /// terminate, but sends SIGTERM only after the other containers have stopped.
+  package var isTerminating: Bool { access(terminationPath, F_OK) == 0 }
+
+  /// Sets ``isTerminating``.
+  package func beginTermination() throws(LeaseFileError) { try Self.create(terminationPath) }
+
+  /// Clears ``isTerminating``, which is also set when the kubelet restarts only the sidecar.
+  package func cancelTermination() { unlink(terminationPath) }
 
   /// The termination message of a fenced container. It distinguishes the container from an
   /// application that exits with the same code, and names the lease in case the Pod has several.
@@ -50,11 +61,13 @@ package struct SupervisorDirectory: Sendable {
   }
 
   /// Creates the state file unless it exists. It must never be replaced, which would hide its locks.
-  package func createStateFile() throws(LeaseFileError) {
-    let file = open(statePath, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o644)
-    guard file >= 0 else { throw LeaseFileError("create", statePath) }
+  package func createStateFile() throws(LeaseFileError) { try Self.create(statePath) }
+
+  private static func create(_ path: String) throws(LeaseFileError) {
+    let file = open(path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o644)
+    guard file >= 0 else { throw LeaseFileError("create", path) }
     defer { close(file) }
-    guard fchmod(file, 0o644) == 0 else { throw LeaseFileError("set the mode of", statePath) }
+    guard fchmod(file, 0o644) == 0 else { throw LeaseFileError("set the mode of", path) }
   }
 
   /// Reports a container's state.

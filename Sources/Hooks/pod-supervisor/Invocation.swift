@@ -4,6 +4,7 @@ import LeaseFile
 /// The parsed command line.
 enum Invocation {
   case install(SupervisorDirectory)
+  case terminating(SupervisorDirectory)
   case run(Options)
   case exec(Options)
 
@@ -12,6 +13,8 @@ enum Invocation {
 
     pod-supervisor install DIR
       Copies this program into the directory that the sidecar shares.
+    pod-supervisor terminating DIR
+      Tells the sidecar that the Pod is terminating, so that it leaves the wait queue.
     pod-supervisor run --directory DIR --container NAME [OPTION VALUE]... -- COMMAND...
       Waits for a valid lease and runs COMMAND. Kills it and exits with 42 when the lease ends.
       --stop-signal SIGNAL        Sent before the kill; a name or a number. Default: SIGTERM.
@@ -20,8 +23,9 @@ enum Invocation {
       --probe-user-agent VALUE    Identifies an HTTP probe, besides kube-probe/*. Repeatable.
       --after-wait restart        After more than 2 s of waiting, exits with 75 instead of
                                   running COMMAND, so that the kubelet starts the container anew.
-    pod-supervisor exec --directory DIR --container NAME -- COMMAND...
+    pod-supervisor exec --directory DIR --container NAME [OPTION VALUE] -- COMMAND...
       Runs COMMAND if the container's application runs. Exits with 0 if its supervisor waits.
+      --while-waiting fail        Exits with 1 instead of 0 if the supervisor waits.
     """
 
   /// Parses the process's arguments, which start with the program's name.
@@ -33,6 +37,9 @@ enum Invocation {
     case "install":
       guard arguments.count == 3 else { throw .usage("install takes one directory") }
       self = .install(SupervisorDirectory(path: arguments[2]))
+    case "terminating":
+      guard arguments.count == 3 else { throw .usage("terminating takes one directory") }
+      self = .terminating(SupervisorDirectory(path: arguments[2]))
     case "run", "exec":
       let start = words.endIndex + 1
       guard start < arguments.count else { throw .usage("a command must follow --") }
@@ -40,7 +47,7 @@ enum Invocation {
       let options = try Options(words.dropFirst(), Command(startingAt: start), isRun: isRun)
       self = isRun ? .run(options) : .exec(options)
     case let other?:
-      throw .usage("the subcommand must be install, run or exec, not '\(other)'")
+      throw .usage("the subcommand must be install, terminating, run or exec, not '\(other)'")
     }
   }
 }
@@ -55,6 +62,7 @@ struct Options {
   private(set) var probePorts: [UInt16] = []
   private(set) var probeUserAgents: [String] = []
   private(set) var restartsAfterWait = false
+  private(set) var failsWhileWaiting = false
 
   fileprivate init(_ words: ArraySlice<String>, _ command: Command, isRun: Bool) throws(Failure) {
     self.command = command
@@ -79,6 +87,9 @@ struct Options {
           throw .usage("--after-wait must be restart, not '\(value)'")
         }
         restartsAfterWait = true
+      case "--while-waiting" where !isRun:
+        guard value == "fail" else { throw .usage("--while-waiting must be fail, not '\(value)'") }
+        failsWhileWaiting = true
       default: throw .usage("unknown option '\(name)'")
       }
     }

@@ -11,6 +11,7 @@ enum PodSupervisor {
     do {
       switch try Invocation(CommandLine.arguments) {
       case .install(let directory): try Installer.install(into: directory)
+      case .terminating(let directory): try beginTermination(directory)
       case .run(let options): try Supervisor(options).run()
       case .exec(let options): try executeUnlessWaiting(options)
       }
@@ -18,6 +19,10 @@ enum PodSupervisor {
       Log.write(error.message)
       exit(error.exitCode)
     }
+  }
+
+  private static func beginTermination(_ directory: SupervisorDirectory) throws(Failure) {
+    do { try directory.beginTermination() } catch { throw Failure(error.description) }
   }
 
   /// Runs an exec probe or lifecycle hook if the application runs, and skips it if the supervisor
@@ -31,6 +36,8 @@ enum PodSupervisor {
       }
       switch state {
       case .running: throw options.command.execute()
+      case .waiting where options.failsWhileWaiting:
+        throw Failure("the application waits until the Pod holds its lock or permit")
       case .waiting: return
       case nil: usleep(10_000)
       }

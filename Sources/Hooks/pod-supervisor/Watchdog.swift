@@ -27,12 +27,16 @@ struct Watchdog {
     guard pid >= 0 else { throw .cannot("start the watchdog") }
     channel = ends[pid == 0 ? 1 : 0]
     close(ends[pid == 0 ? 0 : 1])
-    guard pid == 0 else { return }
+    guard pid == 0 else {
+      options.command.hideFromProcessList()
+      return
+    }
 
     setsid()
     guard supervisor_prctl(PR_SET_DUMPABLE, 0) == 0 else { throw .cannot("protect the watchdog") }
     try ProcessTree.adoptOrphans()
     let application = try Self.startApplication(options, terminal, signals)
+    options.command.hideFromProcessList()
     supervisor_release_code_pages()
     let termination = watch(application, options.directory.lease, term: term, signals: signals)
     kill(-application, SIGKILL)

@@ -83,6 +83,20 @@ class Waiting(containers.SupervisorTest):
         self.assertRegex(self.termination_log.read_text(), "^restarting: ")
         self.assertEqual(self.start(["echo", "started"], "--after-wait", "restart").finish(), (0, "started\n"))
 
+    def test_a_readiness_probe_fails_while_waiting(self):
+        container = self.start(shell("echo started; exec sleep 1000"))
+        self.volume.await_waiting()
+        probe = self.volume.wrap("exec", ["echo", "probe"], "--while-waiting", "fail")
+        done = subprocess.run(probe, capture_output=True, text=True)
+        self.assertEqual((done.returncode, done.stdout), (1, ""))
+        self.volume.grant()
+        self.assertEqual(container.line(), "started\n")
+        self.assertEqual(subprocess.check_output(probe, text=True), "probe\n")
+
+    def test_terminating_leaves_a_file_for_the_sidecar(self):
+        subprocess.run([self.volume.program, "terminating", self.volume.path], check=True)
+        self.assertTrue((self.volume.path / "terminating").exists())
+
     def test_a_hook_runs_if_and_only_if_the_application_starts(self):
         container = self.start(shell("echo started; exec sleep 1000"), "--after-wait", "restart")
         hook = subprocess.Popen(self.volume.wrap("exec", ["echo", "hook"]), stdout=subprocess.PIPE)
@@ -116,7 +130,7 @@ class Usage(containers.SupervisorTest):
         for arguments, message in [
                 ("", "pod-supervisor install DIR"),
                 ("run --help", "--stop-signal SIGNAL"),
-                ("start", "must be install, run or exec"),
+                ("start", "must be install, terminating, run or exec"),
                 ("install", "one directory"),
                 (f"run {required}", "a command must follow --"),
                 (f"run {required} --", "a command must follow --"),

@@ -45,6 +45,12 @@ class AsPID1(containers.SupervisorTest):
         expected = [*command, *variables, "HIPPOCAMPUS_FENCING_TOKEN=7", ""]
         self.assertEqual(self.run_to_end(command, prefix=["env", "-i", *variables]), (0, "\0".join(expected)))
 
+    def test_only_the_application_shows_its_command(self):
+        container = self.start_holding(shell("echo started; exec sleep 1000"))
+        for pid in (container.supervisor, container.watchdog):
+            arguments = pathlib.Path(f"/proc/{pid}/cmdline")
+            eventually(lambda: arguments.read_text().rstrip("\0") == str(self.volume.program), "only the name is left")
+
     def test_descriptors_and_signal_settings_are_unchanged(self):
         prefix = ["env", "--ignore-signal=CHLD,HUP"]
         for command in (["ls", "/proc/self/fd"], ["grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"]):

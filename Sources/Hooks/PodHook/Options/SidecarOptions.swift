@@ -27,6 +27,11 @@ package struct SidecarOptions: ParsableArguments {
     completion: .directory)
   package var sharedDirectory: String?
 
+  @Option(
+    help: "Hold only while another hook's lease in this directory is valid. Repeatable.",
+    completion: .directory)
+  package var prerequisiteDirectory: [String] = []
+
   @Flag(help: "Run as an ordinary container, which the application does not wait for.")
   package var ungated = false
 
@@ -73,6 +78,7 @@ package struct SidecarOptions: ParsableArguments {
         since: now))
     configuration.sharedDirectory = reader.string(
       "shared-directory", flag: sharedDirectory, default: configuration.sharedDirectory)
+    configuration.prerequisiteDirectories = prerequisiteDirectory
     if configuration.isSupervised, ungated {
       reader.reject(
         "fence", value: Fence.supervisor.rawValue,

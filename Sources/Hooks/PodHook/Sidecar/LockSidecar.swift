@@ -65,9 +65,11 @@ package final class LockSidecar: PodSidecar {
   }
 
   package func run() async throws {
-    guard try await runtime.runUntilShutdown({ try await self.hold() }),
-      await runtime.release({ try await release(deadline: $0) })
-    else { return }
+    try await runtime.run(hold: { try await self.hold() }, release: { await self.release() })
+  }
+
+  private func release() async {
+    guard await runtime.release({ try await release(deadline: $0) }) else { return }
     // Keep the marker. If only this container was stopped, for example for an image update, the
     // application is still running without the lock, and the next sidecar must stop it.
     if marker?.read() != nil { marker?.write(giveUpAt: time.now) }

@@ -20,7 +20,7 @@ package import ServiceKit
 ///      │                                      ▲ │  ▲  a permit is free  │  │ none is free
 ///      └─────────── claim taken over ─────────┘ │  └────────────────────┘  ▼
 ///                                       SIGTERM ▼                restart-all: exit 42
-///                                            released
+///                                            released           supervisor: waiting
 /// ```
 package final class PermitSidecar: PodSidecar {
   /// How often to poll while no permit is free.
@@ -65,7 +65,10 @@ package final class PermitSidecar: PodSidecar {
   }
 
   package func run() async throws {
-    guard try await runtime.runUntilShutdown({ try await self.hold() }) else { return }
+    try await runtime.run(hold: { try await self.hold() }, release: { await self.release() })
+  }
+
+  private func release() async {
     let token = status.lease(at: time.now) == nil ? nil : status.lastToken
     await runtime.release { try await release(token, deadline: $0) }
     // The kubelet stops a native sidecar after the application, so the next sidecar must wait for

@@ -16,6 +16,9 @@ package struct SidecarConfiguration: Sendable {
   package var gracePeriod: Duration
   /// A directory that survives container restarts and is deleted with the Pod.
   var sharedDirectory = "/dev/shm"
+  /// The shared directories of the supervised sidecars that start before this one. Their locks and
+  /// permits are this one's *prerequisites*.
+  var prerequisiteDirectories: [String] = []
   /// This Pod, including its UID.
   var holder: Holder
 

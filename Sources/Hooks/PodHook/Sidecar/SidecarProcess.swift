@@ -27,9 +27,12 @@ package struct SidecarProcess: Sendable {
     effects.exit = { _exit($0) }
     effects.setTerminationMessage = { Self.writeTerminationMessage($0) }
     if configuration.isSupervised {
+      let directory = SupervisorDirectory(path: configuration.sharedDirectory)
+      directory.cancelTermination()
       effects.supervisors = SupervisorFiles(
-        directory: SupervisorDirectory(path: configuration.sharedDirectory), time: time,
-        logger: logger)
+        directory: directory,
+        prerequisites: configuration.prerequisiteDirectories.map(SupervisorDirectory.init(path:)),
+        time: time, logger: logger)
     } else if configuration.usesNativeSidecar {
       effects.marker = SharedMemoryMarker(
         directory: configuration.sharedDirectory,

@@ -29,10 +29,6 @@ struct SidecarRuntime: Sendable {
   /// How long `/startupz/<id>?wait` holds back its response while the gate is closed. The kubelet
   /// then learns of an open gate at once instead of at its next probe.
   static let gateWait = Duration.seconds(20)
-  /// How often to check whether the applications have stopped. This delay is part of a handover.
-  private static let applicationPollInterval = Duration.milliseconds(10)
-  /// How long supervisors have to notice a revoked lease and kill their applications.
-  private static let revocationTimeout = Duration.seconds(1)
 
   let configuration: SidecarConfiguration
   let time: any MonotonicTime
@@ -72,53 +68,40 @@ struct SidecarRuntime: Sendable {
 
   // MARK: - Holding
 
-  /// Runs `body` until it throws, or until the shutdown delay has passed after graceful shutdown.
-  ///
-  /// - Returns: Whether the lock or permit may be released.
-  func runUntilShutdown(_ body: @escaping @Sendable () async throws -> Void) async throws -> Bool {
+  /// Runs `hold` until it throws, or until the shutdown delay has passed after graceful shutdown.
+  /// Then calls `release`, unless a supervised application may still be running.
+  func run(
+    hold: @escaping @Sendable () async throws -> Void,
+    release: @escaping @Sendable () async -> Void
+  ) async throws {
     held.record(0)
-    defer { status.beginShutdown() }
+    let supervision = effects.supervisors.map { Supervision(supervisors: $0, time: time) }
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
-        group.addTask { try await body() }
+        group.addTask {
+          guard let supervision, !configuration.prerequisiteDirectories.isEmpty else {
+            return try await hold()
+          }
+          try await supervision.run(hold) { mayRelease in
+            if mayRelease { await release() } else { recordNotHeld() }
+            reportWaiting("after another hook's lock or permit", ahead: 0, metadata: [:])
+          }
+        }
         group.addTask {
           try await gracefulShutdown()
           let limit = time.now + configuration.shutdownDelay
-          if let supervisors = effects.supervisors {
-            try await waitForApplications(of: supervisors, until: limit)
-          } else {
-            try await time.sleep(until: limit)
-          }
+          guard let supervision else { return try await time.sleep(until: limit) }
+          try await supervision.waitForApplications(until: limit)
         }
         defer { group.cancelAll() }
         try await group.next()
       }
     } catch is CancellationError {}
-    guard let supervisors = effects.supervisors else { return true }
-    if await revokeLease(of: supervisors) { return true }
-    logger.warning("\(resource) not released, because an application may still be running")
-    return false
-  }
-
-  /// Revokes the supervisors' lease, and returns whether no application runs or can start.
-  ///
-  /// A running application keeps its lease. In that case only the sidecar is being stopped, for
-  /// example for an image update, and the next sidecar resumes the renewals.
-  private func revokeLease(of supervisors: any SupervisorLink) async -> Bool {
-    guard !Task.isCancelled, !supervisors.hasRunningApplication, supervisors.revoke() else {
-      return false
+    status.beginShutdown()
+    guard await supervision?.prepareForFinalRelease() ?? true else {
+      return logger.warning("\(resource) not released, because an application may still be running")
     }
-    // A container may have restarted between the check and the revocation.
-    try? await waitForApplications(of: supervisors, until: time.now + Self.revocationTimeout)
-    return !supervisors.hasRunningApplication
-  }
-
-  private func waitForApplications(
-    of supervisors: any SupervisorLink, until limit: Duration
-  ) async throws {
-    while supervisors.hasRunningApplication, time.now < limit {
-      try await time.sleep(for: Self.applicationPollInterval)
-    }
+    await release()
   }
 
   /// Updates the metrics and clears the termination message that was set while waiting.
@@ -191,6 +174,7 @@ struct SidecarRuntime: Sendable {
   ) async throws -> Value {
     var waiter = Waiter(id: configuration.token.publicID)
     polling: while true {
+      try await leaveWaitQueueIfTerminating()
       switch try await poll(&waiter) {
       case .acquired(let value): return value
       case .queued(_, isNearFront: true): break polling
@@ -203,6 +187,7 @@ struct SidecarRuntime: Sendable {
       group.addTask { [waiter] in await waitQueue.watch(waiter) { wakeup.signal() } }
       while true {
         wakeup.reset()
+        try await leaveWaitQueueIfTerminating()
         switch try await poll(&waiter) {
         case .acquired(let value): return value
         case .queued(let delay, _): try await wakeup.wait(timeout: delay.jittered, time: time)
@@ -229,6 +214,15 @@ struct SidecarRuntime: Sendable {
     } catch {
       logger.info("could not leave the wait queue", metadata: ["reason": "\(error)"])
     }
+  }
+
+  /// Keeps a terminating Pod from starting its application during a slow preStop hook. In such a Pod
+  /// this ends only by cancellation.
+  private func leaveWaitQueueIfTerminating() async throws {
+    guard effects.supervisors?.isTerminating == true else { return }
+    logger.notice("leaving the wait queue, because the Pod is terminating")
+    await leaveWaitQueue(deadline: time.now + StoreRetrier.attemptTimeout)
+    while true { try await time.sleep(for: .seconds(3600)) }
   }
 
   private var waitingMessage: String {

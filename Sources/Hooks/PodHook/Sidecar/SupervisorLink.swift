@@ -11,6 +11,10 @@ protocol SupervisorLink: Sendable {
   var lease: LocalLease? { get }
   /// Whether any application may be running.
   var hasRunningApplication: Bool { get }
+  /// Whether the Pod is known to be terminating. This can precede the sidecar's SIGTERM.
+  var isTerminating: Bool { get }
+  /// Whether the leases of the sidecars that start before this one are all valid.
+  var hasPrerequisites: Bool { get }
 
   /// Lets applications run under `lease`. If that fails, the previous lease stays in force.
   func publish(_ lease: LocalLease)
@@ -25,6 +29,7 @@ protocol SupervisorLink: Sendable {
 /// Communicates with the supervisors through the files in their shared volume.
 struct SupervisorFiles: SupervisorLink {
   let directory: SupervisorDirectory
+  var prerequisites: [SupervisorDirectory] = []
   let time: any MonotonicTime
   let logger: Logger
 
@@ -34,6 +39,10 @@ struct SupervisorFiles: SupervisorLink {
   }
 
   var hasRunningApplication: Bool { directory.hasRunningApplication }
+  var isTerminating: Bool { directory.isTerminating }
+  var hasPrerequisites: Bool {
+    prerequisites.allSatisfy { $0.lease.read()?.isValid(at: LocalLease.now) == true }
+  }
 
   func publish(_ lease: LocalLease) {
     // In this order, a pause between the two readings makes the deadlines earlier, never later.

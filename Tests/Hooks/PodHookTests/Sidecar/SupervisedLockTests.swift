@@ -163,6 +163,58 @@ import Testing
     #expect(try await fixture.owner() != nil)
   }
 
+  @Test func aTerminatingWaiterLeavesTheFreeLockAlone() async throws {
+    let fixture = LockSidecarFixture(fence: .supervisor)
+    try await fixture.occupy(ttl: .seconds(5))
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.supervisors.isTerminating = true
+      await fixture.time.step(3)
+      let lock = try await fixture.store.inspect(
+        LockSidecarFixture.key, podUID: nil, deadline: fixture.time.now + .seconds(1))
+      #expect(lock.owner == nil && lock.waiters.isEmpty && fixture.supervisors.published.isEmpty)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func theLockIsHeldOnlyWhileThePrerequisitesAre() async throws {
+    let fixture = LockSidecarFixture(fence: .supervisor, prerequisites: ["other"])
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle(2)
+      fixture.supervisors.hasPrerequisites = false
+      // The first check, and then just under the timeout.
+      for step in [Duration.milliseconds(100), .milliseconds(2900)] {
+        fixture.time.advance(by: step)
+        await fixture.time.settle(2)
+        #expect(fixture.isHeld && fixture.supervisors.lease != nil)
+      }
+      fixture.time.advance(by: .milliseconds(100))
+      await fixture.store.called(.release)
+      await fixture.time.step(100)
+      #expect(try await fixture.owner() == nil && fixture.supervisors.lease == nil)
+
+      let count = fixture.supervisors.published.count
+      fixture.supervisors.hasPrerequisites = true
+      fixture.time.advance(by: .milliseconds(100))
+      try await fixture.supervisors.waitForPublications(count + 1)
+      #expect(fixture.supervisors.lease?.fencingToken == 2)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func aClaimIsReleasedIfThePrerequisitesNeverCome() async throws {
+    let claimed = try await Self.claimed()
+    let fixture = LockSidecarFixture(
+      token: claimed.configuration.token, fence: .supervisor, prerequisites: ["other"],
+      beside: claimed)
+    fixture.supervisors.hasPrerequisites = false
+    _ = try await fixture.run { group async throws in
+      await fixture.time.step(30)
+      #expect(try await fixture.owner() == nil && fixture.supervisors.published.isEmpty)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
   @Test func aHeldBackStartupProbeSucceedsAsSoonAsTheGateOpens() async throws {
     let fixture = try await Self.claimed()
     fixture.store.fail(.inspect)

@@ -28,6 +28,7 @@ struct LockSidecarFixture {
     token: Token? = nil, expiration: Duration = .seconds(60),
     margin: Duration = .seconds(5), fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
     grace: Duration = .seconds(10), releaseDelay: Duration = .zero, uid: String = Self.uid,
+    prerequisites: [String] = [],
     beside other: LockSidecarFixture? = nil, time: ManualTime = ManualTime(),
     store: ScriptedStore? = nil
   ) {
@@ -36,7 +37,7 @@ struct LockSidecarFixture {
     configuration = SidecarConfiguration(
       key: Self.key, token: token ?? Token("never-taken"), fence: fence,
       usesNativeSidecar: usesNativeSidecar,
-      gracePeriod: grace,
+      gracePeriod: grace, prerequisiteDirectories: prerequisites,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Self.today))
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil

@@ -28,6 +28,8 @@ final class MemorySupervisors: SupervisorLink {
     var published: [LocalLease] = []
     var revocations = 0
     var isRunning = false
+    var isTerminating = false
+    var hasPrerequisites = true
     var startsAtRevocation = false
   }
 
@@ -39,6 +41,15 @@ final class MemorySupervisors: SupervisorLink {
   var hasRunningApplication: Bool {
     get { state.current.isRunning }
     set { state.update { $0.isRunning = newValue } }
+  }
+
+  var isTerminating: Bool {
+    get { state.current.isTerminating }
+    set { state.update { $0.isTerminating = newValue } }
+  }
+  var hasPrerequisites: Bool {
+    get { state.current.hasPrerequisites }
+    set { state.update { $0.hasPrerequisites = newValue } }
   }
 
   func publish(_ lease: LocalLease) {
@@ -62,6 +73,10 @@ final class MemorySupervisors: SupervisorLink {
 
   func waitForRevocation() async throws {
     _ = try await state.first { $0.revocations > 0 ? true : nil }
+  }
+
+  func waitForPublications(_ count: Int) async throws {
+    _ = try await state.first { $0.published.count >= count ? true : nil }
   }
 
   func waitForLease(_ lease: LocalLease) async throws {

@@ -2,8 +2,8 @@
 
 import json
 
-from case import container_status, is_ready, require, scenario
-from workloads import EXPIRATION, LOCK_SIDECAR, application, beat_script, container, lock, shell
+from case import container_status, is_ready, is_running, require, scenario
+from workloads import EXPIRATION, LOCK_SIDECAR, PORT, application, beat_script, container, lock, probe, shell
 
 
 def expect_harmless_sidecar_restart(case):
@@ -103,3 +103,48 @@ def unguarded_container(case):
     case.require_undisturbed("holder")
     case.delete("holder")
     return case.expect_handover()
+
+
+@scenario()
+def terminating_standby(case):
+    """A standby that is in its preStop hook leaves the lock to the next one."""
+    slow_to_stop = application(lifecycle={"preStop": {"sleep": {"seconds": 20}}})
+    case.create("holder")
+    case.wait_for_heartbeat("holder")
+    case.start_standby("leaving", slow_to_stop)
+    case.wait_for_pod("leaving", "to start its supervisor", lambda pod: is_running(pod, "app"))
+    case.start_standby("standby")
+    case.delete("leaving")
+    case.wait_for_event("leaving", "Killing")
+    case.sleep(3)
+    case.delete("holder")
+    figures = case.expect_handover()
+    require(not case.history().of("leaving"), "the terminating Pod started its application")
+    return figures
+
+
+def expect_unready_after_handover(case, **probes):
+    """The standby's application never listens, so it must never be Ready."""
+    case.create("holder")
+    case.wait_for_heartbeat("holder")
+    case.start_standby("standby", application(**probes))
+    case.sleep(6)
+    case.delete("holder")
+    figures = case.expect_handover()
+    for _ in range(8):
+        require(not is_ready(case.pod("standby")), "the Pod is Ready, although its readiness probe never succeeded")
+        case.sleep(1)
+    return f"{figures}; never Ready"
+
+
+TOLERANT_HTTP_PROBE = probe({"httpGet": {"port": PORT}}, failureThreshold=30)
+
+
+@scenario()
+def readiness_is_the_applications(case):
+    return expect_unready_after_handover(case, readinessProbe=TOLERANT_HTTP_PROBE)
+
+
+@scenario()
+def readiness_on_the_liveness_port(case):
+    return expect_unready_after_handover(case, readinessProbe=TOLERANT_HTTP_PROBE, livenessProbe=TOLERANT_HTTP_PROBE)

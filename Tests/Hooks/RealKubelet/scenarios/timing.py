@@ -4,7 +4,7 @@ import random
 import statistics
 
 from case import require, scenario
-from workloads import application, lock
+from workloads import application, exec_action, lock, probe
 
 ROUNDS = 7
 HANDOVER_LIMIT = 0.5
@@ -16,15 +16,14 @@ def describe(samples):
     return f"{statistics.median(samples):.2f} s ({min(samples):.2f} to {max(samples):.2f})"
 
 
-@scenario(alone=True)
-def handover(case):
+def measure_handovers(case, *containers):
     generator = random.Random(case.seed)
-    case.create("pod-0", node=case.cluster.nodes[0])
+    case.create("pod-0", *containers, node=case.cluster.nodes[0])
     case.wait_for_heartbeat("pod-0")
     gaps = []
     for number in range(1, ROUNDS + 1):
         old, new = f"pod-{number - 1}", f"pod-{number}"
-        case.start_standby(new, node=case.cluster.nodes[number % 2])
+        case.start_standby(new, *containers, node=case.cluster.nodes[number % 2])
         case.sleep(generator.uniform(1.5, 2.5))
         case.delete(old)
         case.wait_for_heartbeat(new)
@@ -33,6 +32,17 @@ def handover(case):
     figures = f"median {describe(gaps)}"
     require(statistics.median(gaps) <= HANDOVER_LIMIT, f"{figures}; the limit is {HANDOVER_LIMIT} s")
     return figures
+
+
+@scenario(alone=True)
+def handover(case):
+    return measure_handovers(case)
+
+
+@scenario(alone=True)
+def handover_at_the_startup_gate(case):
+    """With a startup probe, a standby waits at the sidecar's startup probe instead of in its supervisor."""
+    return measure_handovers(case, application(startupProbe=probe(exec_action("true"))))
 
 
 def compare_starts(case, resources):

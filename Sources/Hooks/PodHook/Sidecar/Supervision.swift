@@ -1,0 +1,81 @@
+import Coordination
+
+/// Decides when a sidecar with the `supervisor` fence may, or must, release its lock or permit.
+///
+/// A published lease is a promise to the supervisors. Before a release it is therefore revoked, and
+/// every application must have stopped.
+struct Supervision: Sendable {
+  /// How often to check whether the applications have stopped. This delay is part of a handover.
+  private static let applicationPollInterval = Duration.milliseconds(10)
+  /// How long supervisors have to notice a revoked lease and kill their applications.
+  private static let revocationTimeout = Duration.seconds(1)
+  private static let prerequisitePollInterval = Duration.milliseconds(100)
+  /// How long a prerequisite may be missing. It covers the start of the other sidecar, and the time
+  /// that a fenced application has to stop.
+  private static let prerequisiteTimeout = Duration.seconds(3)
+
+  let supervisors: any SupervisorLink
+  let time: any MonotonicTime
+
+  /// Runs `hold` whenever the Pod has the prerequisites: the locks and permits of the sidecars that
+  /// start before this one. Ends only by throwing.
+  ///
+  /// All Pods thus acquire in the same order. Otherwise two of them could deadlock, each holding
+  /// what the other waits for.
+  ///
+  /// - Parameter suspend: Called when a prerequisite is missing, with whether a release is safe.
+  func run(
+    _ hold: @escaping @Sendable () async throws -> Void, suspend: (_ mayRelease: Bool) async -> Void
+  ) async throws {
+    while true {
+      if try await waitForPrerequisites() {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+          group.addTask { try await hold() }
+          group.addTask {
+            repeat {
+              try await time.sleep(for: Self.prerequisitePollInterval)
+            } while try await waitForPrerequisites()
+          }
+          defer { group.cancelAll() }
+          try await group.next()
+        }
+      }
+      await suspend(await revokeAndConfirm())
+      while try await !waitForPrerequisites() {}
+    }
+  }
+
+  /// Returns whether the sidecar may release as it exits.
+  ///
+  /// A running application keeps its lease. In that case only the sidecar is being stopped, for
+  /// example for an image update, and the next sidecar resumes the renewals.
+  func prepareForFinalRelease() async -> Bool {
+    guard !Task.isCancelled, !supervisors.hasRunningApplication else { return false }
+    // A container can still restart between that check and the revocation.
+    return await revokeAndConfirm()
+  }
+
+  /// Waits until no application runs, or until the instant `limit`.
+  func waitForApplications(until limit: Duration) async throws {
+    while supervisors.hasRunningApplication, time.now < limit {
+      try await time.sleep(for: Self.applicationPollInterval)
+    }
+  }
+
+  /// Revokes the lease, and returns whether no application runs or can start.
+  private func revokeAndConfirm() async -> Bool {
+    guard supervisors.revoke() else { return false }
+    try? await waitForApplications(until: time.now + Self.revocationTimeout)
+    return !supervisors.hasRunningApplication
+  }
+
+  /// Returns `false` if a prerequisite is still missing after the timeout.
+  private func waitForPrerequisites() async throws -> Bool {
+    let limit = time.now + Self.prerequisiteTimeout
+    while !supervisors.hasPrerequisites {
+      guard time.now < limit else { return false }
+      try await time.sleep(for: Self.prerequisitePollInterval)
+    }
+    return true
+  }
+}
