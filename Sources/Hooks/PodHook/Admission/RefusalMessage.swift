@@ -26,8 +26,8 @@ enum RefusalMessage {
     }
     if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
       text +=
-        "; both Pods belong to \(workload): if it is a Deployment, set strategy: Recreate, since "
-        + "a rolling update starts the new Pod before it stops the old one"
+        "; both Pods belong to \(workload): this one can start once the other has stopped; "
+        + "to create it now as a standby, set the annotation policy: wait"
     }
     return text
   }

@@ -35,14 +35,14 @@ import Testing
       ("web-7d4b9c", "ReplicaSet/api-55fcd8", false), ("web-7d4b9c", "StatefulSet/web", false),
       ("web-7d4b9c", nil, false), (nil, "ReplicaSet/web-7d4b9c", false),
     ] as [(String?, String?, Bool)])
-  func rollingUpdateRefusalSuggestsRecreate(
+  func refusalWithinOneWorkloadSuggestsWaiting(
     newcomer: String?, holder: String?, isHinted: Bool
   ) async throws {
     let webhookFixture = AdmissionFixture()
     try await webhookFixture.occupy(owner: holder)
     let message = try await webhookFixture.create(Pods.pod(owner: newcomer)).response.denial?
       .message
-    #expect(message?.contains("strategy: Recreate") == isHinted)
+    #expect(message?.contains("policy: wait") == isHinted)
     #expect(message?.contains("belong to web:") == isHinted)
   }
 

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: exporter
 spec:
   replicas: 1
-  # Required by exactly-one-pod-hook: the old Pod stops before the new one starts.
+  # The old Pod stops before the new one starts.
   strategy:
     type: Recreate
   selector:
