@@ -12,7 +12,7 @@ package struct RegistryError: Error, CustomStringConvertible {
     case notFound = "not_found"
     /// The registry is unreachable, fails, or applies a rate limit.
     case unavailable
-    /// The look-up did not finish in time.
+    /// The look-up did not start or finish in time.
     case timeout
   }
 

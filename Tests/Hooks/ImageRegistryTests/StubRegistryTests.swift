@@ -79,7 +79,7 @@ import Testing
       let resolver = ImageResolver(listing: server.port)
       let name = "\(server.address)/app"
       for tag in 1...16 { _ = try? await resolver.resolve("\(name):slow\(tag)", timeout: .zero) }
-      await expectFailure(.unavailable, "too many") { try await resolver.resolve(name) }
+      await expectFailure(.timeout, "too many") { try await resolver.resolve(name) }
       let found = try await resolver.resolve(name, tenant: "other")
       #expect(found.digest == image.digest)
     }

@@ -32,6 +32,6 @@ package struct ImageCommand: Sendable, Hashable {
 package struct ImageLookupError: Error, CustomStringConvertible {
   /// What failed and, if an option would help, which one. It contains no credentials.
   package let description: String
-  /// Whether the look-up is still in progress, so that a retry may succeed.
+  /// Whether the look-up ran out of time, so that a retry may succeed.
   var isTimeout = false
 }
