@@ -90,7 +90,7 @@ class Waiting(containers.SupervisorTest):
         done = subprocess.run(probe, capture_output=True, text=True)
         self.assertEqual((done.returncode, done.stdout), (1, ""))
         self.volume.grant()
-        self.assertEqual(container.line(), "started\n")
+        self.assertEqual(container.line(), "started")
         self.assertEqual(subprocess.check_output(probe, text=True), "probe\n")
 
     def test_terminating_leaves_a_file_for_the_sidecar(self):

@@ -84,7 +84,8 @@ struct SidecarRuntime: Sendable {
           }
           try await supervision.run(hold) { mayRelease in
             if mayRelease { await release() } else { recordNotHeld() }
-            reportWaiting("after another hook's lock or permit", ahead: 0, metadata: [:])
+            let reason = "another hook's lock or permit"
+            reportWaiting("after \(reason)", ahead: 0, metadata: ["after": "\(reason)"])
           }
         }
         group.addTask {
