@@ -1,7 +1,6 @@
 """A minimal kubelet: runs a stored Pod's sidecars, but no applications, and updates its status."""
 
 import json
-import os
 import tempfile
 import urllib.request
 
@@ -17,18 +16,23 @@ FIELDS = {
 
 
 class Sidecar(Process):
-    def __init__(self, pod, container, volumes):
+    def __init__(self, pod, container, earlier=()):
         self.port = free_port()
         environment = {
             entry["name"]: entry["value"] if "value" in entry
             else FIELDS[entry["valueFrom"]["fieldRef"]["fieldPath"]](pod) for entry in container["env"]}
-        folders = {mount["mountPath"]: f"{volumes}/{mount['name']}" for mount in container.get("volumeMounts", [])}
-        for folder in folders.values():
-            os.makedirs(folder, exist_ok=True)
+        # In place of the Pod's volume. All Pods share the network of this machine. The last option wins.
+        self.shared = tempfile.TemporaryDirectory(prefix="end-to-end-")
+        self.mount_path = f"/.hippocampus/{container['name']}"
+        folders = {sidecar.mount_path: sidecar.shared.name for sidecar in earlier}
         arguments = [folders.get(argument, argument) for argument in container["args"]]
-        # All Pods share the network of this machine. The last option wins.
         super().__init__(PROGRAMS / f"{container['name'].removesuffix('-sidecar')}-hook", *arguments,
-                         "--probe-address", f"127.0.0.1:{self.port}", environment=environment)
+                         "--probe-address", f"127.0.0.1:{self.port}", "--shared-directory", self.shared.name,
+                         environment=environment)
+
+    def stop(self):
+        super().stop()
+        self.shared.cleanup()
 
     def is_holder(self):
         """Returns whether the sidecar holds its lock or permit."""
@@ -41,10 +45,9 @@ class RunningPod:
         self.cluster, self.spec = cluster, pod["spec"]
         self.name, self.namespace = pod["metadata"]["name"], pod["metadata"]["namespace"]
         self.sidecars = []
-        self.volumes = tempfile.TemporaryDirectory(prefix="end-to-end-")
         for container in pod["spec"].get("initContainers", []):
             if container["name"].endswith("-sidecar"):
-                sidecar = Sidecar(pod, container, self.volumes.name)
+                sidecar = Sidecar(pod, container, earlier=self.sidecars)
                 self.sidecars.append(sidecar)
                 sidecar.wait_until(sidecar.is_holder, f"{self.name}: {container['name']} holds its lock or permit")
         self.report("Running", True)
@@ -87,4 +90,3 @@ class RunningPod:
         """Kills the sidecars without updating the Pod's status."""
         for sidecar in self.sidecars:
             sidecar.stop()
-        self.volumes.cleanup()
