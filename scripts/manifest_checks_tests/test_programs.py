@@ -35,7 +35,8 @@ class ProgramTests(unittest.TestCase):
                 self.assertEqual(deployment(image, ["webhook"] if "hook" in image else [], variable), [])
 
     def test_documented_options_exist_in_the_sources(self):
-        for program in sorted(name for name in SOURCES.programs if "hook" not in name):
+        # The hooks' pages have no table of options, and the supervisor is a part of them.
+        for program in sorted(name for name in SOURCES.programs - {"pod-supervisor"} if "hook" not in name):
             page = (ROOT / f"cluster/applications/{program}/README.md").read_text(encoding="utf-8")
             table = re.search(r"^## Options\n(.*?)^## ", page, re.MULTILINE | re.DOTALL)[1]
             listed = {name for row in re.findall(r"^\| (`--[^|]*) \|", table, re.MULTILINE)

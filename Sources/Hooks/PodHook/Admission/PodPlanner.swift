@@ -252,13 +252,13 @@ struct PodPlanner {
       if try pod.restartPolicy(of: container) == "Never" {
         throw refusal("needs restartPolicy Always or OnFailure, but container \(name) has Never")
       }
-      if let first = probes.unanswerable.first {
+      if let first = probes.unserved.first {
         throw refusal(
-          "cannot answer the \(first.probe.kind) of container \(first.probe.container): it "
+          "cannot respond to the \(first.probe.kind) of container \(first.probe.container): it "
             + first.advice)
       }
       if probes.hasHTTPPostStart {
-        throw refusal("cannot answer the httpGet postStart hook of container \(name): use exec")
+        throw refusal("cannot respond to the httpGet postStart hook of container \(name): use exec")
       }
     }
   }

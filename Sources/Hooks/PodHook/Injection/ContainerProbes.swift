@@ -3,15 +3,15 @@ import JSON
 /// How a container's probes and lifecycle hooks behave while its supervisor waits for the lease.
 struct ContainerProbes {
   /// A network probe that fails while the supervisor waits.
-  struct Unanswerable {
+  struct UnservedProbe {
     let probe: NetworkProbe
     /// What to change, as the end of a sentence about the probe.
     let advice: String
   }
 
-  /// The probes that the supervisor answers, including other containers' probes of its ports.
-  fileprivate(set) var answered: [NetworkProbe] = []
-  fileprivate(set) var unanswerable: [Unanswerable] = []
+  /// The probes that the supervisor responds to, including other containers' probes of its ports.
+  fileprivate(set) var served: [NetworkProbe] = []
+  fileprivate(set) var unserved: [UnservedProbe] = []
   /// Whether the container must restart after a wait. Waiting uses up the postStart hook, the
   /// startup probe and the liveness probe's initial delay, and can pass a readiness probe.
   fileprivate(set) var isWaitSensitive: Bool
@@ -37,18 +37,18 @@ struct ContainerProbes {
   /// The values of the supervisor's `--probe` option, such as `http:8080`.
   var listeners: [String] {
     // Any listener satisfies a TCP probe.
-    let served = Set(answered.filter { $0.scheme != "tcp" }.map(\.port))
+    let protocolPorts = Set(served.filter { $0.scheme != "tcp" }.map(\.port))
     var seen: Set<String> = []
-    return answered.filter { $0.scheme != "tcp" || !served.contains($0.port) }
+    return served.filter { $0.scheme != "tcp" || !protocolPorts.contains($0.port) }
       .map { "\($0.scheme):\($0.port)" }.filter { seen.insert($0).inserted }
   }
 
   /// The `User-Agent` headers that probes set. The supervisor recognizes HTTP probes by this header.
-  var userAgents: [String] { answered.compactMap(\.userAgent) }
+  var userAgents: [String] { served.compactMap(\.userAgent) }
 
   /// Whether the kubelet would restart the container, or skip part of its start, if it had to wait.
   var needsStartupGate: Bool {
-    isWaitSensitive || unanswerable.contains { !$0.probe.isReadiness }
+    isWaitSensitive || unserved.contains { !$0.probe.isReadiness }
   }
 }
 
@@ -73,21 +73,21 @@ extension PodPlan {
       let owner = candidates.contains(prober) ? prober : candidates.first ?? prober
       guard containers[owner].isSupervised else { continue }
       if probe.usesTLS {
-        containers[owner].probes?.unanswerable.append(
+        containers[owner].probes?.unserved.append(
           .init(probe: probe, advice: "uses HTTPS; use HTTP, tcpSocket or exec"))
       } else if pod.isHostNetwork, candidates.isEmpty {
         // Only a declared port keeps other Pods that bind it off this node.
-        containers[owner].probes?.unanswerable.append(
+        containers[owner].probes?.unserved.append(
           .init(probe: probe, advice: "uses host port \(probe.port); add it to ports"))
       } else if probe.isReadiness, standby == .unready {
         mustFail.append((probe.port, containers[prober].isSupervised ? prober : owner))
       } else {
-        containers[owner].probes?.answered.append(probe)
+        containers[owner].probes?.served.append(probe)
       }
     }
     // A listener also passes readiness probes, and only a restart makes the kubelet forget that.
-    let answeredPorts = Set(containers.flatMap { $0.probes?.answered ?? [] }.map(\.port))
-    for (port, index) in mustFail where answeredPorts.contains(port) {
+    let servedPorts = Set(containers.flatMap { $0.probes?.served ?? [] }.map(\.port))
+    for (port, index) in mustFail where servedPorts.contains(port) {
       containers[index].probes?.isWaitSensitive = true
     }
   }
