@@ -143,8 +143,8 @@ import Testing
         pod.applicationOutput.compactMap { Int32($0) }.first
       }
       try await pod.killNode()
-      // A zombie has no executable.
-      #expect(access("/proc/\(child)/exe", F_OK) != 0)
+      // SIGKILL takes effect asynchronously. A zombie has no executable.
+      try await waitUntil("the child is gone") { access("/proc/\(child)/exe", F_OK) != 0 }
     }
   }
 }

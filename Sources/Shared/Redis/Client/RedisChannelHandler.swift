@@ -53,6 +53,9 @@ final class RedisChannelHandler: ChannelInboundHandler {
   }
 
   func handlerRemoved(context: ChannelHandlerContext) {
+    // If the server closed the connection just before this handler was added, no other event
+    // arrives, and the attempt would never end.
+    if case .idle = state { ready.fail(ConnectionErrors.closedDuringHandshake(address: address)) }
     self.context = nil
   }
 

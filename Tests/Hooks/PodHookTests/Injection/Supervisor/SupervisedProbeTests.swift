@@ -139,7 +139,7 @@ import Testing
     #expect(admitted.command(of: "web")?.contains("http:80") == (unguarded != "web"))
   }
 
-  @Test func siblingsHTTPSPortIsUnanswerable() async throws {
+  @Test func siblingsHTTPSPortCannotBeServed() async throws {
     try await AdmissionFixture.supervising().expectRefusal(
       of: Self.podWithSibling(["livenessProbe": Self.https], annotations: ["standby": "ready"]),
       .invalidStandby, mentioning: "livenessProbe of container app")
