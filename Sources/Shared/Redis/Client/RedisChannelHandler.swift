@@ -55,7 +55,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
   func handlerRemoved(context: ChannelHandlerContext) {
     // If the server closed the connection just before this handler was added, no other event
     // arrives, and the attempt would never end.
-    if case .idle = state { ready.fail(ConnectionErrors.closedDuringHandshake(address: address)) }
+    if case .idle = state { end() }
     self.context = nil
   }
 
@@ -247,7 +247,8 @@ final class RedisChannelHandler: ChannelInboundHandler {
     let lost =
       reason ?? RedisError(.connectionClosed, address: address, "the connection was closed")
     switch previous {
-    case .closed, .idle: return
+    case .closed: return
+    case .idle: ready.fail(reason ?? ConnectionErrors.closedDuringHandshake(address: address))
     case .handshaking(_, let deadline):
       deadline.cancel()
       ready.fail(reason ?? ConnectionErrors.closedDuringHandshake(address: address))

@@ -6,7 +6,7 @@ import Testing
 @testable import Redis
 
 @Suite struct EarlyCloseTests {
-  /// A handler that is added just after the connection was closed gets no event but its removal.
+  /// The handler is added after the connection is made, which the server may have closed by then.
   @Test func aConnectionThatWasNeverActiveEndsTheAttempt() throws {
     let channel = EmbeddedChannel()
     let loop = channel.embeddedEventLoop
