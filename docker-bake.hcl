@@ -34,5 +34,5 @@ target "images" {
     REVISION = REVISION
   }
   platforms = ["linux/amd64", "linux/arm64"]
-  tags      = ["ghcr.io/kaidotio/hippocampus/${component}:${VERSION}"]
+  tags      = ["localhost/hippocampus/${component}:${VERSION}"]
 }

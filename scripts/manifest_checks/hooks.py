@@ -55,7 +55,7 @@ class Hook:
 
     @property
     def image(self) -> str:
-        return f"ghcr.io/kaidotio/hippocampus/{self.name}"
+        return f"localhost/hippocampus/{self.name}"
 
     @property
     def annotations(self) -> set:

@@ -20,7 +20,7 @@ class ImageTests(unittest.TestCase):
                     self.assertIn(old, text)
                     text = text.replace(old, new)
                 (root / name).write_text(text, encoding="utf-8")
-            containers = [{"name": name, "image": f"ghcr.io/kaidotio/hippocampus/{name}:main"} for name in names]
+            containers = [{"name": name, "image": f"localhost/hippocampus/{name}:main"} for name in names]
             pod = {"kind": "Pod", "spec": {"containers": containers}}
             return "\n".join(images.problems(root, {"any": (True, [pod])}, SOURCES))
 

@@ -29,7 +29,7 @@ VIOLATIONS = [
     (DEPLOYMENT, f"{POD}.automountServiceAccountToken", REMOVED, "automountServiceAccountToken is not false"),
     (DEPLOYMENT, f"{POD}.enableServiceLinks", REMOVED, "enableServiceLinks is not false"),
     (JOB, f"{CONTAINER}.securityContext.readOnlyRootFilesystem", False, "readOnlyRootFilesystem is not true"),
-    (DEPLOYMENT, f"{CONTAINER}.image", "ghcr.io/kaidotio/hippocampus/http-kvs", "neither tag nor digest"),
+    (DEPLOYMENT, f"{CONTAINER}.image", "localhost/hippocampus/http-kvs", "neither tag nor digest"),
     (DEPLOYMENT, f"{CONTAINER}.image", "docker.io/library/redis:latest", "neither tag nor digest"),
     (DEPLOYMENT, f"{CONTAINER}.resources.requests.cpu", REMOVED, "resources.requests.cpu is missing"),
     (DEPLOYMENT, f"{CONTAINER}.resources.requests.memory", REMOVED, "resources.requests.memory is missing"),

@@ -9,7 +9,7 @@ SOURCES = programs.Sources(ROOT / "Sources")
 
 
 def deployment(image: str, args: list, variable: str) -> list:
-    container = {"name": "a", "image": f"ghcr.io/kaidotio/hippocampus/{image}:main", "args": args,
+    container = {"name": "a", "image": f"localhost/hippocampus/{image}:main", "args": args,
                  "env": [{"name": variable, "value": "1"}]}
     return programs.problems({"kind": "Pod", "spec": {"containers": [container]}}, SOURCES)
 

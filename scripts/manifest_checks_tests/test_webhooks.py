@@ -22,7 +22,7 @@ VIOLATIONS = [
     (f"ValidatingAdmissionPolicyBinding/{HOOK}", "spec.policyName", "other", "its policy is missing"),
 ]
 INSTALLATION_VIOLATIONS = [
-    (f"Deployment/{HOOK}", "spec.template.spec.containers.0.image", f"ghcr.io/kaidotio/hippocampus/{HOOK}:other",
+    (f"Deployment/{HOOK}", "spec.template.spec.containers.0.image", f"localhost/hippocampus/{HOOK}:other",
      "image and SIDECAR_IMAGE must be the same"),
     (WEBHOOK, "webhooks.1.failurePolicy", "Fail", "failurePolicy is not Ignore"),
     (f"ValidatingAdmissionPolicyBinding/{HOOK}-holder-label", "spec.policyName", HOOK, "there is no bound policy"),

@@ -16,6 +16,6 @@ struct AtLeastSemaphorePodHook: AsyncParsableCommand {
     subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self, Resize.self])
 
   static let name = "at-least-semaphore-pod-hook"
-  static let image = "ghcr.io/kaidotio/hippocampus/at-least-semaphore-pod-hook:main"
+  static let image = "localhost/hippocampus/at-least-semaphore-pod-hook:dev"
   static let probePort = 65530
 }

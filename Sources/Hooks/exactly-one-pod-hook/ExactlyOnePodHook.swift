@@ -15,6 +15,6 @@ struct ExactlyOnePodHook: AsyncParsableCommand {
     version: CommandLineProgram.version,
     subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self])
 
-  static let image = "ghcr.io/kaidotio/hippocampus/exactly-one-pod-hook:main"
+  static let image = "localhost/hippocampus/exactly-one-pod-hook:dev"
   static let probePort = 65531
 }

@@ -5,7 +5,7 @@ metadata:
   name: at-least-semaphore-pod-hook
 build:
   artifacts:
-    - image: ghcr.io/kaidotio/hippocampus/at-least-semaphore-pod-hook
+    - image: localhost/hippocampus/at-least-semaphore-pod-hook
       context: ../../..
       docker:
         dockerfile: Dockerfile

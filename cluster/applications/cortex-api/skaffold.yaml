@@ -5,7 +5,7 @@ metadata:
   name: cortex-api
 build:
   artifacts:
-    - image: ghcr.io/kaidotio/hippocampus/cortex-api
+    - image: localhost/hippocampus/cortex-api
       context: ../../..
       docker:
         dockerfile: Dockerfile

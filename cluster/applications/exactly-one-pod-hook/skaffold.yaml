@@ -5,7 +5,7 @@ metadata:
   name: exactly-one-pod-hook
 build:
   artifacts:
-    - image: ghcr.io/kaidotio/hippocampus/exactly-one-pod-hook
+    - image: localhost/hippocampus/exactly-one-pod-hook
       context: ../../..
       docker:
         dockerfile: Dockerfile

@@ -5,7 +5,7 @@ metadata:
   name: http-kvs
 build:
   artifacts:
-    - image: ghcr.io/kaidotio/hippocampus/http-kvs
+    - image: localhost/hippocampus/http-kvs
       context: ../../..
       docker:
         dockerfile: Dockerfile

@@ -54,7 +54,7 @@ spec:
               app.kubernetes.io/component: webhook
       containers:
         - name: webhook
-          image: ghcr.io/kaidotio/hippocampus/at-least-semaphore-pod-hook:main
+          image: localhost/hippocampus/at-least-semaphore-pod-hook:dev
           imagePullPolicy: Always
           args:
             - webhook
@@ -64,7 +64,7 @@ spec:
               value: "true"
             # The image injected into guarded Pods. Pin it together with the image above.
             - name: SIDECAR_IMAGE
-              value: ghcr.io/kaidotio/hippocampus/at-least-semaphore-pod-hook:main
+              value: localhost/hippocampus/at-least-semaphore-pod-hook:dev
             # Fully qualified, because sidecars in other namespaces also use these addresses. One
             # server stores permits in database 0 and their locks in database 1, so that keys cannot
             # collide.

@@ -54,7 +54,7 @@ spec:
               app.kubernetes.io/component: webhook
       containers:
         - name: webhook
-          image: ghcr.io/kaidotio/hippocampus/exactly-one-pod-hook:main
+          image: localhost/hippocampus/exactly-one-pod-hook:dev
           imagePullPolicy: Always
           args:
             - webhook
@@ -64,7 +64,7 @@ spec:
               value: "true"
             # The image injected into guarded Pods. Pin it together with the image above.
             - name: SIDECAR_IMAGE
-              value: ghcr.io/kaidotio/hippocampus/exactly-one-pod-hook:main
+              value: localhost/hippocampus/exactly-one-pod-hook:dev
             # Fully qualified, because sidecars in other namespaces also use these addresses.
             - name: REDIS_ADDRESSES
               value: >-

@@ -29,7 +29,7 @@ spec:
         # A native sidecar (Kubernetes 1.29 or later): it starts before the application and stops
         # after it.
         - name: exporter-merger
-          image: ghcr.io/kaidotio/hippocampus/exporter-merger:main
+          image: localhost/hippocampus/exporter-merger:dev
           restartPolicy: Always
           args:
             - --port=8080

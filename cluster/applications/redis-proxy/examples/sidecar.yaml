@@ -22,7 +22,7 @@ spec:
         # A native sidecar (Kubernetes 1.29 or later): it starts before the application and stops
         # after it.
         - name: redis-proxy
-          image: ghcr.io/kaidotio/hippocampus/redis-proxy:main
+          image: localhost/hippocampus/redis-proxy:dev
           restartPolicy: Always
           args:
             - --remote-address=redis-primary.redis.svc:6379

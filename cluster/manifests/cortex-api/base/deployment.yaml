@@ -52,7 +52,7 @@ spec:
               app.kubernetes.io/component: server
       containers:
         - name: cortex-api
-          image: ghcr.io/kaidotio/hippocampus/cortex-api:main
+          image: localhost/hippocampus/cortex-api:dev
           imagePullPolicy: Always
           env:
             - name: HOST

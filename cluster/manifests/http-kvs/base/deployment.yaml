@@ -51,7 +51,7 @@ spec:
               app.kubernetes.io/component: server
       containers:
         - name: http-kvs
-          image: ghcr.io/kaidotio/hippocampus/http-kvs:main
+          image: localhost/hippocampus/http-kvs:dev
           imagePullPolicy: Always
           env:
             - name: ADDRESS

@@ -8,7 +8,7 @@ spec:
     spec:
       initContainers:
         - name: chrome-devtools-protocol-server
-          image: ghcr.io/kaidotio/hippocampus/chrome-devtools-protocol-server:main
+          image: localhost/hippocampus/chrome-devtools-protocol-server:dev
           imagePullPolicy: Always
           restartPolicy: Always
           env:

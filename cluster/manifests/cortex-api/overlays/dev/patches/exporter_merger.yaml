@@ -10,7 +10,7 @@ spec:
     spec:
       initContainers:
         - name: exporter-merger
-          image: ghcr.io/kaidotio/hippocampus/exporter-merger:main
+          image: localhost/hippocampus/exporter-merger:dev
           imagePullPolicy: Always
           restartPolicy: Always
           env:

@@ -9,7 +9,7 @@ spec:
     spec:
       initContainers:
         - name: redis-proxy
-          image: ghcr.io/kaidotio/hippocampus/redis-proxy:main
+          image: localhost/hippocampus/redis-proxy:dev
           imagePullPolicy: Always
           restartPolicy: Always
           env:
