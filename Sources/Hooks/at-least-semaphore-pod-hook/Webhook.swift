@@ -24,15 +24,16 @@ struct Webhook: AsyncParsableCommand {
 
   func run() async throws {
     var reader = OptionReader()
+    let identity = HookIdentity.atLeastSemaphore(variant: hook.resolve(&reader))
     let configuration = webhook.resolve(&reader)
     let stores = StorePair(locks: store, queue: queue, &reader)
     let heartbeatInterval = heartbeats.resolve(&reader, queue: stores.queue)
     let template = injection.resolve(
       &reader, image: AtLeastSemaphorePodHook.image,
       probePort: AtLeastSemaphorePodHook.probePort, access: stores.sidecarAccess)
-    let clusterConfiguration = cluster.resolve(&reader, environment: ProcessEnvironment.current)
+    let clusterConfiguration = cluster.resolve(
+      &reader, environment: ProcessEnvironment.current, identity: identity)
     let registries = registry.resolve(&reader, cluster: clusterConfiguration)
-    let identity = HookIdentity.atLeastSemaphore(variant: hook.resolve(&reader))
     let level = logging.resolve(&reader)
     let traces = OTLPConfiguration(reader: &reader, serviceName: AtLeastSemaphorePodHook.name)
     try reader.finish()

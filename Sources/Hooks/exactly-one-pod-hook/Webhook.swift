@@ -23,16 +23,17 @@ struct Webhook: AsyncParsableCommand {
 
   func run() async throws {
     var reader = OptionReader()
+    let identity = HookIdentity.exactlyOne(variant: hook.resolve(&reader))
     let configuration = webhook.resolve(&reader)
     let storeConfiguration = store.resolve(&reader)
     let template = injection.resolve(
       &reader, image: ExactlyOnePodHook.image, probePort: ExactlyOnePodHook.probePort,
       access: storeConfiguration.sidecarAccess)
     let releaseDelay = release.resolve(&reader)
-    var clusterConfiguration = cluster.resolve(&reader, environment: ProcessEnvironment.current)
+    var clusterConfiguration = cluster.resolve(
+      &reader, environment: ProcessEnvironment.current, identity: identity)
     usurpation.resolve(&reader, &clusterConfiguration)
     let registries = registry.resolve(&reader, cluster: clusterConfiguration)
-    let identity = HookIdentity.exactlyOne(variant: hook.resolve(&reader))
     let level = logging.resolve(&reader)
     let traces = OTLPConfiguration(reader: &reader, serviceName: "exactly-one-pod-hook")
     try reader.finish()

@@ -11,6 +11,12 @@ package struct ClusterOptions: ParsableArguments {
       """, completion: .file())
   package var kubeconfig: String?
 
+  @Option(help: "The namespace that the webhook runs in (default: the hook's name).")
+  package var podNamespace: String?
+
+  @Option(help: "The webhook's Service (default: the hook's name, followed by -<variant> if any).")
+  package var serviceName: String?
+
   @Flag(
     inversion: .prefixedNo,
     help: "Release the lock or permit of a Pod as soon as it has provably stopped (default: no).")
@@ -23,10 +29,14 @@ package struct ClusterOptions: ParsableArguments {
   ///
   /// - Parameter environment: Provides the API server's address inside a cluster.
   package func resolve(
-    _ reader: inout OptionReader, environment: [String: String]
+    _ reader: inout OptionReader, environment: [String: String], identity: HookIdentity
   ) -> ClusterConfiguration {
     let isReaperEnabled = reader.bool("enable-reaper", flag: enableReaper, default: false)
     var configuration = ClusterConfiguration(isReaperEnabled: isReaperEnabled)
+    configuration.namespace = reader.dnsLabel(
+      "pod-namespace", flag: podNamespace, default: identity.hookName)
+    configuration.serviceName = reader.dnsLabel(
+      "service-name", flag: serviceName, default: identity.serviceName)
     guard let path = reader.string("kubeconfig", flag: kubeconfig) else {
       configuration.access = .inCluster(
         environment: environment, readFile: ClusterConfiguration.readFile)
@@ -52,6 +62,16 @@ package struct ClusterOptions: ParsableArguments {
   }
 }
 
+extension OptionReader {
+  fileprivate mutating func dnsLabel(
+    _ name: String, flag: String?, default fallback: String
+  ) -> String {
+    value(name, flag: flag, default: fallback, allowed: "a DNS label of at most 63 characters") {
+      $0.utf8.count <= 63 && $0.wholeMatch(of: #/[a-z0-9]([-a-z0-9]*[a-z0-9])?/#) != nil ? $0 : nil
+    }
+  }
+}
+
 /// How the webhook reaches the API server, and which features use it.
 package struct ClusterConfiguration: Sendable {
   /// `nil` if the webhook runs without the API server.
@@ -61,6 +81,10 @@ package struct ClusterConfiguration: Sendable {
   let isReaperEnabled: Bool
   /// Whether to delete Pods that keep running while another Pod holds their lock.
   var deletesUsurped = false
+  /// The namespace of the webhook's Service, Secret and Leases.
+  var namespace = ""
+  /// The name of the webhook's Service.
+  var serviceName = ""
 
   private struct Unreadable: Error, CustomStringConvertible {
     let description: String

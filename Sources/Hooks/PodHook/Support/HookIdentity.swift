@@ -35,6 +35,10 @@ package struct HookIdentity: Sendable, Hashable {
     variant.map { "\($0).\(domain)/\(short)" } ?? "\(domain)/\(short)"
   }
 
+  /// The name of the executable, which is also the default namespace.
+  package var hookName: String { String(executable.dropFirst()) }
+  /// The default name of the webhook's Service.
+  package var serviceName: String { variant.map { "\(hookName)-\($0)" } ?? hookName }
   package var containerName: String { variant.map { "\(sidecarName)-\($0)" } ?? sidecarName }
   package var secretVolumeName: String { "\(containerName)-secret" }
   var leaseVolumeName: String { Self.leaseVolumeName(ofSidecar: containerName) }

@@ -15,7 +15,8 @@ import Testing
   ) throws -> (configuration: ClusterConfiguration, faults: [OptionError]) {
     let command = try Command.parse(arguments)
     var reader = OptionReader(environment: environment)
-    var configuration = command.cluster.resolve(&reader, environment: environment)
+    var configuration = command.cluster.resolve(
+      &reader, environment: environment, identity: .exactlyOne(variant: nil))
     command.usurpation.resolve(&reader, &configuration)
     return (configuration, reader.faults)
   }
