@@ -21,6 +21,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     var lastFailure: String?
     /// Seconds since 1970.
     var expiry = 0
+    var trustBundle: String?
   }
 
   private static let metricHelp = [
@@ -72,6 +73,9 @@ package final class ServingCertificates: Service, CustomStringConvertible {
 
   /// When the certificate in use expires, in seconds since 1970.
   package var expiry: Int { state.withLock { $0.expiry } }
+
+  /// The CAs that clients should trust, in PEM form. `nil` if the directory has no `ca.crt`.
+  package var trustBundle: String? { state.withLock { $0.trustBundle } }
 
   /// Unhealthy once the certificate in use has expired.
   package var healthCheck: HealthCheck {
@@ -180,7 +184,9 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     }
     let chain = reloader.sslContextConfigurationOverride.certificateChain
     guard case .certificate(let leaf)? = chain?.first else { return }
+    let trustBundle = files.readTrustBundle()
     state.withLock { state in
+      state.trustBundle = trustBundle
       state.lastLoadSucceeded = true
       state.lastFailure = nil
       state.expiry = leaf.notValidAfter
