@@ -41,4 +41,7 @@ int linux_adopt_orphans(void);
 /// `pipe2` with `O_CLOEXEC`.
 int linux_pipe(int ends[2]);
 
+/// Returns the text that the repository's file `VERSION` had at compile time.
+const char *hippocampus_version_file(void);
+
 #endif

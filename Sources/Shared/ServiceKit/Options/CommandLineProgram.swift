@@ -1,4 +1,5 @@
 package import ArgumentParser
+import CLinux
 import Glibc
 
 /// Runs a command and maps its result to an exit code and messages on standard error.
@@ -10,14 +11,9 @@ import Glibc
 /// | ``ExitWithCode`` | its code | – |
 /// | ``FatalError`` or any other error | 1 | `error: …`, one line |
 package enum CommandLineProgram {
-  /// The version for `--version` and `hippocampus_build_info`: the image tag if there is one, and
-  /// otherwise the source version.
-  package static let version = version(environment: ProcessEnvironment.current)
-
-  static func version(environment: [String: String]) -> String {
-    guard let tag = environment["HIPPOCAMPUS_VERSION"], !tag.isEmpty else { return "0.1.0" }
-    return tag
-  }
+  /// The version for `--version` and `hippocampus_build_info`, from the file `VERSION`.
+  package static let version = String(
+    String(cString: hippocampus_version_file()).prefix(while: { !$0.isWhitespace }))
 
   /// Runs the command that the arguments name, then exits.
   package static func main(_ root: any ParsableCommand.Type) async -> Never {

@@ -16,11 +16,4 @@ import Testing
       ])
     #expect(lines(PrometheusRegistry()) == [])
   }
-
-  @Test func theVersionIsTheTagOfTheImage() {
-    #expect(CommandLineProgram.version(environment: ["HIPPOCAMPUS_VERSION": "v1.2.3"]) == "v1.2.3")
-    let own = CommandLineProgram.version(environment: [:])
-    #expect(own.contains(".") && !own.contains("v1.2.3"))
-    #expect(CommandLineProgram.version(environment: ["HIPPOCAMPUS_VERSION": ""]) == own)
-  }
 }
