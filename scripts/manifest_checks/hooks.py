@@ -81,13 +81,15 @@ def problems(hooks: list, groups: dict) -> list:
             found.append(f"{hook.directory}/README.md: the Annotations section has no complete table")
         installed = groups.get(str(hook.directory / "manifests"), (True, []))[1]
         texts = _installed(hook, installed)
-        servers, prefix = _store(hook, installed)
-        texts += [f"{server} is not provided by any StatefulSet" for server in sorted(servers)
+        overlay = hook.directory.parent.parent / "manifests" / hook.name / "overlays/dev"
+        servers, prefix = _store(hook, groups.get(str(overlay), (True, []))[1])
+        found += (f"{hook.directory}/manifests: {text}" for text in texts)
+        texts = [f"{server} is not provided by any StatefulSet" for server in sorted(servers)
                   if not _has_stateful_set(server, groups)]
         texts += [f"its keys in {server} would collide with those of {other}: give one a KEY_PREFIX"
                   for server in sorted(servers) if (other := stores.get((server, prefix)))]
         stores.update({(server, prefix): hook.name for server in servers})
-        found += (f"{hook.directory}/manifests: {text}" for text in texts)
+        found += (f"{overlay}: {text}" for text in texts)
     for source, (_, group) in groups.items():
         for item in group:
             for text in _guarded(hooks, item):

@@ -38,13 +38,16 @@ def problems(manifests: pathlib.Path) -> list:
 
 
 def name_problems(kustomizations: dict, parsed: dict) -> list:
-    """Checks that each file holds one kind and is named after it: pod_disruption_budget.yaml."""
+    """Checks that each file holds one kind and is named after it: pod_disruption_budget.yaml.
+
+    The exception is redis.yaml, which holds a whole store.
+    """
     found = []
     for directory, kustomization in kustomizations.items():
         for name in kustomization.get("resources") or []:
             kinds = {item.get("kind", "") for item in parsed.get(directory / name, [])}
             wanted = {re.sub(r"(?<!^)([A-Z])", r"_\1", kind).lower() + ".yaml" for kind in kinds}
-            if kinds and wanted != {name}:
+            if kinds and wanted != {name} and name != "redis.yaml":
                 found.append(f"{directory / name}: its objects belong in {', '.join(sorted(wanted))}")
     return found
 

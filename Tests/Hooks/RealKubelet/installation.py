@@ -1,4 +1,4 @@
-"""Installs a hook as its README says, from its manifests and its example Redis.
+"""Installs a hook from its dev overlay, without the mesh and the network policies.
 
 The manifests change in three ways: a Secret and a `caBundle` replace cert-manager, the image is pinned to its digest
 as the README advises, and the webhook gets the registry mirror and the caller's variables.
@@ -20,14 +20,15 @@ LOCK, SEMAPHORE = HOOKS = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook"
 
 def install(cluster, hook, environment, checkout):
     """See `Cluster.install`."""
-    folder = checkout / "cluster/applications" / hook
-    objects = _without_cert_manager(_rendered(folder / "manifests"), cluster.state / "certificates" / hook, hook)
+    objects = [item for item in _rendered(checkout / "cluster/manifests" / hook / "overlays/dev")
+               if item["kind"] not in ("Namespace", "NetworkPolicy") and ".istio.io/" not in item["apiVersion"]]
+    objects = _without_cert_manager(objects, cluster.state / "certificates" / hook, hook)
     deployment = next(item for item in objects if item["kind"] == "Deployment")
     _configure(deployment["spec"]["template"]["spec"]["containers"][0], cluster, environment)
     namespace = {"apiVersion": "v1", "kind": "Namespace",
                  "metadata": {"name": hook, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}
     with _only_on_first_node(cluster):
-        cluster.apply(namespace, *_rendered(folder / "examples/redis"), *objects)
+        cluster.apply(namespace, *objects)
         wait_until(f"the Pods of {hook} to be ready", lambda: _is_rolled_out(cluster, hook), timeout=300, interval=1)
     wait_until(f"{hook} to admit Pods", lambda: _injects_sidecar(cluster, hook))
 

@@ -1,4 +1,4 @@
-# For `make dev`.
+# For `make dev` and `skaffold dev --port-forward`. Add `--profile istio` in a cluster with Istio.
 apiVersion: skaffold/v4beta11
 kind: Config
 metadata:
@@ -17,7 +17,13 @@ build:
 manifests:
   kustomize:
     paths:
-      - development
+      - ../../manifests/at-least-semaphore-pod-hook/overlays/dev-plain
+profiles:
+  - name: istio
+    manifests:
+      kustomize:
+        paths:
+          - ../../manifests/at-least-semaphore-pod-hook/overlays/dev
 deploy:
   kubectl: {}
 portForward:

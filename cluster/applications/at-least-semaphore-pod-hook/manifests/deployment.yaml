@@ -55,23 +55,17 @@ spec:
       containers:
         - name: webhook
           image: localhost/hippocampus/at-least-semaphore-pod-hook:dev
-          imagePullPolicy: Always
+          imagePullPolicy: IfNotPresent
           args:
             - webhook
+          # An overlay must add the store's addresses.
           env:
             # Releases the locks and permits of stopped Pods immediately, and labels holders.
             - name: ENABLE_REAPER
               value: "true"
-            # The image injected into guarded Pods. Pin it together with the image above.
+            # The image injected into guarded Pods. Kustomize's `images` also changes it.
             - name: SIDECAR_IMAGE
               value: localhost/hippocampus/at-least-semaphore-pod-hook:dev
-            # Fully qualified, because sidecars in other namespaces also use these addresses. One
-            # server stores permits in database 0 and their locks in database 1, so that keys cannot
-            # collide.
-            - name: QUEUE_REDIS_ADDRESS
-              value: at-least-semaphore-pod-hook-redis-0.at-least-semaphore-pod-hook-redis.at-least-semaphore-pod-hook.svc.cluster.local:6379
-            - name: REDIS_ADDRESSES
-              value: redis://at-least-semaphore-pod-hook-redis-0.at-least-semaphore-pod-hook-redis.at-least-semaphore-pod-hook.svc.cluster.local:6379/1
           ports:
             - name: webhook
               containerPort: 9443

@@ -20,3 +20,5 @@ resources:
   - service_account.yaml
   - validating_admission_policy.yaml
   - validating_admission_policy_binding.yaml
+configurations:
+  - kustomizeconfig.yaml

@@ -55,20 +55,17 @@ spec:
       containers:
         - name: webhook
           image: localhost/hippocampus/exactly-one-pod-hook:dev
-          imagePullPolicy: Always
+          imagePullPolicy: IfNotPresent
           args:
             - webhook
+          # An overlay must add the store's addresses.
           env:
             # Releases the locks and permits of stopped Pods immediately, and labels holders.
             - name: ENABLE_REAPER
               value: "true"
-            # The image injected into guarded Pods. Pin it together with the image above.
+            # The image injected into guarded Pods. Kustomize's `images` also changes it.
             - name: SIDECAR_IMAGE
               value: localhost/hippocampus/exactly-one-pod-hook:dev
-            # Fully qualified, because sidecars in other namespaces also use these addresses.
-            - name: REDIS_ADDRESSES
-              value: >-
-                exactly-one-pod-hook-redis-0.exactly-one-pod-hook-redis.exactly-one-pod-hook.svc.cluster.local:6379,exactly-one-pod-hook-redis-1.exactly-one-pod-hook-redis.exactly-one-pod-hook.svc.cluster.local:6379,exactly-one-pod-hook-redis-2.exactly-one-pod-hook-redis.exactly-one-pod-hook.svc.cluster.local:6379
           ports:
             - name: webhook
               containerPort: 9443

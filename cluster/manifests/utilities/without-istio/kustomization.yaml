@@ -1,5 +1,5 @@
-# For http-kvs and cortex-api in a cluster without Istio. Removes the mesh resources and their
-# network policies. Your overlay must then define which clients may connect.
+# For a cluster without Istio. Removes the mesh resources and their network policies. For http-kvs
+# and cortex-api, your overlay must then define which clients may connect.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -4,10 +4,17 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - ../../base
-  - ../../../../applications/at-least-semaphore-pod-hook/examples/redis
   - namespace.yaml
   - network_policy.yaml
   - peer_authentication.yaml
+  - redis.yaml
   - service_entry.yaml
   - sidecar.yaml
   - telemetry.yaml
+patches:
+  - path: patches/certificate.yaml
+  - path: patches/deployment.yaml
+  - path: patches/issuer.yaml
+  - path: patches/mutating_webhook_configuration.yaml
+  - path: patches/pod_disruption_budget.yaml
+  - path: patches/service.yaml

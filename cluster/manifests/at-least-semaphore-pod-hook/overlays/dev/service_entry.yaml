@@ -1,6 +1,6 @@
-# Redis (the hook's examples/redis) runs outside the mesh. This lets the webhook's proxy connect to
-# it by hostname, even right after its address changes. It is exported only to this namespace,
-# because elsewhere it would open port 6379 to any destination.
+# Redis runs outside the mesh. This lets the webhook's proxy connect to each server by hostname,
+# even right after its address changes. It is exported only to this namespace, because elsewhere it
+# would open port 6379 to any destination.
 apiVersion: networking.istio.io/v1
 kind: ServiceEntry
 metadata:
@@ -12,6 +12,8 @@ metadata:
 spec:
   hosts:
     - at-least-semaphore-pod-hook-redis-0.at-least-semaphore-pod-hook-redis.at-least-semaphore-pod-hook.svc.cluster.local
+    - at-least-semaphore-pod-hook-redis-1.at-least-semaphore-pod-hook-redis.at-least-semaphore-pod-hook.svc.cluster.local
+    - at-least-semaphore-pod-hook-redis-2.at-least-semaphore-pod-hook-redis.at-least-semaphore-pod-hook.svc.cluster.local
   ports:
     - name: tcp-redis
       number: 6379

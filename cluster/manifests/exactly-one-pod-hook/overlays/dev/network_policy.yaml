@@ -56,7 +56,7 @@ spec:
     - to:
         - podSelector:
             matchLabels:
-              app.kubernetes.io/name: exactly-one-pod-hook
+              app.kubernetes.io/name: exactly-one-pod-hook-redis
               app.kubernetes.io/component: redis
       ports:
         - port: 6379
@@ -76,4 +76,29 @@ spec:
               kubernetes.io/metadata.name: istio-system
       ports:
         - port: 15012
+          protocol: TCP
+---
+# Ingress: 6379 from every namespace, because sidecars run in the guarded Pods. Egress: none.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: exactly-one-pod-hook-redis
+  namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook-redis
+    app.kubernetes.io/component: redis
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: exactly-one-pod-hook-redis
+      app.kubernetes.io/component: redis
+  policyTypes:
+    - Ingress
+    - Egress
+  ingress:
+    - from:
+        - namespaceSelector: {}
+      ports:
+        - port: 6379
           protocol: TCP

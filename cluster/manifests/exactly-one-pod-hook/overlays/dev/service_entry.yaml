@@ -1,6 +1,6 @@
-# Redis (the hook's examples/redis) runs outside the mesh. This lets the webhook's proxy connect to
-# each server by hostname, even right after its address changes. It is exported only to this
-# namespace, because elsewhere it would open port 6379 to any destination.
+# Redis runs outside the mesh. This lets the webhook's proxy connect to each server by hostname,
+# even right after its address changes. It is exported only to this namespace, because elsewhere it
+# would open port 6379 to any destination.
 apiVersion: networking.istio.io/v1
 kind: ServiceEntry
 metadata:

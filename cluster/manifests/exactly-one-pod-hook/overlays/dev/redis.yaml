@@ -1,7 +1,13 @@
+# Three independent Redis masters for Redlock.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: exactly-one-pod-hook-redis
+  namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook-redis
+    app.kubernetes.io/component: redis
+    app.kubernetes.io/part-of: hippocampus
 spec:
   serviceName: exactly-one-pod-hook-redis
   replicas: 3
@@ -11,11 +17,14 @@ spec:
   minReadySeconds: 45
   selector:
     matchLabels:
-      app.kubernetes.io/name: exactly-one-pod-hook
+      app.kubernetes.io/name: exactly-one-pod-hook-redis
       app.kubernetes.io/component: redis
   template:
     metadata:
       labels:
+        app.kubernetes.io/name: exactly-one-pod-hook-redis
+        app.kubernetes.io/component: redis
+        app.kubernetes.io/part-of: hippocampus
         # Excluded from the mesh, because sidecars connect from every namespace.
         sidecar.istio.io/inject: "false"
     spec:
@@ -37,14 +46,14 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: exactly-one-pod-hook
+              app.kubernetes.io/name: exactly-one-pod-hook-redis
               app.kubernetes.io/component: redis
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: exactly-one-pod-hook
+              app.kubernetes.io/name: exactly-one-pod-hook-redis
               app.kubernetes.io/component: redis
       containers:
         - name: redis
@@ -52,7 +61,24 @@ spec:
           command:
             - redis-server
           args:
-            - /etc/redis/redis.conf
+            # Locks and fencing counters must survive a restart, so every write is synced.
+            - --dir
+            - /data
+            - --appendonly
+            - "yes"
+            - --appendfsync
+            - always
+            - --save
+            - ""
+            # When memory is full, writes fail. No key is evicted.
+            - --maxmemory
+            - 96mb
+            - --maxmemory-policy
+            - noeviction
+            # No password: only the NetworkPolicy restricts access. With untrusted tenants, add ACL
+            # users and TLS, and give the sidecars a --sidecar-secret.
+            - --protected-mode
+            - "no"
           ports:
             - name: redis
               containerPort: 6379
@@ -89,13 +115,6 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-            - name: config
-              mountPath: /etc/redis
-              readOnly: true
-      volumes:
-        - name: config
-          configMap:
-            name: exactly-one-pod-hook-redis
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -105,3 +124,41 @@ spec:
         resources:
           requests:
             storage: 1Gi
+---
+# Headless, so that each master has its own DNS name.
+apiVersion: v1
+kind: Service
+metadata:
+  name: exactly-one-pod-hook-redis
+  namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook-redis
+    app.kubernetes.io/component: redis
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: exactly-one-pod-hook-redis
+    app.kubernetes.io/component: redis
+  ports:
+    - name: tcp-redis
+      port: 6379
+      targetPort: redis
+      protocol: TCP
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: exactly-one-pod-hook-redis
+  namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook-redis
+    app.kubernetes.io/component: redis
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: exactly-one-pod-hook-redis
+      app.kubernetes.io/component: redis

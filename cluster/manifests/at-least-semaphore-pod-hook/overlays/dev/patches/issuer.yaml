@@ -1,0 +1,9 @@
+# The CA that signs the serving certificate. To use your own CA, name its Secret here.
+apiVersion: cert-manager.io/v1
+kind: Issuer
+metadata:
+  name: at-least-semaphore-pod-hook
+  namespace: at-least-semaphore-pod-hook
+spec:
+  ca:
+    secretName: at-least-semaphore-pod-hook-ca

@@ -1,0 +1,8 @@
+# One of the two replicas, and more if you scale the Deployment up.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: at-least-semaphore-pod-hook
+  namespace: at-least-semaphore-pod-hook
+spec:
+  maxUnavailable: 50%

@@ -1,0 +1,164 @@
+# Three independent Redis masters for Redlock. The first also stores the permits.
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: at-least-semaphore-pod-hook-redis
+  namespace: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+    app.kubernetes.io/component: redis
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  serviceName: at-least-semaphore-pod-hook-redis
+  replicas: 3
+  podManagementPolicy: Parallel
+  # Before a rollout restarts the next master, sidecars must resolve this one's new address, which
+  # DNS may cache for 30 s, and reconnect.
+  minReadySeconds: 45
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+      app.kubernetes.io/component: redis
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+        app.kubernetes.io/component: redis
+        app.kubernetes.io/part-of: hippocampus
+        # Excluded from the mesh, because sidecars connect from every namespace.
+        sidecar.istio.io/inject: "false"
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      # Masters on the same node fail together. Use DoNotSchedule if you have at least three nodes.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+              app.kubernetes.io/component: redis
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+              app.kubernetes.io/component: redis
+      containers:
+        - name: redis
+          image: docker.io/library/redis:8.8
+          command:
+            - redis-server
+          args:
+            # Permits must survive a restart, so every write is synced.
+            - --dir
+            - /data
+            - --appendonly
+            - "yes"
+            - --appendfsync
+            - always
+            - --save
+            - ""
+            # When memory is full, writes fail. No key is evicted.
+            - --maxmemory
+            - 96mb
+            - --maxmemory-policy
+            - noeviction
+            # No password: only the NetworkPolicy restricts access. With untrusted tenants, add ACL
+            # users and TLS, and give the sidecars a --sidecar-secret.
+            - --protected-mode
+            - "no"
+          ports:
+            - name: redis
+              containerPort: 6379
+              protocol: TCP
+          resources:
+            requests:
+              cpu: 100m
+              memory: 64Mi
+            limits:
+              cpu: "1"
+              memory: 160Mi
+          livenessProbe:
+            tcpSocket:
+              port: redis
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            exec:
+              command:
+                - redis-cli
+                # Fails while the server loads its data.
+                - -e
+                - ping
+            periodSeconds: 5
+            timeoutSeconds: 2
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            capabilities:
+              drop:
+                - ALL
+          volumeMounts:
+            - name: data
+              mountPath: /data
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes:
+          - ReadWriteOnce
+        resources:
+          requests:
+            storage: 1Gi
+---
+# Headless, so that each master has its own DNS name.
+apiVersion: v1
+kind: Service
+metadata:
+  name: at-least-semaphore-pod-hook-redis
+  namespace: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+    app.kubernetes.io/component: redis
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+    app.kubernetes.io/component: redis
+  ports:
+    - name: tcp-redis
+      port: 6379
+      targetPort: redis
+      protocol: TCP
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: at-least-semaphore-pod-hook-redis
+  namespace: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+    app.kubernetes.io/component: redis
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
+      app.kubernetes.io/component: redis
