@@ -7,41 +7,16 @@ and points the webhook configurations to the hooks that shell_helpers.sh starts.
 import contextlib
 import os
 import pathlib
-import re
 import signal
 import threading
 
 from control_plane import ADMISSION, ControlPlane, ca_bundle, self_signed_certificate
-from testbed import eventually
+from custom_resources import define_kinds
 
 SCRATCH = pathlib.Path(os.environ["SCRATCH"])
 HOOK_PORTS = {"exactly-one-pod-hook": 9443, "at-least-semaphore-pod-hook": 9444}
-DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 WEBHOOKS = f"{ADMISSION}/mutatingwebhookconfigurations"
 CONTROLLERS = ("deployment", "job", "replicaset", "statefulset")
-KINDS = {
-    "cert-manager.io/v1": "Certificate Issuer",
-    "external-secrets.io/v1": "ExternalSecret SecretStore",
-    "monitoring.coreos.com/v1": "PrometheusRule",
-    "networking.istio.io/v1": "DestinationRule Gateway ServiceEntry Sidecar VirtualService",
-    "security.istio.io/v1": "AuthorizationPolicy PeerAuthentication RequestAuthentication",
-    "telemetry.istio.io/v1": "Telemetry",
-}
-
-
-def define_kinds(cluster):
-    """Defines the kinds without schemas, and waits until discovery lists them."""
-    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
-    for place, kinds in KINDS.items():
-        group, version = place.split("/")
-        for kind in kinds.split():
-            plural = re.sub("([^aeiou])ys$", r"\1ies", f"{kind.lower()}s")
-            cluster.create(DEFINITIONS, {"metadata": {"name": f"{plural}.{group}"}, "spec": {
-                "group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": plural},
-                "versions": [{"name": version, "served": True, "storage": True, "schema": schema}]}})
-    for place, kinds in KINDS.items():
-        eventually(lambda: len(cluster.request("GET", f"/apis/{place}")[1]["resources"]) == len(kinds.split()),
-                   f"the API server serves {place}", ignoring=(KeyError, TypeError))
 
 
 def report_pods_ready(cluster):

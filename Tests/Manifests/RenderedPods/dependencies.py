@@ -77,10 +77,13 @@ class PodDependencies:
         address = next(self.addresses)
         self.network.run("ip", "address", "add", f"{address}/32", "dev", "lo")
         folder = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
-        (source,) = [volume["configMap"] for volume in spec["volumes"] if "configMap" in volume]
-        (folder / "redis.conf").write_text(
-            self.named("ConfigMap", source["name"])["data"]["redis.conf"].replace("/data", str(folder)))
-        server = self.run("redis-server", folder / "redis.conf", "--port", port, "--bind", address)
+        if sources := [volume["configMap"] for volume in spec.get("volumes", []) if "configMap" in volume]:
+            (folder / "redis.conf").write_text(
+                self.named("ConfigMap", sources[0]["name"])["data"]["redis.conf"].replace("/data", str(folder)))
+            arguments = [folder / "redis.conf"]
+        else:
+            arguments = [word.replace("/data", str(folder)) for word in spec["containers"][0]["args"]]
+        server = self.run("redis-server", *arguments, "--port", port, "--bind", address)
         server.wait_until(lambda: socket.create_connection((address, port)).close() or True, "Redis listens")
         return address
 

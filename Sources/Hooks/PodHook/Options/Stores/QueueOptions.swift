@@ -26,6 +26,7 @@ package struct QueueOptions: ParsableArguments {
     let mode = reader.choice("queue-mode", flag: queueMode, default: QueueConfiguration.Mode.redis)
     let addresses = reader.redisAddresses(
       "queue-redis-address", flag: queueRedisAddress, default: [RedisAddress(host: "127.0.0.1")])
+    if mode == .redis { reader.requireInCluster("queue-redis-address", flag: queueRedisAddress) }
     if addresses.count != 1 {
       reader.reject(
         "queue-redis-address", value: RedisSettings.text(addresses), allowed: "one server")

@@ -52,6 +52,17 @@ package struct RedisOptions: ParsableArguments {
 }
 
 extension OptionReader {
+  /// Rejects a missing store address in a Pod, where the loopback default reaches no shared store.
+  mutating func requireInCluster(_ name: String, flag: String?) {
+    guard variable("KUBERNETES_SERVICE_HOST") != nil, string(name, flag: flag) == nil else {
+      return
+    }
+    reject(
+      name, value: nil,
+      allowed: "host:port, which has no default in a cluster: set "
+        + "\(EnvironmentName.variable(for: name)) in an overlay, as overlays/dev does")
+  }
+
   /// Reads a list of Redis addresses, and rejects any that contain credentials.
   mutating func redisAddresses(
     _ name: String, flag: String?, default fallback: [RedisAddress]

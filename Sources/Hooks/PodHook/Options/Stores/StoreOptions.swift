@@ -19,8 +19,12 @@ package struct StoreOptions: ParsableArguments {
 
   /// Errors are recorded in `reader`. The result is valid only if there are none.
   package func resolve(_ reader: inout OptionReader) -> StoreConfiguration {
-    StoreConfiguration(
-      mode: reader.choice("lock-mode", flag: lockMode, default: .redlock),
+    let mode: StoreConfiguration.Mode = reader.choice(
+      "lock-mode", flag: lockMode, default: .redlock)
+    if mode == .redlock { reader.requireInCluster("redis-addresses", flag: redis.redisAddresses) }
+    if mode == .etcd { reader.requireInCluster("etcd-addresses", flag: etcd.etcdAddresses) }
+    return StoreConfiguration(
+      mode: mode,
       keyPrefix: reader.string("key-prefix", flag: keyPrefix, default: ""),
       redis: redis.resolve(&reader), etcd: etcd.resolve(&reader))
   }

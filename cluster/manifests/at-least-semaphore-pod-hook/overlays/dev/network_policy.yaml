@@ -56,8 +56,8 @@ spec:
     - to:
         - podSelector:
             matchLabels:
-              app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
               app.kubernetes.io/component: redis
+              app.kubernetes.io/part-of: hippocampus
       ports:
         - port: 6379
           protocol: TCP
@@ -91,8 +91,8 @@ metadata:
 spec:
   podSelector:
     matchLabels:
-      app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
       app.kubernetes.io/component: redis
+      app.kubernetes.io/part-of: hippocampus
   policyTypes:
     - Ingress
     - Egress

@@ -17,8 +17,8 @@ spec:
   minReadySeconds: 45
   selector:
     matchLabels:
-      app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
       app.kubernetes.io/component: redis
+      app.kubernetes.io/part-of: hippocampus
   template:
     metadata:
       labels:
@@ -46,15 +46,15 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
               app.kubernetes.io/component: redis
+              app.kubernetes.io/part-of: hippocampus
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
               app.kubernetes.io/component: redis
+              app.kubernetes.io/part-of: hippocampus
       containers:
         - name: redis
           image: docker.io/library/redis:8.8
@@ -139,8 +139,8 @@ spec:
   clusterIP: None
   publishNotReadyAddresses: true
   selector:
-    app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
     app.kubernetes.io/component: redis
+    app.kubernetes.io/part-of: hippocampus
   ports:
     - name: tcp-redis
       port: 6379
@@ -160,5 +160,5 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels:
-      app.kubernetes.io/name: at-least-semaphore-pod-hook-redis
       app.kubernetes.io/component: redis
+      app.kubernetes.io/part-of: hippocampus
