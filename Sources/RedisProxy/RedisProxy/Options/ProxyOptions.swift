@@ -12,8 +12,8 @@ package struct ProxyOptions: ParsableArguments {
   package var remoteAddress: String?
   @Option(help: "The address to serve metrics and probes on (default: 127.0.0.1:8080).")
   package var monitorAddress: String?
-  @Flag(help: "Send reads to --reader-remote-address.")
-  package var readerRouting = false
+  @Flag(inversion: .prefixedNo, help: "Send reads to --reader-remote-address (default: no).")
+  package var readerRouting: Bool?
   @Option(help: "The servers for reads: host:port,… (default: the primary).")
   package var readerRemoteAddress: String?
   @Option(help: "The timeout for connecting to a server (default: 10s).")
@@ -34,8 +34,8 @@ package struct ProxyOptions: ParsableArguments {
   package var maxLifetime: String?
   @Option(help: "The random variation of lifetimes, from 0 to 1 (default: 0.1).")
   package var jitterPercentage: String?
-  @Flag(help: "Prefer replicas in this Pod's topology.")
-  package var topologyAwareRouting = false
+  @Flag(inversion: .prefixedNo, help: "Prefer replicas in this Pod's topology (default: no).")
+  package var topologyAwareRouting: Bool?
   @Option(help: "The networks of the topologies: name=CIDR,…")
   package var topologies: String?
   @Option(help: "This Pod's IP address.")
@@ -49,8 +49,10 @@ package struct ProxyOptions: ParsableArguments {
   @Option(
     help: "A file with that user's password; reloaded when it changes.", completion: .file())
   package var remotePasswordFile: String?
-  @Flag(name: .customLong("remote-tls"), help: "Connect to the servers with TLS.")
-  package var remoteTLS = false
+  @Flag(
+    name: .customLong("remote-tls"), inversion: .prefixedNo,
+    help: "Connect to the servers with TLS (default: no).")
+  package var remoteTLS: Bool?
   @Option(
     name: .customLong("remote-tls-ca-file"), help: "The CA bundle (PEM) that verifies the servers.",
     completion: .file())
@@ -81,9 +83,10 @@ package struct ProxyOptions: ParsableArguments {
   package var sentinelPasswordFile: String?
   @Flag(
     name: .customLong("sentinel-tls"),
-    help: "Connect to the sentinels with TLS, using the --remote-tls files."
+    inversion: .prefixedNo,
+    help: "Connect to the sentinels with TLS, using the --remote-tls files (default: no)."
   )
-  package var sentinelTLS = false
+  package var sentinelTLS: Bool?
   @Option(
     name: .customLong("local-tls-cert-dir"),
     help: "Serve clients over TLS with tls.crt and tls.key from this directory.",
@@ -119,7 +122,7 @@ package struct ProxyOptions: ParsableArguments {
     configuration.localAddress = reader.address(
       "local-address", flag: localAddress, default: configuration.localAddress)
     configuration.splitsReads = reader.bool(
-      "reader-routing", flag: readerRouting ? true : nil, default: false)
+      "reader-routing", flag: readerRouting, default: false)
     configuration.reader =
       resolveAddresses("reader-remote-address", readerRemoteAddress, &reader) ?? []
     configuration.connectTimeout = resolveDuration(
@@ -153,7 +156,7 @@ package struct ProxyOptions: ParsableArguments {
     _ reader: inout OptionReader, _ configuration: inout ProxyConfiguration
   ) {
     let isEnabled = reader.bool(
-      "topology-aware-routing", flag: topologyAwareRouting ? true : nil, default: false)
+      "topology-aware-routing", flag: topologyAwareRouting, default: false)
     let topologies = reader.list(
       "topologies", flag: topologies, default: [], of: "name=CIDR pairs"
     ) { text -> ProxyConfiguration.Topology? in
@@ -178,7 +181,7 @@ package struct ProxyOptions: ParsableArguments {
 
   private func resolveSentinel(_ reader: inout OptionReader) -> SentinelConfiguration? {
     let name = reader.string("sentinel-master-name", flag: sentinelMasterName) ?? ""
-    let usesTLS = reader.bool("sentinel-tls", flag: sentinelTLS ? true : nil, default: false)
+    let usesTLS = reader.bool("sentinel-tls", flag: sentinelTLS, default: false)
     let (credentials, files) = resolveCredentials(
       "sentinel", username: sentinelUsername, usernameFile: sentinelUsernameFile,
       passwordFile: sentinelPasswordFile, &reader)
@@ -258,7 +261,7 @@ package struct ProxyOptions: ParsableArguments {
       caFile: caFile, certificateFile: certificate, keyFile: key, serverName: name)
     configuration.sentinel?.tls = tls
     let sentinelsUseTLS = configuration.sentinel?.addresses.contains(where: \.usesTLS) ?? false
-    if reader.bool("remote-tls", flag: remoteTLS ? true : nil, default: false) {
+    if reader.bool("remote-tls", flag: remoteTLS, default: false) {
       configuration.remoteTLS = tls
     } else if tls != RedisTLS(), !sentinelsUseTLS {
       reader.reject("remote-tls", value: nil, allowed: "true if other --remote-tls options are set")

@@ -39,7 +39,7 @@ package enum CommandLineProgram {
     errors: (String) -> Void = { StandardStream.write($0, to: STDERR_FILENO) }
   ) async -> Int32 {
     do {
-      var command = try await parse(root, arguments)
+      var command = try await parseWithFlagValues(root, arguments)
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {
@@ -56,6 +56,18 @@ package enum CommandLineProgram {
       return 1
     } catch {
       return report(error, of: root, output: output, errors: errors)
+    }
+  }
+
+  /// Also accepts `--flag=true` and `--flag=false`. The parser rejects both, so a command line
+  /// without them does not pay for the translation.
+  private static func parseWithFlagValues(
+    _ root: any ParsableCommand.Type, _ arguments: [String]
+  ) async throws -> any ParsableCommand {
+    do {
+      return try await parse(root, arguments)
+    } catch  where root.exitCode(for: error) != .success {
+      return try await parse(root, BooleanFlags.removingValues(from: arguments, of: root))
     }
   }
 

@@ -127,11 +127,11 @@ package struct OptionReader: Sendable {
     value(name, flag: flag?.description, allowed: "true or false", parse: Self.parseBool)
   }
 
-  /// Parses `true`, `false`, `1`, `0`, `yes`, `no`, `on` or `off`, in any case.
+  /// Parses `true`, `false`, `t`, `f`, `1`, `0`, `yes`, `no`, `on` or `off`, in any case.
   package static func parseBool(_ text: String) -> Bool? {
     switch text.lowercased() {
-    case "true", "1", "yes", "on": true
-    case "false", "0", "no", "off": false
+    case "true", "t", "1", "yes", "on": true
+    case "false", "f", "0", "no", "off": false
     default: nil
     }
   }

@@ -4,7 +4,21 @@ import Testing
 
 private struct Root: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "root", abstract: "A root.", version: "1.2.3", subcommands: [Serve.self])
+    commandName: "root", abstract: "A root.", version: "1.2.3",
+    subcommands: [Serve.self, Flags.self])
+}
+
+/// Reports its parsed arguments as an error message.
+private struct Flags: ParsableCommand {
+  @Flag(name: .shortAndLong) var plain = false
+  @Flag(inversion: .prefixedNo) var invertible: Bool?
+  @Option(parsing: .unconditional) var text = "-"
+  @Argument var words: [String] = []
+
+  func run() throws {
+    let values = ["\(plain)", invertible?.description ?? "unset", text] + words
+    throw ValidationError(values.joined(separator: " "))
+  }
 }
 
 private struct Serve: AsyncParsableCommand {
@@ -88,6 +102,35 @@ private struct Serve: AsyncParsableCommand {
     #expect(
       await run("serve", "--ending", "fatal") == (1, "", "error: 127.0.0.1:1 is in use: stop it\n"))
     #expect(await run("serve", "--ending", "odd") == (1, "", "error: odd thing\n"))
+  }
+
+  @Test(arguments: [
+    ("--plain=true --invertible=true", "true true -"),
+    ("--plain=false --invertible=false", "false false -"),
+    ("-p=1 --no-invertible=true", "true false -"),
+    ("--no-invertible=false", "false true -"),
+    ("-p --plain=true --plain=false --invertible --invertible=false", "false false -"),
+    ("--plain=false --plain --invertible=false --invertible", "true true -"),
+    ("--plain=true --text --plain=false", "true unset --plain=false"),
+    ("--plain=true --text=false", "true unset false"),
+    ("--plain=true plain=false -- --plain=false", "true unset - plain=false --plain=false"),
+    ("--plain=maybe", "--plain: 'maybe' is not allowed; allowed: true or false"),
+  ])
+  func booleanFlagsTakeAValue(arguments: String, expected: String) async {
+    var errors = ""
+    _ = await CommandLineProgram.run(
+      Root.self, arguments: ["flags"] + arguments.split(separator: " ").map(String.init),
+      errors: { errors += $0 })
+    #expect(errors == "error: \(expected)\n")
+  }
+
+  @Test func flagValuesHaveTheSpellingsOfGo() async {
+    for (value, spellings) in [(true, "1 t T TRUE true True"), (false, "0 f F FALSE false False")] {
+      for spelling in spellings.split(separator: " ") {
+        #expect(
+          await run("flags", "--invertible=\(spelling)").errors == "error: false \(value) -\n")
+      }
+    }
   }
 
   @Test func aChosenExitCodePasses() async {
