@@ -12,7 +12,7 @@ PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-m
   chrome-devtools-protocol-server cortex-api
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
-  minio weed tofu ccache chromium curl docker-registry ip pdftotext promtool \
+  minio weed tofu ccache chromium crane curl docker-registry ip pdftotext promtool \
   prometheus-node-exporter prometheus-redis-exporter
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
@@ -102,6 +102,14 @@ docs: build-tests ## Write the API reference of the libraries (DocC) into .build
 
 .PHONY: build
 build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binaries into .build/dist
+
+.PHONY: images
+images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes them
+	@scripts/install python3
+	@scripts/images --check $(ONLY)
+	@for name in $(if $(PROGRAMS)$(PLATFORM),,$(filter $(PRODUCTS),$(or $(ONLY),$(PRODUCTS)))); do \
+	  $(MAKE) --no-print-directory dist-$$name; done
+	@scripts/images $(ONLY)
 
 # The images of both hooks contain the supervisor.
 dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook: dist-pod-supervisor
