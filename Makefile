@@ -64,7 +64,8 @@ $(PRODUCTS) pod-supervisor provider-constant: # One program, built as for the de
 
 .PHONY: lint
 lint: ## Check format, style and the imports between components
-	@scripts/install python3
+	@scripts/install python3 actionlint
+	@actionlint
 	@swift format lint --strict --parallel --recursive $(SWIFT_SOURCES)
 	@scripts/check-sources
 	@scripts/check-imports
@@ -111,6 +112,14 @@ images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes 
 	  $(MAKE) --no-print-directory dist-$$name; done
 	@scripts/images $(ONLY)
 
+.PHONY: release
+release: ## Publish the images of this version to REGISTRY=…, and write its files into .build/artifacts
+	@scripts/release
+
+.PHONY: products
+products:
+	@echo $(PRODUCTS)
+
 # The images of both hooks contain the supervisor.
 dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook: dist-pod-supervisor
 
@@ -137,6 +146,7 @@ bench-binaries: dependencies build dist-admission-constant dist-s3-constant dist
 dependencies: ## Install the servers and clients that the tests use
 	@scripts/install $(TEST_PROGRAMS)
 	@scripts/python-environment >/dev/null
+	@scripts/image-root http-kvs
 	@unshare --map-root-user --mount --net true 2>/dev/null || echo "warning: user namespaces are not" \
 	  "permitted here, so tests in Tests/ChromiumServer and Tests/Manifests will fail." \
 	  "In a container, use --privileged." >&2

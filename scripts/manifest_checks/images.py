@@ -1,7 +1,6 @@
-"""Checks that the images and listen addresses in manifests match docker-bake.hcl and the
-Dockerfile.
+"""Checks that every image is ours or its makers' own, and that manifests match the Dockerfile.
 
-The Dockerfile has one stage per component, which sets that image's environment variables.
+The Dockerfile has one stage per image, which sets that image's environment variables.
 """
 
 import pathlib
@@ -12,36 +11,38 @@ from . import documents, programs
 # Environment variables that hold a listen address.
 LISTEN_VARIABLES = ("ADDRESS", "MONITOR_ADDRESS")
 _LOOPBACK = re.compile(r"(127\.|localhost:|\[::1\]:|unix:)")
+# The repositories of other projects. Add one only if the project's own makers publish it.
+UPSTREAM = {
+    "docker.io/library/busybox", "docker.io/library/redis", "docker.io/chrislusf/seaweedfs",
+    "docker.io/oliver006/redis_exporter", "gcr.io/etcd-development/etcd", "registry.k8s.io/pause",
+}
+# The repository in `image: …` or `newName: …`, in YAML or JSON. Templates and variables do not match.
+_REFERENCE = re.compile(r"""(?:^|[-{,])\s*"?(?:image|newName)"?: +["']?([a-z][\w./-]*)(?=[:@"',}]|$)""", re.MULTILINE)
+_PLACEHOLDER = re.compile(r"[\w.-]*\bexample(\.com)?/")
 
 
-def problems(root: pathlib.Path, groups: dict, sources: programs.Sources) -> list:
-    """`groups` maps each kustomization or standalone file to its objects."""
-    made = bake_targets((root / "docker-bake.hcl").read_text(encoding="utf-8"))
+def problems(root: pathlib.Path, sources: programs.Sources) -> list:
     stages = variables((root / "Dockerfile").read_text(encoding="utf-8"))
-    named = {image[1] for _, objects in groups.values() for item in objects
-             if (template := documents.pod_template(item)) for container in documents.containers(template[1])
-             if (image := programs.IMAGE.match(container.get("image", "")))}
-    found = [f"docker-bake.hcl: does not build {name}, which manifests use" for name in sorted(named - made)]
-    found += [f"docker-bake.hcl: no manifest uses the image {name}" for name in sorted(made - named)]
-    found += [f"Dockerfile: has no stage {name}" for name in sorted(made - set(stages))]
-    for name in sorted(made & set(stages) & sources.programs):
+    ours = {f"localhost/hippocampus/{name}" for name in stages}
+    found, used = [], set()
+    for path in sorted([root / "README.md", *(root / "cluster").rglob("*"), *(root / "docs").rglob("*")]):
+        if path.suffix in (".md", ".yaml"):
+            named = set(_REFERENCE.findall(path.read_text(encoding="utf-8")))
+            used |= named
+            found += (f"{path.relative_to(root)}: the Dockerfile does not build {name}, and it is not in UPSTREAM"
+                      for name in sorted(named - ours - UPSTREAM) if not _PLACEHOLDER.match(name))
+    found += (f"Dockerfile: no manifest uses the image {name}" for name in sorted(ours - used))
+    for name in sorted(set(stages) & sources.programs):
         page = (root / f"cluster/applications/{name}/README.md").read_text(encoding="utf-8")
         found += (f"Dockerfile: stage {name}: {text}"
                   for text in _stage(stages[name], page, sources.options(name, None)[1]))
     return found
 
 
-def bake_targets(text: str) -> set:
-    """The components in the matrix."""
-    matrix = re.search(r"\bcomponent = \[(.*?)\]", text, re.DOTALL)
-    return set(re.findall(r'"([\w-]+)"', matrix[1])) if matrix else set()
-
-
 def variables(text: str) -> dict:
-    """Returns the variables that each named Dockerfile stage sets: {stage: {variable: value}}."""
-    parts = re.split(r"^FROM \S+ AS (\S+)$", text, flags=re.MULTILINE)[1:]
-    return {name: dict(re.findall(r"^ENV (\w+)=(\S+)$", body.partition("\nFROM ")[0], re.MULTILINE))
-            for name, body in zip(parts[::2], parts[1::2])}
+    """Returns the variables that the Dockerfile sets in each image: {image: {variable: value}}."""
+    stages = re.findall(r"^FROM image AS (\S+)\n((?:ENV .*\n)*)", text, re.MULTILINE)
+    return {name: dict(re.findall(r"ENV (\w+)=(\S+)", lines)) for name, lines in stages}
 
 
 def port_problems(item: dict) -> list:

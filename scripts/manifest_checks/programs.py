@@ -10,7 +10,7 @@ import re
 
 from . import documents
 
-IMAGE = re.compile(r"^ghcr\.io/kaidotio/hippocampus/([\w-]+)[:@]")
+IMAGE = re.compile(r"^localhost/hippocampus/(?!minio[:@])([\w-]+)[:@]")
 _DECLARATION = re.compile(r"@(?:Option|Flag)\b(?P<details>.*?)\bvar (?P<name>\w+)\s*[:=]", re.DOTALL)
 # Option groups, and types that read prefixed options: `StoreCredentials("redis", …)` reads
 # \(store)-ca-file.

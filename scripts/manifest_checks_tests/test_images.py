@@ -9,39 +9,31 @@ from .test_programs import SOURCES
 
 
 class ImageTests(unittest.TestCase):
-    def found(self, names: list, file: str = "", old: str = "", new: str = "") -> str:
-        """Returns the problems for manifests with these images, after one edit to a build file."""
+    def found(self, page: str = "", old: str = "", new: str = "") -> str:
+        """Returns the problems with this README, after one edit to the Dockerfile."""
         with tempfile.TemporaryDirectory() as folder:
             root = pathlib.Path(folder)
             (root / "cluster").symlink_to(ROOT / "cluster")
-            for name in ("docker-bake.hcl", "Dockerfile"):
-                text = (ROOT / name).read_text(encoding="utf-8")
-                if name == file:
-                    self.assertIn(old, text)
-                    text = text.replace(old, new)
-                (root / name).write_text(text, encoding="utf-8")
-            containers = [{"name": name, "image": f"localhost/hippocampus/{name}:main"} for name in names]
-            pod = {"kind": "Pod", "spec": {"containers": containers}}
-            return "\n".join(images.problems(root, {"any": (True, [pod])}, SOURCES))
+            (root / "README.md").write_text(page, encoding="utf-8")
+            text = (ROOT / "Dockerfile").read_text(encoding="utf-8")
+            self.assertIn(old, text)
+            (root / "Dockerfile").write_text(text.replace(old, new), encoding="utf-8")
+            return "\n".join(images.problems(root, SOURCES))
 
-    def setUp(self):
-        self.all = sorted(images.bake_targets((ROOT / "docker-bake.hcl").read_text(encoding="utf-8")))
+    def test_every_image_is_ours_or_upstream(self):
+        self.assertEqual(self.found("  image: docker.io/library/redis:8.8"), "")
+        for line in ("  image: quay.io/minio/minio:1", '[{"name": "a", "image": "bitnami/redis:8"}]',
+                     "- image: localhost/hippocampus/other:dev", "  newName: redis"):
+            self.assertRegex(self.found(line), r"^README.md: the Dockerfile does not build \S+, and it is not in")
 
-    def test_manifests_and_bake_file_name_the_same_images(self):
-        self.assertGreater(len(self.all), 5)
-        self.assertEqual(self.found(self.all), "")
-        self.assertEqual(self.found([*self.all, "other"]),
-                         "docker-bake.hcl: does not build other, which manifests use")
-        self.assertEqual(self.found(self.all[1:]), f"docker-bake.hcl: no manifest uses the image {self.all[0]}")
+    def test_every_image_is_used(self):
+        self.assertEqual(self.found("", "AS redis-proxy", "AS redis-proxy\nFROM image AS other"),
+                         "Dockerfile: no manifest uses the image localhost/hippocampus/other")
 
-    def test_each_image_has_a_stage_with_supported_variables(self):
-        self.assertEqual(self.found(self.all, "Dockerfile", "AS redis-proxy", "AS redis"),
-                         "Dockerfile: has no stage redis-proxy")
-        self.assertRegex(self.found(self.all, "Dockerfile", "AS redis-proxy", "AS redis-proxy\nENV ADDRESS=:1"),
+    def test_image_variables_are_supported_and_documented(self):
+        self.assertRegex(self.found("", "AS redis-proxy", "AS redis-proxy\nENV ADDRESS=:1"),
                          "stage redis-proxy: the program does not support the variable ADDRESS")
-
-    def test_image_variables_are_documented(self):
-        self.assertRegex(self.found(self.all, "Dockerfile", "0.0.0.0:59222", "0.0.0.0:8080"),
+        self.assertRegex(self.found("", "0.0.0.0:59222", "0.0.0.0:8080"),
                          "chrome-devtools-protocol-server: sets ADDRESS to 0.0.0.0:8080, and the component's page")
 
     def test_a_server_has_the_port_that_it_listens_on(self):

@@ -15,7 +15,7 @@ groups:
           description: >-
             No guarded Pod can be created in the cluster; those that run go on. Look at the Pods first:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreStoreAway
         # The readiness probe queries the store continuously, so this fires even when no Pods are
@@ -32,7 +32,7 @@ groups:
           description: >-
             No guarded Pod can start, unless this is one of several servers for the locks; those that run
             go on. Bring the server back, with its data.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphorePodsCutOff
         expr: |
@@ -50,7 +50,7 @@ groups:
             Their applications run on, and others get their permits: soon more may run than allowed. If
             AtLeastSemaphoreStoreAway fires too, begin there; else look at what is between these Pods and
             the store: network policies, DNS, the mesh.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreOverLength
         # All replicas report the same totals.
@@ -64,7 +64,7 @@ groups:
           description: >-
             What the semaphore protects had too many users: see whether it has suffered. Then look for the
             node or the network that kept a living Pod silent.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreCertificateExpires
         expr: |
@@ -77,7 +77,7 @@ groups:
           description: >-
             From then on no guarded Pod can be created. It should have been renewed a month before its
             end: kubectl -n {{ $labels.namespace }} describe certificate
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreNotReady
         expr: |
@@ -89,7 +89,7 @@ groups:
           summary: "A webhook takes no work: {{ $labels.namespace }}/{{ $labels.pod }}"
           description: >-
             The other webhooks admit guarded Pods meanwhile; without another, nobody does. Its /readyz says what is missing.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreReaperAway
         # No replica is the leader, or the leader cannot reach the API server.
@@ -105,7 +105,7 @@ groups:
           description: >-
             The next Pod starts only when the lease of the one before has ended, and holder labels are not
             updated. The log of the webhooks says what is missing: mostly the API server, or the right to read Pods.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreHolderLabelFailing
         expr: |
@@ -118,4 +118,4 @@ groups:
           description: >-
             A Service that selects the label may send traffic to a standby, or to no Pod. The log names the key
             and the API server's response: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=at-least-semaphore-pod-hook --tail=-1
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts

@@ -15,7 +15,7 @@ groups:
           description: >-
             No client gets a browser. Look at its Pods first:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
 
       - alert: ChromiumDoesNotStart
         # A failed start counts as a crash and is retried within about a minute.
@@ -31,7 +31,7 @@ groups:
           description: >-
             Clients get 503. The server's log has what Chromium said: often it is the sandbox on a new node,
             a full data directory, or the memory limit.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
 
       - alert: ChromiumFull
         expr: |
@@ -47,7 +47,7 @@ groups:
           description: >-
             All sessions are taken, and some clients are turned away with 429. Add Pods, or see on the
             dashboard whether sessions last longer than usual.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
 
       - alert: ChromiumCrashes
         expr: |
@@ -63,7 +63,7 @@ groups:
           description: >-
             Clients lose what they were doing. Compare the memory on the dashboard with the limit of the
             Pods: allow more, or fewer sessions.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
 
       - alert: ChromiumLeaks
         expr: |
@@ -76,7 +76,7 @@ groups:
           description: >-
             They keep memory until there is none for new sessions. Delete the Pod; if that hangs too, restart
             its node.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
 
       - alert: ChromiumNotReady
         expr: |
@@ -88,4 +88,4 @@ groups:
           summary: "chrome-devtools-protocol-server takes no work: {{ $labels.namespace }}/{{ $labels.pod }}"
           description: >-
             Other Pods take clients meanwhile, if there are any. Its /readyz says what is missing.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts

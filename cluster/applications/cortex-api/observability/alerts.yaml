@@ -15,7 +15,7 @@ groups:
           description: >-
             No application reaches its models. Look at its Pods first:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/cortex-api/README.md#alerts
+          runbook: cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexErrors
         # Counts failed responses, including mid-stream failures, and requests that never reached a
@@ -42,7 +42,7 @@ groups:
           description: >-
             Clients get errors, or answers that break off. See on the dashboard whether a provider fails,
             and how; if none does, the log of cortex-api has the reason.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/cortex-api/README.md#alerts
+          runbook: cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexProviderAway
         expr: |
@@ -58,7 +58,7 @@ groups:
           description: >-
             The next provider answers in its place, if there is one. See on the dashboard how it fails: 401
             is the server's key, 429 the account's limits, not_connected the way there.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/cortex-api/README.md#alerts
+          runbook: cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexUncounted
         expr: |
@@ -71,7 +71,7 @@ groups:
           description: >-
             Its Redis does not answer: users may spend any number of tokens, and streams may not be
             resumable. Bring Redis back.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/cortex-api/README.md#alerts
+          runbook: cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexFlexOff
         # The breaker reopens whenever a flex request fails. Without flex requests the gauge stays
@@ -88,4 +88,4 @@ groups:
           description: >-
             Flex fails at the provider or is far too slow, so these requests go out at the price of the
             fallback tier. Look at the provider's status, and at what that costs.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/cortex-api/README.md#alerts
+          runbook: cluster/applications/cortex-api/README.md#alerts

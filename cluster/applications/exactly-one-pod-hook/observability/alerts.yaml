@@ -15,7 +15,7 @@ groups:
           description: >-
             No guarded Pod can be created in the cluster; those that run go on. Look at the Pods first:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneStoreAway
         # At least half of the members return only errors. The readiness probe queries them
@@ -36,7 +36,7 @@ groups:
           description: >-
             No guarded Pod can start, and applications that run are stopped as their locks run out.
             Bring the servers of the store back, with their data.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneStoreMemberAway
         expr: |
@@ -51,7 +51,7 @@ groups:
           description: >-
             Nobody notices yet. If one more server fails, all guarded applications stop. Bring this one
             back; it may come back empty, as long as the others are well.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOnePodsCutOff
         expr: |
@@ -68,7 +68,7 @@ groups:
           description: >-
             Their applications are stopped, or do not start. If ExactlyOneStoreAway fires too, begin
             there; else look at what is between these Pods and the store: network policies, DNS, the mesh.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneLocksLost
         # With the supervisor fence, a sidecar survives a loss and counts it. With restart-all it
@@ -88,7 +88,7 @@ groups:
             Each loss stops the application and is recorded as a LockLost event: kubectl -n {{ $labels.namespace }}
             describe pod {{ $labels.pod }}. The sidecar logs "lock lost" with the reason. Without such events,
             the sidecar is crashing.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneCertificateExpires
         expr: |
@@ -101,7 +101,7 @@ groups:
           description: >-
             From then on no guarded Pod can be created. It should have been renewed a month before its
             end: kubectl -n {{ $labels.namespace }} describe certificate
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneNotReady
         expr: |
@@ -113,7 +113,7 @@ groups:
           summary: "A webhook takes no work: {{ $labels.namespace }}/{{ $labels.pod }}"
           description: >-
             The other webhooks admit guarded Pods meanwhile; without another, nobody does. Its /readyz says what is missing.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneReaperAway
         # No replica is the leader, or the leader cannot reach the API server.
@@ -129,7 +129,7 @@ groups:
           description: >-
             The next Pod starts only when the lease of the one before has ended, and holder labels are not
             updated. The log of the webhooks says what is missing: mostly the API server, or the right to read Pods.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneUsurped
         expr: |
@@ -142,7 +142,7 @@ groups:
           description: >-
             It is over, but for some time two Pods of a key ran. Look at what they write to first. Which Pod it
             was is in the webhook's log: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneHolderLabelFailing
         expr: |
@@ -155,4 +155,4 @@ groups:
           description: >-
             A Service that selects the label may send traffic to a standby, or to no Pod. The log names the key
             and the API server's response: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts

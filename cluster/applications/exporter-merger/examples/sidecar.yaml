@@ -58,7 +58,7 @@ spec:
               drop: [ALL]
       containers:
         - name: redis
-          image: redis:8.8
+          image: docker.io/library/redis:8.8
           args: [--save, ""]
           resources:
             requests:
@@ -72,7 +72,7 @@ spec:
             capabilities:
               drop: [ALL]
         - name: redis-exporter
-          image: oliver006/redis_exporter:v1.45.0
+          image: docker.io/oliver006/redis_exporter:v1.45.0
           resources:
             requests:
               cpu: 10m

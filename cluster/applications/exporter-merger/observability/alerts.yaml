@@ -13,4 +13,4 @@ groups:
           description: >-
             Alerts that are made of these metrics stay silent, whatever happens. The log of exporter-merger
             says why the source is left out; look at the exporter behind that address.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exporter-merger/README.md#alerts
+          runbook: cluster/applications/exporter-merger/README.md#alerts

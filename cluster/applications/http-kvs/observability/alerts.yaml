@@ -15,7 +15,7 @@ groups:
           description: >-
             Nobody can read or write values. Look at its Pods first:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/http-kvs/README.md#alerts
+          runbook: cluster/applications/http-kvs/README.md#alerts
 
       - alert: HttpKvsStoreAway
         # Without its store, the Pod is unready and receives no requests, so errors stop but nothing
@@ -32,7 +32,7 @@ groups:
           description: >-
             Clients get errors or no connection. Its log says what the store answers, or that it does not:
             look at the S3 server and its credentials, or at the volume.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/http-kvs/README.md#alerts
+          runbook: cluster/applications/http-kvs/README.md#alerts
 
       - alert: HttpKvsErrors
         expr: |
@@ -48,7 +48,7 @@ groups:
           description: >-
             Reads or writes of clients fail. See on the dashboard which kind of failure of the store it is,
             then look at the store.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/http-kvs/README.md#alerts
+          runbook: cluster/applications/http-kvs/README.md#alerts
 
       - alert: HttpKvsStoreFull
         expr: |
@@ -60,7 +60,7 @@ groups:
           summary: The store of http-kvs in {{ $labels.namespace }} is full
           description: >-
             Writes are refused with 507; reads go on. Make room: a larger volume or quota, or delete values.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/http-kvs/README.md#alerts
+          runbook: cluster/applications/http-kvs/README.md#alerts
 
       - alert: HttpKvsValueDamaged
         expr: |
@@ -73,7 +73,7 @@ groups:
           description: >-
             Whoever reads it gets a 500. The log names the key. Look at the disk's health before others
             follow, then restore the value.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/http-kvs/README.md#alerts
+          runbook: cluster/applications/http-kvs/README.md#alerts
 
       - alert: HttpKvsNotReady
         expr: |
@@ -85,4 +85,4 @@ groups:
           summary: "http-kvs takes no work: {{ $labels.namespace }}/{{ $labels.pod }}"
           description: >-
             Other Pods serve meanwhile, if there are any. Its /readyz says what is missing.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/http-kvs/README.md#alerts
+          runbook: cluster/applications/http-kvs/README.md#alerts

@@ -61,7 +61,7 @@ spec:
               readOnly: true
       containers:
         - name: shop
-          image: redis:8.8
+          image: docker.io/library/redis:8.8
           command: [sh, -c, "while true; do redis-cli -p 16379 INCR visits; sleep 1; done"]
           resources:
             requests:

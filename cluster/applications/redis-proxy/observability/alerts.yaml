@@ -18,7 +18,7 @@ groups:
           description: >-
             Their applications cannot write to Redis, and may not be able to read. Look whether Redis has a
             primary, then at what is between it and these Pods.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/redis-proxy/README.md#alerts
+          runbook: cluster/applications/redis-proxy/README.md#alerts
 
       - alert: RedisProxyCommandsFail
         expr: |
@@ -35,7 +35,7 @@ groups:
           description: >-
             Applications get errors, as connections to Redis end or cannot be made. Look at Redis: does it
             restart, has it reached maxclients?
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/redis-proxy/README.md#alerts
+          runbook: cluster/applications/redis-proxy/README.md#alerts
 
       - alert: RedisProxyReplicasAway
         expr: |
@@ -49,7 +49,7 @@ groups:
           description: >-
             Nobody notices as long as it can bear them. Look at the replicas: are they there, and do they
             follow the primary?
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/redis-proxy/README.md#alerts
+          runbook: cluster/applications/redis-proxy/README.md#alerts
 
       - alert: RedisProxyFull
         expr: |
@@ -62,4 +62,4 @@ groups:
           description: >-
             They get "max number of clients reached". Look whether the application forgets to close
             connections; else raise --max-connections.
-          runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/redis-proxy/README.md#alerts
+          runbook: cluster/applications/redis-proxy/README.md#alerts
