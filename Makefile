@@ -12,7 +12,7 @@ PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-m
   chrome-devtools-protocol-server cortex-api
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
-  minio weed tofu ccache chromium curl docker-registry ip pdftotext promtool \
+  minio weed tofu ccache chromium crane curl docker-registry ip pdftotext promtool \
   prometheus-node-exporter prometheus-redis-exporter
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
@@ -64,7 +64,8 @@ $(PRODUCTS) pod-supervisor provider-constant: # One program, built as for the de
 
 .PHONY: lint
 lint: ## Check format, style and the imports between components
-	@scripts/install python3
+	@scripts/install python3 actionlint
+	@actionlint
 	@swift format lint --strict --parallel --recursive $(SWIFT_SOURCES)
 	@scripts/check-sources
 	@scripts/check-imports
@@ -103,6 +104,22 @@ docs: build-tests ## Write the API reference of the libraries (DocC) into .build
 .PHONY: build
 build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binaries into .build/dist
 
+.PHONY: images
+images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes them
+	@scripts/install python3
+	@scripts/images --check $(ONLY)
+	@for name in $(if $(PROGRAMS)$(PLATFORM),,$(filter $(PRODUCTS),$(or $(ONLY),$(PRODUCTS)))); do \
+	  $(MAKE) --no-print-directory dist-$$name; done
+	@scripts/images $(ONLY)
+
+.PHONY: release
+release: ## Publish the images of this version to REGISTRY=…, and write its files into .build/artifacts
+	@scripts/release
+
+.PHONY: products
+products:
+	@echo $(PRODUCTS)
+
 # The images of both hooks contain the supervisor.
 dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook: dist-pod-supervisor
 
@@ -129,6 +146,7 @@ bench-binaries: dependencies build dist-admission-constant dist-s3-constant dist
 dependencies: ## Install the servers and clients that the tests use
 	@scripts/install $(TEST_PROGRAMS)
 	@scripts/python-environment >/dev/null
+	@scripts/image-root http-kvs
 	@unshare --map-root-user --mount --net true 2>/dev/null || echo "warning: user namespaces are not" \
 	  "permitted here, so tests in Tests/ChromiumServer and Tests/Manifests will fail." \
 	  "In a container, use --privileged." >&2
