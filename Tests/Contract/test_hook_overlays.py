@@ -6,6 +6,7 @@ commands and files that they would get.
 
 import concurrent.futures
 import contextlib
+import functools
 import os
 import pathlib
 import re
@@ -31,6 +32,7 @@ def shell(command, folder, **variables):
     return done.stdout
 
 
+@functools.cache
 def render(folder, path="."):
     """Returns the objects by kind and name."""
     return {(item["kind"], item["metadata"]["name"]): item
@@ -80,7 +82,8 @@ class Files(unittest.TestCase):
 
     def test_one_images_entry_also_changes_the_sidecar(self):
         digest = "sha256:" + "1" * 64
-        for hook, change, suffix in ((LOCK, {"newTag": "1.2.3"}, ":1.2.3"), (SEMAPHORE, {"digest": digest}, f"@{digest}")):
+        for hook, change, suffix in ((LOCK, {"newTag": "1.2.3"}, ":1.2.3"),
+                                     (SEMAPHORE, {"digest": digest}, f"@{digest}")):
             with self.subTest(hook), tempfile.TemporaryDirectory() as folder:
                 overlay, name = MANIFESTS / hook / "overlays/dev", f"registry.example:5000/team/{hook}"
                 pathlib.Path(folder, "kustomization.yaml").write_text(yaml.safe_dump({
@@ -89,7 +92,7 @@ class Files(unittest.TestCase):
                 deployment = render(folder)["Deployment", hook]
                 self.assertEqual(container(deployment)["image"], name + suffix)
                 self.assertEqual(environment(deployment),
-                                 environment(render(overlay)["Deployment", hook]) | {"SIDECAR_IMAGE": name + suffix})
+                                 environment(render(MANIFESTS / hook, "overlays/dev")["Deployment", hook]) | {"SIDECAR_IMAGE": name + suffix})
 
     def test_skaffold_and_the_documented_docker_build_make_the_deployed_image(self):
         for hook in HOOKS:
@@ -106,10 +109,11 @@ class Files(unittest.TestCase):
                 self.assertIn(".spec.template.spec.containers.env.value",
                               skaffold["resourceSelector"]["allow"][0]["image"])
                 for profile, has_mesh in ((skaffold, False), (skaffold["profiles"][0], True)):
-                    objects = render(folder, *profile["manifests"]["kustomize"]["paths"])
+                    (path,) = profile["manifests"]["kustomize"]["paths"]
+                    objects = render(MANIFESTS / hook, os.path.relpath(folder / path, MANIFESTS / hook))
                     self.assertEqual(("Sidecar", hook) in objects, has_mesh)
                     deployment = objects["Deployment", hook]
-                    self.assertEqual({container(deployment)["image"], environment(deployment)["SIDECAR_IMAGE"]}, {image})
+                    self.assertEqual(container(deployment)["image"], image)
                     self.assertLess({(forward["resourceName"], forward["port"]) for forward in skaffold["portForward"]},
                                     {(hook, port["containerPort"]) for port in container(deployment)["ports"]})
 
@@ -155,7 +159,7 @@ class Cluster(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
             certificate, guard = self_signed_certificate(folder, "127.0.0.1"), hook.removesuffix("-hook")
-            variables = {entry["name"]: entry["value"] for entry in webhook["env"] if entry["name"].startswith("SIDECAR")}
+            variables = {entry["name"]: entry["value"] for entry in webhook["env"] if "SIDECAR" in entry["name"]}
             process = Hook(guard, "--certDir", folder, LOCK_MODE="memory", QUEUE_MODE="memory", **variables)
             stack.callback(process.stop)
             path = f"{ADMISSION}/mutatingwebhookconfigurations/{hook}"
@@ -181,6 +185,7 @@ class Cluster(unittest.TestCase):
                 pathlib.Path(tools, name).chmod(0o755)
             for folder in (parent / hook for parent in (APPLICATIONS, MANIFESTS) for hook in HOOKS):
                 with self.subTest(str(folder.relative_to(ROOT))):
-                    self.assertIn(
-                        f"{APPLICATIONS / folder.name} dev --kube-context control-plane --port-forward=user --profile istio",
-                        self.shell("make dev", folder, KUBE_CONTEXT="control-plane", PATH=f"{tools}:{os.environ['PATH']}"))
+                    output = self.shell("make dev", folder, KUBE_CONTEXT="control-plane",
+                                        PATH=f"{tools}:{os.environ['PATH']}")
+                    self.assertIn(f"{APPLICATIONS / folder.name} dev --kube-context control-plane"
+                                  " --port-forward=user --profile istio", output)

@@ -40,7 +40,8 @@ class Semaphore(unittest.TestCase):
     def test_permits_with_etcd(self):
         address = f"127.0.0.1:{free_port()}"
         self.start("etcd-3.5", "--unsafe-no-fsync", "--listen-client-urls", f"http://{address}",
-                   "--advertise-client-urls", f"http://{address}", "--listen-peer-urls", f"http://127.0.0.1:{free_port()}")
+                   "--advertise-client-urls", f"http://{address}",
+                   "--listen-peer-urls", f"http://127.0.0.1:{free_port()}")
         self.check_permits("--lock-mode", "etcd", "--etcd-addresses", address, "--etcd-timeout", "30s")
 
     def check_permits(self, *lock):
@@ -60,8 +61,9 @@ class Semaphore(unittest.TestCase):
         live, stale = queue.zrange(IN_FLIGHT, 0, -1)
 
         sidecar = self.start(
-            PROGRAM, "sidecar", "team-a/licence", live, *flags, "--length", "2", "--termination-grace-period-seconds", "30",
-            "--fence", "none", "--shared-directory", hook.folder.name, "--probe-address", f"127.0.0.1:{free_port()}",
+            PROGRAM, "sidecar", "team-a/licence", live, *flags, "--length", "2", "--fence", "none",
+            "--termination-grace-period-seconds", "30",
+            "--shared-directory", hook.folder.name, "--probe-address", f"127.0.0.1:{free_port()}",
             environment=os.environ | {"POD_UID": "a", "POD_NAME": "a", "POD_NAMESPACE": "team-a"})
         later = time.time() + 1
         sidecar.wait_until(lambda: queue.zscore(IN_FLIGHT, live) > later, "a heartbeat raises the token's score")
