@@ -1,0 +1,142 @@
+{{- include "hippocampus.forEachHook" (list . "hippocampus.pod_policies") }}
+{{- define "hippocampus.pod_policies" -}}
+# A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
+# removed it or this webhook's configuration is missing. Also rejects a new image for a container
+# whose command the webhook took from the old image.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - {{ .name }}
+    resourceRules:
+      - apiGroups:
+          - ""
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - pods
+        scope: Namespaced
+  matchConditions:
+    - name: guarded
+      expression: >-
+        has(object.metadata.annotations) &&
+        '{{ .name }}.kaidotio.github.io/{{ .guard }}' in object.metadata.annotations &&
+        object.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true'
+    - name: not-a-mirror-pod
+      expression: >-
+        !has(object.metadata.annotations) ||
+        !('kubernetes.io/config.mirror' in object.metadata.annotations)
+  validations:
+    - expression: >-
+        request.operation == 'UPDATE' ||
+        (has(object.spec.initContainers) &&
+        object.spec.initContainers.exists(c, c.name == '{{ .guard }}-sidecar')) ||
+        object.spec.containers.exists(c, c.name == '{{ .guard }}-sidecar')
+      message: >-
+        this Pod is annotated {{ .name }}.kaidotio.github.io/{{ .guard }}: "true" but
+        carries no container {{ .guard }}-sidecar: the {{ .name }} webhook did not see
+        it, or another webhook removed the sidecar
+      reason: Forbidden
+    # The annotation is a JSON object without white space, keyed by container name.
+    - expression: >-
+        request.operation == 'CREATE' || !has(oldObject.metadata.annotations) ||
+        !('{{ .name }}.kaidotio.github.io/resolved-commands' in oldObject.metadata.annotations) ||
+        [oldObject.metadata.annotations['{{ .name }}.kaidotio.github.io/resolved-commands']].all(resolved,
+        object.spec.containers.all(c, !resolved.contains('"' + c.name + '":{') ||
+        oldObject.spec.containers.exists(old, old.name == c.name && old.image == c.image)) &&
+        (!has(object.spec.initContainers) ||
+        object.spec.initContainers.all(c, !resolved.contains('"' + c.name + '":{') ||
+        oldObject.spec.initContainers.exists(old, old.name == c.name && old.image == c.image))))
+      message: >-
+        the image of this container cannot be changed in place, because {{ .name }} filled in its
+        command for the current image: replace the Pod, or set command in its manifest
+      reason: Forbidden
+---
+# RBAC cannot limit `patch` to one label. Without this policy, the webhook's service account could
+# change the image of any Pod.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ .name }}-holder-label
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    resourceRules:
+      - apiGroups:
+          - ""
+        apiVersions:
+          - v1
+        operations:
+          - UPDATE
+        resources:
+          - pods
+        scope: Namespaced
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: >-
+        request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
+  variables:
+    - name: holder
+      expression: "'{{ .name }}.kaidotio.github.io/holder'"
+    - name: metadata
+      expression: dyn(object.metadata)
+    - name: oldMetadata
+      expression: dyn(oldObject.metadata)
+    - name: labels
+      expression: "has(object.metadata.labels) ? object.metadata.labels : {}"
+    - name: oldLabels
+      expression: "has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}"
+  validations:
+    - expression: "'{{ .name }}.kaidotio.github.io/managed' in variables.oldLabels"
+      message: {{ .name }} may change only Pods that have its sidecar
+      reason: Forbidden
+    - expression: >-
+        object.spec == oldObject.spec &&
+        [variables.metadata, variables.oldMetadata].all(fields, fields.all(name,
+        name in ['labels', 'managedFields'] ||
+        (name in variables.metadata && name in variables.oldMetadata &&
+        variables.metadata[name] == variables.oldMetadata[name]))) &&
+        [variables.labels, variables.oldLabels].all(labels, labels.all(name,
+        name == variables.holder ||
+        (name in variables.labels && name in variables.oldLabels &&
+        variables.labels[name] == variables.oldLabels[name])))
+      message: {{ .name }} may change only the label {{ .name }}.kaidotio.github.io/holder
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}
+  validationActions:
+    - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}-holder-label
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}-holder-label
+  validationActions:
+    - Deny
+{{- end }}

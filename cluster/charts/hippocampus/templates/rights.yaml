@@ -1,0 +1,103 @@
+{{- include "hippocampus.forEachHook" (list . "hippocampus.rights") }}
+{{- define "hippocampus.rights" -}}
+{{- $usesLeases := eq .Values.store.type "kubernetes" }}
+{{- $managesCertificates := eq .Values.certificates "self-managed" }}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ .name }}
+  namespace: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+rules:
+  # The reaper watches Pods that have the sidecar. A policy limits `patch` to the holder label.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [create, patch]
+  {{- if $usesLeases }}
+  # Authenticates sidecars.
+  - apiGroups: [authentication.k8s.io]
+    resources: [tokenreviews]
+    verbs: [create]
+  {{- end }}
+  {{- if $managesCertificates }}
+  # A policy limits `patch` to caBundle.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [{{ .name }}]
+    verbs: [get, patch]
+  {{- end }}
+  {{- if .Values.readPullSecrets }}
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get]
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: {{ .name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ .name }}
+    namespace: {{ .name }}
+{{- if or $usesLeases $managesCertificates }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: {{ .name }}
+  namespace: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+rules:
+  {{- if $usesLeases }}
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [get, list, watch, create, update, delete]
+  # Sidecars get the Service's ClusterIP, so that they do not depend on DNS.
+  - apiGroups: [""]
+    resources: [services]
+    resourceNames: [{{ .name }}]
+    verbs: [get]
+  {{- end }}
+  {{- if $managesCertificates }}
+  # A policy limits `create` to the Secret below.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [secrets]
+    resourceNames: [{{ .name }}-certificates]
+    verbs: [get, update]
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: {{ .name }}
+  namespace: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: {{ .name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ .name }}
+    namespace: {{ .name }}
+{{- end }}
+{{- end }}

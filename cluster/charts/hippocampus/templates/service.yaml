@@ -1,0 +1,27 @@
+{{- include "hippocampus.forEachHook" (list . "hippocampus.service") }}
+{{- define "hippocampus.service" -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .name }}
+  namespace: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  type: ClusterIP
+  selector: {{- include "hippocampus.selector" . | nindent 4 }}
+  ports:
+    - name: https-webhook
+      port: 443
+      targetPort: webhook
+      protocol: TCP
+    - name: http-metrics
+      port: 8080
+      targetPort: metrics
+      protocol: TCP
+    {{- if eq .Values.store.type "kubernetes" }}
+    - name: https-store
+      port: 9444
+      targetPort: store
+      protocol: TCP
+    {{- end }}
+{{- end }}

@@ -1,0 +1,114 @@
+{{- include "hippocampus.forEachHook" (list . "hippocampus.webhooks") }}
+{{- define "hippocampus.webhooks" -}}
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
+  name: {{ .name }}
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+  {{- if eq .Values.certificates "cert-manager" }}
+  annotations:
+    cert-manager.io/inject-ca-from: {{ .name }}/{{ .name }}
+  {{- end }}
+# There is no caBundle here, so an upgrade keeps the one that the webhook or cert-manager wrote.
+webhooks:
+  - name: {{ .name }}.kaidotio.github.io
+    admissionReviewVersions:
+      - v1
+    clientConfig:
+      service:
+        name: {{ .name }}
+        namespace: {{ .name }}
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups:
+          - ""
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+        resources:
+          - pods
+        scope: Namespaced
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - {{ .name }}
+    # Evaluated in the API server, so unguarded Pods never depend on this webhook. The
+    # ValidatingAdmissionPolicy has the same two conditions.
+    matchConditions:
+      - name: guarded
+        expression: >-
+          has(object.metadata.annotations) &&
+          '{{ .name }}.kaidotio.github.io/{{ .guard }}' in object.metadata.annotations &&
+          object.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true'
+      - name: not-a-mirror-pod
+        expression: >-
+          !has(object.metadata.annotations) ||
+          !('kubernetes.io/config.mirror' in object.metadata.annotations)
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    reinvocationPolicy: IfNeeded
+    sideEffects: NoneOnDryRun
+    timeoutSeconds: 5
+  # Changes a Deployment strategy that can never finish, and warns about workloads that cannot roll
+  # out or whose Pods will be refused. It never rejects a workload.
+  - name: workloads.{{ .name }}.kaidotio.github.io
+    admissionReviewVersions:
+      - v1
+    clientConfig:
+      service:
+        name: {{ .name }}
+        namespace: {{ .name }}
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups:
+          - apps
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - daemonsets
+          - deployments
+          - statefulsets
+        scope: Namespaced
+      - apiGroups:
+          - batch
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+          - UPDATE
+        resources:
+          - cronjobs
+          - jobs
+        scope: Namespaced
+    namespaceSelector:
+      matchExpressions:
+        - key: kubernetes.io/metadata.name
+          operator: NotIn
+          values:
+            - kube-system
+            - {{ .name }}
+    matchConditions:
+      - name: guarded
+        expression: >-
+          [has(object.spec.jobTemplate) ? object.spec.jobTemplate.spec.template : object.spec.template].exists(t,
+          has(t.metadata) && has(t.metadata.annotations) &&
+          '{{ .name }}.kaidotio.github.io/{{ .guard }}' in t.metadata.annotations &&
+          t.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true')
+      # Controllers update metadata, such as finalizers. That starts no rollout.
+      - name: spec-changed
+        expression: oldObject == null || object.spec != oldObject.spec
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    reinvocationPolicy: Never
+    sideEffects: None
+    timeoutSeconds: 5
+{{- end }}

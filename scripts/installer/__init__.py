@@ -1,0 +1,1 @@
+"""The implementation of scripts/hooks. It uses only the standard library, kubectl and helm."""

@@ -1,0 +1,47 @@
+"""Renders the chart with the user's values."""
+
+import json
+import os
+import re
+import shlex
+
+from .tools import ROOT, Failure, output, parse
+
+CHART = ROOT / "cluster/charts/hippocampus"
+# Each hook's name, and its key in the values.
+HOOKS = {"exactly-one-pod-hook": "exactlyOne", "at-least-semaphore-pod-hook": "semaphore"}
+# The label on all objects of the chart. Its value is the hook's name.
+LABEL = "hippocampus.kaidotio.github.io/installation"
+# The order of creation, which differs from Helm's. From the first object on, guarded Pods are refused
+# until the webhook responds. The policies that limit the webhook's rights precede those rights.
+KINDS = ("MutatingWebhookConfiguration", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding",
+         "Namespace", "PriorityClass", "PriorityLevelConfiguration", "FlowSchema", "ServiceAccount", "ClusterRole",
+         "ClusterRoleBinding", "Role", "RoleBinding", "Issuer", "Certificate", "Service", "PodDisruptionBudget",
+         "Deployment")
+
+
+def render(registry: str, overrides: list = ()) -> str:
+    """Returns install.yaml. VALUES overrides `registry` and TAG, SET overrides VALUES, and `overrides` come last."""
+    try:
+        settings = shlex.split(os.environ.get("SET", ""))
+    except ValueError as error:
+        raise Failure(f"SET must be 'key=value key=value': {error}") from None
+    arguments = [f"--values={file}" for file in ("-", os.environ.get("VALUES")) if file]
+    arguments += [f"--set={setting}" for setting in (*settings, *overrides)]
+    image = {"registry": registry, "tag": os.environ.get("TAG", "")}
+    try:
+        text = output("helm", "template", "hippocampus", CHART, "--kube-version=1.30.0", *arguments,
+                      stdin=json.dumps({"image": image}))
+    except Failure as failure:
+        reason = re.sub(r"execution error at \(.*?\): |\nUse --debug.*|values don't meet .*\nhippocampus:", "",
+                        str(failure))
+        raise Failure(f"invalid values (see {CHART.relative_to(ROOT)}/values.yaml): {reason}") from None
+    documents = [(KINDS.index(kind[1]), document.strip()) for document in re.split(r"(?m)^---$", text)
+                 if (kind := re.search(r"(?m)^kind: (\w+)$", document))]
+    return "".join(f"---\n{document}\n" for _, document in sorted(documents, key=lambda entry: entry[0]))
+
+
+def objects(registry: str, overrides: list = ()) -> list:
+    """Returns the objects of install.yaml. kubectl only converts them to JSON."""
+    return parse(output("kubectl", "patch", "--local", "--filename=-", "--type=merge", "--patch={}", "--output=json",
+                        stdin=render(registry, overrides)))

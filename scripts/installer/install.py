@@ -1,0 +1,137 @@
+"""Installs or upgrades the hooks. Everything that can be checked is checked before the build."""
+
+import os
+import platform
+import subprocess
+import sys
+
+from . import chart, cluster, readiness, uninstall
+from .tools import ROOT, Failure, bullets, describe, get, kubectl, switch
+
+# The variables that decide where a lock is. templates/checks.yaml has the same list for `helm upgrade`.
+STORE_VARIABLES = ("LOCK_MODE", "QUEUE_MODE", "KEY_PREFIX", "REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS", "ETCD_ADDRESSES")
+NEXT_STEPS = """
+Annotate a Pod template:
+
+{annotations}
+
+Pods that already run are not guarded until they are replaced.
+Examples are in cluster/applications/{hook}/examples. `make uninstall` removes the hooks."""
+
+
+def run():
+    registry, builds = os.environ.get("REGISTRY"), switch("BUILD", default=True)
+    if not registry:
+        raise Failure("REGISTRY is not set. Name a registry that you can push to and the nodes can pull from: "
+                      "make install REGISTRY=registry.example.com/hippocampus")
+    if builds:
+        _images("--check")
+    objects = chart.objects(registry)
+    hooks = [item["metadata"]["name"] for item in objects if item["kind"] == "Deployment"]
+    context = cluster.connect()
+    if any(item["kind"] == "Certificate" for item in objects) and not cluster.has_cert_manager():
+        raise Failure("certificates=cert-manager, but cert-manager is not installed: install it, or use self-managed")
+    _check_rights(objects)
+    overrides = _check_architecture() if builds else []
+    installed = _check_upgrade(objects, hooks)
+
+    print(f"Installing {' and '.join(hooks)} into the kubectl context {context}.")
+    if builds:
+        objects = chart.objects(registry, [*overrides, *_build(hooks)])
+        # The build can take minutes.
+        if cluster.connect() != context:
+            raise Failure(f"the kubectl context is no longer {context}, so nothing was installed")
+        installed = _check_upgrade(objects, hooks)
+    _report_dropped_variables(objects, installed)
+    kubectl("apply", objects=objects)
+    readiness.wait(hooks)
+
+    wanted = set(map(describe, objects))
+    for hook, existing in installed.items():
+        if hook in hooks:
+            uninstall.delete([item for item in existing if describe(item) not in wanted and item["kind"] != "Namespace"])
+        elif existing:
+            uninstall.remove(hook, existing)
+    hook = hooks[0]
+    print(NEXT_STEPS.format(hook=hook, annotations="\n".join(
+        f'  {name}: "{value}"' for name, value in readiness.annotations(hook, "writer").items())))
+    if any(item["spec"]["template"]["spec"].get("imagePullSecrets") for item in objects if item["kind"] == "Deployment"):
+        print("Guarded Pods need imagePullSecrets of their own for the sidecar's image: see docs/install.md.")
+
+
+def _images(*arguments) -> str:
+    done = subprocess.run([ROOT / "scripts/images", *arguments], env=os.environ | {"PUSH": "1"},
+                          stdout=subprocess.PIPE, text=True)
+    if done.returncode:
+        # It has printed the reason.
+        sys.exit(done.returncode)
+    return done.stdout
+
+
+def _build(hooks: list) -> list:
+    """Builds and pushes the images, and returns the values that pin them."""
+    if not os.environ.get("PROGRAMS"):
+        if subprocess.run(["make", "--no-print-directory", "-C", ROOT, *(f"dist-{hook}" for hook in hooks)]).returncode:
+            raise Failure("the build failed, so nothing was installed")
+    references = dict(line.split() for line in _images(*hooks).splitlines())
+    return [f"{chart.HOOKS[hook]}.digest={references[hook].partition('@')[2]}" for hook in hooks]
+
+
+def _check_rights(objects: list):
+    rights = [("list", name, "") for name in (*cluster.resources(), "pods", "nodes", "replicasets.apps")]
+    rights.append(("create", "pods", readiness.check_namespace()))
+    for item in objects:
+        name, namespace = cluster.resource(item["kind"]), item["metadata"].get("namespace", "")
+        rights += [(verb, name, namespace) for verb in ("get", "create", "patch")]
+        # Kubernetes lets users grant only rights that they have, unless they may escalate and bind.
+        if item["kind"].endswith("Role") and cluster.missing_rights(
+                [(verb, name, namespace) for verb in ("escalate", "bind")]):
+            rights += [(verb, f"{target}.{group}".rstrip("."), namespace) for rule in item["rules"]
+                       for verb in rule["verbs"] for target in rule["resources"] for group in rule["apiGroups"]]
+    cluster.require_rights(rights)
+
+
+def _check_architecture() -> list:
+    """Checks that nodes can run what this machine builds, and returns values that select those nodes."""
+    built = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
+    found = {node["metadata"].get("labels", {}).get("kubernetes.io/arch", built) for node in get("nodes")}
+    if not (others := ", ".join(sorted(found - {built}))):
+        return []
+    if built not in found:
+        raise Failure(f"this machine builds images for {built}, but the nodes are {others}: "
+                      "build on such a machine, or install existing images with BUILD=0")
+    print(f"warning: the images are for {built}, so guarded Pods cannot run on the {others} nodes", file=sys.stderr)
+    return [rf"nodeSelector.kubernetes\.io/arch={built}"]
+
+
+def _check_upgrade(objects: list, hooks: list) -> dict:
+    """Refuses changes that would endanger guarded Pods, and returns what is installed."""
+    installed = cluster.installed()
+    for hook, existing in installed.items():
+        cluster.refuse_helm_release(existing, "use `helm upgrade {release}`")
+        if hook not in hooks:
+            if existing:
+                uninstall.check([hook])
+            continue
+        if others := cluster.foreign(hook):
+            raise Failure(f"{describe(others[0])} was installed in another way, such as Kustomize, and may use another "
+                          "store. Upgrade it in that way, or stop all guarded Pods and remove it first.")
+        old, new = _environment(existing, hook), _environment(objects, hook)
+        changes = [f"{name} would change from {old.get(name, '')!r} to {new.get(name, '')!r}"
+                   for name in STORE_VARIABLES if old.get(name, "") != new.get(name, "")]
+        if changes and not switch("FORCE") and (pods := cluster.pods_with_sidecar(hook)):
+            reason = bullets(changes) if old else "\n  they are left from an earlier installation, whose store is unknown"
+            raise Failure(f"guarded Pods of {hook} exist:{bullets(pods)}\nA second Pod could get their keys:{reason}\n"
+                          "Pass the same SET and VALUES as before, or stop these Pods first. FORCE=1 accepts the risk.")
+    return installed
+
+
+def _report_dropped_variables(objects: list, installed: dict):
+    for hook, existing in installed.items():
+        if (new := _environment(objects, hook)) and (dropped := sorted(set(_environment(existing, hook)) - set(new))):
+            print(f"warning: SET and VALUES no longer give {hook} the variables {', '.join(dropped)}", file=sys.stderr)
+
+
+def _environment(objects: list, hook: str) -> dict:
+    return {entry["name"]: entry.get("value", "") for item in objects if describe(item) == f"Deployment {hook}/{hook}"
+            for entry in item["spec"]["template"]["spec"]["containers"][0]["env"]}

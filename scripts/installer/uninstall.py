@@ -1,0 +1,104 @@
+"""Removes what the chart and its webhooks have created, and nothing else."""
+
+import json
+
+from . import cluster
+from .chart import KINDS, LABEL
+from .tools import Failure, bullets, describe, get, kubectl, switch
+
+STORE_LABEL = "hippocampus.kaidotio.github.io/store"
+FINALIZER = "hippocampus.kaidotio.github.io/held"
+# Kubernetes creates these in every namespace.
+AUTOMATIC = (("ServiceAccount", "default"), ("ConfigMap", "kube-root-ca.crt"))
+
+
+def run():
+    context = cluster.connect()
+    cluster.require_rights([("list", name, "") for name in cluster.resources()])
+    installed = {}
+    for hook, objects in cluster.installed().items():
+        if cluster.foreign(hook):
+            print(f"{hook} stays: it was installed in another way, such as Kustomize.")
+        elif objects:
+            installed[hook] = objects
+    if not installed:
+        print(f"There is nothing to remove in the kubectl context {context}.")
+        return
+    check(list(installed))
+    objects = [item for group in installed.values() for item in group]
+    cluster.refuse_helm_release(objects, "run `helm uninstall {release}`, then `make uninstall` for what it leaves")
+    cluster.require_rights(
+        [("delete", cluster.resource(item["kind"]), item["metadata"].get("namespace", "")) for item in objects]
+        + [(verb, "leases.coordination.k8s.io", hook) for hook in installed for verb in ("list", "patch", "delete")]
+        + [("delete", "secrets", hook) for hook in installed])
+    print(f"Removing {' and '.join(installed)} from the kubectl context {context}.")
+    for hook, objects in installed.items():
+        remove(hook, objects)
+
+
+def check(hooks: list):
+    """Raises a Failure if Pods or workloads rely on the hooks, or if that is unknown."""
+    if switch("FORCE"):
+        return
+    try:
+        found = cluster.guarded(hooks)
+    except Failure as failure:
+        raise Failure(f"cannot list guarded Pods and workloads, so nothing was removed: {failure}") from None
+    if found:
+        raise Failure(f"nothing was removed, because these rely on {' or '.join(hooks)}:{bullets(found, 100)}\n"
+                      "Without the hooks, lock holders can be stopped, and new Pods start unguarded.\n"
+                      "Delete them or remove their annotations, or go on with FORCE=1.")
+
+
+def delete(objects: list):
+    """Deletes objects in the reverse order of their creation."""
+    if objects:
+        kubectl("delete", "--ignore-not-found", "--wait=false",
+                objects=sorted(objects, key=lambda item: -KINDS.index(item["kind"])))
+
+
+def remove(hook: str, objects: list):
+    """Removes one hook. An interrupted removal can be repeated, because labelled objects remain until the end."""
+    admission = [item for item in objects if item["kind"] in KINDS[:3]]
+    namespaces = [item for item in objects if item["kind"] == "Namespace"]
+    # Without its rights, a webhook that is still stopping cannot recreate Leases or its Secret.
+    delete([item for item in objects if item not in admission + namespaces])
+    _delete_leases(hook)
+    issued = [item["spec"]["secretName"] for item in objects if item["kind"] == "Certificate"]
+    kubectl("delete", "secrets", f"{hook}-certificates", *issued, f"--namespace={hook}", "--ignore-not-found")
+    delete(admission)
+    if namespaces:
+        _delete_namespace(hook)
+    print(f"{hook} is removed.")
+
+
+def _delete_leases(hook: str):
+    release = json.dumps({"metadata": {"$deleteFromPrimitiveList/finalizers": [FINALIZER]}})
+    selection = ("leases.coordination.k8s.io", f"--namespace={hook}", f"--selector={STORE_LABEL}")
+    # A write that was in flight can add a Lease or a finalizer, so repeat until none is left.
+    for _ in range(5):
+        if not (leases := get(*selection)):
+            return
+        if held := [lease for lease in leases if FINALIZER in lease["metadata"].get("finalizers", [])]:
+            kubectl("patch", "--type=strategic", f"--patch={release}", objects=held)
+        kubectl("delete", "--ignore-not-found", "--wait=false", objects=leases)
+    if leases := get(*selection):
+        raise Failure(f"these Leases could not be deleted:{bullets(list(map(describe, leases)))}")
+
+
+def _delete_namespace(hook: str):
+    """Deletes the namespace, unless it contains anything else, such as a pull Secret or a Redis server."""
+    try:
+        names = kubectl("api-resources", "--namespaced", "--verbs=list,delete", "--output=name").split()
+        contents = get(",".join(name for name in names if name.partition(".")[0] != "events"), f"--namespace={hook}")
+    except Failure as failure:
+        print(f"The namespace {hook} stays, because its contents cannot be listed: {failure}")
+        return
+    others = [describe(item) for item in contents if LABEL not in item["metadata"].get("labels", {})
+              and (item["kind"], item["metadata"]["name"]) not in AUTOMATIC]
+    if others:
+        print(f"The namespace {hook} stays, because it contains other objects:{bullets(others)}")
+        kubectl("label", "namespace", hook, f"{LABEL}-")
+    else:
+        # Wait, because nothing can be installed into a namespace that is terminating.
+        kubectl("delete", "namespace", hook, "--ignore-not-found", "--timeout=120s")
