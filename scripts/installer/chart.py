@@ -5,7 +5,7 @@ import os
 import re
 import shlex
 
-from .tools import ROOT, Failure, output, parse
+from .tools import ROOT, Failure, find, output, parse
 
 CHART = ROOT / "cluster/charts/hippocampus"
 # Each hook's name, and its key in the values.
@@ -28,7 +28,8 @@ def render(registry: str, overrides: list = ()) -> str:
         raise Failure(f"SET must be 'key=value key=value': {error}") from None
     arguments = [f"--values={file}" for file in ("-", os.environ.get("VALUES")) if file]
     arguments += [f"--set={setting}" for setting in (*settings, *overrides)]
-    image = {"registry": registry, "tag": os.environ.get("TAG", "")}
+    image = {"registry": registry.replace("/:", ":").rstrip("/"), "tag": os.environ.get("TAG", "")}
+    find("helm")  # A missing program is not an error in the values.
     try:
         text = output("helm", "template", "hippocampus", CHART, "--kube-version=1.30.0", *arguments,
                       stdin=json.dumps({"image": image}))

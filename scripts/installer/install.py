@@ -70,7 +70,7 @@ def _images(*arguments) -> str:
 
 def _build(hooks: list) -> list:
     """Builds and pushes the images, and returns the values that pin them."""
-    if not os.environ.get("PROGRAMS"):
+    if not (os.environ.get("PROGRAMS") or os.environ.get("PLATFORM")):
         if subprocess.run(["make", "--no-print-directory", "-C", ROOT, *(f"dist-{hook}" for hook in hooks)]).returncode:
             raise Failure("the build failed, so nothing was installed")
     references = dict(line.split() for line in _images(*hooks).splitlines())
@@ -93,13 +93,14 @@ def _check_rights(objects: list):
 
 def _check_architecture() -> list:
     """Checks that nodes can run what this machine builds, and returns values that select those nodes."""
-    built = {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
+    built = os.environ.get("PLATFORM", "").removeprefix("linux/") or platform.machine()
+    built = {"x86_64": "amd64", "aarch64": "arm64"}.get(built, built)
     found = {node["metadata"].get("labels", {}).get("kubernetes.io/arch", built) for node in get("nodes")}
     if not (others := ", ".join(sorted(found - {built}))):
         return []
     if built not in found:
-        raise Failure(f"this machine builds images for {built}, but the nodes are {others}: "
-                      "build on such a machine, or install existing images with BUILD=0")
+        raise Failure(f"the images would be for {built}, but the nodes are {others}: build on such a machine, "
+                      "build in Docker with PLATFORM=linux/ARCHITECTURE, or install existing images with BUILD=0")
     print(f"warning: the images are for {built}, so guarded Pods cannot run on the {others} nodes", file=sys.stderr)
     return [rf"nodeSelector.kubernetes\.io/arch={built}"]
 
