@@ -53,7 +53,15 @@ def resources() -> list:
 
 def missing_rights(rights: list) -> list:
     """Returns those of the (verb, resource, namespace) that the user lacks. "" stands for all namespaces."""
-    rights = sorted(set(rights))
+    return [] if _is_administrator() else _denied(sorted(set(rights)))
+
+
+@functools.cache
+def _is_administrator() -> bool:
+    return not _denied([("*", "*.*", "")])
+
+
+def _denied(rights: list) -> list:
     reviews = [{"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview", "spec": {
         "resourceAttributes": {"verb": verb, "resource": name.partition(".")[0], "group": name.partition(".")[2],
                                "namespace": namespace}}} for verb, name, namespace in rights]
@@ -63,8 +71,6 @@ def missing_rights(rights: list) -> list:
 
 def require_rights(rights: list):
     """Raises a Failure that names all rights that the user lacks."""
-    if not missing_rights([("*", "*.*", "")]):
-        return
     verbs = {}
     for verb, name, namespace in missing_rights(rights):
         verbs.setdefault(f"{name} in the namespace {namespace}" if namespace else name, []).append(verb)
