@@ -12,7 +12,7 @@ PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-m
   chrome-devtools-protocol-server cortex-api
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
-  minio weed tofu ccache chromium crane curl docker-registry ip pdftotext promtool \
+  helm minio weed tofu ccache chromium crane curl docker-registry ip pdftotext promtool \
   prometheus-node-exporter prometheus-redis-exporter
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
@@ -77,7 +77,7 @@ format: ## Format the Swift sources in place
 
 .PHONY: manifests
 manifests: ## Render and validate everything in cluster/, including alerts
-	@scripts/install kubectl promtool redis-server
+	@scripts/install helm kubectl promtool redis-server
 	@python=$$(scripts/python-environment) \
 	  && "$$python" scripts/check-manifests && "$$python" scripts/check-observability \
 	  && "$$python" -B -m unittest discover -q -s scripts/manifest_checks_tests -t scripts
@@ -96,6 +96,16 @@ e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; ON
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
 	  --manifests '$(or $(MANIFESTS),.)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
+
+# Both read REGISTRY, TAG, SET, VALUES, PROGRAMS, BUILD and FORCE: see scripts/hooks.
+.PHONY: install
+install: ## Build, push and install or upgrade both hooks in the current kubectl context: REGISTRY=host/path
+	@command -v python3 >/dev/null || scripts/install python3
+	@scripts/hooks install
+
+.PHONY: uninstall
+uninstall: ## Remove the hooks; if guarded Pods exist, only with FORCE=1
+	@scripts/hooks uninstall
 
 .PHONY: docs
 docs: build-tests ## Write the API reference of the libraries (DocC) into .build/documentation
