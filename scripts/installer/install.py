@@ -51,7 +51,7 @@ def run():
         if hook in hooks:
             uninstall.delete([item for item in existing if describe(item) not in wanted and item["kind"] != "Namespace"])
         elif existing:
-            uninstall.remove(hook, existing)
+            uninstall.remove({hook: existing})
     hook = hooks[0]
     print(NEXT_STEPS.format(hook=hook, annotations="\n".join(
         f'  {name}: "{value}"' for name, value in readiness.annotations(hook, "writer").items())))
@@ -111,7 +111,10 @@ def _check_upgrade(objects: list, hooks: list) -> dict:
     for hook, existing in installed.items():
         cluster.refuse_helm_release(existing, "use `helm upgrade {release}`")
         if hook not in hooks:
-            if existing:
+            # A namespace that an earlier removal has kept does not count.
+            if all(item["kind"] == "Namespace" for item in existing):
+                existing.clear()
+            else:
                 uninstall.check([hook])
             continue
         if others := cluster.foreign(hook):

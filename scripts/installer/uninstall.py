@@ -19,7 +19,7 @@ def run():
     for hook, objects in cluster.installed().items():
         if cluster.foreign(hook):
             print(f"{hook} stays: it was installed in another way, such as Kustomize.")
-        elif objects:
+        elif objects or _leases(hook):
             installed[hook] = objects
     if not installed:
         print(f"There is nothing to remove in the kubectl context {context}.")
@@ -32,8 +32,7 @@ def run():
         + [(verb, "leases.coordination.k8s.io", hook) for hook in installed for verb in ("list", "patch", "delete")]
         + [("delete", "secrets", hook) for hook in installed])
     print(f"Removing {' and '.join(installed)} from the kubectl context {context}.")
-    for hook, objects in installed.items():
-        remove(hook, objects)
+    remove(installed)
 
 
 def check(hooks: list):
@@ -57,48 +56,52 @@ def delete(objects: list):
                 objects=sorted(objects, key=lambda item: -KINDS.index(item["kind"])))
 
 
-def remove(hook: str, objects: list):
-    """Removes one hook. An interrupted removal can be repeated, because labelled objects remain until the end."""
-    admission = [item for item in objects if item["kind"] in KINDS[:3]]
-    namespaces = [item for item in objects if item["kind"] == "Namespace"]
-    # Without its rights, a webhook that is still stopping cannot recreate Leases or its Secret.
-    delete([item for item in objects if item not in admission + namespaces])
-    _delete_leases(hook)
-    issued = [item["spec"]["secretName"] for item in objects if item["kind"] == "Certificate"]
-    kubectl("delete", "secrets", f"{hook}-certificates", *issued, f"--namespace={hook}", "--ignore-not-found")
-    delete(admission)
+def remove(installed: dict):
+    """Removes hooks, given their objects. If it is interrupted, labelled objects remain, so it can be repeated."""
+    namespaces = []
+    for hook, objects in installed.items():
+        admission = [item for item in objects if item["kind"] in KINDS[:3]]
+        # Without its rights, a webhook that is still stopping cannot recreate Leases or its Secret.
+        delete([item for item in objects if item not in admission and item["kind"] != "Namespace"])
+        _delete_leases(hook)
+        issued = [item["spec"]["secretName"] for item in objects if item["kind"] == "Certificate"]
+        kubectl("delete", "secrets", f"{hook}-certificates", *issued, f"--namespace={hook}", "--ignore-not-found")
+        delete(admission)
+        print(f"{hook} is removed.")
+        if any(item["kind"] == "Namespace" for item in objects) and _is_empty(hook):
+            namespaces.append(hook)
     if namespaces:
-        _delete_namespace(hook)
-    print(f"{hook} is removed.")
+        # Wait, because nothing can be installed into a namespace that is terminating.
+        kubectl("delete", "namespaces", *namespaces, "--ignore-not-found", "--timeout=120s")
+
+
+def _leases(hook: str) -> list:
+    return get("leases.coordination.k8s.io", f"--namespace={hook}", f"--selector={STORE_LABEL}")
 
 
 def _delete_leases(hook: str):
     release = json.dumps({"metadata": {"$deleteFromPrimitiveList/finalizers": [FINALIZER]}})
-    selection = ("leases.coordination.k8s.io", f"--namespace={hook}", f"--selector={STORE_LABEL}")
     # A write that was in flight can add a Lease or a finalizer, so repeat until none is left.
     for _ in range(5):
-        if not (leases := get(*selection)):
+        if not (leases := _leases(hook)):
             return
         if held := [lease for lease in leases if FINALIZER in lease["metadata"].get("finalizers", [])]:
             kubectl("patch", "--type=strategic", f"--patch={release}", objects=held)
         kubectl("delete", "--ignore-not-found", "--wait=false", objects=leases)
-    if leases := get(*selection):
+    if leases := _leases(hook):
         raise Failure(f"these Leases could not be deleted:{bullets(list(map(describe, leases)))}")
 
 
-def _delete_namespace(hook: str):
-    """Deletes the namespace, unless it contains anything else, such as a pull Secret or a Redis server."""
+def _is_empty(namespace: str) -> bool:
+    """Returns whether nothing else is in the namespace, such as a pull Secret or a Redis server. Prints why not."""
     try:
         names = kubectl("api-resources", "--namespaced", "--verbs=list,delete", "--output=name").split()
-        contents = get(",".join(name for name in names if name.partition(".")[0] != "events"), f"--namespace={hook}")
+        contents = get(",".join(name for name in names if name.partition(".")[0] != "events"), "--namespace", namespace)
     except Failure as failure:
-        print(f"The namespace {hook} stays, because its contents cannot be listed: {failure}")
-        return
+        print(f"The namespace {namespace} stays, because its contents cannot be listed: {failure}")
+        return False
     others = [describe(item) for item in contents if LABEL not in item["metadata"].get("labels", {})
               and (item["kind"], item["metadata"]["name"]) not in AUTOMATIC]
     if others:
-        print(f"The namespace {hook} stays, because it contains other objects:{bullets(others)}")
-        kubectl("label", "namespace", hook, f"{LABEL}-")
-    else:
-        # Wait, because nothing can be installed into a namespace that is terminating.
-        kubectl("delete", "namespace", hook, "--ignore-not-found", "--timeout=120s")
+        print(f"The namespace {namespace} stays, because it contains other objects:{bullets(others)}")
+    return not others

@@ -22,8 +22,9 @@ def problems(group: list, root, hooks: list) -> list:
             {name: celpy.json_to_cel(value) for name, value in variables.items()}))
 
     for item in group:
-        # These depend on the user who sends the request. A real API server evaluates them in Tests/Hooks/EndToEnd.
-        if item["metadata"]["name"] in (hook.label_policy for hook in hooks):
+        # These depend on the user who sends the request. A real API server evaluates them in
+        # Tests/Hooks/EndToEnd and Tests/Install.
+        if any("request.userInfo" in c["expression"] for c in item.get("spec", {}).get("matchConditions") or []):
             continue
         if item["kind"] == "ValidatingAdmissionPolicy":
             places = [("", item["spec"])]

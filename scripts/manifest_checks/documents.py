@@ -7,6 +7,7 @@ import yaml
 
 _CLUSTER_WIDE = re.compile(
     r"^(Namespace|ClusterRole(Binding)?|CustomResourceDefinition|PriorityClass|ClusterIssuer"
+    r"|FlowSchema|PriorityLevelConfiguration"
     r"|(Mutating|Validating)WebhookConfiguration|(Mutating|Validating)AdmissionPolicy(Binding)?)$")
 
 

@@ -101,7 +101,11 @@ def _webhook(webhook: dict, configuration: dict, group: list) -> list:
     certificates = [i for i in group if i["kind"] == "Certificate"
                     and f"{i['metadata'].get('namespace')}/{i['metadata']['name']}" == source]
     host = f"{target['name']}.{target['namespace']}.svc"
-    if not certificates:
+    if any(entry == {"name": "CERTIFICATE_MODE", "value": "self-managed"}
+           for item in group if (template := documents.pod_template(item))
+           for container in template[1]["containers"] for entry in container.get("env") or []):
+        found += ["both the webhook and cert-manager would write caBundle"] if source else []
+    elif not certificates:
         found.append(f"cert-manager.io/inject-ca-from names no Certificate: {source!r}")
     elif host not in certificates[0]["spec"]["dnsNames"]:
         found.append(f"the certificate is not for {host}")

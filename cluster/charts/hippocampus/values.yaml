@@ -26,7 +26,7 @@ store:
   type: kubernetes
   # Independent Redis masters, or etcd members. Sidecars in all namespaces use these addresses too.
   addresses: []
-  # The Redis server for permits. The default is the first address.
+  # The Redis server for permits. The default is database 1 of the first address, apart from the locks.
   queueAddress: ""
   # A Secret in each hook's namespace with any of username, password, ca.crt, tls.crt and tls.key.
   credentialsSecret: ""
