@@ -39,11 +39,12 @@ def problems(group: list) -> list:
 
 
 def secret_problems(group: list, page: str) -> list:
-    """Checks that each required Secret comes from a Certificate or an ExternalSecret, or that
-    `page` tells users to create it.
+    """Checks that each required Secret is in the group or comes from a Certificate or an
+    ExternalSecret, or that `page` tells users to create it.
     """
     made = {item["spec"]["secretName"] for item in group if item["kind"] == "Certificate"} \
-        | {item["spec"]["target"]["name"] for item in group if item["kind"] == "ExternalSecret"}
+        | {item["spec"]["target"]["name"] for item in group if item["kind"] == "ExternalSecret"} \
+        | {item["metadata"]["name"] for item in group if item["kind"] == "Secret"}
     found = []
     for item in group:
         template = documents.pod_template(item)

@@ -9,6 +9,8 @@ COMPONENT = "app.kubernetes.io/component"
 SPREAD = {"kubernetes.io/hostname", "topology.kubernetes.io/zone"}
 LONG_RUNNING = ("Deployment", "StatefulSet", "DaemonSet")
 SCRAPED = ("metrics", "monitor")
+# The only Secret allowed: the public credentials of http-kvs's dev overlay, in Base64.
+DEVELOPMENT_CREDENTIALS = {"access-key-id": "bWluaW8=", "secret-access-key": "bWluaW9taW5pbw=="}
 ORDER = {
     "object": ["apiVersion", "kind", "metadata", "automountServiceAccountToken", "spec", "webhooks"],
     "metadata": ["name", "namespace", "labels", "annotations"],
@@ -24,7 +26,8 @@ ORDER = {
 def problems(item: dict) -> list:
     template = documents.pod_template(item)
     if template is None:
-        return ["secrets do not belong in the repository"] if item.get("kind") == "Secret" else []
+        is_secret = item.get("kind") == "Secret" and (item.get("data") != DEVELOPMENT_CREDENTIALS or "stringData" in item)
+        return ["secrets do not belong in the repository"] if is_secret else []
     found = []
     for container in documents.containers(template[1]):
         name = f"container {container['name']}"

@@ -13,7 +13,7 @@ VIOLATIONS = [
     ("NetworkPolicy/http-kvs", "spec.podSelector.matchLabels", OTHER, "selects no Pod"),
     (ROUTE, "spec.gateways", ["other"], "there is no Gateway other"),
     (ROUTE, "spec.http.0.route.0.destination.host", "http-kvs", "there is no Service http-kvs"),
-    (ROUTE, "spec.http.0.route.0.destination.port.number", 8080, "has no port 8080"),
+    (ROUTE, "spec.http.0.route.0.destination.port.number", 80, "has no port 80"),
     ("StatefulSet/http-kvs-minio", "spec.template.spec.containers.0.env.0.valueFrom.secretKeyRef.name", "other",
      "nothing creates the Secret other"),
 ]

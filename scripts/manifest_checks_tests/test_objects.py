@@ -47,7 +47,7 @@ VIOLATIONS = [
     (JOB, "spec.template.metadata.labels.app~kubernetes~io/component", REMOVED, "app.kubernetes.io/component is"),
     (DEPLOYMENT, "metadata.namespace", REMOVED, "names no namespace"),
     ("Namespace/http-kvs", "metadata.namespace", "http-kvs", "names a namespace but is cluster-wide"),
-    ("Service/http-kvs", "kind", "Secret", "secrets do not belong in the repository"),
+    ("Secret/http-kvs-s3", "data.secret-access-key", "b3RoZXI=", "secrets do not belong in the repository"),
     # Consistency within a Pod.
     (DEPLOYMENT, f"{CONTAINER}.readinessProbe.httpGet.port", "probes", "uses the undeclared port probes"),
     (DEPLOYMENT, f"{CONTAINER}.ports.0.name", "much-too-long-a-name", "invalid port name much-too-long"),

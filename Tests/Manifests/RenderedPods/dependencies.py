@@ -1,5 +1,6 @@
 """Provides what rendered Pods depend on: DNS names, stores and Secrets."""
 
+import base64
 import functools
 import json
 import pathlib
@@ -22,7 +23,6 @@ from s3_server import MinIO, SeaweedFS  # noqa: E402
 ADDRESS = "10.1.2.3"
 # The Secrets that users create, as cluster/manifests/README.md and the components' pages describe.
 USER_SECRETS = {
-    "http-kvs-s3": {"access-key-id": "http-kvs", "secret-access-key": "secret-of-the-store"},
     "cortex-api": {
         "openai-api-key": "sk-of-the-server",
         "api-keys.json": json.dumps({"keys": [{"sha256": "0" * 64, "owner": "me"}]}),
@@ -86,7 +86,7 @@ class PodDependencies:
 
     def s3(self, spec, port):
         kind = SeaweedFS if "seaweedfs" in spec["containers"][0]["image"] else MinIO
-        server = kind(port, *USER_SECRETS["http-kvs-s3"].values())
+        server = kind(port, *self.secret("http-kvs-s3").values())
         self.stack.callback(server.stop)
         # In the cluster, a Job creates the bucket.
         server.new_bucket("http-kvs")
@@ -108,6 +108,8 @@ class PodDependencies:
         """Returns a Secret's data, or None if neither the manifests nor the user create it."""
         for item in self.objects:
             spec = item.get("spec") or {}
+            if item["kind"] == "Secret" and item["metadata"]["name"] == name:
+                return {key: base64.b64decode(value).decode() for key, value in item["data"].items()}
             if item["kind"] == "Certificate" and spec["secretName"] == name:
                 return certificate(*spec["dnsNames"])
             if item["kind"] == "ExternalSecret" and spec["target"]["name"] == name and "data" in spec:

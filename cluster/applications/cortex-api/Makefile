@@ -1,11 +1,9 @@
-# Both targets rebuild and restart whenever a source file changes. See CONTRIBUTING.md.
-#
-# Runs in a local cluster.
+# Installs the dependencies and builds the server.
+.PHONY: install
+install:
+	@$(MAKE) --no-print-directory -C ../../.. cortex-api
+
+# Runs a local server, and restarts it whenever a source file changes.
 .PHONY: dev
 dev:
-	@../../../scripts/develop cortex-api
-
-# Without a cluster.
-.PHONY: run
-run:
 	@../../../scripts/run-and-watch cortex-api

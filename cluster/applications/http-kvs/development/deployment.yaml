@@ -1,4 +1,4 @@
-# The image exists only on the node. Stored values are lost with the Pod.
+# Stored values are lost with the Pod.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -9,7 +9,6 @@ spec:
     spec:
       containers:
         - name: http-kvs
-          imagePullPolicy: IfNotPresent
           env:
             - name: ALLOW_ANONYMOUS
               value: "true"

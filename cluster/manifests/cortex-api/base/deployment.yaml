@@ -16,7 +16,7 @@ spec:
     metadata:
       annotations:
         prometheus.io/scrape: "true"
-        prometheus.io/port: "8084"
+        prometheus.io/port: "8083"
         prometheus.io/path: /metrics
     spec:
       serviceAccountName: cortex-api
@@ -50,20 +50,178 @@ spec:
             matchLabels:
               app.kubernetes.io/name: cortex-api
               app.kubernetes.io/component: server
+      # Native sidecars: they start before cortex-api and stop after its last stream has ended. Their
+      # readiness probes use /healthz, because cortex-api can serve without Redis or a browser.
+      initContainers:
+        # Unused until an overlay sets its addresses, and REDIS_HOST for cortex-api.
+        - name: redis-proxy
+          image: localhost/hippocampus/redis-proxy:dev
+          imagePullPolicy: IfNotPresent
+          restartPolicy: Always
+          env:
+            - name: MONITOR_ADDRESS
+              value: 0.0.0.0:8081
+            # Half of the memory limit.
+            - name: MAX_REPLY_BUFFER_BYTES
+              value: "67108864"
+          ports:
+            - name: redis-proxy
+              containerPort: 8081
+              protocol: TCP
+          resources:
+            requests:
+              cpu: 100m
+              memory: 32Mi
+            limits:
+              cpu: "1"
+              memory: 128Mi
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: redis-proxy
+            periodSeconds: 10
+            timeoutSeconds: 2
+            failureThreshold: 3
+          readinessProbe:
+            httpGet:
+              path: /healthz
+              port: redis-proxy
+            periodSeconds: 5
+            timeoutSeconds: 2
+            failureThreshold: 2
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            capabilities:
+              drop:
+                - ALL
+        - name: chrome-devtools-protocol-server
+          image: localhost/hippocampus/chrome-devtools-protocol-server:dev
+          imagePullPolicy: IfNotPresent
+          restartPolicy: Always
+          env:
+            - name: ADDRESS
+              value: 127.0.0.1:59222
+            - name: MONITOR_ADDRESS
+              value: 0.0.0.0:8082
+            - name: DATA_DIR
+              value: /data
+            # 512 MiB per browser, plus one pre-started browser. An agent that gets no browser
+            # fetches pages without one, so the wait can be short.
+            - name: CONCURRENCY
+              value: "3"
+            - name: QUEUE_TIMEOUT
+              value: 3s
+            # The RuntimeDefault seccomp profile prevents Chromium's sandbox from working. A page
+            # that compromises the browser can then call cortex-api as any user. Remove this if your
+            # nodes have a profile that allows the sandbox: see "The sandbox" in
+            # cluster/applications/chrome-devtools-protocol-server.
+            - name: SANDBOX
+              value: "false"
+            - name: TERMINATION_GRACE_PERIOD
+              value: 5s
+          ports:
+            - name: browsers
+              containerPort: 8082
+              protocol: TCP
+          resources:
+            requests:
+              cpu: 250m
+              memory: 512Mi
+            limits:
+              cpu: "2"
+              memory: 2Gi
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: browsers
+            periodSeconds: 10
+            timeoutSeconds: 2
+            failureThreshold: 3
+          readinessProbe:
+            httpGet:
+              path: /healthz
+              port: browsers
+            periodSeconds: 5
+            timeoutSeconds: 2
+            failureThreshold: 2
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            capabilities:
+              drop:
+                - ALL
+          volumeMounts:
+            - name: browser-data
+              mountPath: /data
+            - name: browser-memory
+              mountPath: /dev/shm
+        - name: exporter-merger
+          image: localhost/hippocampus/exporter-merger:dev
+          imagePullPolicy: IfNotPresent
+          restartPolicy: Always
+          env:
+            - name: MERGER_PORT
+              value: "8083"
+            # redis-proxy, chrome-devtools-protocol-server, cortex-api.
+            - name: MERGER_URLS
+              value: http://127.0.0.1:8081/metrics http://127.0.0.1:8082/metrics http://127.0.0.1:8084/metrics
+            - name: MAX_TOTAL_BYTES
+              value: "33554432"
+          ports:
+            - name: metrics
+              containerPort: 8083
+              protocol: TCP
+          resources:
+            requests:
+              cpu: 10m
+              memory: 32Mi
+            limits:
+              cpu: 500m
+              memory: 128Mi
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: metrics
+            periodSeconds: 10
+            timeoutSeconds: 2
+            failureThreshold: 3
+          readinessProbe:
+            httpGet:
+              path: /healthz
+              port: metrics
+            periodSeconds: 5
+            timeoutSeconds: 2
+            failureThreshold: 2
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            capabilities:
+              drop:
+                - ALL
       containers:
         - name: cortex-api
           image: localhost/hippocampus/cortex-api:dev
-          imagePullPolicy: Always
+          imagePullPolicy: IfNotPresent
           env:
             - name: HOST
               value: 0.0.0.0
-            # Ports 8081 to 8083 are reserved for sidecars that overlays add.
             - name: MONITOR_ADDRESS
               value: 0.0.0.0:8084
             - name: TERMINATION_GRACE_PERIOD_SECONDS
               value: "60"
             - name: MAX_BODY_BYTES_IN_FLIGHT
               value: "134217728"
+            - name: OPENAI_API_KEY_FILE
+              value: /var/run/secrets/cortex-api/openai-api-key
+            - name: API_KEYS_FILE
+              value: /var/run/secrets/cortex-api/api-keys.json
+            # The sidecar requires no token on a loopback address.
+            - name: CHROME_DEVTOOLS_PROTOCOL_URL
+              value: http://127.0.0.1:59222
           ports:
             - name: http
               containerPort: 8080
@@ -106,3 +264,19 @@ spec:
             capabilities:
               drop:
                 - ALL
+          volumeMounts:
+            - name: secrets
+              mountPath: /var/run/secrets/cortex-api
+              readOnly: true
+      volumes:
+        - name: secrets
+          secret:
+            secretName: cortex-api
+            defaultMode: 0440
+        - name: browser-data
+          emptyDir:
+            sizeLimit: 1Gi
+        - name: browser-memory
+          emptyDir:
+            medium: Memory
+            sizeLimit: 1Gi

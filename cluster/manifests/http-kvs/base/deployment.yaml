@@ -52,7 +52,7 @@ spec:
       containers:
         - name: http-kvs
           image: localhost/hippocampus/http-kvs:dev
-          imagePullPolicy: Always
+          imagePullPolicy: IfNotPresent
           env:
             - name: ADDRESS
               value: 0.0.0.0:8080

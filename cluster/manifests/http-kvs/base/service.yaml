@@ -9,6 +9,6 @@ spec:
     app.kubernetes.io/component: server
   ports:
     - name: http
-      port: 80
+      port: 8080
       targetPort: http
       protocol: TCP

@@ -1,5 +1,5 @@
-# One MinIO server. Its project is archived: the image is the last one published, and gets no
-# fixes. Overlays add MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and a NetworkPolicy.
+# One MinIO server, for development only: its project is archived and gets no fixes. `make images`
+# builds the image. Overlays add MINIO_ROOT_USER and MINIO_ROOT_PASSWORD, and a NetworkPolicy.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

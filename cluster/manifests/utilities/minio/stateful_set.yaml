@@ -23,7 +23,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: minio
-          image: quay.io/minio/minio:RELEASE.2025-09-07T16-13-09Z
+          image: localhost/hippocampus/minio:dev
           args:
             - server
             - --address=:9000

@@ -28,6 +28,3 @@ configMapGenerator:
 patches:
   - path: patches/agent.yaml
   - path: patches/cortex_api.yaml
-  - path: patches/chrome_devtools_protocol_server.yaml
-  - path: patches/exporter_merger.yaml
-  - path: patches/redis_proxy.yaml

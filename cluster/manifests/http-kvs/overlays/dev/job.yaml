@@ -1,4 +1,4 @@
-# Creates the bucket if it is not there.
+# Creates the bucket if it does not exist.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -30,21 +30,48 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       containers:
-        - name: aws
-          image: docker.io/amazon/aws-cli:2.27.0
+        - name: curl
+          # The MinIO image includes curl.
+          image: localhost/hippocampus/minio:dev
           command:
-            - sh
-            - -c
-            - aws s3api head-bucket --bucket "$S3_BUCKET" || aws s3api create-bucket --bucket "$S3_BUCKET"
+            - curl
+          args:
+            - --no-progress-meter
+            # Waits for the server and creates the bucket. The status is 409 if it already exists.
+            - --request
+            - PUT
+            - --retry
+            - "60"
+            - --retry-delay
+            - "2"
+            - --retry-all-errors
+            - --max-time
+            - "10"
+            - --aws-sigv4
+            - aws:amz:us-east-1:s3
+            - --user
+            - $(AWS_ACCESS_KEY_ID):$(AWS_SECRET_ACCESS_KEY)
+            - --header
+            - "x-amz-content-sha256: UNSIGNED-PAYLOAD"
+            - $(S3_ENDPOINT_URL)/$(S3_BUCKET)
+            # Determines the exit code: fails unless the bucket exists.
+            - --next
+            - --head
+            - --fail
+            - --max-time
+            - "10"
+            - --aws-sigv4
+            - aws:amz:us-east-1:s3
+            - --user
+            - $(AWS_ACCESS_KEY_ID):$(AWS_SECRET_ACCESS_KEY)
+            - --header
+            - "x-amz-content-sha256: UNSIGNED-PAYLOAD"
+            - $(S3_ENDPOINT_URL)/$(S3_BUCKET)
           env:
-            - name: HOME
-              value: /tmp
             - name: S3_BUCKET
               value: http-kvs
-            - name: AWS_ENDPOINT_URL
+            - name: S3_ENDPOINT_URL
               value: http://http-kvs-minio.http-kvs.svc.cluster.local:9000
-            - name: AWS_REGION
-              value: us-east-1
             - name: AWS_ACCESS_KEY_ID
               valueFrom:
                 secretKeyRef:
@@ -57,11 +84,11 @@ spec:
                   key: secret-access-key
           resources:
             requests:
-              cpu: 100m
-              memory: 128Mi
+              cpu: 10m
+              memory: 16Mi
             limits:
               cpu: "1"
-              memory: 256Mi
+              memory: 64Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -69,10 +96,3 @@ spec:
             capabilities:
               drop:
                 - ALL
-          volumeMounts:
-            - name: temporary
-              mountPath: /tmp
-      volumes:
-        - name: temporary
-          emptyDir:
-            sizeLimit: 64Mi

@@ -14,5 +14,16 @@ resources:
   - sidecar.yaml
   - telemetry.yaml
   - virtual_service.yaml
+# Development credentials. They are public: replace them in any other environment.
+secretGenerator:
+  - name: http-kvs-s3
+    literals:
+      - access-key-id=minio
+      - secret-access-key=miniominio
+    options:
+      disableNameSuffixHash: true
+      labels:
+        app.kubernetes.io/name: http-kvs
+        app.kubernetes.io/part-of: hippocampus
 patches:
   - path: patches/deployment.yaml

@@ -17,7 +17,7 @@ spec:
         - destination:
             host: http-kvs.http-kvs.svc.cluster.local
             port:
-              number: 80
+              number: 8080
       # A write may have succeeded despite a 503, so only the client can decide whether to retry.
       retries:
         attempts: 0

@@ -9,10 +9,6 @@ spec:
       containers:
         - name: cortex-api
           env:
-            # The chrome-devtools-protocol-server sidecar. It requires no token on a loopback
-            # address.
-            - name: CHROME_DEVTOOLS_PROTOCOL_URL
-              value: http://127.0.0.1:59222
             - name: MCP_SERVERS
               value: /etc/cortex-api/mcp_servers.json
             # Pages that an agent has read count towards every model call. One response may use

@@ -5,23 +5,27 @@ metadata:
 spec:
   template:
     spec:
+      initContainers:
+        - name: redis-proxy
+          env:
+            - name: LOCAL_ADDRESS
+              value: 127.0.0.1:6379
+            - name: REMOTE_ADDRESS
+              value: cortex-api-redis-writer.cortex-api.svc.cluster.local:6379
+            - name: READER_ROUTING
+              value: "true"
+            - name: READER_REMOTE_ADDRESS
+              value: cortex-api-redis-reader.cortex-api.svc.cluster.local:6379
+            - name: READ_YOUR_WRITES
+              value: 1s
       containers:
         - name: cortex-api
           env:
-            - name: OPENAI_API_KEY_FILE
-              value: /var/run/secrets/cortex-api/openai-api-key
             # The redis-proxy sidecar.
             - name: REDIS_HOST
               value: 127.0.0.1
             # The mesh identifies the user; see request_authentication.yaml.
             - name: TRUST_USER_HEADER
               value: "true"
-          volumeMounts:
-            - name: secrets
-              mountPath: /var/run/secrets/cortex-api
-              readOnly: true
-      volumes:
-        - name: secrets
-          secret:
-            secretName: cortex-api
-            defaultMode: 0440
+            - name: API_KEYS_FILE
+              $patch: delete

@@ -6,7 +6,7 @@ spec:
   template:
     spec:
       containers:
-        - name: aws
+        - name: curl
           env:
-            - name: AWS_ENDPOINT_URL
+            - name: S3_ENDPOINT_URL
               value: http://http-kvs-seaweedfs.http-kvs.svc.cluster.local:9000
