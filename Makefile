@@ -90,11 +90,11 @@ man: ## Write manual pages into .build/man
 	@python3 scripts/generate-reference --man .build/man .build/release
 
 .PHONY: e2e
-e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; ONLY=… names scenarios, SEED=… repeats a run
-	@scripts/install kubectl openssl gcc busybox redis-server \
+e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; STORE=leases|redis, ONLY=… names scenarios
+	@scripts/install kubectl openssl gcc busybox redis-server curl docker-registry \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
-	  --manifests '$(or $(MANIFESTS),.)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
+	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
 
 .PHONY: docs
 docs: build-tests ## Write the API reference of the libraries (DocC) into .build/documentation

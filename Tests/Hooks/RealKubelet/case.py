@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import secrets
+import signal
 import time
 import typing
 
@@ -26,6 +27,8 @@ class Scenario:
     alone: bool
     # The environment variables that it needs on the webhook of exactly-one-pod-hook.
     webhook: dict
+    # The only store with which it runs, or None.
+    store: str | None
 
     @property
     def group(self):
@@ -39,10 +42,10 @@ class Scenario:
 SCENARIOS = []
 
 
-def scenario(limit=180, alone=False, webhook=None):
+def scenario(limit=180, alone=False, webhook=None, store=None):
     """Registers a function as a scenario. Its module is its group."""
     def register(function):
-        SCENARIOS.append(Scenario(function, limit, alone or bool(webhook), webhook or {}))
+        SCENARIOS.append(Scenario(function, limit, alone or bool(webhook), webhook or {}, store))
         return function
     return register
 
@@ -256,6 +259,30 @@ class Case:
         with self.cluster.partitioned(self.pod(name)):
             yield self.note(f"cut {name} off")
         self.note(f"reconnect {name}")
+
+    @contextlib.contextmanager
+    def api_server_killed(self):
+        """Kills the API server for a `with` block, which receives the time. It ends when a new one is ready."""
+        with self.cluster.api_outage():
+            killed = self.note("kill the API server")
+            self.cluster.kill_api_server()
+            try:
+                yield killed
+            finally:
+                self.cluster.start_api_server()
+        self.note("the API server is ready")
+
+    @contextlib.contextmanager
+    def api_server_paused(self):
+        """Like `api_server_killed`, but connections stay open and requests get no response."""
+        with self.cluster.api_outage():
+            paused = self.note("pause the API server")
+            self.cluster.signal_api_server(signal.SIGSTOP)
+            try:
+                yield paused
+            finally:
+                self.cluster.signal_api_server(signal.SIGCONT)
+        self.note("the API server is ready")
 
     def delete(self, name, *options):
         instant = self.note(" ".join(["delete", name, *options]))

@@ -6,13 +6,12 @@ import dataclasses
 import json
 import pathlib
 import signal
+import threading
 
 import diagnostics
 import images
-import installation
 from commands import run, wait_until
 
-STORE_PORT = 6379
 TASKS = "/run/containerd/io.containerd.runtime.v2.task/k8s.io"
 
 
@@ -47,8 +46,10 @@ class Cluster(abc.ABC):
 
     #: The names of the nodes that run Pods.
     nodes: tuple[str, ...]
-    #: The URL of the registry, which nodes and webhooks use as a mirror of all others.
-    registry_url: str
+    #: The host:port of the registry, which nodes and webhooks use as a mirror of all others. It has no TLS.
+    registry: str
+    #: The `installation.Installation` of both hooks.
+    hooks = None
 
     def __init__(self, state):
         #: The folder that holds everything about this cluster.
@@ -57,6 +58,9 @@ class Cluster(abc.ABC):
         self.heartbeats = self.state / "heartbeats"
         self.kubeconfig = self.state / "kubeconfig"
         self.images = images.Images(self.state / "images")
+        # An outage of the API server holds this lock, and begins only while no kubectl is running.
+        self._api = threading.Condition()
+        self._running_commands = 0
 
     # What a backend provides
 
@@ -88,11 +92,43 @@ class Cluster(abc.ABC):
     def start_node(self, node):
         """Boots a killed node with its old disk, without waiting for it to be ready."""
 
+    @abc.abstractmethod
+    def kill_api_server(self):
+        """Kills the API server, which stays down until `start_api_server`. Use it within `api_outage`."""
+
+    @abc.abstractmethod
+    def start_api_server(self):
+        """Starts a killed API server, without waiting for it to be ready."""
+
+    @abc.abstractmethod
+    def signal_api_server(self, number):
+        """Sends SIGSTOP or SIGCONT to the API server. Use it within `api_outage`."""
+
     # The Kubernetes API
 
     def kubectl(self, *arguments, stdin=None, check=True, timeout=120):
         """Runs kubectl and returns the `subprocess.CompletedProcess`, with text in `stdout` and `stderr`."""
-        return run(*self.kubectl_command(), *arguments, stdin=stdin, check=check, timeout=timeout)
+        with self._api:
+            self._running_commands += 1
+        try:
+            return run(*self.kubectl_command(), *arguments, stdin=stdin, check=check, timeout=timeout)
+        finally:
+            with self._api:
+                self._running_commands -= 1
+                self._api.notify_all()
+
+    @contextlib.contextmanager
+    def api_outage(self):
+        """Delays the kubectl commands of other threads for a `with` block, which ends when the API server is ready."""
+        with self._api:
+            self._api.wait_for(lambda: not self._running_commands)
+            yield
+            wait_until("the API server", lambda: self.kubectl("get", "--raw=/readyz"))
+
+    def client(self, *command, check=True):
+        """Runs a command that uses the current kubectl context, which is this cluster."""
+        return run(*self.client_command(), "env", f"KUBECONFIG={self.kubeconfig}",
+                   f"KUBECACHEDIR={self.state / 'kubectl'}", *command, check=check, timeout=600)
 
     def kubectl_command(self):
         """Returns the words that start kubectl, for callers that need a terminal or a stream."""
@@ -114,13 +150,6 @@ class Cluster(abc.ABC):
         """Returns the objects that match a label selector."""
         done = self.kubectl("get", kind, f"--selector={selector}", "--output=json", *_scope(namespace))
         return json.loads(done.stdout)["items"]
-
-    def install(self, hook, environment=None, manifests=installation.ROOT):
-        """Installs or updates a hook and its example Redis, and waits until the webhook admits Pods.
-
-        `environment` overrides variables of the webhook, until the next call. `manifests` is a checkout.
-        """
-        installation.install(self, hook, environment or {}, pathlib.Path(manifests))
 
     def collect_diagnostics(self, folder, namespaces=None):
         """Writes the objects, events and container logs of `namespaces` into a folder.
@@ -161,31 +190,31 @@ class Cluster(abc.ABC):
 
     # Network faults
 
-    def cut_off(self, pod, port=STORE_PORT):
+    def cut_off(self, pod):
         """Drops the packets that a Pod sends to the store, until `restore`. Container restarts do not end it.
 
         Waits for the Pod's sandbox. A hostNetwork Pod is cut off with all other hostNetwork Pods of its node.
         """
         sandbox = wait_until(f"the sandbox of {pod['metadata']['name']}", lambda: self._sandbox(pod))
-        self._store_rule("--insert", pod, sandbox, port)
+        self._store_rule("--insert", pod, sandbox)
 
-    def restore(self, pod, port=STORE_PORT):
+    def restore(self, pod):
         """Undoes `cut_off`. Does nothing if the Pod is gone or is not cut off."""
-        self._store_rule("--delete", pod, self._sandbox(pod), port, check=False)
+        self._store_rule("--delete", pod, self._sandbox(pod), check=False)
 
     @contextlib.contextmanager
-    def partitioned(self, pod, port=STORE_PORT):
+    def partitioned(self, pod):
         """Cuts a Pod off for the duration of a `with` block."""
-        self.cut_off(pod, port)
+        self.cut_off(pod)
         try:
             yield
         finally:
-            self.restore(pod, port)
+            self.restore(pod)
 
     def _sandbox(self, pod):
         return next(iter(self._processes(pod, 'labels."io.cri-containerd.kind"==sandbox')), None)
 
-    def _store_rule(self, action, pod, sandbox, port, check=True):
+    def _store_rule(self, action, pod, sandbox, check=True):
         # The rule of a hostNetwork Pod is in the node's namespace, and outlives the sandbox.
         if pod["spec"].get("hostNetwork"):
             enter = []
@@ -194,7 +223,7 @@ class Cluster(abc.ABC):
         else:
             return
         self.on_node(pod["spec"]["nodeName"], *enter, "iptables", "--wait", action, "OUTPUT", "--protocol", "tcp",
-                     "--dport", port, "--jump", "DROP", check=check)
+                     "--dport", self.hooks.store_port, "--jump", "DROP", check=check)
 
 
 def _scope(namespace):

@@ -1,8 +1,11 @@
 """Runs commands and waits for conditions, always with a deadline."""
 
+import pathlib
 import shlex
 import subprocess
 import time
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 
 
 class CommandError(Exception):

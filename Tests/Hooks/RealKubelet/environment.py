@@ -17,8 +17,8 @@ import signal
 import sys
 import tempfile
 
-from commands import run
-from installation import HOOKS, ROOT
+from commands import ROOT, CommandError, run
+from installation import HOOKS, STORES
 from kind import KindCluster
 from namespace_cluster.backend import NamespaceCluster
 
@@ -35,6 +35,8 @@ def add_arguments(parser):
                         help="the folder with both hooks and pod-supervisor (default: .build/dist)")
     parser.add_argument("--manifests", type=folder, default=ROOT, metavar="DIR",
                         help="the checkout whose manifests are installed (default: this one)")
+    parser.add_argument("--store", choices=STORES, default="leases",
+                        help="where the hooks keep locks and permits (default: leases); repeat it with --attach")
     state = parser.add_mutually_exclusive_group()
     state.add_argument("--keep", type=folder, metavar="DIR",
                        help="put the cluster's files into this new folder, and keep them")
@@ -74,6 +76,7 @@ def _created(kept):
         created.heartbeats.mkdir()
         created.heartbeats.chmod(0o777)
         print(f"Starting a cluster of two nodes ({backend})", flush=True)
+        stack.enter_context(created.images.accepting_pushes())
         created.images.publish_basics()
         stack.enter_context(created.running())
         _write_kubectl_script(created)
@@ -92,14 +95,13 @@ def _write_kubectl_script(created):
 
 
 def _install_hooks(provided, options):
-    for hook in HOOKS:
-        print(f"Installing {hook}", flush=True)
-        provided.images.publish_hook(hook, options.programs)
-        try:
-            provided.install(hook, manifests=options.manifests)
-        except TimeoutError as error:
-            provided.collect_diagnostics(DIAGNOSTICS)
-            sys.exit(f"{error}; see {DIAGNOSTICS}\n{error.__cause__ or ''}")
+    print(f"Installing both hooks ({options.store})", flush=True)
+    try:
+        provided.hooks = STORES[options.store](provided, options.programs, options.manifests)
+        provided.hooks.install()
+    except (CommandError, TimeoutError) as error:
+        provided.collect_diagnostics(DIAGNOSTICS)
+        sys.exit(f"{error}; see {DIAGNOSTICS}\n{error.__cause__ or ''}")
 
 
 def main():

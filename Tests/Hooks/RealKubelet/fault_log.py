@@ -4,9 +4,10 @@ A holder is healthy, and must not be stopped, unless one of these happened to it
 
 - The Pod was deleted.
 - The application was killed.
-- The Pod could not renew its lock (it was cut off, or its sidecar was down) for long enough to reach the deadline.
+- The Pod could not renew its lock for long enough to reach the deadline: it was cut off, its sidecar was down, or
+  the API server was down while it was the store.
 
-A shorter outage, a stopped kubelet, a restarted webhook and the loss of one Redis server excuse nothing.
+A shorter outage, a stopped kubelet, a killed webhook and the loss of one Redis server excuse nothing.
 """
 
 import collections
@@ -38,6 +39,7 @@ class FaultLog:
     def __init__(self):
         self._stops = collections.defaultdict(list)
         self._outages = collections.defaultdict(list)
+        self._store_outages = []
 
     def deleted(self, pod, instant):
         self._stops[pod].append(Period(instant))
@@ -52,6 +54,10 @@ class FaultLog:
         self._outages[pod].append(period)
         return period
 
+    def store_outage(self, start, end):
+        """Records that no Pod could renew its lock between two instants."""
+        self._store_outages.append(Period(start, end))
+
     def explains(self, run):
         """Returns whether a fault may have ended the run."""
         if any(stop.start - HEARTBEAT_SLACK <= run.end <= stop.end for stop in self._stops[run.pod]):
@@ -62,7 +68,7 @@ class FaultLog:
     def _merged_outages(self, pod):
         """Returns the Pod's outages including their recovery, with those that overlap joined."""
         merged = []
-        for outage in sorted(self._outages[pod], key=lambda period: period.start):
+        for outage in sorted(self._outages[pod] + self._store_outages, key=lambda period: period.start):
             end = outage.end + RECOVERY_SECONDS
             if merged and outage.start <= merged[-1].end:
                 merged[-1].end = max(merged[-1].end, end)

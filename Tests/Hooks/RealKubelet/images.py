@@ -1,8 +1,8 @@
-"""Assembles OCI images from programs on this machine, in the folder that `registry` serves."""
+"""Fills the cluster's registry: the project's images with `scripts/images`, and small ones for applications."""
 
-import hashlib
+import contextlib
+import functools
 import io
-import json
 import os
 import pathlib
 import re
@@ -10,90 +10,83 @@ import shutil
 import tarfile
 import tempfile
 
-from commands import run
+import registry
+from commands import ROOT, run
 
 #: Busybox in /bin, and /beat. It runs `sh` as root.
 BUSYBOX = "images.test/busybox:1"
 #: Only /beat, as the entrypoint of user 65532.
 BEAT = "images.test/beat:1"
 PAUSE = "images.test/pause:1"
+REDIS = "images.test/redis:1"
 
-MANIFEST_TYPE = "application/vnd.oci.image.manifest.v1+json"
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
-NONROOT = "65532:65532"
 
 
 class Images:
-    """A folder of images. An image is found by the last part of its name, whatever its registry and tag."""
+    """The images in a folder. Nodes find an image by its path and tag, whatever its registry."""
 
     def __init__(self, folder):
         self.folder = folder
+        self._address = folder / "address"
 
-    def publish(self, name, base=BUSYBOX, entrypoint=None, cmd=None, stop_signal=None, user=None, files=None):
-        """Publishes an image and returns its reference.
+    @contextlib.contextmanager
+    def accepting_pushes(self):
+        """Runs a registry on the loopback address, because the one that nodes use may be unreachable from here."""
+        with registry.serving(self.folder, "127.0.0.1") as address:
+            self._address.write_text(address)
+            yield
 
-        It has the files of `base`, but not its configuration. `files` maps more paths to the bytes of executables.
-        Nodes cache images, so use a new name for different content.
+    def build(self, programs, *names):
+        """Builds and pushes the project's images, which nodes can then pull as localhost/hippocampus/NAME:dev.
+
+        `programs` is a folder of built programs. Returns a map from each name to its reference with a digest.
         """
-        layers = json.loads(self.blob(self.digest(base)).read_bytes())["layers"]
-        if files:
-            layers.append(self._layer(files))
-        self._image(name, layers, Entrypoint=entrypoint, Cmd=cmd, StopSignal=stop_signal, User=user)
-        return f"images.test/{name}:1"
+        address = self._address.read_text()
+        done = run("env", f"REGISTRY={address}/hippocampus", "TAG=dev", "PUSH=1", f"PROGRAMS={programs}",
+                   ROOT / "scripts/images", *names, timeout=900)
+        return dict(line.replace(address, "localhost").split() for line in done.stdout.splitlines())
+
+    def publish(self, name, entrypoint=None, cmd=None, stop_signal=None, files=None):
+        """Publishes an image with the files of `BUSYBOX`, and returns its reference.
+
+        `files` maps more paths to the bytes of executables. Nodes cache images, so use a new name for other content.
+        """
+        layers = [*_busybox_layers(), *([_layer(files)] if files else [])]
+        return self._push(name, layers, Entrypoint=entrypoint, Cmd=cmd, StopSignal=stop_signal)
 
     def publish_basics(self):
-        """Publishes `BUSYBOX`, `BEAT`, `PAUSE` and Redis."""
-        beat = self._layer({"/beat": _compiled("beat.c")})
-        self._image("beat", [beat], Entrypoint=["/beat"], User=NONROOT)
-        self._image("pause", [self._layer({"/pause": _compiled("pause.c")})], Entrypoint=["/pause"], User="65535")
-        applets = {f"/bin/{name}": "busybox" for name in run("busybox", "--list").stdout.split() if name != "busybox"}
-        self._image("busybox", [self._layer(_installed("busybox"), applets, ["/tmp"]), beat], Cmd=["sh"])
-        self._image("redis", [self._layer(_installed("redis-server") | _installed("redis-cli"))])
+        """Publishes `BUSYBOX`, `BEAT`, `PAUSE` and `REDIS`."""
+        self.publish("busybox", cmd=["sh"])
+        self._push("beat", _busybox_layers()[1:], Entrypoint=["/beat"], User="65532:65532")
+        self._push("pause", [_layer({"/pause": _compiled("pause.c")})], Entrypoint=["/pause"], User="65535")
+        self._push("redis", [_layer(_installed("redis-server") | _installed("redis-cli"))])
 
-    def publish_hook(self, hook, programs):
-        """Publishes a hook from a folder of built programs, with the layout that the Dockerfile gives it."""
-        files = _libraries(programs / hook) | {f"/{hook}": _stripped(programs / hook)}
-        # Older revisions have no supervisor. Its libraries are left out, because it has to be static.
-        if (programs / "pod-supervisor").exists():
-            files["/pod-supervisor"] = _stripped(programs / "pod-supervisor")
-        self._image(hook, [self._layer(files, {"/entrypoint": hook})], Entrypoint=["/entrypoint"], User=NONROOT)
-
-    def digest(self, reference):
-        """Returns the digest of an image's manifest. Raises `FileNotFoundError` if there is no such image."""
-        name = reference.rpartition("/")[2].partition(":")[0]
-        return (self.folder / "names" / name).read_text()
-
-    def blob(self, digest):
-        """Returns the path of a manifest, configuration or layer."""
-        return self.folder / "blobs" / digest
-
-    def _image(self, name, layers, **settings):
+    def _push(self, name, layers, **settings):
         settings = {key: value for key, value in settings.items() if value is not None}
-        configuration = self._store("application/vnd.oci.image.config.v1+json", json.dumps({
+        registry.push(self._address.read_text(), name, "1", {
             "os": "linux", "architecture": ARCHITECTURES[os.uname().machine],
-            "config": {"Env": ["PATH=/usr/bin:/bin"], **settings},
-            "rootfs": {"type": "layers", "diff_ids": [layer["digest"] for layer in layers]}}).encode())
-        manifest = self._store(MANIFEST_TYPE, json.dumps({
-            "schemaVersion": 2, "mediaType": MANIFEST_TYPE, "config": configuration, "layers": layers}).encode())
-        _write_atomically(self.folder / "names" / name, manifest["digest"].encode())
+            "config": {"Env": ["PATH=/usr/bin:/bin"], **settings}}, layers)
+        return f"images.test/{name}:1"
 
-    def _layer(self, files, links=None, writable_folders=()):
-        """Stores an uncompressed layer. It has no timestamps, so the same content has the same digest."""
-        archive = io.BytesIO()
-        with tarfile.open(fileobj=archive, mode="w") as tar:
-            for path, content in files.items():
-                tar.addfile(_entry(path, mode=0o755, size=len(content)), io.BytesIO(content))
-            for path, target in (links or {}).items():
-                tar.addfile(_entry(path, type=tarfile.SYMTYPE, linkname=target))
-            for path in writable_folders:
-                tar.addfile(_entry(path, type=tarfile.DIRTYPE, mode=0o1777))
-        return self._store("application/vnd.oci.image.layer.v1.tar", archive.getvalue())
 
-    def _store(self, media_type, content):
-        digest = f"sha256:{hashlib.sha256(content).hexdigest()}"
-        if not self.blob(digest).exists():
-            _write_atomically(self.blob(digest), content)
-        return {"mediaType": media_type, "digest": digest, "size": len(content)}
+@functools.cache
+def _busybox_layers():
+    applets = {f"/bin/{name}": "busybox" for name in run("busybox", "--list").stdout.split() if name != "busybox"}
+    return [_layer(_installed("busybox"), applets, ["/tmp"]), _layer({"/beat": _compiled("beat.c")})]
+
+
+def _layer(files, links=None, writable_folders=()):
+    """Returns a tar archive. It has no timestamps, so the same content has the same digest."""
+    archive = io.BytesIO()
+    with tarfile.open(fileobj=archive, mode="w") as tar:
+        for path, content in files.items():
+            tar.addfile(_entry(path, mode=0o755, size=len(content)), io.BytesIO(content))
+        for path, target in (links or {}).items():
+            tar.addfile(_entry(path, type=tarfile.SYMTYPE, linkname=target))
+        for path in writable_folders:
+            tar.addfile(_entry(path, type=tarfile.DIRTYPE, mode=0o1777))
+    return archive.getvalue()
 
 
 def _entry(path, **attributes):
@@ -103,33 +96,15 @@ def _entry(path, **attributes):
     return entry
 
 
-def _write_atomically(path, content):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    with tempfile.NamedTemporaryFile(dir=path.parent, delete=False) as file:
-        file.write(content)
-    os.replace(file.name, path)
-
-
-def _libraries(program):
-    paths = re.findall(r"(/\S+) \(0x", run("ldd", program, check=False).stdout)
-    return {path: pathlib.Path(path).read_bytes() for path in paths}
-
-
 def _installed(name):
+    """Returns the files of a program on this machine, including its libraries."""
     program = pathlib.Path(shutil.which(name))
-    return _libraries(program) | {f"/bin/{name}": program.read_bytes()}
+    libraries = re.findall(r"(/\S+) \(0x", run("ldd", program, check=False).stdout)
+    return {path: pathlib.Path(path).read_bytes() for path in libraries} | {f"/bin/{name}": program.read_bytes()}
 
 
 def _compiled(source):
-    return _output_of("gcc", "-O", "-static", "-pthread", pathlib.Path(__file__).with_name(source))
-
-
-def _stripped(program):
-    return _output_of("strip", "--strip-all", program)
-
-
-def _output_of(*command):
     with tempfile.TemporaryDirectory() as folder:
         output = pathlib.Path(folder) / "output"
-        run(*command, "-o", output)
+        run("gcc", "-O", "-static", "-pthread", pathlib.Path(__file__).with_name(source), "-o", output)
         return output.read_bytes()

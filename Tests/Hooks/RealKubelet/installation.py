@@ -1,36 +1,116 @@
-"""Installs a hook from its dev overlay, without the mesh and the network policies.
+"""Installs both hooks as the documentation says, with Leases or with Redis as the store."""
 
-The manifests change in three ways: a Secret and a `caBundle` replace cert-manager, the image is pinned to its digest
-as the README advises, and the webhook gets the registry mirror and the caller's variables.
-"""
-
+import abc
 import base64
 import contextlib
 import json
-import pathlib
 
 import yaml
 
 import certificates
+import images
 from commands import run, wait_until
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
 LOCK, SEMAPHORE = HOOKS = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook")
+# By default a permit is stale after two minutes.
+STALE_SECONDS = 12
 
 
-def install(cluster, hook, environment, checkout):
-    """See `Cluster.install`."""
-    objects = [item for item in _rendered(checkout / "cluster/manifests" / hook / "overlays/dev")
-               if item["kind"] not in ("Namespace", "NetworkPolicy") and ".istio.io/" not in item["apiVersion"]]
-    objects = _without_cert_manager(objects, cluster.state / "certificates" / hook, hook)
-    deployment = next(item for item in objects if item["kind"] == "Deployment")
-    _configure(deployment["spec"]["template"]["spec"]["containers"][0], cluster, environment)
-    namespace = {"apiVersion": "v1", "kind": "Namespace",
-                 "metadata": {"name": hook, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}
-    with _only_on_first_node(cluster):
-        cluster.apply(namespace, *objects)
-        wait_until(f"the Pods of {hook} to be ready", lambda: _is_rolled_out(cluster, hook), timeout=300, interval=1)
-    wait_until(f"{hook} to admit Pods", lambda: _injects_sidecar(cluster, hook))
+class Installation(abc.ABC):
+    """Both hooks in a cluster. `programs` is a folder of built programs, and `checkout` provides the manifests."""
+
+    #: The value of `make e2e STORE=…`.
+    store: str
+    #: The TCP port at which sidecars reach the store.
+    store_port: int
+
+    def __init__(self, cluster, programs, checkout):
+        self.cluster = cluster
+        self.programs = programs
+        self.checkout = checkout
+        self._references = cluster.images.build(programs, *HOOKS)
+
+    def install(self, lock_variables=None):
+        """Installs or updates the hooks, and waits until they admit Pods.
+
+        `lock_variables` are environment variables for the webhook of exactly-one-pod-hook, until the next call.
+        """
+        with self.on_first_node():
+            self._apply(self._variables(lock_variables))
+            self.wait_until_ready()
+
+    def wait_until_ready(self):
+        for hook in HOOKS:
+            wait_until(f"the Pods of {hook} to be ready", lambda: _is_rolled_out(self.cluster, hook), 300, interval=1)
+            wait_until(f"{hook} to admit Pods", lambda: _injects_sidecar(self.cluster, hook))
+
+    def webhooks(self, hook=LOCK):
+        """Returns the Pods of a webhook."""
+        return self.cluster.list("pods", hook, "app.kubernetes.io/component=webhook")
+
+    @contextlib.contextmanager
+    def on_first_node(self):
+        """Keeps new Pods off the other node for a `with` block, so that scenarios can later kill or drain it."""
+        self.cluster.kubectl("cordon", *self.cluster.nodes[1:])
+        try:
+            yield
+        finally:
+            self.cluster.kubectl("uncordon", *self.cluster.nodes[1:])
+
+    def _variables(self, lock_variables=None):
+        mirror = {"REGISTRY_MIRRORS": f"*=http://{self.cluster.registry}"}
+        return {LOCK: mirror | (lock_variables or {}),
+                SEMAPHORE: mirror | {"STALE_THRESHOLD_SECONDS": str(STALE_SECONDS), "HEARTBEAT_INTERVAL_SECONDS": "2"}}
+
+    @abc.abstractmethod
+    def _apply(self, variables):
+        """Creates or updates the objects. `variables` maps each hook to the environment of its webhook."""
+
+
+class LeaseInstallation(Installation):
+    """The quick install: `make install`, and nothing else."""
+
+    store = "leases"
+    store_port = 9444
+
+    def make(self, *arguments, check=True):
+        """Runs `make` against the cluster. Later variables override earlier ones."""
+        return self.cluster.client(
+            "env", "--unset=MAKEFLAGS", "--unset=ONLY", "make", "--no-print-directory", f"--directory={self.checkout}",
+            f"REGISTRY={self.cluster.registry}/hippocampus", "INSECURE=1", f"PROGRAMS={self.programs}", *arguments,
+            check=check)
+
+    def values(self, variables=None):
+        """Writes the chart's values into a file, and returns its path."""
+        variables, path = variables or self._variables(), self.cluster.state / "values.json"
+        path.write_text(json.dumps({"exactlyOne": {"env": variables[LOCK]}, "semaphore": {"env": variables[SEMAPHORE]}}))
+        return path
+
+    def _apply(self, variables):
+        self.make("install", f"VALUES={self.values(variables)}")
+
+
+class RedisInstallation(Installation):
+    """The Kustomize manifests with their example Redis.
+
+    A Secret and a `caBundle` replace cert-manager, and the image is pinned to its digest as the README advises.
+    """
+
+    store = "redis"
+    store_port = 6379
+
+    def _apply(self, variables):
+        for hook in HOOKS:
+            folder = self.checkout / "cluster/applications" / hook
+            objects = _without_cert_manager(_rendered(folder / "manifests") + _rendered(folder / "examples/redis"),
+                                            self.cluster.state / "certificates" / hook, hook)
+            _container(objects, "StatefulSet")["image"] = images.REDIS
+            _configure(_container(objects, "Deployment"), self._references[hook], variables[hook])
+            self.cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {
+                "name": hook, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}, *objects)
+
+
+STORES = {kind.store: kind for kind in (LeaseInstallation, RedisInstallation)}
 
 
 def _rendered(folder):
@@ -51,21 +131,15 @@ def _without_cert_manager(objects, folder, hook):
     return [secret, *(item for item in objects if not item["apiVersion"].startswith("cert-manager.io/"))]
 
 
-def _configure(container, cluster, environment):
-    container["image"] += f"@{cluster.images.digest(container['image'])}"
-    values = {"SIDECAR_IMAGE": container["image"], "REGISTRY_MIRRORS": f"*={cluster.registry_url}", **environment}
+def _container(objects, kind):
+    return next(item for item in objects if item["kind"] == kind)["spec"]["template"]["spec"]["containers"][0]
+
+
+def _configure(container, image, variables):
+    container["image"] = image
+    values = {"SIDECAR_IMAGE": image, **variables}
     container["env"] = [entry for entry in container["env"] if entry["name"] not in values]
     container["env"] += [{"name": name, "value": value} for name, value in values.items()]
-
-
-@contextlib.contextmanager
-def _only_on_first_node(cluster):
-    """Keeps Redis and the webhooks off the other node, so that scenarios can kill or drain it."""
-    cluster.kubectl("cordon", *cluster.nodes[1:])
-    try:
-        yield
-    finally:
-        cluster.kubectl("uncordon", *cluster.nodes[1:])
 
 
 def _is_rolled_out(cluster, hook):
@@ -82,7 +156,7 @@ def _injects_sidecar(cluster, hook):
     settings = {hook.removesuffix("-hook"): "true", "key": "installation", "expiration": "15", "length": "1"}
     annotations = {f"{hook}.kaidotio.github.io/{name}": value for name, value in settings.items()}
     pod = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "installation", "annotations": annotations},
-           "spec": {"containers": [{"name": "app", "image": "images.test/beat:1", "command": ["/beat"]}]}}
+           "spec": {"containers": [{"name": "app", "image": images.BEAT, "command": ["/beat"]}]}}
     done = cluster.kubectl("create", "--dry-run=server", "--validate=false", "--filename=-", "--output=json",
                            stdin=json.dumps(pod))
     spec = json.loads(done.stdout)["spec"]

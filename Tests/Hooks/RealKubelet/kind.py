@@ -10,6 +10,7 @@ from commands import run
 
 NODE_IMAGE = "kindest/node:v1.34.0@sha256:7416a61b42b1662ca6ca89f02028ac133a309a2a30ba309614e8ec94d976dc5a"
 HOSTS = "/etc/containerd/certs.d"
+API_SERVER_MANIFEST = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 
 
 class KindCluster(Cluster):
@@ -21,8 +22,8 @@ class KindCluster(Cluster):
         self.nodes = (f"{self.name}-worker", f"{self.name}-worker2")
 
     @property
-    def registry_url(self):
-        return (self.state / "registry-url").read_text()
+    def registry(self):
+        return (self.state / "registry").read_text()
 
     @contextlib.contextmanager
     def running(self):
@@ -30,10 +31,10 @@ class KindCluster(Cluster):
         try:
             run("kind", "create", "cluster", *identity, f"--image={NODE_IMAGE}", "--config=-",
                 stdin=json.dumps(self._configuration()), timeout=900)
-            with registry.serving(self.images, _gateway()) as url:
-                (self.state / "registry-url").write_text(url)
+            with registry.serving(self.images.folder, _gateway()) as address:
+                (self.state / "registry").write_text(address)
                 for node in self.nodes:
-                    self._use_mirror(node, url)
+                    self._use_mirror(node, f"http://{address}")
                 self.kubectl("wait", "nodes", "--all", "--for=condition=Ready", "--timeout=100s")
                 yield
         finally:
@@ -64,6 +65,15 @@ class KindCluster(Cluster):
 
     def start_node(self, node):
         run("docker", "start", node)
+
+    def kill_api_server(self):
+        self.shell(f"{self.name}-control-plane", f"mv {API_SERVER_MANIFEST} /root/ && pkill -KILL -x kube-apiserver")
+
+    def start_api_server(self):
+        self.shell(f"{self.name}-control-plane", f"mv /root/kube-apiserver.yaml {API_SERVER_MANIFEST}")
+
+    def signal_api_server(self, number):
+        self.shell(f"{self.name}-control-plane", f"pkill -{int(number)} -x kube-apiserver")
 
     def node_log(self, node):
         return self.on_node(node, "journalctl", "--unit=kubelet", "--unit=containerd", check=False).stdout

@@ -1,48 +1,51 @@
-"""A read-only OCI registry over HTTP. Images are served, not imported, because the manifests always pull."""
+"""Runs a real registry (Distribution) over plain HTTP, and pushes images to it."""
 
 import contextlib
-import http.server
+import hashlib
+import json
 import re
-import threading
+import subprocess
+import urllib.request
 
-from images import MANIFEST_TYPE
+from commands import wait_until
 
-ROUTE = re.compile(r"/v2/(?P<name>[\w./-]+)/(?P<kind>manifests|blobs)/((?P<digest>sha256:[0-9a-f]{64})|[\w.-]+)")
+MANIFEST_TYPE = "application/vnd.oci.image.manifest.v1+json"
 
 
 @contextlib.contextmanager
-def serving(images, host, port=0):
-    """Serves an `Images` folder for the duration of a `with` block, whose value is the URL."""
-    with http.server.ThreadingHTTPServer((host, port), _Handler) as server:
-        server.images = images
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+def serving(folder, host, port=0):
+    """Runs a server for a `with` block, whose value is its host:port. Servers with one folder share their images."""
+    folder.mkdir(exist_ok=True)
+    configuration, log = folder / f"{host}.json", folder / f"{host}.log"
+    configuration.write_text(json.dumps({"version": "0.1", "http": {"addr": f"{host}:{port}"},
+                                         "storage": {"filesystem": {"rootdirectory": str(folder)}}}))
+    with log.open("wb") as output, subprocess.Popen(
+            ["setpriv", "--pdeathsig=KILL", "docker-registry", "serve", configuration],
+            stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True) as server:
         try:
-            yield f"http://{host}:{server.server_port}"
+            yield wait_until("the registry", lambda: re.search(r"listening on ([\d.:]+)", log.read_text()))[1]
         finally:
-            server.shutdown()
+            server.kill()
 
 
-class _Handler(http.server.BaseHTTPRequestHandler):
-    timeout = 60
+def push(address, repository, tag, configuration, layers):
+    """Pushes an image. `configuration` is its OCI configuration without `rootfs`, and each layer is a tar archive."""
+    url = f"http://{address}/v2/{repository}"
+    layers = [_upload(url, "application/vnd.oci.image.layer.v1.tar", layer) for layer in layers]
+    configuration = {**configuration, "rootfs": {"type": "layers", "diff_ids": [layer["digest"] for layer in layers]}}
+    manifest = {"schemaVersion": 2, "mediaType": MANIFEST_TYPE, "layers": layers,
+                "config": _upload(url, "application/vnd.oci.image.config.v1+json", json.dumps(configuration).encode())}
+    _request("PUT", f"{url}/manifests/{tag}", json.dumps(manifest).encode(), MANIFEST_TYPE)
 
-    def do_GET(self):
-        route = ROUTE.fullmatch(self.path.partition("?")[0])
-        if not route:
-            return self.send_error(404)
-        try:
-            digest = route["digest"] or self.server.images.digest(route["name"])
-            content = self.server.images.blob(digest).read_bytes()
-        except OSError:
-            return self.send_error(404)
-        self.send_response(200)
-        self.send_header("Content-Type", MANIFEST_TYPE if route["kind"] == "manifests" else "application/octet-stream")
-        self.send_header("Content-Length", str(len(content)))
-        self.send_header("Docker-Content-Digest", digest)
-        self.end_headers()
-        if self.command == "GET":
-            self.wfile.write(content)
 
-    do_HEAD = do_GET
+def _upload(url, media_type, content):
+    digest = f"sha256:{hashlib.sha256(content).hexdigest()}"
+    location = _request("POST", f"{url}/blobs/uploads/")["Location"]
+    _request("PUT", f"{location}&digest={digest}", content)
+    return {"mediaType": media_type, "digest": digest, "size": len(content)}
 
-    def log_message(self, *_):
-        pass
+
+def _request(method, url, content=b"", media_type="application/octet-stream"):
+    request = urllib.request.Request(url, content, {"Content-Type": media_type}, method=method)
+    with urllib.request.urlopen(request, timeout=60) as response:
+        return response.headers

@@ -1,6 +1,7 @@
 """`make e2e`: runs scenarios against both hooks on a cluster with real kubelets.
 
-    make e2e                                   everything
+    make e2e                                   everything, with Leases as the store
+    make e2e STORE=redis                       everything that does not need Leases
     make e2e SKIP=chaos                        everything but ten minutes of random faults
     make e2e ONLY="rollouts cut-off/plain"     groups or single scenarios
     make e2e ONLY=chaos SEED=7 CHAOS_SECONDS=120
@@ -8,7 +9,6 @@
 
 import argparse
 import os
-import pathlib
 import random
 import shutil
 import subprocess
@@ -19,13 +19,13 @@ import traceback
 
 import environment
 import installation
-import scenarios.semaphore
+import scenarios  # noqa: F401
 from case import SCENARIOS, Case
-from commands import CommandError, wait_until
+from commands import ROOT, CommandError, wait_until
 from heartbeats import Failure
 from workloads import KINDS, SELECTOR
 
-LOGS = pathlib.Path(__file__).resolve().parents[3] / ".build/log/e2e"
+LOGS = ROOT / ".build/log/e2e"
 # Seconds between the starts of two scenarios. Starting Pods is what costs CPU time.
 STAGGER = 4
 TIMELINE_LINES = 30
@@ -43,8 +43,6 @@ class Runner:
     def run_all(self, selected):
         # An interrupted run leaves these behind in a cluster that is kept.
         self.cluster.kubectl("delete", KINDS, "--all-namespaces", f"--selector={SELECTOR}", "--now", "--wait=false")
-        if any(scenario.group == "semaphore" for scenario in selected):
-            self.cluster.install(installation.SEMAPHORE, scenarios.semaphore.WEBHOOK, self.options.manifests)
         self._run_side_by_side([scenario for scenario in selected if not scenario.alone])
         for scenario in selected:
             if scenario.alone:
@@ -72,7 +70,7 @@ class Runner:
 
     def _prepare_to_run_alone(self, scenario):
         if scenario.webhook != self._webhook:
-            self.cluster.install(installation.LOCK, scenario.webhook, self.options.manifests)
+            self.cluster.hooks.install(scenario.webhook)
             self._webhook = scenario.webhook
         pods = ["get", "pods", "--all-namespaces", f"--selector={SELECTOR}", "--output=name"]
         wait_until("the Pods of earlier scenarios to end", lambda: not self.cluster.kubectl(*pods).stdout, interval=1)
@@ -124,9 +122,10 @@ def main():
     parser.add_argument("only", nargs="*", help="groups or scenarios to run; the default is all")
     options = parser.parse_args()
     skipped = matching(options.skip.split())
-    selected = [scenario for scenario in matching(options.only) or SCENARIOS if scenario not in skipped]
+    selected = [scenario for scenario in matching(options.only) or SCENARIOS
+                if scenario not in skipped and scenario.store in (None, options.store)]
     if not selected:
-        sys.exit("no scenario is selected")
+        sys.exit(f"no scenario is selected that runs with STORE={options.store}")
 
     started = time.monotonic()
     with environment.cluster(options) as cluster:
@@ -140,7 +139,8 @@ def main():
                 (LOGS / "cluster" / f"{node}.log").write_text(cluster.node_log(node))
     print(f"{len(runner.passed)} of {len(selected)} scenarios passed in {time.monotonic() - started:.0f} s")
     if failed:
-        sys.exit(f"Repeat the failed ones with: make e2e SEED={options.seed} ONLY=\"{' '.join(failed)}\"")
+        sys.exit(f"Repeat the failed ones with: make e2e STORE={options.store} SEED={options.seed}"
+                 f" ONLY=\"{' '.join(failed)}\"")
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@ import os
 import sys
 
 from cluster import Cluster
-from commands import wait_until
+from commands import run, wait_until
 
 from . import isolation
 from .daemons import Switch
@@ -18,7 +18,7 @@ class NamespaceCluster(Cluster):
     """A control plane and two nodes, each in its own namespaces."""
 
     nodes = tuple(NODES)
-    registry_url = f"http://{CONTROL_PLANE}:{REGISTRY_PORT}"
+    registry = f"{CONTROL_PLANE}:{REGISTRY_PORT}"
 
     @contextlib.contextmanager
     def running(self):
@@ -75,6 +75,16 @@ class NamespaceCluster(Cluster):
 
     def start_node(self, node):
         Switch(self.state, node).turn_on()
+
+    def kill_api_server(self):
+        Switch(self.state, "kube-apiserver").turn_off()
+
+    def start_api_server(self):
+        Switch(self.state, "kube-apiserver").turn_on()
+
+    def signal_api_server(self, number):
+        pid = Switch(self.state, "kube-apiserver").pid()
+        run(*self._enter_control_plane("--pid"), "sh", "-c", f"kill -{int(number)} {pid}")
 
     def node_log(self, node):
         logs = (self.state / node / f"{program}.log" for program in ("kubelet", "containerd"))

@@ -12,7 +12,6 @@ import urllib.request
 import certificates
 import registry
 from commands import run, wait_until
-from images import Images
 
 from . import daemons, dns, isolation
 from .network import API_SERVICE, CONTROL_PLANE, NODES, REGISTRY_PORT, SERVICE_RANGE
@@ -30,6 +29,7 @@ class ControlPlane:
             self.folder, f"IP:{CONTROL_PLANE}", f"IP:{API_SERVICE}", "DNS:kubernetes.default.svc")
         self._token = secrets.token_hex()
         self._tls = ssl.create_default_context(cafile=self.certificate)
+        self._api_switch = daemons.Switch(state, "kube-apiserver")
 
     def start(self):
         self._write_kubeconfig()
@@ -37,7 +37,28 @@ class ControlPlane:
         tokens.write_text(f"{self._token},administrator,1,system:masters\n")
         daemons.start(self.folder, "etcd-3.5", "--data-dir=/run/etcd", f"--listen-client-urls={ETCD}",
                       f"--advertise-client-urls={ETCD}")
-        daemons.start(
+        threading.Thread(target=self._run_api_server, args=[tokens], daemon=True).start()
+        wait_until("the API server", lambda: self.get("/api/v1/namespaces/default/services/kubernetes"))
+        common = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
+        daemons.start(self.folder, "kube-scheduler", *common)
+        daemons.start(self.folder, "kube-controller-manager", *common, f"--root-ca-file={self.certificate}",
+                      f"--service-account-private-key-file={self.key}", "--flex-volume-plugin-dir=/run/volume-plugins")
+
+    def _run_api_server(self, tokens):
+        """Starts and kills the API server as its switch says."""
+        while True:
+            server = self._start_api_server(tokens)
+            self._api_switch.report_started(server.pid)
+            while self._api_switch.is_on():
+                time.sleep(0.1)
+            server.kill()
+            server.wait()
+            self._api_switch.report_stopped()
+            while not self._api_switch.is_on():
+                time.sleep(0.1)
+
+    def _start_api_server(self, tokens):
+        return daemons.start(
             self.folder, "kube-apiserver", f"--etcd-servers={ETCD}", f"--advertise-address={CONTROL_PLANE}",
             f"--service-cluster-ip-range={SERVICE_RANGE}", f"--token-auth-file={tokens}", "--authorization-mode=RBAC",
             f"--tls-cert-file={self.certificate}", f"--tls-private-key-file={self.key}",
@@ -45,11 +66,6 @@ class ControlPlane:
             "--service-account-issuer=https://kubernetes.default.svc", "--kubelet-preferred-address-types=InternalIP",
             # There is no kube-proxy in this namespace, so webhooks are called at the addresses of their Pods.
             "--enable-aggregator-routing")
-        wait_until("the API server", lambda: self.get("/api/v1/namespaces/default/services/kubernetes"))
-        common = [f"--kubeconfig={self.kubeconfig}", "--leader-elect=false", "--secure-port=0"]
-        daemons.start(self.folder, "kube-scheduler", *common)
-        daemons.start(self.folder, "kube-controller-manager", *common, f"--root-ca-file={self.certificate}",
-                      f"--service-account-private-key-file={self.key}", "--flex-volume-plugin-dir=/run/volume-plugins")
 
     def get(self, path):
         request = urllib.request.Request(API_SERVER + path, headers={"Authorization": f"Bearer {self._token}"})
@@ -108,7 +124,7 @@ def main(state):
     plane = ControlPlane(state)
     plane.start()
     threading.Thread(target=dns.serve, args=(plane.folder, plane.get), daemon=True).start()
-    with registry.serving(Images(state / "images"), CONTROL_PLANE, REGISTRY_PORT):
+    with registry.serving(state / "images", CONTROL_PLANE, REGISTRY_PORT):
         run_nodes(state)
 
 

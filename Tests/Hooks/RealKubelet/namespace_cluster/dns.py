@@ -1,6 +1,7 @@
 """Cluster DNS: dnsmasq, with a hosts file that follows Services and EndpointSlices."""
 
 import contextlib
+import http.client
 import signal
 import time
 
@@ -15,7 +16,7 @@ def serve(folder, get):
                            "--local=/#/", f"--addn-hosts={hosts}")
     while True:
         time.sleep(1)
-        with contextlib.suppress(OSError):
+        with contextlib.suppress(OSError, http.client.HTTPException):
             records = "".join(_records(get("/api/v1/services")["items"],
                                        get("/apis/discovery.k8s.io/v1/endpointslices")["items"]))
             if records != hosts.read_text():

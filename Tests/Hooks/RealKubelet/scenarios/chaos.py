@@ -16,6 +16,7 @@ import time
 from case import is_ready, is_running, require, scenario
 from commands import CommandError, wait_until
 from fault_log import FaultLog
+from installation import LOCK as HOOK
 from workloads import EXPIRATION, LOCK_SIDECAR, application, lock
 
 SECONDS = int(os.environ.get("CHAOS_SECONDS") or 600)
@@ -26,7 +27,6 @@ CONTENDERS = 3
 FAULTS_PER_POD = 3
 # The longest time without any application of a key: an expiration, a stopped kubelet and a back-off, twice over.
 LONGEST_GAP = 120
-HOOK = "exactly-one-pod-hook"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,8 +53,12 @@ class Chaos:
         self._pods = {key: {} for key in KEYS}
         self._faults_of_pod = collections.Counter()
         self._numbers = itertools.count()
-        # At most one kubelet, one Redis server and one webhook Pod are down at a time.
-        self._busy = {fault: threading.Lock() for fault in (self.stop_kubelet, self.kill_redis, self.delete_webhook)}
+        # Faults of the cluster, and what they need. At most one kubelet, store server and webhook is down at a time.
+        kubelet, store, webhook = threading.Lock(), threading.Lock(), threading.Lock()
+        self._busy = {self.stop_kubelet: kubelet, self.delete_webhook: webhook} | {
+            "redis": {self.kill_redis: store},
+            "leases": {self.kill_webhook: webhook, self.pause_api_server: store, self.kill_api_server: store},
+        }[self.cluster.hooks.store]
 
     def add_contender(self, key, node):
         name = f"{key}-{next(self._numbers)}"
@@ -167,11 +171,36 @@ class Chaos:
         # Renewals put the locks on the server again.
         self.case.sleep(EXPIRATION)
 
+    def pause_api_server(self, _):
+        with self.case.api_server_paused() as start:
+            self.case.sleep(2)
+        self.log.store_outage(start, time.time())
+
+    def kill_api_server(self, _):
+        with self.case.api_server_killed() as start:
+            pass
+        self.log.store_outage(start, time.time())
+        # A slow restart excuses every stop, so it must be rare.
+        self.case.sleep(4 * EXPIRATION)
+
     def delete_webhook(self, draw):
-        pod = draw.pick(self.cluster.list("pods", HOOK, "app.kubernetes.io/component=webhook"))
-        self.case.note(f"delete {pod['metadata']['name']}")
-        self.cluster.kubectl("delete", "pod", pod["metadata"]["name"], f"--namespace={HOOK}")
-        self.cluster.kubectl("rollout", "status", f"deployment/{HOOK}", f"--namespace={HOOK}")
+        self._replace_webhook(draw.pick(self.cluster.hooks.webhooks()))
+
+    def kill_webhook(self, draw):
+        pod = draw.pick(self.cluster.hooks.webhooks())
+        self.case.note(f"kill {pod['metadata']['name']}")
+        self.cluster.processes(pod, "webhook")[0].signal()
+        self.case.sleep(draw.seconds)
+        # A new Pod has no back-off.
+        self._replace_webhook(pod)
+
+    def _replace_webhook(self, pod):
+        name = pod["metadata"]["name"]
+        self.case.note(f"delete {name}")
+        self.cluster.kubectl("delete", "pod", name, f"--namespace={HOOK}", "--wait=false")
+        self.case.wait(f"{name} to be replaced", lambda: [
+            is_ready(new) and new["metadata"]["name"] != name for new in self.cluster.hooks.webhooks()] == [True, True],
+            timeout=120)
 
 
 @scenario(alone=True, limit=SECONDS + 420)

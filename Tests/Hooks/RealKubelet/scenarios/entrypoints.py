@@ -34,7 +34,7 @@ def scratch_image(case):
 def combinations(case):
     containers = []
     for name, (configuration, fields, _) in COMBINATIONS.items():
-        image = case.cluster.images.publish(f"show-{name}", base=images.BUSYBOX, files=PRINT_ARGUMENTS, **configuration)
+        image = case.cluster.images.publish(f"show-{name}", files=PRINT_ARGUMENTS, **configuration)
         containers.append(container(name, image=image, env=[{"name": "WORD", "value": "word"}], **fields))
     # The unguarded Pod shows that the expectations are what Kubernetes does.
     for pod, annotations in [("unguarded", {}), ("guarded", lock())]:
@@ -50,7 +50,7 @@ def combinations(case):
 def stop_signal(case):
     """Both the fence and the kubelet stop the application with its image's STOPSIGNAL."""
     traps = "".join(f"trap 'echo {name} >> {FOLDER}/$POD.signals; exit' {name}; " for name in ("QUIT", "TERM"))
-    image = case.cluster.images.publish("stop-signal", base=images.BUSYBOX, stop_signal="SIGQUIT",
+    image = case.cluster.images.publish("stop-signal", stop_signal="SIGQUIT",
                                         entrypoint=["sh", "-c", f"{traps}{beat_script('app')} & wait"])
     case.start_pair(container(image=image))
     figures = case.expect_fencing()
@@ -93,6 +93,6 @@ def unknown_image(case):
 
 @scenario()
 def image_that_must_be_pid_1(case):
-    image = case.cluster.images.publish("s6", base=images.BUSYBOX, entrypoint=["/init"],
+    image = case.cluster.images.publish("s6", entrypoint=["/init"],
                                         files={"/init": b"#!/bin/sh\nexec sleep 600\n"})
     return expect_no_silent_fallback(case, image, advice="PID 1")

@@ -3,11 +3,8 @@
 import time
 
 from case import require, scenario
+from installation import STALE_SECONDS
 from workloads import application, deployment, lock, permit
-
-STALE_SECONDS = 12
-# The environment of the webhook of at-least-semaphore-pod-hook. By default a permit is stale after two minutes.
-WEBHOOK = {"STALE_THRESHOLD_SECONDS": str(STALE_SECONDS), "HEARTBEAT_INTERVAL_SECONDS": "2"}
 
 
 @scenario()
