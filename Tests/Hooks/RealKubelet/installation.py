@@ -91,7 +91,7 @@ class LeaseInstallation(Installation):
 
 
 class RedisInstallation(Installation):
-    """The Kustomize manifests with their example Redis.
+    """The dev overlays, without the mesh and the network policies.
 
     A Secret and a `caBundle` replace cert-manager, and the image is pinned to its digest as the README advises.
     """
@@ -101,9 +101,9 @@ class RedisInstallation(Installation):
 
     def _apply(self, variables):
         for hook in HOOKS:
-            folder = self.checkout / "cluster/applications" / hook
-            objects = _without_cert_manager(_rendered(folder / "manifests") + _rendered(folder / "examples/redis"),
-                                            self.cluster.state / "certificates" / hook, hook)
+            objects = [item for item in _rendered(self.checkout / "cluster/manifests" / hook / "overlays/dev")
+                       if item["kind"] not in ("Namespace", "NetworkPolicy") and ".istio.io/" not in item["apiVersion"]]
+            objects = _without_cert_manager(objects, self.cluster.state / "certificates" / hook, hook)
             _container(objects, "StatefulSet")["image"] = images.REDIS
             _configure(_container(objects, "Deployment"), self._references[hook], variables[hook])
             self.cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {

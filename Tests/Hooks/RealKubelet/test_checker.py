@@ -103,6 +103,11 @@ class Attribution(unittest.TestCase):
         self.log.outage("a", 100).end = 120
         self.assertEqual(self.explained(101, 105, 110, 123, 130), [110, 123])
 
+    def test_store_outage_counts_for_every_pod_if_it_is_long(self):
+        self.log.store_outage(50, 53)
+        self.log.store_outage(100, 110)
+        self.assertEqual(self.explained(52, 57, 101, 108, 120), [108])
+
     def test_consecutive_outages_add_up(self):
         self.log.outage("a", 100).end = 103
         self.log.outage("a", 104).end = 107
