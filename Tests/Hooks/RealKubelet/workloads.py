@@ -18,9 +18,9 @@ SELECTOR = "app=scenario"
 KINDS = "deployments,statefulsets,jobs,services,pods"
 
 
-def lock(key=KEY, policy="wait", **annotations):
+def lock(key=KEY, policy="wait", expiration=EXPIRATION, **annotations):
     """Returns the annotations of exactly-one-pod-hook. `policy=None` leaves the default."""
-    return _annotations(LOCK_DOMAIN, exactly_one_pod="true", key=key, expiration=EXPIRATION, policy=policy,
+    return _annotations(LOCK_DOMAIN, exactly_one_pod="true", key=key, expiration=expiration, policy=policy,
                         **annotations)
 
 

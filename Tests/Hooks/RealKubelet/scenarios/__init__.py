@@ -3,5 +3,5 @@
 Scenarios observe only what a user can: heartbeats, kubectl and the processes on a node.
 """
 
-from . import cut_off, lifecycle, jobs, dns, entrypoints, processes, semaphore, rollouts  # noqa: F401
-from . import timing, other_fences, nodes, chaos  # noqa: F401
+from . import cut_off, lifecycle, jobs, dns, entrypoints, processes, semaphore, rollouts, operations  # noqa: F401
+from . import timing, other_fences, nodes, outages, chaos  # noqa: F401

@@ -1,0 +1,67 @@
+"""With Leases, a holder survives an API server outage that is shorter than its tolerated pause, and no other."""
+
+import time
+
+from case import require, scenario
+from workloads import EXPIRATION, application, lock, permit
+
+LONG_EXPIRATION = 60
+RENEWAL_INTERVAL = 10
+# The expiration, less the renewal interval and the margin.
+LIMIT = LONG_EXPIRATION - RENEWAL_INTERVAL - 3
+# Less the sidecar's allowance for jitter and clock drift, and its retry interval.
+OUTAGE = LIMIT - 3
+PHASES = 5
+
+
+def start_holders(case):
+    """Starts holders whose renewals are spread over the interval, a permit holder, and a pair with a short lease."""
+    keys = [f"phase-{number}" for number in range(PHASES)]
+    for number, key in enumerate(keys):
+        case.create(key, application(key=key), annotations=lock(key, expiration=LONG_EXPIRATION),
+                    node=case.cluster.nodes[number % 2])
+        case.sleep(RENEWAL_INTERVAL / PHASES)
+    case.create("permit", application(key="permit"), annotations=permit(length=1))
+    case.start_pair(application("--ignore-term"))
+    case.start_standby("waiter", application(key=keys[0]), annotations=lock(keys[0], expiration=LONG_EXPIRATION))
+    for key in [*keys, "permit"]:
+        case.wait_for_heartbeat(key, key=key)
+    return [*keys, "permit"]
+
+
+def expect_outcome(case, survivors, start):
+    """Checks the holders after an outage that has just ended."""
+    seconds = time.time() - start
+    require(seconds < LIMIT, f"the outage took {seconds:.1f} s instead of {OUTAGE} s; use an idle machine")
+    stopped = case.history().of("holder")[0].end - start
+    require(0 < stopped < EXPIRATION, f"the holder with a lease of {EXPIRATION} s ran until {stopped:.1f} s")
+    recovered = case.wait_for_heartbeat().start - start - seconds
+    # By then, every lease from before the outage has ended.
+    case.sleep(max(0, start + LONG_EXPIRATION + 2 - time.time()))
+    for name in survivors:
+        case.require_undisturbed(name, key=name)
+    case.history().require_no_overlap(pods=1)
+    case.wait_for_heartbeat("waiter", key=survivors[0], since=case.delete(survivors[0]))
+    case.history(survivors[0]).require_no_overlap(pods=2)
+    return (f"{seconds:.1f} s stopped 0 of {PHASES} holders with {LONG_EXPIRATION} s leases; one with {EXPIRATION} s"
+            f" stopped after {stopped:.1f} s, overlap 0, and its key ran {recovered:.1f} s after the outage")
+
+
+@scenario(alone=True, store="leases", limit=300)
+def api_server_killed(case):
+    """The outage lasts until the new server is ready, so a first restart measures how long that takes."""
+    with case.api_server_killed() as killed:
+        pass
+    startup = time.time() - killed
+    survivors = start_holders(case)
+    with case.api_server_killed() as killed:
+        case.sleep(max(0, OUTAGE - startup))
+    return expect_outcome(case, survivors, killed)
+
+
+@scenario(alone=True, store="leases", limit=300)
+def api_server_paused(case):
+    survivors = start_holders(case)
+    with case.api_server_paused() as paused:
+        case.sleep(OUTAGE)
+    return expect_outcome(case, survivors, paused)
