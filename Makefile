@@ -17,7 +17,7 @@ TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server val
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
   ip iptables
-E2E_BUILDS := dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook dist-pod-supervisor
+E2E_BUILDS := dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook dist-pod-supervisor dist-http-kvs
 SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
 # All tests and what they run. `--build-tests` would also build the tools of every dependency.
 TESTS := hippocampusPackageTests

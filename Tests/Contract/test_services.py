@@ -175,14 +175,17 @@ class Programs(unittest.TestCase):
             (root / folder).mkdir(parents=True)
         for name in ("Makefile", "VERSION", "Package.swift", "scripts/run-and-watch", f"{application}/Makefile"):
             shutil.copy(ROOT / name, root / name)
-        (root / "scripts/build").write_text(
-            f'#!/bin/sh\n! grep -rq error Sources && ln -sf "{PROGRAMS}/$1" .build/release/ || {{ echo failed; exit 1; }}\n')
-        (root / "scripts/build").chmod(0o755)
+        for name, script in (
+            ("server", f'echo "server $$"; exec "{PROGRAMS}/cortex-api"'),
+            ("scripts/build", 'if grep -rq error Sources; then echo failed; exit 1; fi; ln -sf ../../server ".build/release/$1"'),
+        ):
+            (root / name).write_text(f"#!/bin/sh\n{script}\n")
+            (root / name).chmod(0o755)
         self.assertEqual(run("make", "install", cwd=root / application).returncode, 0)
         self.assertTrue((root / ".build/release/cortex-api").exists())
 
         port, provider = free_port(), free_port()
-        model = self.start(Process(PROGRAMS / "provider-constant", provider))
+        self.start(Process(PROGRAMS / "provider-constant", provider))
         make = self.start(Process("make", "-C", root / application, "dev", environment=os.environ | {
             "PORT": str(port), "MONITOR_ADDRESS": "127.0.0.1:0", "LAMEDUCK": "0s",
             "OPENAI_BASE_URL": f"http://127.0.0.1:{provider}/v1"}))
@@ -190,10 +193,10 @@ class Programs(unittest.TestCase):
         question = json.dumps({"model": "gpt-4.1", "messages": [{"role": "user", "content": "Hello."}]}).encode()
 
         def servers():
-            """Returns the process IDs of the servers, after one has completed a chat."""
+            """Returns the process IDs of all servers so far, after one has completed a chat."""
             make.wait_until(lambda: b'"chat.completion"' in request(
                 "POST", f"http://127.0.0.1:{port}/v1/chat/completions", question)[1], "a chat is completed")
-            return run("pgrep", "--session", str(make.process.pid), "--exact", "cortex-api").stdout.split()
+            return re.findall(r"^server (\d+)$", make.output, re.MULTILINE)
 
         (first,) = servers()
         (root / "Sources/Server.swift").write_text("error")
@@ -201,4 +204,4 @@ class Programs(unittest.TestCase):
         self.assertEqual(servers(), [first])
         (root / "Sources/Server.swift").write_text("")
         make.wait_until(lambda: not os.path.exists(f"/proc/{first}"), "the first server stops")
-        self.assertEqual(len(servers()), 1)
+        self.assertEqual(len(servers()), 2)

@@ -54,7 +54,7 @@ swift() { serve "${@:2}"; }
 kubectl() {
   case ${3:-} in exec | logs | port-forward) ;; *) command kubectl "$@"; return ;; esac
   command kubectl -n "$2" get -o name "$4" >"$SCRATCH/found"
-  local name=${4#deployment/}
+  local name=${4#*/}
   case $3 in
     exec) "$PROGRAMS$6" "${@:7}" ;;
     logs) cat "$SCRATCH/$name.log" ;;

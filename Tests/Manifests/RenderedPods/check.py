@@ -1,6 +1,8 @@
 """Runs the Pods of rendered manifests and prints, one line each, where a program contradicts its manifest.
 
 kubectl kustomize cluster/manifests/http-kvs/overlays/dev | .build/venv/bin/python Tests/Manifests/RenderedPods/check.py
+
+Arguments are further warnings that the programs may log.
 """
 
 import contextlib
@@ -22,6 +24,7 @@ from testbed import TIMEOUT
 EXPECTED = {
     "The sandbox is off: a compromised page has all privileges of this server",
     "authentication is off: every client has full access",
+    *sys.argv[1:],
 }
 
 

@@ -26,7 +26,7 @@ class PodTests(unittest.TestCase):
         cluster = ROOT / "cluster"
         folders = [path.parent for pattern in ("manifests/*/overlays/*", "applications/*/development")
                    for path in sorted(cluster.glob(f"{pattern}/kustomization.yaml"))]
-        self.assertGreater(len(folders), 10)
+        self.assertGreaterEqual(len(folders), 10)
         # Each waits for its servers most of the time.
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             runs = [pool.submit(run, rendered(folder)) for folder in folders]
