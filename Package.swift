@@ -57,7 +57,7 @@ let hooks: [Target] = [
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),
   optimized(library("Hooks/LeaseFile", [])),
-  library("Hooks/Coordination", ["EtcdClient", "JSON", "Redis", .metrics]),
+  library("Hooks/Coordination", ["EtcdClient", "JSON", "Kubernetes", "Redis", .metrics]),
   library(
     "Hooks/PodHook",
     [

@@ -46,10 +46,12 @@ package struct Holder: Sendable, Hashable {
       podUID: parts[0] == "-" || parts[0].isEmpty ? nil : String(parts[0]),
       node: json["node"]?.string,
       owner: json["owner"]?.string,
-      // Clamp to the year 9999, so that values written by other clients cannot cause an overflow.
-      since: min(max(json["since"]?.integer ?? 0, 0), 253_402_300_799))
+      since: Self.clamped(json["since"]?.integer ?? 0))
     claimID = json["claim"]?.string
   }
+
+  /// Limits a time to the year 9999, so that values written by other clients cannot overflow.
+  private static func clamped(_ since: Int) -> Int { min(max(since, 0), 253_402_300_799) }
 
   /// The stored form, `<pod uid or -> <JSON>`. Lua scripts read the UID without parsing JSON.
   package var text: String {
@@ -62,5 +64,19 @@ package struct Holder: Sendable, Hashable {
       object.field("since", since)
     }
     return "\(podUID ?? "-") \(writer.string)"
+  }
+}
+
+extension Holder: Codable {
+  package init(from decoder: any Decoder) throws {
+    let fields = try decoder.container(keyedBy: CodingKeys.self)
+    self.init(
+      pod: try fields.decode(String.self, forKey: .pod),
+      isGeneratedName: try fields.decodeIfPresent(Bool.self, forKey: .isGeneratedName) ?? false,
+      podUID: try fields.decodeIfPresent(String.self, forKey: .podUID),
+      node: try fields.decodeIfPresent(String.self, forKey: .node),
+      owner: try fields.decodeIfPresent(String.self, forKey: .owner),
+      since: Self.clamped(try fields.decode(Int.self, forKey: .since)))
+    claimID = try fields.decodeIfPresent(String.self, forKey: .claimID)
   }
 }

@@ -34,6 +34,9 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
 
   package var description: String { "\(namespace)/\(key)" }
 
+  /// Whether Pods use this key. The keys of the hooks themselves start with an underscore.
+  var isTenantKey: Bool { !namespace.hasPrefix("_") }
+
   /// The key that health checks use for their test writes. No Kubernetes namespace starts with an
   /// underscore, so it never belongs to a lock or a semaphore.
   static let probe = NamespacedKey(namespace: "_check", key: "probe")

@@ -61,3 +61,14 @@ package struct Token: Sendable, Hashable {
       })
   }
 }
+
+extension Token: Codable {
+  package init(from decoder: any Decoder) throws {
+    text = try decoder.singleValueContainer().decode(String.self)
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    var container = encoder.singleValueContainer()
+    try container.encode(text)
+  }
+}

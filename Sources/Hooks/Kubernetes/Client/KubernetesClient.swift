@@ -20,13 +20,16 @@ package final class KubernetesClient: Sendable {
   private let connections: KubernetesConnectionPool
 
   /// Creates a client. It calls `readFile` for each request, to pick up rotated credentials.
+  ///
+  /// The default of `maximumConnections` is enough for one watch and a few concurrent requests.
   package init(
     _ configuration: KubernetesConfiguration, eventLoopGroup: any EventLoopGroup,
-    readFile: @escaping FileReader
+    maximumConnections: Int = 8, readFile: @escaping FileReader
   ) {
     self.configuration = configuration
     connections = KubernetesConnectionPool(
-      configuration, eventLoopGroup: eventLoopGroup, readFile: readFile)
+      configuration, eventLoopGroup: eventLoopGroup, maximumConnections: maximumConnections,
+      readFile: readFile)
   }
 
   /// Returns the API server's version.
@@ -48,7 +51,7 @@ package final class KubernetesClient: Sendable {
         target: selector.target(("limit", "1")),
         accept: "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json",
         maximumResponseBytes: 8 << 20, timeout: .seconds(10)))
-    return try !PodPage(parsing: body).pods.isEmpty
+    return try !ObjectPage(parsing: body).items.isEmpty
   }
 
   /// Whether the Pod with this UID exists.
@@ -138,13 +141,13 @@ package final class KubernetesClient: Sendable {
     }
   }
 
-  /// Lists Pods page by page, with a consistent read
+  /// Lists objects page by page, with a consistent read
   /// (https://kubernetes.io/docs/reference/using-api/api-concepts).
   ///
-  /// - Parameter receive: Called with the JSON of each Pod.
+  /// - Parameter receive: Called with the JSON of each object.
   /// - Returns: The list's resource version.
   func list(
-    _ selector: PodSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
+    _ selector: any ObjectSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
   ) async throws(KubernetesError) -> String {
     var size = Self.pageSize
     var continueToken: String?
@@ -152,17 +155,17 @@ package final class KubernetesClient: Sendable {
       let target =
         continueToken.map { selector.target(("limit", String(size)), ("continue", $0)) }
         ?? selector.target(("limit", String(size)))
-      let page: PodPage
+      let page: ObjectPage
       do throws(KubernetesError) {
-        page = try PodPage(
+        page = try ObjectPage(
           parsing: await perform(Request(target: target, maximumResponseBytes: Self.pageBytes)))
       } catch {
         guard error.kind == .tooLarge, size > 1 else { throw error }
-        // A Pod can be as large as 1 MiB. Retry from the same position with a smaller page.
+        // An object can be as large as 1 MiB. Retry from the same position with a smaller page.
         size = max(1, size / 8)
         continue
       }
-      for pod in page.pods { try await receive(pod) }
+      for item in page.items { try await receive(item) }
       continueToken = page.continueToken
       if continueToken == nil { return page.resourceVersion }
     }

@@ -191,7 +191,7 @@ private final class LeaderTerm: Sendable {
   }
 }
 
-extension PodWatch.Time {
+extension WatchTime {
   init(_ time: any MonotonicTime) {
     self.init(now: { time.now }, sleep: { try await time.sleep(for: $0) })
   }

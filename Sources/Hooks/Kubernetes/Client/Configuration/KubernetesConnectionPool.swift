@@ -5,8 +5,8 @@ import Synchronization
 
 /// The connections to the API server, using the current certificates and token.
 ///
-/// There are only a few requests a minute, so the files are read for each one and a rotation takes
-/// effect at once. The connections are replaced only when the certificates change.
+/// The files are read for each request, so a rotation takes effect at once. The connections are
+/// replaced only when the certificates change.
 final class KubernetesConnectionPool: Sendable {
   private struct TLSMaterial: Hashable {
     let authorities: [UInt8]?
@@ -15,15 +15,17 @@ final class KubernetesConnectionPool: Sendable {
 
   private let configuration: KubernetesConfiguration
   private let eventLoopGroup: any EventLoopGroup
+  private let maximumConnections: Int
   private let readFile: FileReader
   private let current = Mutex<(material: TLSMaterial, upstream: HTTPUpstream)?>(nil)
 
   init(
     _ configuration: KubernetesConfiguration, eventLoopGroup: any EventLoopGroup,
-    readFile: @escaping FileReader
+    maximumConnections: Int, readFile: @escaping FileReader
   ) {
     self.configuration = configuration
     self.eventLoopGroup = eventLoopGroup
+    self.maximumConnections = maximumConnections
     self.readFile = readFile
   }
 
@@ -57,8 +59,7 @@ final class KubernetesConnectionPool: Sendable {
     settings.address = configuration.address
     settings.caCertificates = material.authorities
     settings.identity = material.identity
-    // Enough for one watch and a few concurrent requests.
-    settings.maximumConnections = 8
+    settings.maximumConnections = maximumConnections
     settings.bodyIdleTimeout = KubernetesClient.idleTimeout
     do throws(HTTPUpstreamError) {
       return try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)

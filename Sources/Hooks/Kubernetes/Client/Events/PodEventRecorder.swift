@@ -7,7 +7,7 @@ package import Logging
 package struct PodEventRecorder: Sendable {
   private let client: KubernetesClient
   private let reporter: EventReporter
-  private let time: PodWatch.Time
+  private let time: WatchTime
   /// Returns the current time in RFC 3339 with microseconds.
   private let wallClock: @Sendable () -> String
   private let logger: Logger
@@ -20,7 +20,7 @@ package struct PodEventRecorder: Sendable {
   private static let interval = Duration.milliseconds(100)
 
   package init(
-    _ client: KubernetesClient, as reporter: EventReporter, time: PodWatch.Time,
+    _ client: KubernetesClient, as reporter: EventReporter, time: WatchTime,
     wallClock: @escaping @Sendable () -> String, logger: Logger
   ) {
     self.client = client

@@ -9,8 +9,8 @@ final class FakeTime: Sendable {
 
   func advance(by duration: Duration) { state.withLock { $0.now += duration } }
 
-  var time: PodWatch.Time {
-    PodWatch.Time(
+  var time: WatchTime {
+    WatchTime(
       now: { self.state.withLock { $0.now } },
       sleep: { duration in
         try Task.checkCancellation()

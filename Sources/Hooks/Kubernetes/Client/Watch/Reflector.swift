@@ -4,63 +4,72 @@ import JSON
 package import Logging
 import NIOCore
 
-/// Lists and then watches the Pods that match a selector, like client-go's reflector.
-///
-/// A watch that ends resumes from the last resource version. If the server rejects that version,
-/// the Pods are listed again. A watch that ends within a second without an event counts as a
-/// failure, and failures are retried with backoff. No Pods are cached here.
-package struct PodWatch: Sendable {
-  /// An update to the set of matching Pods.
-  package enum Change: Sendable {
-    /// A full list starts. Known Pods that do not appear before it finishes have been deleted.
-    case listStarted
-    case listFinished
-    /// A Pod was added, modified or listed.
-    case upserted(KubernetesPod)
-    /// A Pod was deleted or no longer matches the selector. The payload is its last state.
-    case deleted(KubernetesPod)
+/// A monotonic clock for watches and Events, which tests replace.
+package struct WatchTime: Sendable {
+  let now: @Sendable () -> Duration
+  let sleep: @Sendable (Duration) async throws -> Void
+
+  package init(
+    now: @escaping @Sendable () -> Duration,
+    sleep: @escaping @Sendable (Duration) async throws -> Void
+  ) {
+    self.now = now
+    self.sleep = sleep
   }
+}
 
-  /// A monotonic clock, which tests replace.
-  package struct Time: Sendable {
-    let now: @Sendable () -> Duration
-    let sleep: @Sendable (Duration) async throws -> Void
+/// Watches Pods.
+package typealias PodWatch = Reflector<KubernetesPod>
 
-    package init(
-      now: @escaping @Sendable () -> Duration,
-      sleep: @escaping @Sendable (Duration) async throws -> Void
-    ) {
-      self.now = now
-      self.sleep = sleep
-    }
-  }
-
-  private let client: KubernetesClient
-  private let selector: PodSelector
-  private let time: Time
-  private let logger: Logger
-  private let onFailure: @Sendable () -> Void
-
+extension Reflector<KubernetesPod> {
   /// Creates a watch that calls `onFailure` after each failed list or watch request.
   package init(
-    _ client: KubernetesClient, _ selector: PodSelector, time: Time, logger: Logger,
+    _ client: KubernetesClient, _ selector: PodSelector, time: WatchTime, logger: Logger,
     onFailure: @escaping @Sendable () -> Void = {}
   ) {
-    self.client = client
-    self.selector = selector
-    self.time = time
-    self.logger = logger
-    self.onFailure = onFailure
+    self.init(
+      client: client, selector: selector, resource: "Pods", time: time, logger: logger,
+      decode: { node throws(KubernetesError) in try KubernetesPod(decoding: node) },
+      onFailure: onFailure)
   }
+}
+
+/// Lists and then watches the objects that match a selector, like client-go's reflector.
+///
+/// A watch that ends resumes from the last resource version. If the server rejects that version,
+/// the objects are listed again. A watch that ends within a second without an event counts as a
+/// failure, and failures are retried with backoff. No objects are cached here.
+package struct Reflector<Object: Sendable>: Sendable {
+  /// An update to the set of matching objects.
+  package enum Change: Sendable {
+    /// A full list starts. Known objects that do not appear before it finishes have been deleted.
+    case listStarted
+    case listFinished
+    /// An object was added, modified or listed.
+    case upserted(Object)
+    /// An object was deleted or no longer matches the selector. The payload is its last state.
+    case deleted(Object)
+  }
+
+  let client: KubernetesClient
+  let selector: any ObjectSelector
+  /// The plural of the objects' kind, for the log.
+  let resource: String
+  let time: WatchTime
+  let logger: Logger
+  let decode: @Sendable (JSONNode) throws(KubernetesError) -> Object
+  let onFailure: @Sendable () -> Void
 
   /// The server-side timeout of a watch request, which bounds how long a dead connection goes
   /// unnoticed.
-  private static let watchSeconds = 45...60
+  private static var watchSeconds: ClosedRange<Int> { 45...60 }
   /// If the resource version of a list this recent has expired, that counts as a failure.
-  private static let freshListAge = Duration.seconds(5)
+  private static var freshListAge: Duration { .seconds(5) }
   /// The values of client-go's reflector, so that a recovering API server is not overloaded.
-  private static let backoff = Backoff(.milliseconds(800) ... .seconds(30), jitter: 1...2)
-  private static let backoffResetInterval = Duration.seconds(120)
+  private static var backoff: Backoff {
+    Backoff(.milliseconds(800) ... .seconds(30), jitter: 1...2)
+  }
+  private static var backoffResetInterval: Duration { .seconds(120) }
 
   /// Passes each change to `receive`, until the task is cancelled.
   package func run(_ receive: (Change) async -> Void) async throws {
@@ -90,7 +99,7 @@ package struct PodWatch: Sendable {
         // An expired version is normal, so relist at once, unless it came from a fresh list.
         if error.kind == .expired, let listedAt, start - listedAt > Self.freshListAge { continue }
         onFailure()
-        logger.warning("Pods could not be watched", metadata: ["reason": "\(error)"])
+        logger.warning("\(resource) could not be watched", metadata: ["reason": "\(error)"])
       }
       let now = time.now()
       if let lastFailure, now - lastFailure > Self.backoffResetInterval { backoff.reset() }
@@ -104,7 +113,7 @@ package struct PodWatch: Sendable {
   ) async throws(KubernetesError) -> String {
     await receive(.listStarted)
     let version = try await client.list(selector) { node throws(KubernetesError) in
-      await receive(.upserted(try KubernetesPod(decoding: node)))
+      await receive(.upserted(try decode(node)))
     }
     await receive(.listFinished)
     return version
@@ -126,8 +135,8 @@ package struct PodWatch: Sendable {
       while let line = try Self.line(&lines) {
         let (event, next) = try WatchEvent.parse(line)
         switch event {
-        case .upserted(let node): await receive(.upserted(try KubernetesPod(decoding: node)))
-        case .deleted(let node): await receive(.deleted(try KubernetesPod(decoding: node)))
+        case .upserted(let node): await receive(.upserted(try decode(node)))
+        case .deleted(let node): await receive(.deleted(try decode(node)))
         case .bookmark: await receive(nil)
         }
         if !next.isEmpty { version = next }
@@ -142,5 +151,4 @@ package struct PodWatch: Sendable {
       throw KubernetesError(.tooLarge, "an event has more than \(lines.limit) bytes")
     }
   }
-
 }

@@ -1,8 +1,8 @@
 import JSON
 
-/// One page of a PodList.
-struct PodPage {
-  let pods: [JSONNode]
+/// One page of a list of objects.
+struct ObjectPage {
+  let items: [JSONNode]
   /// The resource version of the whole list, from which a watch can start.
   let resourceVersion: String
   /// Nil on the last page.
@@ -18,9 +18,9 @@ struct PodPage {
       resourceVersion = version
       let next = try root.field("metadata", "continue")?.string
       continueToken = next?.isEmpty == false ? next : nil
-      pods = try root.field("items")?.elements ?? []
+      items = try root.field("items")?.elements ?? []
     } catch {
-      throw KubernetesError(.malformed, "the response is not a list of Pods: \(error)")
+      throw KubernetesError(.malformed, "the response is not a list of objects: \(error)")
     }
   }
 }

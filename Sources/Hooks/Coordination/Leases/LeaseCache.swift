@@ -1,0 +1,85 @@
+import Kubernetes
+import Synchronization
+
+/// The last known version of each Lease, and when this process first saw each renewal in it.
+///
+/// An entry can be outdated. That is safe, because a write that is based on it fails, and because
+/// a forgotten observation only delays an expiry.
+final class LeaseCache<State: LeaseState>: Sendable {
+  struct Entry: Sendable {
+    let lease: KubernetesLease
+    let state: State
+    /// When this version was first seen.
+    let seenAt: Duration
+    fileprivate let observations: [String: Duration]
+  }
+
+  let wakeups = WakeupRegistry()
+  private let layout: LeaseLayout<State>
+  private let time: any MonotonicTime
+  private let entries = Mutex<[NamespacedKey: Entry]>([:])
+
+  init(layout: LeaseLayout<State>, time: any MonotonicTime) {
+    self.layout = layout
+    self.time = time
+  }
+
+  subscript(key: NamespacedKey) -> Entry? { entries.withLock { $0[key] } }
+
+  var all: [NamespacedKey: Entry] { entries.withLock { $0 } }
+
+  /// Records a version unless a later one is known, and returns the later of the two.
+  ///
+  /// - Parameter outdated: The version that was cached before `lease` was requested. It is replaced
+  ///   even if it is greater, which happens after the cluster is restored from a backup.
+  /// - Throws: If the state cannot be decoded.
+  func insert(
+    _ lease: KubernetesLease, for key: NamespacedKey, replacing outdated: UInt64? = nil
+  ) throws(KubernetesError) -> Entry {
+    let now = time.now
+    let (old, new) = try entries.withLock { entries throws(KubernetesError) -> (Entry?, Entry) in
+      let old = entries[key]
+      if let old, old.lease.version == lease.version { return (old, old) }
+      if let old, old.lease.version > lease.version, old.lease.version != outdated {
+        return (old, old)
+      }
+      entries[key] = nil
+      let observer = TimestampObserver { old?.observations[$0] ?? now }
+      let state = try layout.state(of: lease, observer: observer)
+      let new = Entry(lease: lease, state: state, seenAt: now, observations: observer.observations)
+      entries[key] = new
+      return (old, new)
+    }
+    wakeups.signal(key, from: old?.state, to: new.state)
+    return new
+  }
+
+  /// Forgets a deleted Lease, unless a version after `version` is known.
+  func remove(_ key: NamespacedKey, upTo version: UInt64) {
+    let old = entries.withLock { entries -> Entry? in
+      guard let old = entries[key], old.lease.version <= version else { return nil }
+      return entries.removeValue(forKey: key)
+    }
+    if let old { wakeups.signal(key, from: old.state, to: State()) }
+  }
+
+  /// Follows the watch until the task is cancelled.
+  func follow(_ reflector: Reflector<KubernetesLease>) async throws {
+    // The versions of the entries that the current list has not confirmed yet.
+    var unlisted: [NamespacedKey: UInt64] = [:]
+    try await reflector.run { change in
+      switch change {
+      case .listStarted: unlisted = all.mapValues(\.lease.version)
+      case .listFinished:
+        for (key, version) in unlisted { remove(key, upTo: version) }
+        unlisted = [:]
+      case .upserted(let lease):
+        guard let key = layout.key(of: lease) else { return }
+        // An unreadable state is reported to the callers that use its key.
+        _ = try? insert(lease, for: key, replacing: unlisted.removeValue(forKey: key))
+      case .deleted(let lease):
+        if let key = layout.key(of: lease) { remove(key, upTo: lease.version) }
+      }
+    }
+  }
+}

@@ -1,0 +1,120 @@
+import Crypto
+import FoundationEssentials
+package import Kubernetes
+
+/// A ``KeyState`` that can be kept in a Lease.
+package protocol LeaseState: KeyState {
+  /// The prefix of the Leases' names, and the value of their label.
+  static var kind: String { get }
+  /// Describes the holders for `kubectl get leases`. Nil if nothing is held.
+  func leaseHolder(in namespace: String) -> KubernetesLease.Holder?
+  /// Drops everything that has expired, and returns whether the rest can be deleted.
+  mutating func cleanUp(_ context: ChangeContext) -> Bool
+}
+
+extension LockState: LeaseState {
+  package static var kind: String { "lock" }
+
+  package func leaseHolder(in namespace: String) -> KubernetesLease.Holder? {
+    owner.map { .init("\(namespace)/\($0.holder.displayName)", $0.renewal) }
+  }
+
+  package mutating func cleanUp(_ context: ChangeContext) -> Bool {
+    removeExpired(now: context.now)
+    return isEmpty
+  }
+}
+
+extension SemaphoreState: LeaseState {
+  package static var kind: String { "semaphore" }
+
+  package func leaseHolder(in namespace: String) -> KubernetesLease.Holder? {
+    inFlight.last.map { last in
+      let others = inFlight.count > 1 ? " and \(inFlight.count - 1) more" : ""
+      return .init("\(namespace)/\(last.holder.displayName)\(others)", last.renewal)
+    }
+  }
+
+  package mutating func cleanUp(_ context: ChangeContext) -> Bool {
+    reclaim(context)
+    waitQueue.removeExpired(now: context.now)
+    return inFlight.isEmpty && waitQueue.ids.isEmpty
+  }
+}
+
+extension KubernetesLease.Holder {
+  fileprivate init(_ identity: String, _ renewal: Renewal) {
+    self.init(
+      identity: identity, durationSeconds: renewal.ttlMilliseconds / 1000,
+      renewedAtUnixMilliseconds: Timestamp.unixMilliseconds(of: renewal.at.id))
+  }
+}
+
+/// How a key and its state are written in a Lease.
+///
+/// Webhooks of different versions share these Leases during an upgrade, so new fields of a state
+/// must be optional.
+struct LeaseLayout<State: LeaseState>: Sendable {
+  static var label: String { "hippocampus.kaidotio.github.io/store" }
+  static var keyAnnotation: String { "hippocampus.kaidotio.github.io/key" }
+  static var stateAnnotation: String { "hippocampus.kaidotio.github.io/state" }
+  /// Gets a random value when a write must change the version although the state is the same.
+  static var nonceAnnotation: String { "hippocampus.kaidotio.github.io/nonce" }
+  /// Keeps a held Lease from being deleted, which would make it look free.
+  static var finalizer: String { "hippocampus.kaidotio.github.io/held" }
+
+  let keyPrefix: String
+
+  /// Returns the name of the key's Lease: the kind, and 160 bits of a SHA-256.
+  func name(of key: NamespacedKey) -> String {
+    let digest = SHA256.hash(data: Array("\(keyPrefix.utf8.count):\(keyPrefix)\(key)".utf8))
+    let digits = digest.prefix(20).map { String(Int($0) + 256, radix: 16).dropFirst() }
+    return "\(State.kind)-\(digits.joined())"
+  }
+
+  /// Returns the key of a Lease, or nil if the Lease does not belong to this store.
+  func key(of lease: KubernetesLease) -> NamespacedKey? {
+    let key = lease.annotations[Self.keyAnnotation].flatMap(NamespacedKey.init(parsing:))
+    return key.flatMap { name(of: $0) == lease.name ? $0 : nil }
+  }
+
+  /// Returns `lease` with this state. Labels, annotations and finalizers of others are kept.
+  func writing(
+    _ state: State, of key: NamespacedKey, to lease: KubernetesLease
+  ) throws(KubernetesError) -> KubernetesLease {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    guard let json = try? encoder.encode(state) else {
+      throw KubernetesError(.malformed, "the state cannot be encoded")
+    }
+    var lease = lease
+    lease.labels[Self.label] = State.kind
+    lease.annotations[Self.keyAnnotation] = key.description
+    lease.annotations[Self.stateAnnotation] = String(decoding: json, as: UTF8.self)
+    lease.holder = state.leaseHolder(in: key.namespace)
+    // A webhook's own lock is held until the webhook is deleted. With a finalizer, it would keep the
+    // namespace from being deleted.
+    if lease.holder == nil || !key.isTenantKey {
+      lease.finalizers.removeAll { $0 == Self.finalizer }
+    } else if !lease.finalizers.contains(Self.finalizer), !lease.isTerminating {
+      lease.finalizers.append(Self.finalizer)
+    }
+    return lease
+  }
+
+  /// Decodes the state of a Lease. An unreadable state is an error, because it may have a holder.
+  func state(
+    of lease: KubernetesLease, observer: TimestampObserver
+  ) throws(KubernetesError) -> State {
+    let decoder = JSONDecoder()
+    if let key = CodingUserInfoKey(rawValue: "observer") { decoder.userInfo[key] = observer }
+    let json = Data((lease.annotations[Self.stateAnnotation] ?? "").utf8)
+    guard let state = try? decoder.decode(State.self, from: json) else {
+      throw KubernetesError(
+        .malformed,
+        "the annotation \(Self.stateAnnotation) of the Lease \(lease.name) cannot be read: stop the "
+          + "Pods that use this key, remove the Lease's finalizer and delete it")
+    }
+    return state
+  }
+}

@@ -1,0 +1,316 @@
+import Core
+import CoreMetrics
+import Kubernetes
+import Logging
+import Metrics
+
+/// Keeps the state of each lock or semaphore in one Kubernetes Lease.
+///
+/// Every change is a compare-and-swap on the Lease's UID and resource version. It starts from the
+/// cached Lease, so a renewal usually costs one request. A result that changes nothing is confirmed
+/// by a consistent read. Expiry is measured by observation, on this process's monotonic clock.
+///
+/// ``run()`` watches the Leases, releases in the background, and deletes unused Leases.
+package final class LeaseStorage<State: LeaseState>: StateStorage {
+  private typealias Entry = LeaseCache<State>.Entry
+
+  private static var memberName: String { "Kubernetes API" }
+  private static var cleanUpInterval: Duration { .seconds(2) }
+  /// The delays after repeated conflicts with other replicas.
+  private static var backoff: Backoff {
+    Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
+  }
+
+  private let client: LeaseClient
+  private let configuration: LeaseStoreConfiguration
+  private let layout: LeaseLayout<State>
+  private let cache: LeaseCache<State>
+  private let time: any MonotonicTime
+  private let logger: Logger
+  private let releaser = BackgroundReleaser(concurrency: 8)
+  /// The keys that this process is changing. Concurrent writes of one key would only conflict.
+  private let busyKeys = Observed<Set<NamespacedKey>>([])
+  private let errors = Counter(label: "lock_store_errors_total", dimensions: [("node", "leases")])
+  private let durations = Timer(
+    label: "lock_store_duration_seconds", dimensions: [("node", "leases")])
+
+  init(
+    _ client: KubernetesClient, _ configuration: LeaseStoreConfiguration, time: any MonotonicTime,
+    logger: Logger
+  ) {
+    self.client = LeaseClient(
+      client, namespace: configuration.namespace,
+      label: "\(LeaseLayout<State>.label)=\(State.kind)")
+    self.configuration = configuration
+    layout = LeaseLayout(keyPrefix: configuration.keyPrefix)
+    cache = LeaseCache(layout: layout, time: time)
+    self.time = time
+    self.logger = logger
+  }
+
+  // MARK: Changing
+
+  package func update<Result: Sendable>(
+    _ key: NamespacedKey, allowsCached: Bool, deadline: Duration,
+    _ change: @escaping StateChange<State, Result>,
+    undo: @escaping @Sendable (Result) -> StateChange<State, Bool>?
+  ) async throws(StoreError) -> Result {
+    if allowsCached, let entry = cache[key] {
+      var state = entry.state
+      let result = change(&state, context(entry))
+      if state == entry.state { return result }
+    }
+    return try await request(key, deadline: deadline) {
+      try await self.compareAndSwap(key, change) { result in
+        if let revert = undo(result) { self.schedule(key, revert, alwaysWrites: true) }
+      }
+    }
+  }
+
+  package func updateInBackground(
+    _ key: NamespacedKey, _ change: @escaping StateChange<State, Bool>
+  ) {
+    schedule(key, change, alwaysWrites: false)
+  }
+
+  private func schedule(
+    _ key: NamespacedKey, _ change: @escaping StateChange<State, Bool>, alwaysWrites: Bool
+  ) {
+    releaser.submit { [self] in
+      let deadline = time.now + BackgroundReleaser.timeout
+      while time.now < deadline {
+        let result = try? await request(key, deadline: deadline) {
+          try await self.compareAndSwap(key, alwaysWrites: alwaysWrites, change)
+        }
+        guard result == nil, (try? await time.sleep(for: .milliseconds(200))) != nil else { return }
+      }
+    }
+  }
+
+  /// Applies a change, and starts over after each conflict until the task is cancelled.
+  ///
+  /// - Parameters:
+  ///   - alwaysWrites: Also writes an unchanged state, so that an earlier write that is still in
+  ///     transit fails.
+  ///   - onUnknownOutcome: Called with the result if its write failed but may have been stored.
+  private func compareAndSwap<Result: Sendable>(
+    _ key: NamespacedKey, alwaysWrites: Bool = false, _ change: StateChange<State, Result>,
+    onUnknownOutcome: (Result) -> Void = { _ in }
+  ) async throws -> Result {
+    while !busyKeys.update({ $0.insert(key).inserted }) {
+      try await busyKeys.first { $0.contains(key) ? nil : () }
+    }
+    defer { busyKeys.update { _ = $0.remove(key) } }
+    var backoff = Self.backoff
+    var (entry, isCurrent) = (cache[key], false)
+    while true {
+      let old = entry?.state ?? State()
+      var new = old
+      let result = change(&new, context(entry))
+      if new == old, !alwaysWrites || entry == nil {
+        if isCurrent { return result }
+      } else if let lease = entry?.lease {
+        var next = try layout.writing(new, of: key, to: lease)
+        if new == old { next.annotations[LeaseLayout<State>.nonceAnnotation] = Token.random().text }
+        do throws(KubernetesError) {
+          try await write(next, of: key)
+          return result
+        } catch  where error.kind != .conflict && error.kind != .notFound {
+          if error.kind != .tooManyRequests, error.kind != .forbidden { onUnknownOutcome(result) }
+          throw error
+        } catch {
+          if isCurrent { try await Task.sleep(for: backoff.next()) }
+        }
+      } else if let created = try await createEmpty(key) {
+        (entry, isCurrent) = (created, true)
+        continue
+      }
+      (entry, isCurrent) = (try await fetch(key), true)
+    }
+  }
+
+  private func write(_ lease: KubernetesLease, of key: NamespacedKey) async throws(KubernetesError)
+  {
+    let written = try await client.update(lease)
+    if lease.isTerminating, lease.finalizers.isEmpty {
+      // The API server has deleted the Lease instead of storing it.
+      cache.remove(key, upTo: written.version)
+    } else {
+      _ = try cache.insert(written, for: key)
+    }
+  }
+
+  /// Creates a key's Lease, or returns nil if it exists.
+  ///
+  /// A Lease starts empty. So the first holder's fencing token can be based on its version, and a
+  /// delayed request cannot create a held one.
+  private func createEmpty(_ key: NamespacedKey) async throws(KubernetesError) -> Entry? {
+    let lease = try layout.writing(State(), of: key, to: .init(name: layout.name(of: key)))
+    do throws(KubernetesError) {
+      return try cache.insert(await client.create(lease), for: key)
+    } catch {
+      guard error.kind == .conflict else { throw error }
+      return nil
+    }
+  }
+
+  private func context(_ entry: Entry?) -> ChangeContext {
+    ChangeContext(
+      now: time.now, version: entry?.lease.version ?? 0,
+      waiterLifetime: configuration.waiterLifetime,
+      waiterRenewalInterval: configuration.waiterLifetime / 3,
+      maximumWaiters: LeaseStoreConfiguration.maximumWaiters,
+      maximumPermits: LeaseStoreConfiguration.maximumPermits,
+      maximumTombstones: LeaseStoreConfiguration.maximumPermits)
+  }
+
+  // MARK: Reading
+
+  package func read(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> State {
+    try await request(key, deadline: deadline) {
+      try await self.fetch(key).map(self.displayedState) ?? State()
+    }
+  }
+
+  package func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State] {
+    let leases = try await request(nil, deadline: deadline) { try await self.client.list() }
+    var states: [NamespacedKey: State] = [:]
+    for lease in leases {
+      // An unreadable Lease must not hide the others.
+      guard let key = layout.key(of: lease) else { continue }
+      states[key] = try? displayedState(cache.insert(lease, for: key))
+    }
+    return states
+  }
+
+  package func watch(_ key: NamespacedKey, onWakeup: @escaping @Sendable () -> Void) async {
+    await cache.wakeups.watch(key, onWakeup)
+  }
+
+  private func fetch(_ key: NamespacedKey) async throws(KubernetesError) -> Entry? {
+    let cached = cache[key]?.lease.version
+    guard let lease = try await client.get(layout.name(of: key)) else {
+      if let cached { cache.remove(key, upTo: cached) }
+      return nil
+    }
+    return try cache.insert(lease, for: key, replacing: cached)
+  }
+
+  private func displayedState(_ entry: Entry) throws(KubernetesError) -> State {
+    guard configuration.isOneShot else { return entry.state }
+    let (now, unixNow) = (time.now, Timestamp.currentUnixMilliseconds)
+    let observer = TimestampObserver {
+      now - .milliseconds(max(0, unixNow - Timestamp.unixMilliseconds(of: $0)))
+    }
+    return try layout.state(of: entry.lease, observer: observer)
+  }
+
+  // MARK: Health
+
+  package func check(deadline: Duration) async throws(StoreError) {
+    try await request(nil, deadline: deadline) { [self] in
+      let name = layout.name(of: .probe)
+      // Reading needs no right to write.
+      if configuration.isOneShot { return _ = try await client.get(name) }
+      try await client.checkAccess(unusedName: name)
+    }
+  }
+
+  package func members(deadline: Duration) async -> [StoreMember] {
+    do throws(StoreError) {
+      try await check(deadline: deadline)
+      return [StoreMember(name: Self.memberName, failure: nil)]
+    } catch {
+      return [
+        StoreMember(name: Self.memberName, failure: error.failures.first?.reason ?? "\(error)")
+      ]
+    }
+  }
+
+  package func findings(deadline: Duration) async -> [StoreFinding] {
+    await members(deadline: deadline).compactMap { member in
+      member.failure.map { StoreFinding(.unusable, server: member.name, $0) }
+    }
+  }
+
+  /// Runs `body` until the deadline, again after each 429 response, and converts its error.
+  private func request<Value: Sendable>(
+    _ key: NamespacedKey?, deadline: Duration, _ body: @escaping @Sendable () async throws -> Value
+  ) async throws(StoreError) -> Value {
+    let start = time.now
+    let limit = ContinuousClock.now + (deadline - start)
+    var backoff = Backoff(.milliseconds(100) ... .seconds(1), jitter: 0.5...1)
+    while true {
+      do {
+        let value = try await withDeadline(limit, body)
+        durations.record(duration: time.now - start)
+        return value
+      } catch {
+        if Task.isCancelled { throw StoreError(.cancelled, key: key, quorum: 1, members: 1) }
+        errors.increment()
+        let delay = backoff.next()
+        if (error as? KubernetesError)?.kind == .tooManyRequests, .now + delay < limit {
+          // Cancellation is reported by the next attempt.
+          try? await Task.sleep(for: delay)
+          continue
+        }
+        let reason = error is DeadlineExceededError ? "no response before the deadline" : "\(error)"
+        throw StoreError(
+          .noQuorum, key: key, quorum: 1, members: 1,
+          failures: [.init(member: Self.memberName, reason: reason)])
+      }
+    }
+  }
+
+  // MARK: Background work
+
+  package func run() async throws {
+    guard !configuration.isOneShot else { return await releaser.run(clients: []) }
+    let reflector = client.reflector(
+      time: WatchTime(now: { self.time.now }, sleep: { try await self.time.sleep(for: $0) }),
+      logger: logger)
+    await releaser.run(clients: [
+      // Both end only on cancellation.
+      { try? await self.cache.follow(reflector) }, { try? await self.cleanUpPeriodically() },
+    ])
+  }
+
+  private func cleanUpPeriodically() async throws {
+    while true {
+      try await time.sleep(for: Self.cleanUpInterval)
+      do throws(StoreError) {
+        try await cleanUp()
+      } catch {
+        try Task.checkCancellation()
+        logger.warning("unused Leases could not be deleted", metadata: ["reason": "\(error)"])
+        try await time.sleep(for: .seconds(60))
+      }
+    }
+  }
+
+  /// Drops expired holders from idle and deleted Leases, which removes their finalizer, and deletes
+  /// the idle ones that are unused.
+  func cleanUp() async throws(StoreError) {
+    let idleSince = time.now - configuration.idleTimeout
+    for (key, entry) in cache.all where entry.lease.isTerminating || entry.seenAt <= idleSince {
+      var state = entry.state
+      let isUnused = state.cleanUp(context(entry))
+      let deadline = time.now + BackgroundReleaser.timeout
+      if state != entry.state {
+        _ = try await update(key, deadline: deadline) { $0.cleanUp($1) }
+      } else if isUnused, !entry.lease.isTerminating {
+        try await request(key, deadline: deadline) { try await self.delete(entry, of: key) }
+      }
+    }
+  }
+
+  private func delete(_ entry: Entry, of key: NamespacedKey) async throws(KubernetesError) {
+    do throws(KubernetesError) {
+      try await client.delete(entry.lease)
+    } catch {
+      // Another replica has used or deleted it.
+      guard error.kind == .conflict || error.kind == .notFound else { throw error }
+    }
+    cache.remove(key, upTo: entry.lease.version)
+  }
+}

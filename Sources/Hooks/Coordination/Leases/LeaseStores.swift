@@ -1,0 +1,52 @@
+package import Kubernetes
+package import Logging
+
+/// The settings of the stores that keep locks and semaphores in Kubernetes Leases.
+package struct LeaseStoreConfiguration: Sendable {
+  /// The greatest `length` of a semaphore. All its permits share one annotation, which is rewritten
+  /// for each heartbeat and which the API server limits to 256 KiB.
+  package static let maximumPermits = 200
+  /// The number of waiters per key whose order is stored. Further ones join when there is room.
+  package static let maximumWaiters = 100
+
+  /// The namespace of the Leases.
+  package var namespace: String
+  /// Separates installations that share the namespace.
+  package var keyPrefix = ""
+  /// How long a waiter stays queued without polling. Its entry is rewritten after a third of this.
+  package var waiterLifetime = Duration.seconds(15)
+  /// How long a Lease must be unchanged and unused before it is deleted.
+  package var idleTimeout = Duration.seconds(600)
+  /// Whether the process is too short-lived to observe renewals. It then neither watches nor cleans
+  /// up, and reads estimate ages from the time of day. Changes never rely on those estimates.
+  package var isOneShot = false
+
+  package init(namespace: String) { self.namespace = namespace }
+}
+
+/// A lock store with one Kubernetes Lease per key. See ``LeaseStorage``.
+package typealias LeaseLockStore = StateLockStore<LeaseStorage<LockState>>
+/// A semaphore store with one Kubernetes Lease per key. See ``LeaseStorage``.
+package typealias LeaseSemaphoreStore = StateSemaphoreStore<LeaseStorage<SemaphoreState>>
+
+extension LeaseLockStore {
+  package init(
+    client: KubernetesClient, configuration: LeaseStoreConfiguration,
+    time: any MonotonicTime = SystemTime(), logger: Logger
+  ) {
+    self.init(
+      storage: LeaseStorage(client, configuration, time: time, logger: logger), time: time,
+      allowsForClockDrift: true)
+  }
+}
+
+extension LeaseSemaphoreStore {
+  package init(
+    client: KubernetesClient, configuration: LeaseStoreConfiguration, staleAfter: Duration,
+    time: any MonotonicTime = SystemTime(), logger: Logger
+  ) {
+    self.init(
+      storage: LeaseStorage(client, configuration, time: time, logger: logger),
+      staleAfter: staleAfter, time: time)
+  }
+}

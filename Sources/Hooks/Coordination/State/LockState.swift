@@ -1,0 +1,118 @@
+/// The state of one lock: its owner, its wait queue and its start records. ``LockStore`` describes
+/// the operations.
+package struct LockState: KeyState {
+  struct Owner: Sendable, Equatable, Codable {
+    let token: Token
+    var holder: Holder
+    var renewal: Renewal
+  }
+
+  private struct StartRecord: Sendable, Equatable, Codable {
+    let podUID: String
+    let renewal: Renewal
+  }
+
+  private static let startRecordTTL = Duration.seconds(30 * 86_400)
+  /// Older records belong to Pods that lost the lock many holders ago.
+  private static let maximumStartRecords = 16
+
+  /// Nil if the lock is free. It may have expired.
+  private(set) var owner: Owner?
+  /// The last fencing token that was issued.
+  private var fencingToken: UInt64 = 0
+  var waitQueue = WaitQueueState()
+  private var startRecords: [StartRecord] = []
+
+  package init() {}
+
+  package var nextInQueue: [String]? { owner == nil ? Array(waitQueue.ids.prefix(1)) : nil }
+
+  var isEmpty: Bool { owner == nil && waitQueue.ids.isEmpty && startRecords.isEmpty }
+
+  /// Every change starts with this. Processes can disagree about whether an owner has expired, so
+  /// one that says so must also store it.
+  mutating func removeExpired(now: Duration) {
+    if let owner, owner.renewal.expiresAt <= now { self.owner = nil }
+    waitQueue.removeExpired(now: now)
+    startRecords.removeAll { $0.renewal.expiresAt <= now }
+  }
+
+  /// Acquires the lock with `token`. A repeated call has the same result.
+  mutating func acquire(
+    with token: Token, as holder: Holder, ttl: Duration, waiter: Waiter?, validUntil: Duration,
+    _ context: ChangeContext
+  ) -> LockAcquisition {
+    let now = context.now
+    removeExpired(now: now)
+    if owner?.token != token {
+      let position = waiter.map { waitQueue.join($0, holder, context) }
+      if let owner = ownership(now: now, position: position) { return .taken(owner) }
+      if let first = waitQueue.waitingPods(now: now).first, position?.ahead != 0 {
+        return .taken(.waiting(first, position: position))
+      }
+      if let waiter { waitQueue.leave(waiter) }
+      // The version keeps tokens increasing if the state is deleted and created again.
+      fencingToken = max(min(fencingToken, .max - 1) + 1, context.version)
+      owner = Owner(token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl))
+    }
+    return .granted(LockLease(token: token, fencingToken: fencingToken, validUntil: validUntil))
+  }
+
+  mutating func extend(
+    _ token: Token, as holder: Holder, ttl: Duration, validUntil: Duration, now: Duration
+  ) -> LockExtension {
+    removeExpired(now: now)
+    guard isOwned(by: token, podUID: holder.podUID) else { return .notHeld(ownership(now: now)) }
+    owner = Owner(token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl))
+    if let podUID = holder.podUID, hasStartRecord(podUID) { addStartRecord(podUID, now: now) }
+    return .extended(LockLease(token: token, fencingToken: fencingToken, validUntil: validUntil))
+  }
+
+  mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
+    removeExpired(now: now)
+    guard isOwned(by: token, podUID: podUID) else { return false }
+    owner = nil
+    if let podUID { deleteStartRecord(podUID) }
+    return true
+  }
+
+  mutating func writeStartRecord(_ token: Token, podUID: String, now: Duration) -> Bool {
+    removeExpired(now: now)
+    guard owner?.token == token, owner?.holder.podUID == podUID else { return false }
+    addStartRecord(podUID, now: now)
+    return true
+  }
+
+  mutating func deleteStartRecord(_ podUID: String) {
+    startRecords.removeAll { $0.podUID == podUID }
+  }
+
+  func snapshot(podUID: String?, now: Duration) -> LockSnapshot {
+    LockSnapshot(
+      owner: ownership(now: now), fencingToken: fencingToken,
+      hasStartRecord: podUID.map(hasStartRecord) ?? false, waiters: waitQueue.waitingPods(now: now))
+  }
+
+  /// Returns nil if the lock is free or has expired.
+  func ownership(now: Duration, position: QueuePosition? = nil) -> LockOwnership? {
+    guard let owner, owner.renewal.expiresAt > now else { return nil }
+    return LockOwnership(
+      record: LockRecord(token: owner.token, holder: owner.holder),
+      timeLeft: owner.renewal.expiresAt - now, position: position)
+  }
+
+  /// Whether the lock has this token and belongs to this Pod or to no Pod yet.
+  private func isOwned(by token: Token, podUID: String?) -> Bool {
+    owner.map { $0.token == token && $0.holder.isAvailable(to: podUID) } ?? false
+  }
+
+  private func hasStartRecord(_ podUID: String) -> Bool {
+    startRecords.contains { $0.podUID == podUID }
+  }
+
+  private mutating func addStartRecord(_ podUID: String, now: Duration) {
+    deleteStartRecord(podUID)
+    let record = StartRecord(podUID: podUID, renewal: Renewal(now: now, ttl: Self.startRecordTTL))
+    startRecords = startRecords.suffix(Self.maximumStartRecords - 1) + [record]
+  }
+}

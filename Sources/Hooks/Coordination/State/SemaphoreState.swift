@@ -1,0 +1,142 @@
+/// The state of one semaphore. It has `length` permits, each free or in flight (held by a Pod).
+/// ``SemaphoreStore`` describes the operations.
+package struct SemaphoreState: KeyState {
+  struct InFlightPermit: Sendable, Equatable, Codable {
+    let token: Token
+    var holder: Holder
+    /// The permit is stale once this has expired.
+    var renewal: Renewal
+  }
+
+  /// Remembers a reclaimed permit, in case its holder is still alive.
+  private struct Tombstone: Sendable, Equatable, Codable {
+    let token: Token
+    let reclaimedAt: Timestamp
+    /// When another holder took the permit that replaced it.
+    var retakenAt: Timestamp?
+  }
+
+  private static let tombstoneLifetime = Duration.seconds(24 * 3600)
+
+  // The numbers are narrow, so that no stored value can make arithmetic in `Int` overflow.
+  private var length: UInt32?
+  private var available: UInt32 = 0
+  /// In the order of their last heartbeats.
+  private(set) var inFlight: [InFlightPermit] = []
+  /// In the order in which they were reclaimed.
+  private var tombstones: [Tombstone] = []
+  var waitQueue = WaitQueueState()
+  private var reclaimed: UInt32 = 0
+  private var lost: UInt32 = 0
+  private var overLengthMilliseconds: UInt64 = 0
+
+  package init() {}
+
+  package var nextInQueue: [String]? {
+    available > 0 ? Array(waitQueue.ids.prefix(Int(available))) : nil
+  }
+
+  var isInUse: Bool { available > 0 || !inFlight.isEmpty }
+
+  mutating func reconcile(length: Int, _ context: ChangeContext) {
+    reclaim(context)
+    let length = min(length, context.maximumPermits)
+    self.length = UInt32(clamping: length)
+    available = UInt32(clamping: length - inFlight.count)
+  }
+
+  mutating func reclaim(_ context: ChangeContext) {
+    let now = context.now
+    let stale = inFlight.filter { $0.renewal.expiresAt < now }
+    if stale.isEmpty { return }
+    inFlight.removeAll { $0.renewal.expiresAt < now }
+    tombstones += stale.map { Tombstone(token: $0.token, reclaimedAt: Timestamp(now: now)) }
+    reclaimed &+= UInt32(clamping: stale.count)
+    tombstones.removeAll {
+      ($0.retakenAt ?? $0.reclaimedAt).observedAt + Self.tombstoneLifetime <= now
+    }
+    while tombstones.count > context.maximumTombstones {
+      // Evict tombstones of retaken permits first.
+      tombstones.remove(at: tombstones.firstIndex { $0.retakenAt != nil } ?? 0)
+    }
+  }
+
+  /// Takes a permit with `token`, and returns whether one was free. A repeated call has the same
+  /// result.
+  mutating func pop(
+    with token: Token, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
+    now: Duration
+  ) -> Bool {
+    if index(of: token) != nil { return true }
+    let free = min(length - inFlight.count, Int(available))
+    guard free > ahead ?? waitQueue.waitingPods(now: now).count, free > 0 else { return false }
+    available -= 1
+    inFlight.append(
+      InFlightPermit(token: token, holder: holder, renewal: Renewal(now: now, ttl: lifetime)))
+    if inFlight.count + tombstones.count(where: { $0.retakenAt == nil }) > length,
+      let oldest = tombstones.firstIndex(where: { $0.retakenAt == nil })
+    {
+      tombstones[oldest].retakenAt = Timestamp(now: now)
+    }
+    return true
+  }
+
+  mutating func heartbeat(
+    _ token: Token, as holder: Holder, staleAfter: Duration, now: Duration
+  ) -> HeartbeatResult {
+    guard let index = index(of: token) else {
+      return .lost(overLength: recordLoss(token, now: now))
+    }
+    guard inFlight[index].holder.isAvailable(to: holder.podUID) else {
+      return .lost(overLength: .zero)
+    }
+    inFlight.remove(at: index)
+    inFlight.append(
+      InFlightPermit(token: token, holder: holder, renewal: Renewal(now: now, ttl: staleAfter)))
+    return .alive
+  }
+
+  mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
+    guard let index = index(of: token) else {
+      // A Pod that ends before its next heartbeat discovers the loss of its permit here.
+      if podUID != nil { _ = recordLoss(token, now: now) }
+      return false
+    }
+    guard inFlight[index].holder.isAvailable(to: podUID) else { return false }
+    inFlight.remove(at: index)
+    if Int(available) + inFlight.count < Int(length ?? .max) { available += 1 }
+    return true
+  }
+
+  /// Counts a reclaimed holder that turned out to be alive, and returns how long another holder has
+  /// had the permit that replaced it.
+  private mutating func recordLoss(_ token: Token, now: Duration) -> Duration {
+    guard let index = tombstones.firstIndex(where: { $0.token == token }) else { return .zero }
+    let overlap = tombstones.remove(at: index).retakenAt.map { now - $0.observedAt } ?? .zero
+    lost &+= 1
+    overLengthMilliseconds &+= UInt64(clamping: overlap.attoseconds / 1_000_000_000_000_000)
+    return max(overlap, .zero)
+  }
+
+  private func index(of token: Token) -> Int? { inFlight.firstIndex { $0.token == token } }
+
+  // MARK: Reading
+
+  func counts(staleAfter: Duration, now: Duration) -> SemaphoreCounts {
+    SemaphoreCounts(
+      length: length.map { Int($0) }, free: Int(available), inFlight: inFlight.count,
+      stale: inFlight.count { $0.renewal.expiresAt < now },
+      waiting: waitQueue.waitingPods(now: now).count,
+      oldest: permits(staleAfter: staleAfter, now: now).first, reclaimed: Int(reclaimed),
+      lost: Int(lost), overLength: .milliseconds(overLengthMilliseconds))
+  }
+
+  /// As in Redis, a permit with a shorter lifetime looks older, so that it is stale at `staleAfter`.
+  func permits(staleAfter: Duration, now: Duration) -> [Permit] {
+    inFlight.sorted { $0.renewal.expiresAt < $1.renewal.expiresAt }.map {
+      Permit(
+        token: $0.token, holder: $0.holder,
+        heartbeatAge: max(.zero, staleAfter - ($0.renewal.expiresAt - now)))
+    }
+  }
+}

@@ -1,0 +1,102 @@
+/// A lock store that keeps each lock as one ``LockState``: in memory, or in a Kubernetes Lease.
+package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
+  let storage: Storage
+  let time: any MonotonicTime
+  /// Whether other machines decide on expiry, whose clocks may run faster.
+  let allowsForClockDrift: Bool
+
+  package func acquire(
+    _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
+  ) async throws(StoreError) -> LockAcquisition {
+    let (token, validUntil) = (Token.random(), validUntil(ttl))
+    // A waiter polls, so an outdated refusal costs it little. A refused admission is final.
+    return try await storage.update(key, allowsCached: waiter != nil, deadline: deadline) {
+      $0.acquire(with: token, as: holder, ttl: ttl, waiter: waiter, validUntil: validUntil, $1)
+    } undo: { result in
+      // A waiter finds and resumes a lock that it was granted, so an undo could race with that.
+      guard case .granted = result, waiter == nil else { return nil }
+      return Self.release(token, podUID: holder.podUID)
+    }
+  }
+
+  package func leaveWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
+  ) async throws(StoreError) {
+    try await storage.update(key, deadline: deadline) { state, _ in state.waitQueue.leave(waiter) }
+  }
+
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
+  ) async {
+    await storage.watch(key, onWakeup: onWakeup)
+  }
+
+  package func extend(
+    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> LockExtension {
+    let validUntil = validUntil(ttl)
+    return try await storage.update(key, deadline: deadline) {
+      $0.extend(lease.token, as: holder, ttl: ttl, validUntil: validUntil, now: $1.now)
+    }
+  }
+
+  package func writeStartRecord(
+    _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    try await storage.update(key, deadline: deadline) {
+      $0.writeStartRecord(token, podUID: podUID, now: $1.now)
+    }
+  }
+
+  package func deleteStartRecord(
+    _ key: NamespacedKey, podUID: String, deadline: Duration
+  ) async throws(StoreError) {
+    try await storage.update(key, deadline: deadline) { state, _ in state.deleteStartRecord(podUID)
+    }
+  }
+
+  package func release(
+    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    try await storage.update(key, deadline: deadline, Self.release(token, podUID: podUID))
+  }
+
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
+    storage.updateInBackground(key, Self.release(token, podUID: podUID))
+  }
+
+  package func inspect(
+    _ key: NamespacedKey, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> LockSnapshot {
+    try await storage.read(key, deadline: deadline).snapshot(podUID: podUID, now: time.now)
+  }
+
+  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    let states = try await storage.readAll(deadline: deadline)
+    return states.filter { $0.value.ownership(now: time.now) != nil }.keys
+      .filter(\.isTenantKey).sortedByName()
+  }
+
+  package func check(deadline: Duration) async throws(StoreError) {
+    try await storage.check(deadline: deadline)
+  }
+
+  package func findings(deadline: Duration) async -> [StoreFinding] {
+    await storage.findings(deadline: deadline)
+  }
+
+  package func members(deadline: Duration) async -> [StoreMember] {
+    await storage.members(deadline: deadline)
+  }
+
+  package func run() async throws { try await storage.run() }
+
+  private func validUntil(_ ttl: Duration) -> Duration {
+    time.now + (allowsForClockDrift ? ttl.minusClockDrift : ttl)
+  }
+
+  private static func release(_ token: Token, podUID: String?) -> StateChange<LockState, Bool> {
+    { $0.release(token, podUID: podUID, now: $1.now) }
+  }
+}

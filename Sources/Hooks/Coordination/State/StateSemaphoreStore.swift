@@ -1,0 +1,115 @@
+/// A semaphore store that keeps each semaphore as one ``SemaphoreState``: in memory, or in a
+/// Kubernetes Lease.
+package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: SemaphoreStore {
+  let storage: Storage
+  package let staleAfter: Duration
+  let time: any MonotonicTime
+
+  package func reconcile(
+    _ key: NamespacedKey, length: Int, deadline: Duration
+  ) async throws(StoreError) -> SemaphoreCounts {
+    try await storage.update(key, deadline: deadline) { state, context in
+      state.reconcile(length: length, context)
+      return state.counts(staleAfter: staleAfter, now: context.now)
+    }
+  }
+
+  package func pop(
+    _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> Token? {
+    let (token, lifetime) = (Token.uuid(), min(lifetime, staleAfter))
+    let isTaken = try await storage.update(key, allowsCached: false, deadline: deadline) {
+      $0.pop(with: token, length: length, ahead: ahead, as: holder, lifetime: lifetime, now: $1.now)
+    } undo: { _ in
+      Self.release(token, podUID: holder.podUID)
+    }
+    return isTaken ? token : nil
+  }
+
+  package func joinWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
+    try await storage.update(key, allowsCached: true, deadline: deadline) { state, context in
+      let position = state.waitQueue.join(waiter, holder, context)
+      return (position, state.counts(staleAfter: staleAfter, now: context.now))
+    }
+  }
+
+  package func leaveWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
+  ) async throws(StoreError) {
+    try await storage.update(key, deadline: deadline) { state, _ in state.waitQueue.leave(waiter) }
+  }
+
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
+  ) async {
+    await storage.watch(key, onWakeup: onWakeup)
+  }
+
+  package func waiters(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> [Holder] {
+    try await storage.read(key, deadline: deadline).waitQueue.waitingPods(now: time.now)
+  }
+
+  package func heartbeat(
+    _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> HeartbeatResult {
+    try await storage.update(key, deadline: deadline) {
+      $0.heartbeat(token, as: holder, staleAfter: staleAfter, now: $1.now)
+    }
+  }
+
+  package func release(
+    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    try await storage.update(key, deadline: deadline, Self.release(token, podUID: podUID))
+  }
+
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
+    storage.updateInBackground(key, Self.release(token, podUID: podUID))
+  }
+
+  package func counts(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> SemaphoreCounts {
+    try await storage.read(key, deadline: deadline).counts(staleAfter: staleAfter, now: time.now)
+  }
+
+  package func permit(
+    _ key: NamespacedKey, token: Token, deadline: Duration
+  ) async throws(StoreError) -> Permit? {
+    try await permits(key, deadline: deadline).first { $0.token == token }
+  }
+
+  package func permits(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> [Permit] {
+    try await storage.read(key, deadline: deadline).permits(staleAfter: staleAfter, now: time.now)
+  }
+
+  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    try await storage.readAll(deadline: deadline).filter(\.value.isInUse).keys.sortedByName()
+  }
+
+  package func check(deadline: Duration) async throws(StoreError) {
+    try await storage.check(deadline: deadline)
+  }
+
+  package func findings(deadline: Duration) async -> [StoreFinding] {
+    await storage.findings(deadline: deadline)
+  }
+
+  package func members(deadline: Duration) async -> [StoreMember] {
+    await storage.members(deadline: deadline)
+  }
+
+  package func run() async throws { try await storage.run() }
+
+  private static func release(_ token: Token, podUID: String?) -> StateChange<SemaphoreState, Bool>
+  {
+    { $0.release(token, podUID: podUID, now: $1.now) }
+  }
+}

@@ -1,0 +1,24 @@
+import Synchronization
+
+/// Notifies the waiters in this process that their lock or a permit may be free.
+final class WakeupRegistry: Sendable {
+  private let watchers = Mutex<[NamespacedKey: [Token: AsyncStream<Void>.Continuation]]>([:])
+
+  /// Wakes the key's watchers if the change lets other waiters acquire.
+  func signal<State: KeyState>(_ key: NamespacedKey, from old: State?, to new: State) {
+    guard let next = new.nextInQueue, next != old?.nextInQueue else { return }
+    for watcher in watchers.withLock({ $0[key] ?? [:] }).values { watcher.yield() }
+  }
+
+  /// Calls `onWakeup` after each later signal, until the task is cancelled. Signals may coalesce.
+  func watch(_ key: NamespacedKey, _ onWakeup: @Sendable () -> Void) async {
+    let (signals, watcher) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+    let id = Token.random()
+    watchers.withLock { $0[key, default: [:]][id] = watcher }
+    for await _ in signals { onWakeup() }
+    watchers.withLock { watchers in
+      watchers[key]?[id] = nil
+      if watchers[key]?.isEmpty == true { watchers[key] = nil }
+    }
+  }
+}

@@ -1,0 +1,93 @@
+import Core
+import JSON
+package import Logging
+import NIOHTTP1
+
+/// Reads and writes the Leases of one namespace. Reads are consistent.
+///
+/// Every call throws ``KubernetesError``, and times out after 30 s unless it is cancelled earlier.
+package struct LeaseClient: ObjectSelector {
+  private let client: KubernetesClient
+  let path: String
+  let label: String
+
+  /// - Parameter label: The label selector of lists and watches.
+  package init(_ client: KubernetesClient, namespace: String, label: String) {
+    self.client = client
+    path = "/apis/coordination.k8s.io/v1/namespaces/\(PercentEncoding.encode(namespace))/leases"
+    self.label = label
+  }
+
+  /// Returns the Lease, or nil if there is none.
+  package func get(_ name: String) async throws(KubernetesError) -> KubernetesLease? {
+    do throws(KubernetesError) {
+      return try await send(.init(target: path(of: name)))
+    } catch {
+      guard error.kind == .notFound else { throw error }
+      return nil
+    }
+  }
+
+  /// Creates a Lease. The error is `conflict` if it exists.
+  package func create(_ lease: KubernetesLease) async throws(KubernetesError) -> KubernetesLease {
+    try await send(.init(method: .POST, target: path, body: lease.encoded))
+  }
+
+  /// Replaces a Lease. The error is `conflict` or `notFound` if it changed since it was read.
+  package func update(_ lease: KubernetesLease) async throws(KubernetesError) -> KubernetesLease {
+    try await send(.init(method: .PUT, target: path(of: lease.name), body: lease.encoded))
+  }
+
+  /// Deletes a Lease. The error is `conflict` or `notFound` if it changed since it was read.
+  package func delete(_ lease: KubernetesLease) async throws(KubernetesError) {
+    var options = JSONWriter()
+    options.object {
+      $0.object("preconditions") {
+        $0.field("uid", lease.uid ?? "")
+        $0.field("resourceVersion", String(lease.version))
+      }
+    }
+    _ = try await client.perform(
+      .init(method: .DELETE, target: path(of: lease.name), body: options.bytes))
+  }
+
+  /// Succeeds if this client may get, create and update Leases. Changes nothing.
+  ///
+  /// - Parameter name: A name that no Lease has. An update of it needs the right to create, too.
+  package func checkAccess(unusedName name: String) async throws(KubernetesError) {
+    _ = try await get(name)
+    _ = try await client.perform(
+      .init(
+        method: .PUT, target: path(of: name) + "?dryRun=All",
+        body: KubernetesLease(name: name).encoded))
+  }
+
+  /// Returns all Leases that have the label.
+  package func list() async throws(KubernetesError) -> [KubernetesLease] {
+    var leases: [KubernetesLease] = []
+    _ = try await client.list(self) { node throws(KubernetesError) in
+      leases.append(try KubernetesLease(decoding: node))
+    }
+    return leases
+  }
+
+  /// Returns a watch of the Leases that have the label.
+  package func reflector(time: WatchTime, logger: Logger) -> Reflector<KubernetesLease> {
+    Reflector(
+      client: client, selector: self, resource: "Leases", time: time, logger: logger,
+      decode: { node throws(KubernetesError) in try KubernetesLease(decoding: node) },
+      onFailure: {})
+  }
+
+  private func path(of name: String) -> String { "\(path)/\(PercentEncoding.encode(name))" }
+
+  private func send(
+    _ request: KubernetesClient.Request
+  ) async throws(KubernetesError) -> KubernetesLease {
+    let body = try await client.perform(request)
+    guard let root = try? JSONDocument(parsing: body).root else {
+      throw KubernetesError(.malformed, "the response is not JSON")
+    }
+    return try KubernetesLease(decoding: root)
+  }
+}
