@@ -62,7 +62,7 @@ let hooks: [Target] = [
     "Hooks/PodHook",
     [
       "Coordination", "ImageRegistry", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS",
-      .hummingbirdCore, .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras,
+      .hummingbirdCore, .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras, .crypto, .x509,
     ]),
   .systemLibrary(name: "CSupervisor", path: "Sources/Hooks/CSupervisor"),
   optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "LeaseFile"])),

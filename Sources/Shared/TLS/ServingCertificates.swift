@@ -13,11 +13,13 @@ import Synchronization
 /// ``run()`` polls the files with `stat(2)`, which also detects Kubernetes' swap of `..data`. New
 /// connections use the new pair, and open connections continue. If a new pair is unusable, the last
 /// good one stays in use, a warning is logged and `certificate_reload_failures_total` increases.
+///
+/// Without a directory, the owner provides each pair with ``use(chain:key:trustBundle:)``.
 package final class ServingCertificates: Service, CustomStringConvertible {
   private struct State {
     /// The version of the files at the last attempt, successful or not.
     var fingerprint: [FileStamp]?
-    var lastLoadSucceeded = true
+    var pair: NIOSSLContextConfigurationOverride?
     var lastFailure: String?
     /// Seconds since 1970.
     var expiry = 0
@@ -27,13 +29,13 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   private static let metricHelp = [
     "certificate_expiry_timestamp_seconds":
       "When the certificate in use expires, in seconds since 1970.",
-    "certificate_reloads_total": "Certificates reloaded from changed files.",
+    "certificate_reloads_total": "Certificates reloaded after a change.",
     "certificate_reload_failures_total": "Certificate reloads that failed.",
   ]
 
-  private let files: CertificateFiles
+  /// `nil` if the owner provides the certificates.
+  private let files: CertificateFiles?
   private let interval: Duration
-  private let reloader: TimedCertificateReloader
   private let state = Mutex(State())
   private let expiryGauge: Gauge
   private let reloads: Counter
@@ -47,11 +49,26 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   ///   - interval: How often the files are checked.
   ///   - metrics: Receives the `certificate_*` metrics.
   ///   - logger: Receives reloads and failures.
-  package init(
+  package convenience init(
     directory: String, interval: Duration = .seconds(2),
     metrics: PrometheusRegistry, logger: Logger
   ) throws(FatalError) {
     let files = CertificateFiles(directory: directory)
+    var logger = logger
+    logger[metadataKey: "directory"] = "\(directory)"
+    self.init(files: files, interval: interval, metrics: metrics, logger: logger)
+    try load(files)
+  }
+
+  /// Starts without a certificate. Handshakes and ``healthCheck`` fail until
+  /// ``use(chain:key:trustBundle:)`` provides one.
+  package convenience init(metrics: PrometheusRegistry, logger: Logger) {
+    self.init(files: nil, interval: .seconds(60), metrics: metrics, logger: logger)
+  }
+
+  private init(
+    files: CertificateFiles?, interval: Duration, metrics: PrometheusRegistry, logger: Logger
+  ) {
     self.files = files
     self.interval = interval
     self.logger = logger
@@ -59,14 +76,6 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     expiryGauge = Gauge(label: "certificate_expiry_timestamp_seconds", factory: metrics)
     reloads = Counter(label: "certificate_reloads_total", factory: metrics)
     failures = Counter(label: "certificate_reload_failures_total", factory: metrics)
-    // The interval of the reloader itself is not used: this service decides when to reload.
-    reloader = TimedCertificateReloader(
-      refreshInterval: interval,
-      certificateSource: .init(
-        location: .memory { try CertificateFiles.read(files.certificate) }, format: .pem),
-      privateKeySource: .init(
-        location: .memory { try CertificateFiles.read(files.key) }, format: .pem))
-    try load()
   }
 
   package var description: String { "certificates" }
@@ -74,13 +83,15 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   /// When the certificate in use expires, in seconds since 1970.
   package var expiry: Int { state.withLock { $0.expiry } }
 
-  /// The CAs that clients should trust, in PEM form. `nil` if the directory has no `ca.crt`.
+  /// The CAs that clients should trust, in PEM form. In a directory, this is the optional `ca.crt`.
   package var trustBundle: String? { state.withLock { $0.trustBundle } }
 
-  /// Unhealthy once the certificate in use has expired.
+  /// Unhealthy until there is a certificate, and once it has expired.
   package var healthCheck: HealthCheck {
     HealthCheck("certificates") { [self] in
-      let expiry = expiry
+      let state = state.withLock { $0 }
+      guard state.pair != nil else { return .unhealthy(state.lastFailure ?? "not loaded yet") }
+      let expiry = state.expiry
       guard expiry <= time(nil) else { return .healthy }
       return .unhealthy(
         "the certificate expired at \(RFC3339Timestamp.text(seconds: expiry, milliseconds: 0))")
@@ -95,12 +106,11 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   package func serverConfiguration(
     clientCAFile: String? = nil, applicationProtocols: [String] = ["http/1.1"]
   ) throws(FatalError) -> TLSConfiguration {
-    var configuration: TLSConfiguration
-    do {
-      configuration = try .makeServerConfiguration(certificateReloader: reloader)
-    } catch {
-      throw FatalError(
-        "no certificate has been loaded from \(files.directory)", code: .certificates, cause: error)
+    // Unlike `makeServerConfiguration`, this needs no certificate yet.
+    var configuration = TLSConfiguration.makeClientConfiguration()
+    configuration.certificateVerification = .none
+    configuration.sslContextCallback = { [self] _, promise in
+      promise.succeed(state.withLock { $0.pair } ?? .noChanges)
     }
     configuration.minimumTLSVersion = .tlsv12
     configuration.applicationProtocols = applicationProtocols
@@ -143,58 +153,71 @@ package final class ServingCertificates: Service, CustomStringConvertible {
 
   /// Loads the files if they have changed since the last attempt, or if that failed.
   package func reloadIfChanged() {
-    let (previous, succeeded) = state.withLock { ($0.fingerprint, $0.lastLoadSucceeded) }
-    guard !succeeded || files.fingerprint != previous else { return }
+    let (previous, succeeded) = state.withLock { ($0.fingerprint, $0.lastFailure == nil) }
+    guard let files, !succeeded || files.fingerprint != previous else { return }
     do {
-      try load()
-      reloads.increment()
-      logger.notice(
-        "Certificate reloaded",
-        metadata: [
-          "directory": "\(files.directory)",
-          "expires": "\(RFC3339Timestamp.text(seconds: expiry, milliseconds: 0))",
-        ])
+      try load(files)
+      setFailure(nil)
     } catch {
-      failures.increment()
-      let isNew = state.withLock { state in
-        defer { state.lastFailure = error.message }
-        return state.lastFailure != error.message
-      }
-      if isNew {
-        logger.warning(
-          "Certificate not reloaded, the last good one stays in use",
-          metadata: ["directory": "\(files.directory)", "error": "\(error.message)"])
-      }
+      setFailure(error.message)
     }
   }
 
-  private func load() throws(FatalError) {
-    // Taken before reading, so that a concurrent change is detected next time.
-    let fingerprint = files.fingerprint
-    state.withLock { state in
-      state.fingerprint = fingerprint
-      state.lastLoadSucceeded = false
-    }
-    do {
-      try reloader.reload()
-    } catch let error as FatalError {
-      throw error
-    } catch {
-      throw failure(error)
-    }
-    let chain = reloader.sslContextConfigurationOverride.certificateChain
-    guard case .certificate(let leaf)? = chain?.first else { return }
-    let trustBundle = files.readTrustBundle()
-    state.withLock { state in
-      state.trustBundle = trustBundle
-      state.lastLoadSucceeded = true
-      state.lastFailure = nil
+  /// Serves a certificate chain and its key to new connections. All arguments are in PEM form.
+  ///
+  /// - Throws: If the pair is unusable. The previous one then stays in use.
+  package func use(chain: String, key: String, trustBundle: String?) throws {
+    // The reloader only parses and verifies the pair: this class decides when to reload.
+    let pair = try TimedCertificateReloader.makeReloaderValidatingSources(
+      refreshInterval: interval,
+      certificateSource: .init(location: .memory { Array(chain.utf8) }, format: .pem),
+      privateKeySource: .init(location: .memory { Array(key.utf8) }, format: .pem)
+    ).sslContextConfigurationOverride
+    guard case .certificate(let leaf)? = pair.certificateChain?.first else { return }
+    let isReload = state.withLock { state in
+      defer { state.pair = pair }
       state.expiry = leaf.notValidAfter
+      state.trustBundle = trustBundle
+      return state.pair != nil
     }
     expiryGauge.record(leaf.notValidAfter)
+    guard isReload else { return }
+    reloads.increment()
+    logger.notice(
+      "Certificate reloaded",
+      metadata: ["expires": "\(RFC3339Timestamp.text(seconds: expiry, milliseconds: 0))"])
   }
 
-  private func failure(_ error: any Error) -> FatalError {
+  /// Records why an attempt to get a certificate failed, or `nil` if it succeeded.
+  ///
+  /// Every failure is counted. A message that repeats is logged only once.
+  package func setFailure(_ message: String?) {
+    let (isNew, hasPair) = state.withLock { state in
+      defer { state.lastFailure = message }
+      return (state.lastFailure != message, state.pair != nil)
+    }
+    guard let message else { return }
+    failures.increment()
+    guard isNew else { return }
+    logger.warning(
+      hasPair ? "Certificate not reloaded, the last good one stays in use" : "No certificate yet",
+      metadata: ["error": "\(message)"])
+  }
+
+  private func load(_ files: CertificateFiles) throws(FatalError) {
+    // Taken before reading, so that a concurrent change is detected next time.
+    let fingerprint = files.fingerprint
+    state.withLock { $0.fingerprint = fingerprint }
+    let chain = String(decoding: try CertificateFiles.read(files.certificate), as: UTF8.self)
+    let key = String(decoding: try CertificateFiles.read(files.key), as: UTF8.self)
+    do {
+      try use(chain: chain, key: key, trustBundle: files.readTrustBundle())
+    } catch {
+      throw failure(error, in: files)
+    }
+  }
+
+  private func failure(_ error: any Error, in files: CertificateFiles) -> FatalError {
     if (error as? TimedCertificateReloader.Error) == .publicKeyMismatch {
       return FatalError(
         "the key in \(files.key) does not belong to the certificate in \(files.certificate): "

@@ -110,7 +110,7 @@ import Testing
       #expect(exposes("certificate_reloads_total 1"))
       #expect(
         exposes(
-          "# HELP certificate_reloads_total Certificates reloaded from changed files."))
+          "# HELP certificate_reloads_total Certificates reloaded after a change."))
     }
   }
 

@@ -10,11 +10,7 @@ package struct WebhookOptions: ParsableArguments {
   @Option(help: "The port to serve admission on (default: 9443).")
   package var port: String?
 
-  @Option(
-    name: .customLong("certDir"),
-    help: "The TLS certificate directory (default: /var/k8s-webhook-server/serving-certs).",
-    completion: .directory)
-  package var certDir: String?
+  @OptionGroup var certificates: CertificateOptions
 
   @Option(help: "The address for /metrics (default: 0.0.0.0:8080).")
   package var metricsBindAddress: String?
@@ -55,8 +51,7 @@ package struct WebhookOptions: ParsableArguments {
     WebhookConfiguration(
       host: reader.string("host", flag: host, default: "0.0.0.0"),
       port: reader.integer("port", flag: port, default: 9443, in: 0...65535),
-      certificateDirectory: reader.string(
-        "certDir", flag: certDir, default: "/var/k8s-webhook-server/serving-certs"),
+      certificates: certificates.resolve(&reader),
       metricsAddress: reader.address(
         "metrics-bind-address", flag: metricsBindAddress,
         default: .tcp(host: "0.0.0.0", port: 8080)),
@@ -78,7 +73,7 @@ package struct WebhookOptions: ParsableArguments {
 package struct WebhookConfiguration: Sendable {
   var host: String
   var port: Int
-  var certificateDirectory: String
+  var certificates: CertificateSource
   var metricsAddress: ListenAddress
   var isMetricsSecure: Bool
   var probeAddress: ListenAddress

@@ -29,6 +29,8 @@ package struct WebhookProcess: Sendable {
   ) async throws {
     let (time, logger) = (SystemTime(), telemetry.logger)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
+    let (certificates, certificateService) = try configuration.certificates.makeCertificates(
+      cluster: cluster, identity: identity, telemetry: telemetry)
     let images = try registries.map {
       try RegistryImageLookup($0, cluster: cluster, logger: logger)
     }
@@ -44,8 +46,6 @@ package struct WebhookProcess: Sendable {
       canLabelHolders: cluster.labelsHolders)
 
     let stores = claims.stores
-    let certificates = try ServingCertificates(
-      directory: configuration.certificateDirectory, metrics: telemetry.registry, logger: logger)
     let readiness = Readiness(
       checks: [certificates.healthCheck] + stores.map { Self.storeCheck($0, time).healthCheck })
     var metricsRoutes = MonitorRoutes()
@@ -80,7 +80,7 @@ package struct WebhookProcess: Sendable {
         .init(
           StoreMonitor(stores: stores, time: time, logger: logger), name: "store monitor",
           whenFinished: .keepRunning),
-        .init(certificates),
+        .init(certificateService),
         .init(metrics), .init(probes),
         .init(server, name: "admission"),
       ]

@@ -70,7 +70,7 @@ import Testing
     let read = try WebhookCommand.read([])
     #expect(read.faults == [])
     #expect(read.webhook.host == "0.0.0.0" && read.webhook.port == 9443)
-    #expect(read.webhook.certificateDirectory == "/var/k8s-webhook-server/serving-certs")
+    #expect(read.webhook.certificates == .files(directory: "/var/k8s-webhook-server/serving-certs"))
     #expect(read.webhook.metricsAddress == .tcp(host: "0.0.0.0", port: 8080))
     #expect(read.webhook.probeAddress == .tcp(host: "0.0.0.0", port: 8081))
     #expect(!read.webhook.isMetricsSecure && !read.webhook.isHTTP2Enabled)
@@ -99,7 +99,7 @@ import Testing
         "ENABLE_HTTP2": "true", "CLAIM_SECONDS": "30", "CLIENT_CA_FILE": "/ca", "HOST": "",
       ])
     #expect(read.faults == [])
-    #expect(read.webhook.port == 1 && read.webhook.certificateDirectory == "/c")
+    #expect(read.webhook.port == 1 && read.webhook.certificates == .files(directory: "/c"))
     #expect(!read.template.usesNativeSidecar && read.template.cpuRequest == "1")
     #expect(read.template.position == .last && read.template.fence == .none)
     #expect(read.webhook.isHTTP2Enabled && read.webhook.claimTTL == .seconds(30))
