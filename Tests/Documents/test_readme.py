@@ -1,6 +1,5 @@
 """Tests the top-level README, and that every page has a test."""
 
-import pathlib
 import unittest
 
 from pages import commands, run_pages
@@ -20,7 +19,7 @@ class Readme(unittest.TestCase):
         run_pages(self, "CONTRIBUTING.md")
 
     def test_every_page_with_commands_is_tested(self):
-        tests = "".join(path.read_text(encoding="utf-8") for path in pathlib.Path(__file__).parent.glob("test_*.py"))
+        tests = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "Tests").rglob("test_*.py"))
         pages = {str(page.relative_to(ROOT)) for folder in FOLDERS
                  for page in (folder.glob("*.md") if folder == ROOT else folder.rglob("*.md"))}
         forgotten = {page for page in pages if list(commands(page)) and f'"{page}"' not in tests}

@@ -84,7 +84,9 @@ package struct CertificateResources: Sendable {
   ) async throws(KubernetesError) {
     var object = secret.object
     object["data"] = Self.encode(data)
-    if let annotation, var metadata = object["metadata"]?.object, var all = metadata["annotations"]?.object {
+    if let annotation, var metadata = object["metadata"]?.object,
+      var all = metadata["annotations"]?.object
+    {
       all[annotation] = nil
       metadata["annotations"] = .object(all)
       object["metadata"] = .object(metadata)

@@ -49,7 +49,8 @@ struct CertificateOptions: ParsableArguments {
         allowed: "at least ten times --certificate-lifetime")
     }
     return mode == .files
-      ? .files(directory: directory) : .selfManaged(authorityLifetime: authority, leafLifetime: leaf)
+      ? .files(directory: directory)
+      : .selfManaged(authorityLifetime: authority, leafLifetime: leaf)
   }
 }
 

@@ -10,6 +10,8 @@ import Testing
     InvalidOption("port", "-1", "0 to 65535"),
     InvalidOption("metrics-bind-address", "8080", "host:port"),
     InvalidOption("health-probe-bind-address", "::1:80", "[::1]:port"),
+    InvalidOption("certificate-mode", "auto", "files, self-managed"),
+    InvalidOption("certificate-lifetime", "1s", "15s to"),
     InvalidOption("operator-view", "yes", "local, all, off"),
     InvalidOption("claim-seconds", "0", "1 to 3600"),
     InvalidOption("claim-seconds", "2m", "1 to 3600"),
@@ -64,6 +66,11 @@ import Testing
           "--port", "--fence", "--lock-mode", "--variant", "--sidecar-probe-port",
           "--metrics-secure",
         ])
+  }
+
+  @Test func aSelfManagedCAOutlivesItsCertificates() throws {
+    let read = try WebhookCommand.read(["--certificate-mode=self-managed", "--ca-lifetime=2160h"])
+    #expect(read.faults.map(\.option) == ["--ca-lifetime"])
   }
 
   @Test func theDefaults() throws {
