@@ -1,5 +1,5 @@
+import Core
 import FoundationEssentials
-import HTTPClient
 import JSON
 import NIOHTTP1
 
