@@ -10,6 +10,8 @@ import Testing
     InvalidOption("port", "-1", "0 to 65535"),
     InvalidOption("metrics-bind-address", "8080", "host:port"),
     InvalidOption("health-probe-bind-address", "::1:80", "[::1]:port"),
+    InvalidOption("certificate-mode", "auto", "files, self-managed"),
+    InvalidOption("certificate-lifetime", "1s", "15s to"),
     InvalidOption("operator-view", "yes", "local, all, off"),
     InvalidOption("claim-seconds", "0", "1 to 3600"),
     InvalidOption("claim-seconds", "2m", "1 to 3600"),
@@ -66,11 +68,16 @@ import Testing
         ])
   }
 
+  @Test func aSelfManagedCAOutlivesItsCertificates() throws {
+    let read = try WebhookCommand.read(["--certificate-mode=self-managed", "--ca-lifetime=2160h"])
+    #expect(read.faults.map(\.option) == ["--ca-lifetime"])
+  }
+
   @Test func theDefaults() throws {
     let read = try WebhookCommand.read([])
     #expect(read.faults == [])
     #expect(read.webhook.host == "0.0.0.0" && read.webhook.port == 9443)
-    #expect(read.webhook.certificateDirectory == "/var/k8s-webhook-server/serving-certs")
+    #expect(read.webhook.certificates == .files(directory: "/var/k8s-webhook-server/serving-certs"))
     #expect(read.webhook.metricsAddress == .tcp(host: "0.0.0.0", port: 8080))
     #expect(read.webhook.probeAddress == .tcp(host: "0.0.0.0", port: 8081))
     #expect(!read.webhook.isMetricsSecure && !read.webhook.isHTTP2Enabled)
@@ -99,7 +106,7 @@ import Testing
         "ENABLE_HTTP2": "true", "CLAIM_SECONDS": "30", "CLIENT_CA_FILE": "/ca", "HOST": "",
       ])
     #expect(read.faults == [])
-    #expect(read.webhook.port == 1 && read.webhook.certificateDirectory == "/c")
+    #expect(read.webhook.port == 1 && read.webhook.certificates == .files(directory: "/c"))
     #expect(!read.template.usesNativeSidecar && read.template.cpuRequest == "1")
     #expect(read.template.position == .last && read.template.fence == .none)
     #expect(read.webhook.isHTTP2Enabled && read.webhook.claimTTL == .seconds(30))
