@@ -91,8 +91,8 @@ class Files(unittest.TestCase):
                     "images": [{"name": f"localhost/hippocampus/{hook}", "newName": name, **change}]}))
                 deployment = render(folder)["Deployment", hook]
                 self.assertEqual(container(deployment)["image"], name + suffix)
-                self.assertEqual(environment(deployment),
-                                 environment(render(MANIFESTS / hook, "overlays/dev")["Deployment", hook]) | {"SIDECAR_IMAGE": name + suffix})
+                before = environment(render(MANIFESTS / hook, "overlays/dev")["Deployment", hook])
+                self.assertEqual(environment(deployment), before | {"SIDECAR_IMAGE": name + suffix})
 
     def test_skaffold_and_the_documented_docker_build_make_the_deployed_image(self):
         for hook in HOOKS:
