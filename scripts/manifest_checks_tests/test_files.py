@@ -82,7 +82,7 @@ class DocumentedOverlayTests(unittest.TestCase):
         text = (ROOT / MANIFESTS / "README.md").read_text(encoding="utf-8")
         container = self.render(re.search(r"```yaml\n(.*?)```", text, re.DOTALL)[1])
         variables = {entry["name"]: entry.get("value") for entry in container["env"]}
-        self.assertTrue(container["image"].endswith(":v1.2.3"))
+        self.assertTrue(container["image"].endswith(":1.2.3"))
         self.assertEqual(variables["SIDECAR_IMAGE"], container["image"])
 
     def test_older_nodes_get_another_fence(self):
