@@ -1,5 +1,6 @@
 """Provides what rendered Pods depend on: DNS names, stores and Secrets."""
 
+import base64
 import functools
 import json
 import pathlib
@@ -22,7 +23,6 @@ from s3_server import MinIO, SeaweedFS  # noqa: E402
 ADDRESS = "10.1.2.3"
 # The Secrets that users create, as cluster/manifests/README.md and the components' pages describe.
 USER_SECRETS = {
-    "http-kvs-s3": {"access-key-id": "http-kvs", "secret-access-key": "secret-of-the-store"},
     "cortex-api": {
         "openai-api-key": "sk-of-the-server",
         "api-keys.json": json.dumps({"keys": [{"sha256": "0" * 64, "owner": "me"}]}),
@@ -77,16 +77,19 @@ class PodDependencies:
         address = next(self.addresses)
         self.network.run("ip", "address", "add", f"{address}/32", "dev", "lo")
         folder = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
-        (source,) = [volume["configMap"] for volume in spec["volumes"] if "configMap" in volume]
-        (folder / "redis.conf").write_text(
-            self.named("ConfigMap", source["name"])["data"]["redis.conf"].replace("/data", str(folder)))
-        server = self.run("redis-server", folder / "redis.conf", "--port", port, "--bind", address)
+        if sources := [volume["configMap"] for volume in spec.get("volumes", []) if "configMap" in volume]:
+            (folder / "redis.conf").write_text(
+                self.named("ConfigMap", sources[0]["name"])["data"]["redis.conf"].replace("/data", str(folder)))
+            arguments = [folder / "redis.conf"]
+        else:
+            arguments = [word.replace("/data", str(folder)) for word in spec["containers"][0]["args"]]
+        server = self.run("redis-server", *arguments, "--port", port, "--bind", address)
         server.wait_until(lambda: socket.create_connection((address, port)).close() or True, "Redis listens")
         return address
 
     def s3(self, spec, port):
         kind = SeaweedFS if "seaweedfs" in spec["containers"][0]["image"] else MinIO
-        server = kind(port, *USER_SECRETS["http-kvs-s3"].values())
+        server = kind(port, *self.secret("http-kvs-s3").values())
         self.stack.callback(server.stop)
         # In the cluster, a Job creates the bucket.
         server.new_bucket("http-kvs")
@@ -108,6 +111,8 @@ class PodDependencies:
         """Returns a Secret's data, or None if neither the manifests nor the user create it."""
         for item in self.objects:
             spec = item.get("spec") or {}
+            if item["kind"] == "Secret" and item["metadata"]["name"] == name:
+                return {key: base64.b64decode(value).decode() for key, value in item["data"].items()}
             if item["kind"] == "Certificate" and spec["secretName"] == name:
                 return certificate(*spec["dnsNames"])
             if item["kind"] == "ExternalSecret" and spec["target"]["name"] == name and "data" in spec:
