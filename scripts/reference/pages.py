@@ -11,7 +11,8 @@ def markdown(executable: str, commands: list, metrics: list) -> str:
     """The page docs/reference/EXECUTABLE.md."""
     parts = [_HEADER, f"# {executable}\n", commands[0].abstract + "\n",
              f"[What it does and promises](../../cluster/applications/{executable}/README.md). A flag wins over "
-             "its environment variable. Shell completions: [the overview](README.md#shell-completions).\n"]
+             "its environment variable. Boolean flags also take a value: `--flag=true` or `--flag=false`. "
+             "Shell completions: [the overview](README.md#shell-completions).\n"]
     seen = {}
     for command in commands:
         if command.arguments or command.sections:
