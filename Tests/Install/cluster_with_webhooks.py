@@ -1,0 +1,99 @@
+"""A real control plane in which the chart's webhooks run as local processes, in place of a kubelet."""
+
+import contextlib
+import json
+import os
+import pathlib
+import select
+import socket
+import socketserver
+import subprocess
+import tempfile
+import threading
+import urllib.request
+
+from control_plane import ControlPlane, ca_bundle, write_kubeconfig
+from local_process import Process
+from testbed import PROGRAMS, ROOT, free_port
+
+HOOKS = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook")
+
+
+class ClusterWithWebhooks(contextlib.ExitStack):
+    """Each hook has one process, with its first Pod's variables and its service account's token.
+
+    The API server reaches the Services through a proxy, so the chart's objects are used unchanged.
+    A Pod whose image has the tag `missing` reports a pull error.
+    """
+
+    def __init__(self):
+        super().__init__()
+        self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="install-")))
+        self._ports, self._processes = {hook: free_port() for hook in HOOKS}, {}
+        proxy = socketserver.ThreadingUnixStreamServer(str(self.folder / "proxy"), self._forward)
+        proxy.daemon_threads = True
+        threading.Thread(target=proxy.serve_forever, daemon=True).start()
+        (self.folder / "egress.json").write_text(json.dumps({
+            "apiVersion": "apiserver.k8s.io/v1beta1", "kind": "EgressSelectorConfiguration",
+            "egressSelections": [{"name": "cluster", "connection": {
+                "proxyProtocol": "HTTPConnect", "transport": {"uds": {"udsName": proxy.server_address}}}}]}))
+        self.api = self.enter_context(ControlPlane(
+            ["deployment", "replicaset", "namespace", "garbagecollector"],
+            [f"--egress-selector-config-file={self.folder}/egress.json", "--enable-priority-and-fairness=true"]))
+        self.callback(self.stop_webhooks)
+        threading.Thread(target=self._run_pods, daemon=True).start()
+
+    def run(self, *command, stdin="", **variables):
+        """Runs a command as the administrator. `stdout` of the result includes standard error."""
+        environment = os.environ | {"KUBECONFIG": str(self.api.kubeconfig), "KUBECACHEDIR": str(self.folder)}
+        return subprocess.run(command, cwd=ROOT, env=environment | variables, input=stdin, text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+    def kubeconfig(self, namespace, account):
+        """Returns the path of a kubeconfig with a service account's token."""
+        token = self.api.create(f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token", {"spec": {}})
+        path = self.folder / f"{namespace}.{account}"
+        write_kubeconfig(path, account, token["status"]["token"], {
+            "server": f"https://127.0.0.1:{self.api.port}",
+            "certificate-authority-data": ca_bundle(self.api.certificate)})
+        return str(path)
+
+    def stop_webhooks(self):
+        while self._processes:
+            self._processes.popitem()[1].stop()
+
+    def _run_pods(self):
+        for event in self.api.watch("/api/v1/pods"):
+            pod = event["object"]
+            hook, container = pod["metadata"]["namespace"], pod["spec"]["containers"][0]
+            if event["type"] != "ADDED" or hook not in HOOKS:
+                continue
+            if container["image"].endswith(":missing"):
+                status = {"containerStatuses": [{"name": "webhook", "state": {"waiting": {
+                    "reason": "ErrImagePull", "message": "manifest unknown"}}}]}
+            else:
+                if hook not in self._processes:
+                    self._start_webhook(hook, container)
+                status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
+            self.api.request("PATCH", f"/api/v1/namespaces/{hook}/pods/{pod['metadata']['name']}/status",
+                             {"status": status})
+
+    def _start_webhook(self, hook, container):
+        probes = f"127.0.0.1:{free_port()}"
+        variables = {entry["name"]: entry.get("value", hook) for entry in container["env"]}
+        self._processes[hook] = process = Process(
+            PROGRAMS / hook, *container["args"], "--kubeconfig", self.kubeconfig(hook, hook), "--host", "127.0.0.1",
+            "--port", self._ports[hook], "--store-port", free_port(), "--health-probe-bind-address", probes,
+            "--metrics-bind-address", f"127.0.0.1:{free_port()}", environment=variables)
+        process.wait_until(lambda: urllib.request.urlopen(f"http://{probes}/readyz"), f"{hook} is ready")
+
+    def _forward(self, client, *_):
+        """Serves one CONNECT request for a ClusterIP."""
+        address = client.recv(4096).split()[1].decode().partition(":")[0]
+        services = self.api.request("GET", "/api/v1/services")[1]["items"]
+        with contextlib.suppress(OSError, StopIteration):
+            hook = next(item["metadata"]["name"] for item in services if item["spec"]["clusterIP"] == address)
+            with socket.create_connection(("127.0.0.1", self._ports[hook])) as server:
+                client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
+                while data := (source := select.select([client, server], [], [])[0][0]).recv(65536):
+                    (server if source is client else client).sendall(data)

@@ -1,0 +1,188 @@
+"""Installs, upgrades and removes the hooks behind a real API server. `make e2e` adds images and kubelets."""
+
+import json
+import os
+import sys
+import unittest
+from unittest import mock
+
+from cluster_with_webhooks import HOOKS, ClusterWithWebhooks
+from control_plane import ADMISSION
+from testbed import ROOT, eventually
+
+sys.path.insert(0, str(ROOT / "scripts"))
+
+from installer import chart, cluster, readiness, tools  # noqa: E402
+
+HOOK, SEMAPHORE = HOOKS
+CHART = "cluster/charts/hippocampus"
+CONFIGURATION = f"{ADMISSION}/mutatingwebhookconfigurations/{HOOK}"
+LEASES = f"/apis/coordination.k8s.io/v1/namespaces/{HOOK}/leases"
+PODS = "/api/v1/namespaces/default/pods"
+POD = {"metadata": {"name": "writer", "annotations": readiness.annotations(HOOK, "writer")},
+       "spec": {"containers": [{"name": "app", "image": "registry.example/app:1", "command": ["/app"]}]}}
+
+
+class Installation(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(ClusterWithWebhooks())
+        cls.api = cls.cluster.api
+
+    def succeed(self, *command, **variables):
+        result = self.cluster.run(*command, **variables)
+        self.assertEqual(result.returncode, 0, result.stdout)
+        return result.stdout
+
+    def refuse(self, message, *command, **variables):
+        result = self.cluster.run(*command, **variables)
+        self.assertNotEqual(result.returncode, 0, result.stdout)
+        self.assertRegex(result.stdout, f"(?s){message}")
+
+    def read(self, path):
+        status, item = self.api.request("GET", path)
+        self.assertEqual(status, 200, item)
+        return item
+
+    def endpoint(self):
+        """Returns what running sidecars and the API server rely on to reach the webhook."""
+        return (self.read(f"/api/v1/namespaces/{HOOK}/services/{HOOK}")["spec"]["clusterIP"],
+                [webhook["clientConfig"]["caBundle"] for webhook in self.read(CONFIGURATION)["webhooks"]])
+
+    def assert_removed(self):
+        self.cluster.stop_webhooks()
+        kinds = "mutatingwebhookconfigurations,validatingadmissionpolicies,validatingadmissionpolicybindings," \
+                "clusterroles,clusterrolebindings,flowschemas,prioritylevelconfigurations,priorityclasses,namespaces"
+        self.assertNotIn("pod-hook", self.succeed("kubectl", "get", kinds, "--output=name"))
+
+    def test_checks_before_the_build(self):
+        # Without programs, a build would fail with another message.
+        install = ("env", "REGISTRY=registry.example/a", "PROGRAMS=/nonexistent", "scripts/hooks", "install")
+        self.refuse(r"\Aerror: your Kubernetes user lacks these rights.*"
+                    r"create, get, list, patch mutatingwebhookconfigurations.*create tokenreviews",
+                    *install, KUBECONFIG=self.cluster.kubeconfig("default", "default"))
+        self.refuse(r"\Aerror: .*cert-manager is not installed", *install, SET="certificates=cert-manager")
+
+        self.api.create("/api/v1/nodes", {"metadata": {"name": "a", "labels": {"kubernetes.io/arch": "s390x"}}})
+        self.refuse(r"\Aerror: .*the nodes are s390x", *install)
+        self.api.request("DELETE", "/api/v1/nodes/a")
+
+        base = f"cluster/applications/{HOOK}/manifests/mutating_webhook_configuration.yaml"
+        self.succeed("kubectl", "create", "-f", base)
+        self.refuse(r"\Aerror: .*installed in another way", *install)
+        self.assertIn(f"{HOOK} stays", self.succeed("scripts/hooks", "uninstall", FORCE="1"))
+        self.succeed("kubectl", "delete", "-f", base)
+
+    def test_helm(self):
+        release = ("hooks", CHART, "--set=semaphore.enabled=false,replicas=1")
+        self.succeed("helm", "install", *release)
+        eventually(lambda: self.api.request("POST", PODS, POD)[0] == 201, "a guarded Pod is admitted")
+        endpoint = self.endpoint()
+        self.succeed("helm", "upgrade", *release, "--set=image.tag=2")
+        self.assertEqual(self.endpoint(), endpoint)
+        self.refuse("KEY_PREFIX .* while the guarded Pod default/writer exists",
+                    "helm", "upgrade", *release, "--set=exactlyOne.env.KEY_PREFIX=a")
+        self.refuse("use `helm upgrade hooks", "make", "install", "REGISTRY=registry.example/a", "BUILD=0")
+
+        self.succeed("helm", "uninstall", "hooks")
+        lease, = self.read(LEASES)["items"]
+        self.assertNotIn("deletionTimestamp", lease["metadata"])
+        self.succeed("make", "uninstall", "FORCE=1")
+        self.assert_removed()
+        self.api.request("DELETE", f"{PODS}/writer")
+
+    def test_make_install(self):
+        install = ("make", "install", "REGISTRY=registry.example/a", "BUILD=0")
+        manifest = self.succeed("scripts/hooks", "render", REGISTRY="registry.example/a", TAG="missing")
+        self.succeed("kubectl", "apply", "-f", "-", stdin=manifest)
+        self.check_pull_error()
+        status, refusal = self.api.request("POST", PODS, POD)
+        self.assertRegex(f"{status} {refusal['message']}", "500 .*failed calling webhook")
+
+        self.assertIn(f"{SEMAPHORE} admits guarded Pods", self.succeed(*install))
+        self.api.create(PODS, POD)
+        self.assertIn("lock already taken", self.api.request("POST", PODS, POD)[1]["message"])
+        self.check_rights()
+        self.check_policies()
+
+        endpoint = self.endpoint()
+        self.refuse("Pod default/writer.*LOCK_MODE would change from 'kubernetes' to 'etcd'",
+                    *install, "SET=store.type=etcd store.addresses={a:1}")
+        self.api.create(f"/api/v1/namespaces/{SEMAPHORE}/secrets", {"metadata": {"name": "pull"}})
+        self.assertRegex(self.succeed(*install, "TAG=2", "SET=semaphore.enabled=false"),
+                         f"{SEMAPHORE} is removed.\nThe namespace {SEMAPHORE} stays.*\n  Secret {SEMAPHORE}/pull\n\n")
+        self.assertEqual(self.endpoint(), endpoint)
+        self.api.request("DELETE", f"/api/v1/namespaces/{SEMAPHORE}/secrets/pull")
+        self.check_uninstall()
+
+    def check_pull_error(self):
+        with mock.patch.dict(os.environ, KUBECONFIG=str(self.api.kubeconfig)), \
+                mock.patch.object(readiness, "ERROR_TIMEOUT", -1), \
+                self.assertRaisesRegex(tools.Failure, "ErrImagePull: manifest unknown"):
+            readiness.wait([HOOK])
+
+    def check_rights(self):
+        def allowed(user, verb, resource, namespace="", name=""):
+            return self.api.create("/apis/authorization.k8s.io/v1/subjectaccessreviews", {"spec": {
+                "user": f"system:serviceaccount:{user}", "groups": ["system:serviceaccounts", "system:authenticated"],
+                "resourceAttributes": {"verb": verb, "resource": resource.partition(".")[0], "name": name,
+                                       "group": resource.partition(".")[2], "namespace": namespace},
+            }})["status"]["allowed"]
+
+        leases, webhooks = "leases.coordination.k8s.io", "mutatingwebhookconfigurations.admissionregistration.k8s.io"
+        for granted, denied in (
+            (("update", leases, HOOK), ("update", leases, SEMAPHORE)),
+            (("watch", leases, HOOK), ("watch", leases)),
+            (("get", "secrets", HOOK, f"{HOOK}-certificates"), ("get", "secrets", HOOK, "pull")),
+            (("create", "secrets", HOOK), ("list", "secrets", HOOK)),
+            (("patch", webhooks, "", HOOK), ("patch", webhooks, "", SEMAPHORE)),
+            (("create", "tokenreviews.authentication.k8s.io"), ("delete", "pods", "default")),
+        ):
+            with self.subTest(granted):
+                self.assertTrue(allowed(f"{HOOK}:{HOOK}", *granted))
+                self.assertFalse(allowed(f"{HOOK}:{HOOK}", *denied))
+                self.assertFalse(allowed("default:default", *granted))
+        flow_schema = self.read(f"/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas/{HOOK}")["metadata"]["uid"]
+        self.assertIn(flow_schema, self.succeed(
+            "kubectl", "get", "--raw", LEASES, "-v=8", KUBECONFIG=self.cluster.kubeconfig(HOOK, HOOK)))
+
+    def check_policies(self):
+        kubectl = ("kubectl", f"--kubeconfig={self.cluster.kubeconfig(HOOK, HOOK)}", f"--namespace={HOOK}")
+
+        def patch(path, value):
+            operation = {"op": "remove"} if value is None else {"op": "add", "value": value}
+            return (*kubectl, "patch", "mutatingwebhookconfiguration", HOOK, "--dry-run=server", "--type=json",
+                    "--patch", json.dumps([{"path": path, **operation}]))
+
+        self.succeed(*patch("/webhooks/1/clientConfig/caBundle", "YQ=="))
+        for path, value in (("/webhooks/0/failurePolicy", "Ignore"), ("/webhooks/0/matchConditions", None),
+                            ("/webhooks/1/clientConfig/service/namespace", "other"), ("/webhooks/0", None),
+                            ("/metadata/finalizers", ["example.test/a"])):
+            with self.subTest(path):
+                self.refuse("may change only caBundle", *patch(path, value))
+        for arguments in (["other"], [f"{HOOK}-certificates", "--type=example.test/a"]):
+            self.refuse("may create only the Secret", *kubectl, "create", "secret", "generic", *arguments)
+
+    def check_uninstall(self):
+        template = {"metadata": POD["metadata"], "spec": POD["spec"] | {"restartPolicy": "Never"}}
+        self.api.create("/apis/batch/v1/namespaces/default/cronjobs", {"metadata": {"name": "report"}, "spec": {
+            "schedule": "@daily", "jobTemplate": {"spec": {"template": template}}}})
+        self.refuse("nothing was removed.*\n  Pod default/writer\n  CronJob default/report\n", "make", "uninstall")
+
+        # This user can manage the chart's objects, but cannot list Pods.
+        self.api.create("/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "partial"}})
+        self.api.create("/apis/rbac.authorization.k8s.io/v1/clusterroles", {"metadata": {"name": "partial"}, "rules": [
+            {"verbs": ["*"], "apiGroups": ["*"],
+             "resources": ["leases", *(cluster.resource(kind).partition(".")[0] for kind in chart.KINDS)]}]})
+        self.succeed("kubectl", "create", "clusterrolebinding", "partial", "--clusterrole=partial",
+                     "--serviceaccount=default:partial")
+        self.refuse("cannot list guarded Pods and workloads, so nothing was removed", "make", "uninstall",
+                    KUBECONFIG=self.cluster.kubeconfig("default", "partial"))
+
+        self.assertTrue(self.read(LEASES)["items"][0]["metadata"]["finalizers"])
+        self.succeed("make", "uninstall", "FORCE=1")
+        self.assert_removed()
+        self.assertIn("nothing to remove", self.succeed("make", "uninstall"))
+        self.refuse("Pod default/writer.*left from an earlier installation",
+                    "make", "install", "REGISTRY=registry.example/a", "BUILD=0")
+        self.succeed("kubectl", "delete", "pod/writer", "cronjob/report")
