@@ -98,6 +98,9 @@ kubectl apply -f Tests/Documents/affected_workloads.yaml
             "docs/observability.md": "",
             "docs/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
         }, OPERATIONS, substitutions={
+            # Tests/Install runs these without a dry run.
+            "--wait": "--dry-run=server",
+            "-f .build/install.yaml": "-f .build/install.yaml --dry-run=client",
             "NAMESPACE patch deployment NAME": "default patch deployment blue",
             "kubectl -n default create --dry-run": "until_injected kubectl -n default create --dry-run"})
 

@@ -50,7 +50,7 @@ hippocampus.kaidotio.github.io/installation: {{ .name }}
   {{- if eq .key "semaphore" }}
     {{- $_ = set $defaults "KEY_PREFIX" "_semaphore/" }}
     {{- if eq $store.type "redis" }}
-      {{- $server := regexReplaceAll "/[0-9]*$" (first $store.addresses) "" }}
+      {{- $server := regexReplaceAll "/[0-9]*$" (first $store.addresses | toString) "" }}
       {{- $server = contains "://" $server | ternary $server (print "redis://" $server) }}
       {{- $_ = set $env "QUEUE_REDIS_ADDRESS" ($store.queueAddress | default (print $server "/1")) }}
     {{- end }}
