@@ -3,7 +3,7 @@ import Coordination
 import PodHook
 import ServiceKit
 
-/// The `release` command, which manually frees a semaphore permit in Redis or etcd.
+/// The `release` command, which manually frees a semaphore permit.
 struct Release: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Releases a Pod's permit manually.",
@@ -24,6 +24,7 @@ struct Release: AsyncParsableCommand {
 
   @OptionGroup(title: "Queue") var queue: QueueOptions
   @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
   @OptionGroup var logging: LoggingOptions
 
   func validate() throws {
@@ -35,7 +36,7 @@ struct Release: AsyncParsableCommand {
   func run() async throws {
     var reader = OptionReader()
     let semaphoreKey = NamespacedKey.read(key, &reader)
-    let runner = InspectionRunner(store, queue, logging, &reader)
+    let runner = InspectionRunner(store, queue, kubernetes, logging, &reader)
     try reader.finish()
     guard let semaphoreKey else { return }
     let releases = try await runner.run { [value, pod] inspection in

@@ -3,7 +3,7 @@ import Coordination
 import PodHook
 import ServiceKit
 
-/// The `resize` command, which changes the number of permits of a semaphore in Redis or etcd.
+/// The `resize` command, which changes the number of permits of a semaphore.
 struct Resize: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Changes the number of permits of a semaphore.",
@@ -20,6 +20,7 @@ struct Resize: AsyncParsableCommand {
 
   @OptionGroup(title: "Queue") var queue: QueueOptions
   @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
   @OptionGroup var logging: LoggingOptions
 
   func run() async throws {
@@ -34,7 +35,13 @@ struct Resize: AsyncParsableCommand {
         allowed: "a whole number from \(PermitClaimProvider.lengthRange.lowerBound) to "
           + "\(PermitClaimProvider.lengthRange.upperBound)")
     }
-    let runner = InspectionRunner(store, queue, logging, &reader)
+    let runner = InspectionRunner(store, queue, kubernetes, logging, &reader)
+    if runner.usesLeases, let permitCount, permitCount > LeaseStoreConfiguration.maximumPermits {
+      reader.rejectArgument(
+        "LENGTH", value: length,
+        allowed: "at most \(LeaseStoreConfiguration.maximumPermits) with Leases; for more "
+          + "permits, run the hook with Redis or etcd")
+    }
     try reader.finish()
     guard let semaphoreKey, let permitCount else { return }
     let counts = try await runner.run { try await $0.resize(semaphoreKey, to: permitCount) }

@@ -5,7 +5,7 @@ import PodHook
 import ServiceKit
 
 /// The `sidecar` command, which the webhook injects into each annotated Pod to hold its semaphore
-/// permit. The store (Redis or etcd) keeps the free permits in a queue.
+/// permit. The store keeps the free permits in a queue.
 struct Sidecar: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Holds the permit of the Pod that it runs in.",
@@ -36,6 +36,7 @@ struct Sidecar: AsyncParsableCommand {
     @OptionGroup var sidecar: SidecarOptions
     @OptionGroup(title: "Queue") var queue: QueueOptions
     @OptionGroup(title: "Store") var store: StoreOptions
+    @OptionGroup(title: "Store") var remote: RemoteStoreOptions
     @OptionGroup var hook: HookOptions
     @OptionGroup var logging: LoggingOptions
 
@@ -45,7 +46,7 @@ struct Sidecar: AsyncParsableCommand {
         &reader, key: ("QUEUE_NAME", queueName), token: ("QUEUE_VALUE", queueValue),
         defaultPort: AtLeastSemaphorePodHook.probePort, environment: ProcessEnvironment.current,
         now: WallClock.now.seconds)
-      let stores = StorePair(locks: store, queue: queue, &reader)
+      let stores = StorePair(locks: store.resolve(&reader, remote: remote), queue: queue, &reader)
       let settings = permit.resolve(&reader, queue: stores.queue)
       _ = hook.resolve(&reader)
       let level = logging.resolve(&reader)

@@ -3,7 +3,7 @@ import Coordination
 import PodHook
 import ServiceKit
 
-/// The `status` command, which prints the holders and waiters of semaphores in Redis or etcd.
+/// The `status` command, which prints the holders and waiters of semaphores.
 struct Status: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the permit holders of one semaphore or of all semaphores.")
@@ -16,13 +16,14 @@ struct Status: AsyncParsableCommand {
   @OptionGroup var printing: StatusOptions
   @OptionGroup(title: "Queue") var queue: QueueOptions
   @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
   @OptionGroup var logging: LoggingOptions
 
   func run() async throws {
     var reader = OptionReader()
     let printer = printing.resolve(&reader)
     let selector = KeySelector.read(key, &reader)
-    let runner = InspectionRunner(store, queue, logging, &reader)
+    let runner = InspectionRunner(store, queue, kubernetes, logging, &reader)
     try reader.finish()
     try await runner.run { inspection in
       try await printer.run { try await inspection.status(selector) }

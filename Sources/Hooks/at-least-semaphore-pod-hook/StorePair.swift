@@ -5,15 +5,15 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
-/// The configuration of this hook's two stores (Redis or etcd): one for each semaphore's queue of
+/// The configuration of this hook's two stores: one for each semaphore's queue of
 /// free permits, and one for the locks that protect those queues.
 struct StorePair {
   let locks: StoreConfiguration
   let queue: QueueConfiguration
 
-  init(locks: StoreOptions, queue: QueueOptions, _ reader: inout OptionReader) {
-    self.locks = locks.resolve(&reader)
-    self.queue = queue.resolve(&reader, store: self.locks)
+  init(locks: StoreConfiguration, queue: QueueOptions, _ reader: inout OptionReader) {
+    self.locks = locks
+    self.queue = queue.resolve(&reader, store: locks)
   }
 
   var sidecarAccess: SidecarStoreAccess { locks.sidecarAccess + queue.sidecarAccess }
@@ -43,12 +43,16 @@ struct InspectionRunner {
   private let level: Logger.Level
 
   init(
-    _ locks: StoreOptions, _ queue: QueueOptions, _ logging: LoggingOptions,
-    _ reader: inout OptionReader
+    _ locks: StoreOptions, _ queue: QueueOptions, _ kubernetes: KubernetesOptions,
+    _ logging: LoggingOptions, _ reader: inout OptionReader
   ) {
-    stores = StorePair(locks: locks, queue: queue, &reader)
+    let configuration = locks.resolve(
+      &reader, command: kubernetes, identity: .atLeastSemaphore(variant: nil))
+    stores = StorePair(locks: configuration, queue: queue, &reader)
     level = logging.resolve(&reader)
   }
+
+  var usesLeases: Bool { stores.locks.usesLeases }
 
   /// Runs the stores for the duration of `body`. Call it only after the options have been
   /// validated.

@@ -6,8 +6,8 @@ import OTLP
 import PodHook
 import ServiceKit
 
-/// The `webhook` command, a mutating admission webhook. It acquires a semaphore permit in Redis or
-/// etcd for each annotated Pod (a *claim*), and injects a sidecar that takes it over.
+/// The `webhook` command, a mutating admission webhook. It acquires a semaphore permit in the
+/// store for each annotated Pod (a *claim*), and injects a sidecar that takes it over.
 struct Webhook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Admits annotated Pods while permits are free and injects the sidecar.")
@@ -19,6 +19,7 @@ struct Webhook: AsyncParsableCommand {
   @OptionGroup(title: "Cluster") var cluster: ClusterOptions
   @OptionGroup(title: "Queue") var queue: QueueOptions
   @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup(title: "Store") var storeAPI: StoreAPIOptions
   @OptionGroup var hook: HookOptions
   @OptionGroup var logging: LoggingOptions
 
@@ -26,13 +27,15 @@ struct Webhook: AsyncParsableCommand {
     var reader = OptionReader()
     let identity = HookIdentity.atLeastSemaphore(variant: hook.resolve(&reader))
     let configuration = webhook.resolve(&reader)
-    let stores = StorePair(locks: store, queue: queue, &reader)
+    let clusterConfiguration = cluster.resolve(
+      &reader, environment: ProcessEnvironment.current, identity: identity)
+    let stores = StorePair(
+      locks: store.resolve(&reader, cluster: clusterConfiguration), queue: queue, &reader)
+    let api = storeAPI.resolve(&reader, store: stores.locks, cluster: clusterConfiguration)
     let heartbeatInterval = heartbeats.resolve(&reader, queue: stores.queue)
     let template = injection.resolve(
       &reader, image: AtLeastSemaphorePodHook.image,
       probePort: AtLeastSemaphorePodHook.probePort, access: stores.sidecarAccess)
-    let clusterConfiguration = cluster.resolve(
-      &reader, environment: ProcessEnvironment.current, identity: identity)
     let registries = registry.resolve(&reader, cluster: clusterConfiguration)
     let level = logging.resolve(&reader)
     let traces = OTLPConfiguration(reader: &reader, serviceName: AtLeastSemaphorePodHook.name)
@@ -50,13 +53,13 @@ struct Webhook: AsyncParsableCommand {
       semaphore: Semaphore(
         store: permits, locks: locks, name: AtLeastSemaphorePodHook.name, time: SystemTime()),
       locks: locks, claimTTL: configuration.claimTTL, heartbeatInterval: heartbeatInterval,
-      gauges: gauges)
+      gauges: gauges, usesLeases: stores.locks.usesLeases)
     let process = try await WebhookProcess(
       configuration: configuration, cluster: clusterConfiguration, registries: registries,
       identity: identity, template: template, claims: claims,
       claimTTL: min(configuration.claimTTL, permits.staleAfter),
-      store: .semaphores(permits, locks: locks, history: gauges.history), services: [gauges],
-      telemetry: telemetry)
+      store: .semaphores(permits, locks: locks, history: gauges.history), storeAPI: api,
+      services: [gauges], telemetry: telemetry)
     try await process.run()
   }
 }

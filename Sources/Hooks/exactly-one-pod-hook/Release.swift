@@ -5,7 +5,7 @@ import ServiceKit
 
 import func Glibc.fflush
 
-/// The `release` command, which releases a lock in Redis or etcd manually.
+/// The `release` command, which releases a lock manually.
 struct Release: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the holder of a lock and releases the lock manually.",
@@ -24,6 +24,7 @@ struct Release: AsyncParsableCommand {
   var force = false
 
   @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
   @OptionGroup var logging: LoggingOptions
 
   func validate() throws {
@@ -39,7 +40,7 @@ struct Release: AsyncParsableCommand {
   func run() async throws {
     var reader = OptionReader()
     let lockKey = NamespacedKey.read(key, &reader)
-    let makeStore = store.commandStoreFactory(&reader, logging)
+    let makeStore = store.commandStoreFactory(&reader, kubernetes, logging)
     try reader.finish()
     guard let lockKey else { return }
     let token = value.map { Token($0) }

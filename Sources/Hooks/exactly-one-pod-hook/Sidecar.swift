@@ -5,7 +5,7 @@ import PodHook
 import ServiceKit
 
 /// The `sidecar` command, which the webhook injects into each annotated Pod to hold its lock in the
-/// store (Redis or etcd).
+/// store.
 struct Sidecar: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Holds the lock of the Pod that it runs in.",
@@ -36,6 +36,7 @@ struct Sidecar: AsyncParsableCommand {
     @OptionGroup var lease: LeaseOptions
     @OptionGroup var sidecar: SidecarOptions
     @OptionGroup(title: "Store") var store: StoreOptions
+    @OptionGroup(title: "Store") var remote: RemoteStoreOptions
     @OptionGroup var hook: HookOptions
     @OptionGroup var logging: LoggingOptions
 
@@ -46,8 +47,9 @@ struct Sidecar: AsyncParsableCommand {
         key: ("UNLOCK_KEY", unlockKey), token: ("UNLOCK_VALUE", unlockValue),
         defaultPort: ExactlyOnePodHook.probePort, environment: ProcessEnvironment.current,
         now: WallClock.now.seconds)
-      let timing = lease.resolve(&reader, gracePeriod: configuration.gracePeriod)
-      let storeConfiguration = store.resolve(&reader)
+      let storeConfiguration = store.resolve(&reader, remote: remote)
+      let timing = lease.resolve(
+        &reader, gracePeriod: configuration.gracePeriod, usesLeases: storeConfiguration.usesLeases)
       _ = hook.resolve(&reader)
       let level = logging.resolve(&reader)
       try reader.finish()

@@ -5,7 +5,7 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
-/// The `status` command, which prints the holders and waiters of locks in Redis or etcd.
+/// The `status` command, which prints the holders and waiters of locks.
 struct Status: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Shows the holder of one lock or of all held locks.")
@@ -17,13 +17,14 @@ struct Status: AsyncParsableCommand {
 
   @OptionGroup var printing: StatusOptions
   @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
   @OptionGroup var logging: LoggingOptions
 
   func run() async throws {
     var reader = OptionReader()
     let printer = printing.resolve(&reader)
     let selector = KeySelector.read(key, &reader)
-    let makeStore = store.commandStoreFactory(&reader, logging)
+    let makeStore = store.commandStoreFactory(&reader, kubernetes, logging)
     try reader.finish()
     let locks = makeStore()
     try await withRunningStores([locks]) {
@@ -36,9 +37,9 @@ extension StoreOptions {
   /// Reads the options and returns a closure that creates the store for a one-shot command. Call
   /// the closure only after the options have been validated.
   func commandStoreFactory(
-    _ reader: inout OptionReader, _ logging: LoggingOptions
+    _ reader: inout OptionReader, _ kubernetes: KubernetesOptions, _ logging: LoggingOptions
   ) -> () -> any LockStore {
-    let configuration = resolve(&reader)
+    let configuration = resolve(&reader, command: kubernetes, identity: .exactlyOne(variant: nil))
     let level = logging.resolve(&reader)
     return {
       // Logging is suppressed, because the command prints its own errors.

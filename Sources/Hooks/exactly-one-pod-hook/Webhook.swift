@@ -5,7 +5,7 @@ import OTLP
 import PodHook
 import ServiceKit
 
-/// The `webhook` command, a mutating admission webhook. It acquires a lock in Redis or etcd for
+/// The `webhook` command, a mutating admission webhook. It acquires a lock in the store for
 /// each annotated Pod (a *claim*), and injects a sidecar that takes it over.
 struct Webhook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
@@ -18,6 +18,7 @@ struct Webhook: AsyncParsableCommand {
   @OptionGroup(title: "Cluster") var cluster: ClusterOptions
   @OptionGroup(title: "Cluster") var usurpation: UsurpationOptions
   @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup(title: "Store") var storeAPI: StoreAPIOptions
   @OptionGroup var hook: HookOptions
   @OptionGroup var logging: LoggingOptions
 
@@ -25,13 +26,14 @@ struct Webhook: AsyncParsableCommand {
     var reader = OptionReader()
     let identity = HookIdentity.exactlyOne(variant: hook.resolve(&reader))
     let configuration = webhook.resolve(&reader)
-    let storeConfiguration = store.resolve(&reader)
+    var clusterConfiguration = cluster.resolve(
+      &reader, environment: ProcessEnvironment.current, identity: identity)
+    let storeConfiguration = store.resolve(&reader, cluster: clusterConfiguration)
+    let api = storeAPI.resolve(&reader, store: storeConfiguration, cluster: clusterConfiguration)
     let template = injection.resolve(
       &reader, image: ExactlyOnePodHook.image, probePort: ExactlyOnePodHook.probePort,
       access: storeConfiguration.sidecarAccess)
     let releaseDelay = release.resolve(&reader)
-    var clusterConfiguration = cluster.resolve(
-      &reader, environment: ProcessEnvironment.current, identity: identity)
     usurpation.resolve(&reader, &clusterConfiguration)
     let registries = registry.resolve(&reader, cluster: clusterConfiguration)
     let level = logging.resolve(&reader)
@@ -47,11 +49,11 @@ struct Webhook: AsyncParsableCommand {
       logger: telemetry.logger)
     let claims = LockClaimProvider(
       store: lockStore, claimTTL: template.usesNativeSidecar ? configuration.claimTTL : nil,
-      releaseDelay: releaseDelay)
+      releaseDelay: releaseDelay, usesLeases: storeConfiguration.usesLeases)
     let process = try await WebhookProcess(
       configuration: configuration, cluster: clusterConfiguration, registries: registries,
       identity: identity, template: template, claims: claims, claimTTL: configuration.claimTTL,
-      store: .locks(lockStore), telemetry: telemetry)
+      store: .locks(lockStore), storeAPI: api, telemetry: telemetry)
     try await process.run()
   }
 }

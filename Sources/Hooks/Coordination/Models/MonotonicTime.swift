@@ -28,5 +28,5 @@ package struct SystemTime: MonotonicTime {
 
 extension Duration {
   /// This TTL minus an allowance for clock drift of 1 % plus 2 ms.
-  var minusClockDrift: Duration { self - self / 100 - .milliseconds(2) }
+  package var minusClockDrift: Duration { self - self / 100 - .milliseconds(2) }
 }

@@ -9,6 +9,7 @@ package struct LockClaimProvider: ClaimProvider {
   private let claimTTL: Duration?
   /// How long a lock stays held after its sidecar releases it.
   private let releaseDelay: Duration
+  private let usesLeases: Bool
   /// Returns Unix time in seconds.
   private let wallClock: @Sendable () -> Int
 
@@ -18,17 +19,19 @@ package struct LockClaimProvider: ClaimProvider {
 
   package init(
     store: any LockStore, claimTTL: Duration?, releaseDelay: Duration = .zero,
+    usesLeases: Bool = false,
     wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
   ) {
     self.store = store
     self.claimTTL = claimTTL
     self.releaseDelay = releaseDelay
+    self.usesLeases = usesLeases
     self.wallClock = wallClock
   }
 
   package var stores: [any CoordinationStore] { [store] }
   package var annotationRules: PodAnnotations.Rules {
-    .init(expiration: Self.expirationRange, length: nil)
+    .init(expiration: Self.expirationRange, length: nil, usesLeases: usesLeases)
   }
 
   package func acquire(
@@ -84,7 +87,7 @@ package struct LockClaimProvider: ClaimProvider {
     if releaseDelay > .zero {
       sidecar.arguments += ["--release-delay-seconds", String(releaseDelay.components.seconds)]
     }
-    if expiration < Self.minimumSafeExpiration {
+    if expiration < Self.minimumSafeExpiration, !usesLeases {
       sidecar.warnings.append(
         "expiration \(expiration) is below \(Self.minimumSafeExpiration): "
           + "a slow node or store can cost a healthy Pod its lock")

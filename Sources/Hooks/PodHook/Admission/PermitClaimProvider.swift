@@ -10,6 +10,7 @@ package struct PermitClaimProvider: ClaimProvider {
   private let claimTTL: Duration
   private let heartbeatInterval: Duration
   private let gauges: SemaphoreGauges
+  private let usesLeases: Bool
 
   package static let expirationRange = 1...3600
   package static let lengthRange = 1...100_000
@@ -19,18 +20,19 @@ package struct PermitClaimProvider: ClaimProvider {
   ///   - gauges: Notified of each semaphore for which a permit is requested.
   package init(
     semaphore: Semaphore, locks: any LockStore, claimTTL: Duration, heartbeatInterval: Duration,
-    gauges: SemaphoreGauges
+    gauges: SemaphoreGauges, usesLeases: Bool = false
   ) {
     self.semaphore = semaphore
     self.locks = locks
     self.claimTTL = claimTTL
     self.heartbeatInterval = heartbeatInterval
     self.gauges = gauges
+    self.usesLeases = usesLeases
   }
 
   package var stores: [any CoordinationStore] { [locks, semaphore.store] }
   package var annotationRules: PodAnnotations.Rules {
-    .init(expiration: Self.expirationRange, length: Self.lengthRange)
+    .init(expiration: Self.expirationRange, length: Self.lengthRange, usesLeases: usesLeases)
   }
 
   package func acquire(

@@ -23,7 +23,7 @@ struct PodAdmission: Sendable {
   static let maximumWarningBytes = 256
 
   let identity: HookIdentity
-  let template: SidecarTemplate
+  var template: SidecarTemplate
   let claims: any ClaimProvider
   /// Tells whether a Pod that cannot use the supervisor can fall back to `restart-all`.
   var fenceDetector: FenceDetector?
@@ -33,6 +33,8 @@ struct PodAdmission: Sendable {
   var images: (any ImageLookup)?
   /// Whether the reaper runs, and so can set the `holder` label that `standby: ready` needs.
   var canLabelHolders = false
+  /// Knows how sidecars reach the store API; `nil` unless the store is Leases.
+  var storeRoutes: StoreRouteMonitor?
   /// The clock of the deadlines.
   var time: any MonotonicTime = SystemTime()
   /// Returns Unix time in seconds.
@@ -56,11 +58,13 @@ struct PodAdmission: Sendable {
       guard !request.namespace.isEmpty else {
         return refuse(.ambiguous, .denied("the request has no namespace"), nil, pod)
       }
+      var admission = self
+      admission.template.storeRoute = try storeRoutes?.route()
       let planner = PodPlanner(
-        admission: self, pod: guarded.manifest, annotations: annotations,
+        admission: admission, pod: guarded.manifest, annotations: annotations,
         namespace: request.namespace, deadline: deadline)
       let decision = GuardedPodAdmission(
-        admission: self, request: request, pod: guarded, annotations: annotations,
+        admission: admission, request: request, pod: guarded, annotations: annotations,
         plan: try await planner.plan(),
         key: NamespacedKey(namespace: request.namespace, key: annotations.key), deadline: deadline)
       return try await decision.decide()

@@ -1,3 +1,4 @@
+import Coordination
 import JSON
 
 /// The parsed and validated annotations with which a Pod requests a lock or semaphore permit.
@@ -25,6 +26,21 @@ package struct PodAnnotations: Sendable, Hashable {
     let expiration: ClosedRange<Int>
     /// The number of permits; `nil` if the hook has no `length` annotation.
     let length: ClosedRange<Int>?
+    /// Whether the store is Kubernetes Leases, which limits `length` and needs long expirations.
+    var usesLeases = false
+
+    /// Below this many seconds, a restart of the API server can outlast a lock in a Lease.
+    private static let minimumLeaseExpiration = 60
+
+    /// The admission warnings about valid annotations.
+    func warnings(for annotations: PodAnnotations) -> [String] {
+      guard usesLeases, length == nil, annotations.expiration < Self.minimumLeaseExpiration
+      else { return [] }
+      return [
+        "expiration \(annotations.expiration) is short for Leases: a brief outage of the API "
+          + "server stops the Pod; use \(Self.minimumLeaseExpiration) or more, or Redis or etcd"
+      ]
+    }
   }
 
   let key: String
@@ -52,6 +68,12 @@ package struct PodAnnotations: Sendable, Hashable {
       let text = try annotations.field(identity.lengthAnnotation)?.string
       guard let number = Self.number(text, in: range) else {
         throw PodRefusal(.invalidLength, "valid length is not set")
+      }
+      guard !rules.usesLeases || number <= LeaseStoreConfiguration.maximumPermits else {
+        throw PodRefusal(
+          .invalidLength,
+          "length \(number) is more than the \(LeaseStoreConfiguration.maximumPermits) permits "
+            + "that a Lease can store: lower it, or run the hook with Redis or etcd")
       }
       length = number
     }

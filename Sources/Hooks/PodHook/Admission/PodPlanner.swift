@@ -63,6 +63,7 @@ struct PodPlanner {
     }
     if plan.standby == .ready { try checkReadyStandby(plan) }
     try planDNS(&plan)
+    plan.warnings += admission.claims.annotationRules.warnings(for: annotations)
     return plan
   }
 

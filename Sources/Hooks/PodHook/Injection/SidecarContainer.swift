@@ -46,8 +46,7 @@ struct SidecarContainer {
       container.field("image", template.image)
       if let policy = template.imagePullPolicy { container.field("imagePullPolicy", policy) }
       container.array("args") { $0.strings(arguments.map(\.escapingDollars)) }
-      container.key("env")
-      container.raw(Self.environment)
+      container.array("env") { writeEnvironment(to: &$0) }
       container.object("resources") { resources.write(to: &$0) }
       if template.usesNativeSidecar { writeLifecycle(to: &container) }
       container.key("securityContext")
@@ -57,6 +56,15 @@ struct SidecarContainer {
         container.key("volumeMounts")
         JSONValue.array(mounts).write(to: &container)
       }
+    }
+  }
+
+  private func writeEnvironment(to list: inout JSONWriter) {
+    for variable in Self.podVariables { list.raw(variable) }
+    guard let route = template.storeRoute else { return }
+    list.object { variable in
+      variable.field("name", "STORE_CA")
+      variable.field("value", route.trustBundle.escapingDollars)
     }
   }
 
@@ -103,6 +111,12 @@ struct SidecarContainer {
         "mountPath": .string(SidecarTemplate.secretPath), "readOnly": true,
       ])
     }
+    if template.storeRoute != nil {
+      mounts.append([
+        "name": .string(identity.tokenVolumeName),
+        "mountPath": .string(StoreRoute.tokenDirectory), "readOnly": true,
+      ])
+    }
     if isSupervised {
       mounts.append([
         "name": .string(identity.leaseVolumeName), "mountPath": .string(identity.leaseDirectory),
@@ -141,7 +155,7 @@ struct SidecarContainer {
     list += plan.prerequisites.flatMap { [Self.prerequisiteOption, HookIdentity.leaseRoot + $0] }
     if !template.usesNativeSidecar { list.append("--ungated") }
     if let variant = identity.variant { list += ["--variant", variant] }
-    list += template.storeArguments
+    list += template.storeArguments + (template.storeRoute?.arguments ?? [])
     if template.secret != nil { list += template.secretArguments }
     return list
   }
@@ -167,21 +181,19 @@ struct SidecarContainer {
   // MARK: - Fields that are the same in every Pod
 
   /// The Pod's identity, from the downward API.
-  private static let environment: [UInt8] = {
+  private static let podVariables: [[UInt8]] = {
     let fields = [
       ("POD_UID", "metadata.uid"), ("POD_NAME", "metadata.name"),
       ("POD_NAMESPACE", "metadata.namespace"), ("NODE_NAME", "spec.nodeName"),
     ]
-    var list = JSONWriter()
-    list.beginArray()
-    for (name, path) in fields {
-      list.object { variable in
+    return fields.map { name, path in
+      var writer = JSONWriter()
+      writer.object { variable in
         variable.field("name", name)
         variable.object("valueFrom") { $0.object("fieldRef") { $0.field("fieldPath", path) } }
       }
+      return writer.bytes
     }
-    list.endArray()
-    return list.bytes
   }()
 
   /// Restarts all containers when the sidecar exits after losing its lock or permit.

@@ -1,6 +1,7 @@
 import Coordination
 import JSON
 import Kubernetes
+import ServiceKit
 
 /// Computes the minimal JSON Patch that injects the sidecar, which holds the Pod's lock or
 /// semaphore permit, and the fence, which stops the application if that is lost.
@@ -107,12 +108,15 @@ struct SidecarInjection {
     }
   }
 
-  /// Adds the probe port and the Redis or etcd ports to Istio's excluded ports.
+  /// Adds the probe port and the store's ports to Istio's excluded ports.
   private func writeIstioAnnotations(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
     guard try pod.isInIstioMesh() else { return }
     let lists = [
       ("excludeInboundPorts", probePort.map { [$0] } ?? []),
-      ("excludeOutboundPorts", template.storePorts),
+      (
+        "excludeOutboundPorts",
+        template.storeRoute?.address.port.map { [$0] } ?? template.storePorts
+      ),
     ]
     for (name, ports) in lists where !ports.isEmpty {
       let annotation = "traffic.sidecar.istio.io/\(name)"
@@ -191,7 +195,9 @@ struct SidecarInjection {
         if present != required {
           patch.replace(JSONPointer("spec", "volumes", String(index)), required.write)
         }
-      } else if name == identity.leaseVolumeName || name == identity.resolverVolumeName {
+      } else if [identity.leaseVolumeName, identity.resolverVolumeName, identity.tokenVolumeName]
+        .contains(name)
+      {
         stale.append(index)
       }
     }
@@ -203,6 +209,17 @@ struct SidecarInjection {
     if let secret = template.secret {
       volumes.append([
         "name": .string(identity.secretVolumeName), "secret": ["secretName": .string(secret)],
+      ])
+    }
+    if let route = template.storeRoute {
+      // The kubelet cannot renew the token during an outage of the API server, so it lasts long.
+      let token: JSONValue = [
+        "audience": .string(route.serverName), "expirationSeconds": 86_400,
+        "path": .string(StoreRoute.tokenFileName),
+      ]
+      volumes.append([
+        "name": .string(identity.tokenVolumeName),
+        "projected": ["defaultMode": 0o644, "sources": [["serviceAccountToken": token]]],
       ])
     }
     if plan.fence == .supervisor {

@@ -40,6 +40,8 @@ package struct SidecarTemplate: Sendable {
   var secretArguments: [String] = []
   /// The store's ports, which bypass Istio's proxy.
   var storePorts: [Int] = []
+  /// How the sidecar reaches the store API. It is set for each admission if the store is Leases.
+  var storeRoute: StoreRoute?
   /// Whether the sidecar needs DNS to reach the store.
   var storeHasHostNames = false
   /// The webhook's `/etc/resolv.conf`, for Pods that do not use cluster DNS; `nil` if unknown.

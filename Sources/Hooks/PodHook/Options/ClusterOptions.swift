@@ -2,9 +2,8 @@ package import ArgumentParser
 import Kubernetes
 package import ServiceKit
 
-/// The `webhook` options for access to the Kubernetes API server, and for the reaper, which
-/// releases the locks and permits of stopped Pods.
-package struct ClusterOptions: ParsableArguments {
+/// The options for access to the Kubernetes API server, and for the names of the webhook's objects.
+package struct KubernetesOptions: ParsableArguments {
   @Option(
     help: """
       The kubeconfig file for the API server (default: the Pod's service account).
@@ -17,35 +16,28 @@ package struct ClusterOptions: ParsableArguments {
   @Option(help: "The webhook's Service (default: the hook's name, followed by -<variant> if any).")
   package var serviceName: String?
 
-  @Flag(
-    inversion: .prefixedNo,
-    help: "Release the lock or permit of a Pod as soon as it has provably stopped (default: no).")
-  package var enableReaper: Bool?
-
   package init() {}
 
-  /// Resolves the options. Missing API access is an error only for an explicit `--kubeconfig`,
-  /// because annotated Pods cannot be created while the webhook is down.
+  /// Resolves the options. Missing API access is an error only for an explicit `--kubeconfig`.
   ///
-  /// - Parameter environment: Provides the API server's address inside a cluster.
-  package func resolve(
-    _ reader: inout OptionReader, environment: [String: String], identity: HookIdentity
+  /// - Parameters:
+  ///   - environment: Provides the API server's address inside a cluster.
+  ///   - fallback: The kubeconfig to use outside a cluster if none is given.
+  func resolve(
+    _ reader: inout OptionReader, environment: [String: String], identity: HookIdentity,
+    fallback: String? = nil
   ) -> ClusterConfiguration {
-    let isReaperEnabled = reader.bool("enable-reaper", flag: enableReaper, default: false)
-    var configuration = ClusterConfiguration(isReaperEnabled: isReaperEnabled)
+    var configuration = ClusterConfiguration(isReaperEnabled: false)
     configuration.namespace = reader.dnsLabel(
       "pod-namespace", flag: podNamespace, default: identity.hookName)
     configuration.serviceName = reader.dnsLabel(
       "service-name", flag: serviceName, default: identity.serviceName)
-    guard let path = reader.string("kubeconfig", flag: kubeconfig) else {
+    let given = reader.string("kubeconfig", flag: kubeconfig)
+    if given == nil {
       configuration.access = .inCluster(
         environment: environment, readFile: ClusterConfiguration.readFile)
-      if isReaperEnabled, configuration.access == nil {
-        configuration.accessError =
-          "this process has neither a service account's token nor --kubeconfig"
-      }
-      return configuration
     }
+    guard configuration.access == nil, let path = given ?? fallback else { return configuration }
     do throws(KubernetesError) {
       // As with kubectl, only the KUBECONFIG variable can list several files.
       let paths = kubeconfig == nil ? path.split(separator: ":").map(String.init) : [path]
@@ -55,8 +47,37 @@ package struct ClusterOptions: ParsableArguments {
       configuration.accessError = error.message
       // KUBECONFIG may have been set for other programs, so reject only the flag.
       if kubeconfig != nil {
+        configuration.isKubeconfigRejected = true
         reader.reject("kubeconfig", value: path, allowed: "a file that can be used (\(error))")
       }
+    }
+    return configuration
+  }
+}
+
+/// The `webhook` options for access to the Kubernetes API server, and for the reaper, which
+/// releases the locks and permits of stopped Pods.
+package struct ClusterOptions: ParsableArguments {
+  @OptionGroup package var kubernetes: KubernetesOptions
+
+  @Flag(
+    inversion: .prefixedNo,
+    help: "Release the lock or permit of a Pod as soon as it has provably stopped (default: no).")
+  package var enableReaper: Bool?
+
+  package init() {}
+
+  /// Resolves the options. The reaper does not make missing API access an error, because annotated
+  /// Pods cannot be created while the webhook is down.
+  ///
+  /// - Parameter environment: Provides the API server's address inside a cluster.
+  package func resolve(
+    _ reader: inout OptionReader, environment: [String: String], identity: HookIdentity
+  ) -> ClusterConfiguration {
+    var configuration = kubernetes.resolve(&reader, environment: environment, identity: identity)
+    configuration.isReaperEnabled = reader.bool("enable-reaper", flag: enableReaper, default: false)
+    if configuration.isReaperEnabled, configuration.access == nil {
+      configuration.accessError = configuration.missingAccessReason
     }
     return configuration
   }
@@ -78,13 +99,19 @@ package struct ClusterConfiguration: Sendable {
   var access: KubernetesConfiguration?
   /// Why `access` is `nil` although it was requested.
   var accessError: String?
-  let isReaperEnabled: Bool
+  var isReaperEnabled: Bool
   /// Whether to delete Pods that keep running while another Pod holds their lock.
   var deletesUsurped = false
   /// The namespace of the webhook's Service, Secret and Leases.
   var namespace = ""
   /// The name of the webhook's Service.
   var serviceName = ""
+  /// Whether `accessError` has already been reported as an error of `--kubeconfig`.
+  var isKubeconfigRejected = false
+
+  var missingAccessReason: String {
+    accessError ?? "this process has neither a service account's token nor --kubeconfig"
+  }
 
   private struct Unreadable: Error, CustomStringConvertible {
     let description: String

@@ -21,8 +21,12 @@ package struct LeaseOptions: ParsableArguments {
   /// lease.
   private static let marginDivisor = 3
 
-  /// - Parameter gracePeriod: The Pod's termination grace period.
-  package func resolve(_ reader: inout OptionReader, gracePeriod: Duration) -> LeaseTiming {
+  /// - Parameters:
+  ///   - gracePeriod: The Pod's termination grace period.
+  ///   - usesLeases: Whether the store is Kubernetes Leases.
+  package func resolve(
+    _ reader: inout OptionReader, gracePeriod: Duration, usesLeases: Bool = false
+  ) -> LeaseTiming {
     let expiration = reader.integer(
       "expiration-seconds", flag: expirationSeconds, default: 60,
       in: LockClaimProvider.expirationRange)
@@ -33,7 +37,7 @@ package struct LeaseOptions: ParsableArguments {
       expiration: .seconds(expiration),
       fenceMargin: .seconds(min(margin, expiration / Self.marginDivisor)),
       releaseDelay: release.resolve(&reader),
-      coveredGracePeriod: coverGracePeriod ? gracePeriod : .zero)
+      coveredGracePeriod: coverGracePeriod ? gracePeriod : .zero, outlastsOutages: usesLeases)
   }
 }
 

@@ -14,9 +14,18 @@ package struct LeaseTiming: Sendable, Hashable {
   /// a terminating Pod, so the lock has to outlast the Pod's grace period.
   var coveredGracePeriod = Duration.zero
 
+  /// Whether the lock must survive every outage of the store that is shorter than
+  /// `expiration - interval - fenceMargin`. This is for Kubernetes Leases, whose API server is down
+  /// during many upgrades.
+  ///
+  /// The TTL then makes up for clock drift, and renewals come a fifth of the interval early. That
+  /// fifth is left after the longest such outage, and a last attempt starts within it.
+  var outlastsOutages = false
+
   /// The lock's TTL in the store. Stores deduct 1 % of it for clock drift.
   var ttl: Duration {
-    expiration + .seconds((coveredGracePeriod.inSeconds / 0.99).rounded(.up))
+    let drift = outlastsOutages ? Duration.milliseconds(expiration.inMilliseconds / 99) : .zero
+    return expiration + drift + .seconds((coveredGracePeriod.inSeconds / 0.99).rounded(.up))
   }
 
   /// The renewal interval before jitter.
@@ -28,10 +37,31 @@ package struct LeaseTiming: Sendable, Hashable {
     now + interval + interval * (jitter / 10)
   }
 
-  /// When to retry a failed renewal.
-  func nextAttempt(after now: Duration) -> Duration { now + interval / 10 }
+  /// When to renew a lease that was obtained at `now`. With `outlastsOutages`, the jitter is 3 %.
+  func nextRenewal(of lease: LockLease, after now: Duration, jitter: Double) -> Duration {
+    guard outlastsOutages else { return nextRenewal(after: now, jitter: jitter) }
+    let requestedAt = min(now, lease.validUntil - expiration - coveredGracePeriod)
+    return requestedAt + interval * (0.8 * (1 + 0.03 * jitter))
+  }
 
-  /// When the lock counts as lost, even though Redis or etcd may still have it.
+  /// When a renewal that starts at `start` times out.
+  func attemptDeadline(for lease: LockLease, start: Duration) -> Duration {
+    min(start + StoreRetrier.attemptTimeout, cutoff(for: lease, after: start))
+  }
+
+  /// When to retry a renewal that started at `start` and failed at `now`.
+  func nextAttempt(for lease: LockLease, start: Duration, failedAt now: Duration) -> Duration {
+    min((outlastsOutages ? start : now) + interval / 10, cutoff(for: lease, after: start))
+  }
+
+  /// The next instant that neither an attempt nor the pause after it may pass. A request that was
+  /// lost during an outage must not use up the time that is left after it.
+  private func cutoff(for lease: LockLease, after start: Duration) -> Duration {
+    let lastChance = giveUpTime(lease) - interval * 0.12
+    return outlastsOutages && start < lastChance ? lastChance : giveUpTime(lease)
+  }
+
+  /// When the lock counts as lost, even though the store may still have it.
   func giveUpTime(_ lease: LockLease) -> Duration {
     lease.validUntil - fenceMargin - coveredGracePeriod
   }

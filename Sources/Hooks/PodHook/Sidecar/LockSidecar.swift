@@ -135,7 +135,7 @@ package final class LockSidecar: PodSidecar {
 
   private func renewUntilLost(_ first: LockLease, _ holder: Holder) async throws -> LossReason {
     var lease = first
-    var next = timing.nextRenewal(after: time.now, jitter: .random(in: -1...1))
+    var next = timing.nextRenewal(of: lease, after: time.now, jitter: .random(in: -1...1))
     while true {
       let giveUpAt = timing.giveUpTime(lease)
       try await time.sleep(until: min(next, giveUpAt))
@@ -147,18 +147,18 @@ package final class LockSidecar: PodSidecar {
           hasStartRecord: usesStartRecord)
         let result = try await store.extend(
           key, heldLease, as: holder, ttl: timing.ttl,
-          deadline: min(giveUpAt, now + StoreRetrier.attemptTimeout))
+          deadline: timing.attemptDeadline(for: lease, start: now))
         guard case .extended(let renewed) = result else { return .taken }
         metrics.renewed.increment()
         metrics.timeLeft.record(duration: lease.validUntil - now)
         lease = renewed
         publish(lease)
-        next = timing.nextRenewal(after: now, jitter: .random(in: -1...1))
+        next = timing.nextRenewal(of: lease, after: now, jitter: .random(in: -1...1))
       } catch {
         try Task.checkCancellation()
         metrics.failedRenewals.increment()
         logger.warning("lock could not be renewed", metadata: ["reason": "\(error)"])
-        next = timing.nextAttempt(after: time.now)
+        next = timing.nextAttempt(for: lease, start: now, failedAt: time.now)
       }
     }
   }

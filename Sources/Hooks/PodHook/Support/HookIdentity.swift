@@ -42,6 +42,7 @@ package struct HookIdentity: Sendable, Hashable {
   package var containerName: String { variant.map { "\(sidecarName)-\($0)" } ?? sidecarName }
   package var secretVolumeName: String { "\(containerName)-secret" }
   var leaseVolumeName: String { Self.leaseVolumeName(ofSidecar: containerName) }
+  var tokenVolumeName: String { "\(containerName)-token" }
   var resolverVolumeName: String { "\(containerName)-dns" }
 
   /// The directory under which every hook mounts its lease volume.

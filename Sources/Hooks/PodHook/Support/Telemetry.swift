@@ -37,6 +37,7 @@ package struct Telemetry: Sendable {
     "admission_duration_seconds": "Time from the request to the decision, by outcome.",
     "admission_malformed_requests_total": "Requests that were not a valid AdmissionReview.",
     "image_lookups_total": "Look-ups of an image's command in its registry, by outcome.",
+    "store_api_requests_total": "Requests of sidecars to the store API, by operation and outcome.",
     "lock_store_errors_total": "Failed commands, by store server.",
     "lock_store_duration_seconds": "Command latency, by store server.",
     "lock_held": "1 while this Pod holds its lock.",

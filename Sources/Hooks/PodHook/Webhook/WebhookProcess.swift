@@ -7,7 +7,7 @@ import TLS
 
 /// Assembles and runs the `webhook` command: the admission server, metrics, probes, the operator
 /// view (a status web page), the reaper (which releases the locks of stopped Pods) and the store
-/// connections (Redis or etcd).
+/// connections, and with Leases the store API for sidecars.
 package struct WebhookProcess: Sendable {
   private let serviceEntries: [ServiceRunner.Entry]
   private let readiness: Readiness
@@ -19,18 +19,25 @@ package struct WebhookProcess: Sendable {
   /// - Parameters:
   ///   - claimTTL: How long a lock or permit acquired at admission lasts if no sidecar takes it
   ///     over.
+  ///   - storeAPI: Set if the store is Leases, which sidecars use through the webhook.
   ///   - services: Additional services that run while the stores do.
   /// - Throws: `FatalError` if a port or the certificates cannot be used.
   package init(
     configuration: WebhookConfiguration, cluster: ClusterConfiguration,
     registries: RegistryConfiguration?, identity: HookIdentity,
     template: SidecarTemplate, claims: any ClaimProvider, claimTTL: Duration, store: HookStore,
-    services: [any Service] = [], telemetry: Telemetry
+    storeAPI: StoreAPIConfiguration?, services: [any Service] = [], telemetry: Telemetry
   ) async throws {
     let (time, logger) = (SystemTime(), telemetry.logger)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
     let (certificates, certificateService) = try configuration.certificates.makeCertificates(
       cluster: cluster, identity: identity, telemetry: telemetry)
+    let stores = claims.stores
+    let api = try storeAPI.map {
+      try StoreAPI(
+        $0, webhook: configuration, store: store, checking: stores, certificates: certificates,
+        time: time, logger: logger)
+    }
     let images = try registries.map {
       try RegistryImageLookup($0, cluster: cluster, logger: logger)
     }
@@ -43,11 +50,11 @@ package struct WebhookProcess: Sendable {
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims, fenceDetector: cluster.fenceDetector,
       claimCollector: cluster.claimCollector, images: images,
-      canLabelHolders: cluster.labelsHolders)
+      canLabelHolders: cluster.labelsHolders, storeRoutes: api?.monitor)
 
-    let stores = claims.stores
-    let readiness = Readiness(
-      checks: [certificates.healthCheck] + stores.map { Self.storeCheck($0, time).healthCheck })
+    let storeChecks =
+      api.map { [$0.monitor.healthCheck] } ?? stores.map { Self.storeCheck($0, time).healthCheck }
+    let readiness = Readiness(checks: [certificates.healthCheck] + storeChecks)
     var metricsRoutes = MonitorRoutes()
     metricsRoutes.addMetrics(telemetry.registry, readiness: readiness)
     let metricsTLS =
@@ -73,13 +80,20 @@ package struct WebhookProcess: Sendable {
     readiness.require(server.healthCheck)
     let exporter = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     let background = services + cluster.services
+    let storeServices: [ServiceRunner.Entry] =
+      if let api {
+        [.init(api.monitor, name: "store monitor"), .init(api.server, name: "store API")]
+      } else {
+        [
+          .init(
+            StoreMonitor(stores: stores, time: time, logger: logger), name: "store monitor",
+            whenFinished: .keepRunning)
+        ]
+      }
     serviceEntries =
       exporter + stores.map { .init(StoreService(store: $0), name: "store") }
       + background.map { .init($0) } + (view.map { [.init($0, name: "view")] } ?? [])
-      + [
-        .init(
-          StoreMonitor(stores: stores, time: time, logger: logger), name: "store monitor",
-          whenFinished: .keepRunning),
+      + storeServices + [
         .init(certificateService),
         .init(metrics), .init(probes),
         .init(server, name: "admission"),

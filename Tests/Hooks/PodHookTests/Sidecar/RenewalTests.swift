@@ -83,7 +83,9 @@ import Testing
   }
 
   @Test func aRetryComesAfterATenthOfTheInterval() {
-    #expect(schedule(.seconds(60)).nextAttempt(after: .seconds(5)) == .seconds(6))
+    let lease = LockLease(token: Token("t"), fencingToken: 1, validUntil: .seconds(60))
+    let retry = schedule(.seconds(60)).nextAttempt(for: lease, start: .zero, failedAt: .seconds(5))
+    #expect(retry == .seconds(6))
   }
 
   @Test func giveUpTimeIsExpiryMinusTheMargin() {

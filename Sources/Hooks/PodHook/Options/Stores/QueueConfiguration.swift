@@ -4,12 +4,13 @@ package import Logging
 package import NIOCore
 import Redis
 
-/// The resolved configuration of the store (Redis or etcd) that holds each semaphore's queue of
-/// free permits.
+/// The resolved configuration of the store (Redis, etcd or Kubernetes Leases) that holds each
+/// semaphore's queue of free permits.
 package struct QueueConfiguration: Sendable {
   package enum Mode: String, CaseIterable, Sendable {
     case redis
     case etcd
+    case kubernetes
     case memory
   }
 
@@ -23,13 +24,16 @@ package struct QueueConfiguration: Sendable {
   ///
   /// - Parameter isReclaiming: Whether the Redis store frees permits with a stale heartbeat. Pass
   ///   `false` for one-shot commands, whose stale threshold may differ from the sidecars'. etcd
-  ///   always uses each holder's own threshold.
+  ///   and Leases always use each holder's own threshold.
   package func makeStore(
     clientName: String, isReclaiming: Bool = true, eventLoopGroup: any EventLoopGroup,
     time: any MonotonicTime = SystemTime(), logger: Logger
   ) -> any SemaphoreStore {
     switch mode {
     case .memory: return MemorySemaphoreStore(staleAfter: staleAfter, time: time)
+    case .kubernetes:
+      return store.requiredLeases.makeSemaphoreStore(
+        staleAfter: staleAfter, eventLoopGroup: eventLoopGroup, time: time, logger: logger)
     case .etcd:
       var configuration = EtcdSemaphoreStore.Configuration()
       configuration.keyPrefix = store.keyPrefix
@@ -62,7 +66,7 @@ package struct QueueConfiguration: Sendable {
       case .redis: store.redis.sidecarAccess("--queue-redis-address", [address])
       // If the locks are in etcd too, their arguments already name the cluster.
       case .etcd: store.mode == .etcd ? SidecarStoreAccess() : store.etcd.sidecarAccess
-      case .memory: SidecarStoreAccess()
+      case .kubernetes, .memory: SidecarStoreAccess()
       }
     access.arguments = ["--queue-mode", mode.rawValue] + access.arguments
     // If the locks are in Redis too, their arguments already include the timeout.
@@ -75,6 +79,7 @@ package struct QueueConfiguration: Sendable {
     switch mode {
     case .redis: store.redis.warn(of: [address], logger)
     case .etcd: if store.mode != .etcd { store.etcd.warn(logger) }
+    case .kubernetes: break
     case .memory:
       logger.warning("permits are stored in this process only: sidecars do not share them")
     }

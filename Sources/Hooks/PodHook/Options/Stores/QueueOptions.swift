@@ -2,10 +2,13 @@ package import ArgumentParser
 import Redis
 package import ServiceKit
 
-/// The options for the store (Redis or etcd) that holds each semaphore's queue of free permits.
+/// The options for the store that holds each semaphore's queue of free permits.
 package struct QueueOptions: ParsableArguments {
   @Option(
-    help: "The permit store: redis, etcd, or memory for tests (default: redis).",
+    help: """
+      The permit store: redis, etcd, kubernetes for Leases, or memory for tests (default: \
+      kubernetes if that is the lock mode, otherwise redis).
+      """,
     completion: .choices(of: QueueConfiguration.Mode.self))
   package var queueMode: String?
 
@@ -23,7 +26,15 @@ package struct QueueOptions: ParsableArguments {
   package func resolve(
     _ reader: inout OptionReader, store: StoreConfiguration
   ) -> QueueConfiguration {
-    let mode = reader.choice("queue-mode", flag: queueMode, default: QueueConfiguration.Mode.redis)
+    let mode: QueueConfiguration.Mode = reader.choice(
+      "queue-mode", flag: queueMode, default: store.usesLeases ? .kubernetes : .redis)
+    if (mode == .kubernetes) != store.usesLeases {
+      reader.reject(
+        "queue-mode", value: mode.rawValue,
+        allowed: store.usesLeases
+          ? "kubernetes, because --lock-mode is kubernetes"
+          : "kubernetes only together with --lock-mode kubernetes")
+    }
     let addresses = reader.redisAddresses(
       "queue-redis-address", flag: queueRedisAddress, default: [RedisAddress(host: "127.0.0.1")])
     if mode == .redis { reader.requireInCluster("queue-redis-address", flag: queueRedisAddress) }

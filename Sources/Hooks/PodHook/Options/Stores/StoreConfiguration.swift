@@ -5,11 +5,13 @@ package import NIOCore
 import Redis
 import ServiceKit
 
-/// The resolved configuration of the lock store: Redis with the Redlock algorithm, or etcd.
+/// The resolved configuration of the lock store: Redis with the Redlock algorithm, etcd, or
+/// Kubernetes Leases.
 package struct StoreConfiguration: Sendable {
   package enum Mode: String, CaseIterable, Sendable {
     case redlock
     case etcd
+    case kubernetes
     case memory
   }
 
@@ -17,6 +19,16 @@ package struct StoreConfiguration: Sendable {
   package let keyPrefix: String
   let redis: RedisSettings
   let etcd: EtcdSettings
+  /// Set if the mode is `kubernetes` and the options are valid.
+  var leases: LeaseAccess?
+
+  /// Whether locks and permits are stored in Kubernetes Leases.
+  package var usesLeases: Bool { mode == .kubernetes }
+
+  var requiredLeases: LeaseAccess {
+    guard let leases else { preconditionFailure("a store was created from invalid options") }
+    return leases
+  }
 
   /// Creates the store. It serves requests only while its `run()` is running.
   package func makeStore(
@@ -25,6 +37,9 @@ package struct StoreConfiguration: Sendable {
   ) -> any LockStore {
     switch mode {
     case .memory: return MemoryLockStore(time: time)
+    case .kubernetes:
+      return requiredLeases.makeLockStore(
+        eventLoopGroup: eventLoopGroup, time: time, logger: logger)
     case .etcd:
       var configuration = EtcdLockStore.Configuration()
       configuration.keyPrefix = keyPrefix
@@ -54,10 +69,11 @@ package struct StoreConfiguration: Sendable {
       switch mode {
       case .redlock: redis.sidecarAccess("--redis-addresses", redis.addresses)
       case .etcd: etcd.sidecarAccess
-      case .memory: SidecarStoreAccess()
+      // The route to the store API is added at admission.
+      case .kubernetes, .memory: SidecarStoreAccess()
       }
     access.arguments = ["--lock-mode", mode.rawValue] + access.arguments
-    if !keyPrefix.isEmpty { access.arguments.append("--key-prefix=\(keyPrefix)") }
+    if !keyPrefix.isEmpty, !usesLeases { access.arguments.append("--key-prefix=\(keyPrefix)") }
     if mode == .redlock { access.arguments += redis.timeoutArguments }
     return access
   }
@@ -67,6 +83,7 @@ package struct StoreConfiguration: Sendable {
     switch mode {
     case .redlock: redis.warn(of: redis.addresses, logger)
     case .etcd: etcd.warn(logger)
+    case .kubernetes: break
     case .memory:
       logger.warning("locks are stored in this process only: sidecars do not share them")
     }

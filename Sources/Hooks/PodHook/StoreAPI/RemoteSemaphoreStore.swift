@@ -1,0 +1,140 @@
+import Coordination
+import JSON
+import Synchronization
+
+/// The semaphore store of a sidecar with `--queue-mode kubernetes`, which is the webhook's store
+/// API. It lists only this Pod's permits, and its counts have no cumulative counters.
+///
+/// A failed `pop` may have taken a permit whose token never arrived. That permit is released before
+/// the semaphore is read again, so that the Pod does not wait for its own permit. This relies on a
+/// sidecar popping only while it holds no permit.
+final class RemoteSemaphoreStore: SemaphoreStore {
+  let staleAfter: Duration
+  private let client: StoreAPIClient
+  /// The holder of each key's failed `pop`, until its permit is known not to be in flight.
+  private let failedPops = Mutex<[NamespacedKey: Holder]>([:])
+
+  init(client: StoreAPIClient, staleAfter: Duration) {
+    self.client = client
+    self.staleAfter = staleAfter
+  }
+
+  func reconcile(
+    _ key: NamespacedKey, length: Int, deadline: Duration
+  ) async throws(StoreError) -> SemaphoreCounts {
+    try await undoFailedPop(key, deadline: deadline)
+    return try await client.call(.reconcile, .init(key: key, length: length), deadline: deadline) {
+      StoreWire.counts($0["counts"])
+    }
+  }
+
+  func pop(
+    _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> Token? {
+    try await undoFailedPop(key, deadline: deadline)
+    let request = StoreRequest(
+      key: key, holder: holder, ttl: lifetime, length: length, ahead: ahead)
+    do throws(StoreError) {
+      let token = try await client.call(.pop, request, deadline: deadline) { $0["token"] }
+      return token.string.map { Token($0) }
+    } catch {
+      failedPops.withLock { $0[key] = holder }
+      throw error
+    }
+  }
+
+  private func undoFailedPop(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) {
+    guard let holder = failedPops.withLock({ $0[key] }) else { return }
+    for permit in try await permits(key, deadline: deadline)
+    where permit.holder?.claimID == holder.claimID {
+      try await client.call(
+        .releasePermit, .init(key: key, token: permit.token, podUID: holder.podUID),
+        deadline: deadline)
+    }
+    failedPops.withLock { $0[key] = nil }
+  }
+
+  func joinWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
+    try await undoFailedPop(key, deadline: deadline)
+    let request = StoreRequest(key: key, holder: holder, waiter: waiter)
+    return try await client.call(.joinPermitQueue, request, deadline: deadline) {
+      json -> (position: QueuePosition, counts: SemaphoreCounts)? in
+      guard let position = StoreWire.position(json["position"]),
+        let counts = StoreWire.counts(json["counts"])
+      else { return nil }
+      return (position, counts)
+    }
+  }
+
+  func leaveWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
+  ) async throws(StoreError) {
+    try await client.call(.leavePermitQueue, .init(key: key, waiter: waiter), deadline: deadline)
+  }
+
+  func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
+  ) async {
+    await client.watch(.watchPermitQueue, .init(key: key, waiter: waiter), onWakeup: onWakeup)
+  }
+
+  func heartbeat(
+    _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> HeartbeatResult {
+    let request = StoreRequest(key: key, token: token, holder: holder)
+    return try await client.call(.heartbeat, request, deadline: deadline) {
+      json -> HeartbeatResult? in
+      if json["done"]?.bool == true { return .alive }
+      return StoreWire.duration(json["overLength"]).map { .lost(overLength: $0) }
+    }
+  }
+
+  func release(
+    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    try await undoFailedPop(key, deadline: deadline)
+    return try await client.call(
+      .releasePermit, .init(key: key, token: token, podUID: podUID), deadline: deadline)
+  }
+
+  func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
+    client.sendInBackground(.releasePermit, .init(key: key, token: token, podUID: podUID))
+  }
+
+  func counts(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> SemaphoreCounts {
+    try await undoFailedPop(key, deadline: deadline)
+    return try await client.call(.counts, .init(key: key), deadline: deadline) {
+      StoreWire.counts($0["counts"])
+    }
+  }
+
+  func permit(
+    _ key: NamespacedKey, token: Token, deadline: Duration
+  ) async throws(StoreError) -> Permit? {
+    let request = StoreRequest(key: key, token: token)
+    let json = try await client.call(.permit, request, deadline: deadline) { $0["permit"] }
+    return StoreWire.permit(json)
+  }
+
+  func permits(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Permit] {
+    try await client.call(.ownPermits, .init(key: key), deadline: deadline) {
+      $0["permits"]?.array?.compactMap { StoreWire.permit($0) }
+    }
+  }
+
+  func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
+    throw client.unsupported()
+  }
+
+  func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    throw client.unsupported()
+  }
+
+  func check(deadline: Duration) async throws(StoreError) { throw client.unsupported() }
+  func run() async throws { await client.run() }
+}

@@ -1,0 +1,61 @@
+import Coordination
+import Kubernetes
+import Logging
+import NIOPosix
+import ServiceKit
+import TLS
+
+/// Assembles the webhook's services that let sidecars use the Lease stores.
+struct StoreAPI: Sendable {
+  let server: StoreAPIServer
+  let monitor: StoreRouteMonitor
+
+  /// The name of the store API's port in the webhook's Service.
+  private static let portName = "https-store"
+
+  /// Binds the port.
+  init(
+    _ configuration: StoreAPIConfiguration, webhook: WebhookConfiguration, store: HookStore,
+    checking stores: [any CoordinationStore], certificates: ServingCertificates,
+    time: any MonotonicTime, logger: Logger
+  ) throws(FatalError) {
+    if case .files(let directory) = webhook.certificates, certificates.trustBundle == nil {
+      throw FatalError(
+        "--lock-mode kubernetes needs \(directory)/ca.crt, the CA that sidecars trust: add it, or "
+          + "use --certificate-mode self-managed", code: .certificates)
+    }
+    let serverName = "\(configuration.serviceName).\(configuration.namespace).svc"
+    // A client of its own, so that reviews of invalid tokens cannot delay renewals.
+    let client = KubernetesClient(
+      configuration.access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+      maximumConnections: PodAuthenticator.Limits().reviews,
+      readFile: ClusterConfiguration.readFile)
+    server = StoreAPIServer(
+      socket: try ListenSocket(
+        .tcp(host: webhook.host, port: configuration.port), option: "store-port"),
+      tls: try certificates.handlerFactory(server: "store API"),
+      authenticator: PodAuthenticator(time: time) {
+        try await client.review(token: $0, audience: serverName)
+      }, endpoint: StoreEndpoint(store: store), time: time, logger: logger)
+    monitor = StoreRouteMonitor(
+      serverName: serverName,
+      check: {
+        for store in stores { try await store.check(deadline: time.now + .seconds(5)) }
+        _ = try await client.review(token: "startup-check", audience: serverName)
+      },
+      findAddress: {
+        if let address = configuration.address { return address }
+        let (name, namespace) = (configuration.serviceName, configuration.namespace)
+        let service = try await client.serviceAddress(name, in: namespace, portName: Self.portName)
+        guard let port = service.port else {
+          throw StoreRouteMonitor.NotReady(
+            description: "Service \(namespace)/\(name) needs a port named \(Self.portName) with "
+              + "targetPort \(configuration.port)")
+        }
+        guard let clusterIP = service.clusterIP else {
+          return .tcp(host: serverName, port: configuration.port)
+        }
+        return .tcp(host: clusterIP, port: port)
+      }, trustBundle: { certificates.trustBundle }, time: time, logger: logger)
+  }
+}

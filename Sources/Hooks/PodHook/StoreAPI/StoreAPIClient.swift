@@ -1,0 +1,185 @@
+import Coordination
+import Core
+import HTTPClient
+import JSON
+import NIOCore
+import NIOHTTP1
+import NIOSSL
+import ServiceKit
+import ServiceLifecycle
+import Synchronization
+
+/// A sidecar's connection to the webhook's store API.
+///
+/// After a transport failure it drops all its connections, so that a webhook Pod that has vanished
+/// costs one attempt. If the address keeps failing, it sometimes tries the Service's DNS name.
+final class StoreAPIClient: Sendable {
+  struct Settings: Sendable {
+    let host: String
+    let port: Int
+    /// The name in the serving certificate.
+    let serverName: String
+    let tls: NIOSSLContext
+    /// Read for each request, because the kubelet rotates the token.
+    let tokenFile: String
+  }
+
+  private struct State {
+    var upstream: HTTPUpstream?
+    /// Transport failures since the last response.
+    var failures = 0
+  }
+
+  /// After one in this many consecutive failures, the DNS name replaces the address.
+  private static let dnsPeriod = 4
+  private static let maximumResponseBytes = 512 << 10
+
+  let time: any MonotonicTime
+  private let settings: Settings
+  private let eventLoopGroup: any EventLoopGroup
+  private let state = Mutex(State())
+  private let background = AsyncStream.makeStream(
+    of: (StoreOperation, StoreRequest).self, bufferingPolicy: .bufferingNewest(16))
+
+  init(_ settings: Settings, eventLoopGroup: any EventLoopGroup, time: any MonotonicTime) {
+    self.settings = settings
+    self.eventLoopGroup = eventLoopGroup
+    self.time = time
+  }
+
+  /// Sends the background requests until graceful shutdown or cancellation.
+  func run() async {
+    defer { state.withLock { $0.upstream }?.shutDown() }
+    await cancelWhenGracefulShutdown { [self] in
+      for await (operation, request) in background.stream {
+        for _ in 0..<3 {
+          let deadline = time.now + StoreRetrier.attemptTimeout
+          if (try? await call(operation, request, deadline: deadline)) != nil { break }
+          try? await time.sleep(for: .milliseconds(500))
+        }
+      }
+    }
+  }
+
+  /// Queues a release. If it fails a few times, the lock or permit is left to expire.
+  func sendInBackground(_ operation: StoreOperation, _ request: StoreRequest) {
+    background.continuation.yield((operation, request))
+  }
+
+  /// Runs an operation whose response says whether it had an effect.
+  @discardableResult
+  func call(
+    _ operation: StoreOperation, _ request: StoreRequest, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    try await call(operation, request, deadline: deadline) { $0["done"]?.bool }
+  }
+
+  /// - Parameter decode: Returns nil if the response is malformed.
+  func call<Value>(
+    _ operation: StoreOperation, _ request: StoreRequest, deadline: Duration,
+    decode: (JSONValue) -> Value?
+  ) async throws(StoreError) -> Value {
+    let timeout = max(deadline - time.now, .zero)
+    var request = request
+    // Leaves time for the store's own error to arrive.
+    request.timeout = timeout * 0.9
+    let (status, body) = try await exchange(operation, request, timeout: timeout) {
+      ($0.status, try await $0.collect(upTo: Self.maximumResponseBytes))
+    }
+    let limits = JSONDocument.Limits(depth: 8, values: 4096)
+    let json = try? JSONValue(parsing: Array(body.readableBytesView), limits: limits)
+    guard status == 200 else {
+      throw failure(request.key, "returned \(status): \(json?["message"]?.string ?? "no reason")")
+    }
+    guard let value = json.flatMap(decode) else {
+      throw failure(request.key, "the response to \(operation.path) is malformed")
+    }
+    return value
+  }
+
+  /// Repeats a watch until the task is cancelled. Failures are ignored, because waiters also poll.
+  func watch(
+    _ operation: StoreOperation, _ request: StoreRequest, onWakeup: @escaping @Sendable () -> Void
+  ) async {
+    let timeout = StoreRequest.watchDuration + StoreRetrier.attemptTimeout
+    while !Task.isCancelled {
+      let earliestRepeat = time.now + Duration.seconds(1).jittered
+      _ = try? await exchange(operation, request, timeout: timeout) { response in
+        while response.status == 200, try await response.next() != nil { onWakeup() }
+      }
+      try? await time.sleep(until: earliestRepeat)
+    }
+  }
+
+  /// The error for a store method that the API does not offer.
+  func unsupported(_ method: String = #function) -> StoreError {
+    failure(nil, "\(method) is not available to sidecars")
+  }
+
+  private func exchange<Value: Sendable>(
+    _ operation: StoreOperation, _ request: StoreRequest, timeout: Duration,
+    read: @escaping @Sendable (HTTPUpstreamResponse) async throws -> Value
+  ) async throws(StoreError) -> Value {
+    let message = HTTPUpstreamRequest(
+      .POST, operation.path,
+      headers: [
+        "Authorization": "Bearer \(try token(request.key))", "Content-Type": "application/json",
+      ], body: .bytes([ByteBuffer(bytes: request.encoded)]), isIdempotent: operation != .pop)
+    var used: HTTPUpstream?
+    do {
+      let upstream = try currentUpstream()
+      used = upstream
+      let value = try await withDeadline(.now + timeout) { try await read(upstream.send(message)) }
+      state.withLock { $0.failures = 0 }
+      return value
+    } catch {
+      if Task.isCancelled { throw StoreError(.cancelled, key: request.key, quorum: 1, members: 1) }
+      if let used { discard(used) }
+      let isTimeout = error is DeadlineExceededError
+      throw failure(request.key, isTimeout ? "no response in \(timeout.inSeconds) s" : "\(error)")
+    }
+  }
+
+  private func token(_ key: NamespacedKey) throws(StoreError) -> String {
+    do throws(SmallFile.Failure) {
+      let bytes = try SmallFile.read(settings.tokenFile, limit: 8 << 10)
+      return String(decoding: bytes.filter { $0 > 0x20 && $0 < 0x7f }, as: UTF8.self)
+    } catch {
+      throw failure(key, "the token \(settings.tokenFile) cannot be read: \(error.reason)")
+    }
+  }
+
+  private func currentUpstream() throws -> HTTPUpstream {
+    try state.withLock { state in
+      if let upstream = state.upstream { return upstream }
+      var configuration = HTTPUpstreamConfiguration(
+        origin: HTTPOrigin(usesTLS: true, host: settings.serverName, port: settings.port))
+      let usesDNS = state.failures % Self.dnsPeriod == Self.dnsPeriod - 1
+      configuration.address = usesDNS ? nil : settings.host
+      configuration.tlsContext = settings.tls
+      configuration.maximumConnections = 4
+      // Longer than the time between two renewals or heartbeats, and shorter than the server's.
+      configuration.idleTimeout = .seconds(90)
+      configuration.bodyIdleTimeout = StoreRequest.watchDuration * 2
+      let upstream = try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup)
+      state.upstream = upstream
+      return upstream
+    }
+  }
+
+  private func discard(_ upstream: HTTPUpstream) {
+    state.withLock { state in
+      guard state.upstream === upstream else { return }
+      state.upstream = nil
+      state.failures += 1
+    }
+    upstream.shutDown()
+  }
+
+  private func failure(_ key: NamespacedKey?, _ reason: String) -> StoreError {
+    let address = ListenAddress.tcp(host: settings.host, port: settings.port)
+    return StoreError(
+      .noQuorum, key: key, quorum: 1, members: 1,
+      failures: [.init(member: "the webhook at \(address)", reason: reason)])
+  }
+}

@@ -1,0 +1,130 @@
+import Coordination
+import Core
+import CoreMetrics
+import HTTPServer
+import JSON
+import Logging
+import NIOCore
+import NIOHTTP1
+import NIOPosix
+import ServiceKit
+import ServiceLifecycle
+
+/// The webhook's HTTPS server for the store API, through which sidecars use the Lease stores
+/// without any rights of their own.
+struct StoreAPIServer: Service {
+  let socket: ListenSocket
+  let tls: HTTPServer.TLSHandlerFactory
+  let authenticator: PodAuthenticator
+  let endpoint: StoreEndpoint
+  let time: any MonotonicTime
+  let logger: Logger
+
+  func run() async throws {
+    guard let descriptor = socket.takeDescriptor() else {
+      throw FatalError("the store API is already running", code: .serviceFailed)
+    }
+    var limits = HTTPServerLimits()
+    // Each sidecar keeps one connection, and a second one while it is next in a wait queue.
+    limits.connections = min(8192, OpenFiles.raiseLimit() * 3 / 4)
+    limits.headBytes = 16 << 10
+    limits.headTimeout = .seconds(5)
+    limits.evictionTime = .seconds(2)
+    limits.bufferedBytes = StoreRequest.maximumBytes
+    limits.allowsHalfClosure = false
+    logger.notice("Serving the store API", metadata: ["address": "\(socket.address)"])
+    try await HTTPServer(
+      descriptor: descriptor, limits: limits, tls: tls,
+      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger, respond: handle
+    ).run()
+  }
+
+  private func handle(_ exchange: HTTPExchange) async throws {
+    let head = exchange.request
+    let operation = head.method == .POST ? StoreOperation(path: head.uri) : nil
+    let reply: StoreEndpoint.Reply
+    do {
+      guard let operation else {
+        throw StoreAPIError(.invalid, "only POST to an operation under /v1/ is served here")
+      }
+      reply = try await perform(operation, exchange)
+    } catch let error as StoreAPIError {
+      return try await refuse(operation, error, exchange)
+    } catch let error as StoreError {
+      return try await refuse(operation, StoreAPIError(.unavailable, "\(error)"), exchange)
+    }
+    Self.count(operation, outcome: "ok")
+    switch reply {
+    case .json(let json): try await Self.send(.ok, json, exchange)
+    case .wakeups(let watch): try await stream(watch, exchange)
+    }
+  }
+
+  private func perform(
+    _ operation: StoreOperation, _ exchange: HTTPExchange
+  ) async throws -> StoreEndpoint.Reply {
+    let start = time.now
+    let header = exchange.request.headers.first(name: "authorization") ?? ""
+    // The body of an unknown client is never read.
+    let pod = try await authenticator.authenticate(
+      header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : "",
+      from: exchange.channel.remoteAddress?.ipAddress ?? "",
+      deadline: start + StoreRetrier.attemptTimeout * 0.9)
+    var body: [UInt8] = []
+    while let chunk = try await exchange.nextBodyChunk() {
+      guard body.count + chunk.readableBytes <= StoreRequest.maximumBytes else {
+        throw StoreAPIError(.invalid, "the body exceeds \(StoreRequest.maximumBytes) bytes")
+      }
+      body += chunk.readableBytesView
+    }
+    let request = try StoreRequest(parsing: body)
+    return try await endpoint.respond(
+      to: operation, request, from: pod, deadline: start + request.timeout)
+  }
+
+  /// Responds with one newline per wakeup, until the watch times out or the server shuts down. The
+  /// first is sent at once, and makes up for wakeups since the client's previous watch.
+  private func stream(
+    _ watch: @escaping @Sendable (@escaping @Sendable () -> Void) async -> Void,
+    _ exchange: HTTPExchange
+  ) async throws {
+    let (wakeups, signal) = AsyncStream.makeStream(
+      of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    try exchange.begin(HTTPServerResponseHead(.ok), length: nil)
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      group.addTask { await watch { signal.yield() } }
+      group.addTask {
+        signal.yield()
+        await cancelWhenGracefulShutdown {
+          _ = try? await time.sleep(for: StoreRequest.watchDuration)
+        }
+        signal.finish()
+      }
+      for await _ in wakeups { try await exchange.write(ByteBuffer(string: "\n")) }
+    }
+    try await exchange.finish()
+  }
+
+  private func refuse(
+    _ operation: StoreOperation?, _ error: StoreAPIError, _ exchange: HTTPExchange
+  ) async throws {
+    Self.count(operation, outcome: error.kind.rawValue)
+    // The sidecar logs the reason. Logging it here by default would let any client flood the log.
+    logger.debug("store API request failed", metadata: ["reason": "\(error.message)"])
+    try await Self.send(error.status, ["message": .string(error.message)], exchange)
+  }
+
+  private static func send(
+    _ status: HTTPResponseStatus, _ json: JSONValue, _ exchange: HTTPExchange
+  ) async throws {
+    var head = HTTPServerResponseHead(status)
+    head.add("content-type", "application/json")
+    try await exchange.respond(head, ByteBuffer(bytes: json.encoded))
+  }
+
+  private static func count(_ operation: StoreOperation?, outcome: String) {
+    let dimensions = [("operation", operation?.rawValue ?? "unknown"), ("outcome", outcome)]
+    Counter(label: "store_api_requests_total", dimensions: dimensions).increment()
+  }
+}

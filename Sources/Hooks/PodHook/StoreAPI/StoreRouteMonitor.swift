@@ -1,0 +1,95 @@
+import Coordination
+import Core
+import Logging
+import ServiceKit
+import ServiceLifecycle
+
+/// How an injected sidecar reaches the store API.
+struct StoreRoute: Sendable {
+  /// The Service's ClusterIP and port, unless `--store-address` overrides them.
+  let address: ListenAddress
+  /// The name in the serving certificate, which is also the audience of the sidecar's token.
+  let serverName: String
+  /// The PEM of the CAs that the sidecar trusts for its whole life.
+  let trustBundle: String
+
+  /// Where the projected service account token is mounted in the sidecar.
+  static let tokenDirectory = "/var/run/secrets/hippocampus-store"
+  static let tokenFileName = "token"
+
+  var arguments: [String] {
+    [
+      "--store-address", address.description, "--store-server-name", serverName,
+      "--store-token-file", "\(Self.tokenDirectory)/\(Self.tokenFileName)",
+    ]
+  }
+}
+
+/// Checks at startup that the webhook can serve sidecars from Leases, and then keeps the address of
+/// the store API current.
+///
+/// Once the checks have passed, the webhook stays ready. Otherwise an outage of the API server would
+/// remove the Service's endpoints just when the sidecars need them to renew.
+struct StoreRouteMonitor: Service {
+  /// Why the webhook cannot admit guarded Pods yet.
+  struct NotReady: ClaimError, Equatable {
+    let description: String
+    var outcome: AdmissionOutcome { .storeUnavailable }
+  }
+
+  let serverName: String
+  /// Verifies the rights that the stores and the authentication need.
+  let check: @Sendable () async throws -> Void
+  let findAddress: @Sendable () async throws -> ListenAddress
+  let trustBundle: @Sendable () -> String?
+  let time: any MonotonicTime
+  let logger: Logger
+  private let address = Observed<Result<ListenAddress, NotReady>>(
+    .failure(NotReady(description: "the API server has not been checked yet")))
+
+  /// The route for a Pod that is admitted now.
+  func route() throws(NotReady) -> StoreRoute {
+    let address = try address.current.get()
+    guard let trustBundle = trustBundle() else {
+      throw NotReady(description: "the serving certificate has no CA for sidecars to trust")
+    }
+    return StoreRoute(address: address, serverName: serverName, trustBundle: trustBundle)
+  }
+
+  var healthCheck: HealthCheck {
+    HealthCheck("store") {
+      guard case .failure(let reason) = address.current else { return .healthy }
+      return .unhealthy(reason.description)
+    }
+  }
+
+  func run() async throws {
+    await cancelWhenGracefulShutdown {
+      while await !start() {
+        guard (try? await time.sleep(for: .seconds(1))) != nil else { return }
+      }
+      // A Service that is created again gets another ClusterIP.
+      while (try? await time.sleep(for: .seconds(30))) != nil {
+        if let found = try? await findAddress() { address.update { $0 = .success(found) } }
+      }
+    }
+  }
+
+  /// Runs the startup checks once, and logs the result if it is new.
+  private func start() async -> Bool {
+    do {
+      try await check()
+      let found = try await findAddress()
+      address.update { $0 = .success(found) }
+      logger.notice("Leases can be used", metadata: ["storeAddress": "\(found)"])
+      return true
+    } catch {
+      let reason = NotReady(description: "\(error)")
+      if !Task.isCancelled, address.current != .failure(reason) {
+        logger.error("Leases cannot be used yet", metadata: ["reason": "\(reason)"])
+      }
+      address.update { $0 = .failure(reason) }
+      return false
+    }
+  }
+}
