@@ -16,7 +16,7 @@ FIELDS = {
 
 
 class Sidecar(Process):
-    def __init__(self, pod, container, earlier=()):
+    def __init__(self, pod, container, earlier=(), overrides=()):
         self.port = free_port()
         environment = {
             entry["name"]: entry["value"] if "value" in entry
@@ -26,7 +26,7 @@ class Sidecar(Process):
         self.mount_path = f"/.hippocampus/{container['name']}"
         folders = {sidecar.mount_path: sidecar.shared.name for sidecar in earlier}
         arguments = [folders.get(argument, argument) for argument in container["args"]]
-        super().__init__(PROGRAMS / f"{container['name'].removesuffix('-sidecar')}-hook", *arguments,
+        super().__init__(PROGRAMS / f"{container['name'].partition('-sidecar')[0]}-hook", *arguments, *overrides,
                          "--probe-address", f"127.0.0.1:{self.port}", "--shared-directory", self.shared.name,
                          environment=environment)
 

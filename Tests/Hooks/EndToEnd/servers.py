@@ -16,14 +16,15 @@ class Redis(Process):
 
 
 class Hook(Process):
-    def __init__(self, name, arguments, environment):
+    def __init__(self, name, arguments, environment, waits=True):
         self.probes, self.metrics = free_port(), free_port()
         super().__init__(
             PROGRAMS / name, *arguments, "--metrics-bind-address", f"127.0.0.1:{self.metrics}",
             "--health-probe-bind-address", f"127.0.0.1:{self.probes}", environment={**os.environ, **environment})
-        self.wait_until(self._is_ready, f"{name} is ready")
+        if waits:
+            self.wait_until(self.is_ready, f"{name} is ready")
 
-    def _is_ready(self):
+    def is_ready(self):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.probes}/readyz", timeout=TIMEOUT) as response:
             return response.status == 200
 

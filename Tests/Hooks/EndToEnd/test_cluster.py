@@ -4,6 +4,7 @@ import unittest
 
 import bare_pods
 import holder_label
+import leases
 import outages
 import rollouts
 import stopped_pods
@@ -12,7 +13,7 @@ import workloads
 # The order matters. The tests between NewClaim and ExpiredClaim use the minute for which that claim is held.
 # HolderLabel and Outages come after them because they restart the webhooks, which forget their claims.
 CASES = (stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
-         rollouts.Rollouts, stopped_pods.ExpiredClaim, holder_label.HolderLabel, outages.Outages)
+         rollouts.Rollouts, leases.Leases, stopped_pods.ExpiredClaim, holder_label.HolderLabel, outages.Outages)
 
 
 def load_tests(loader, *_):

@@ -30,7 +30,7 @@ import Testing
     InvalidOption("sidecar-secret", "a..b", "the name of a Secret"),
     InvalidOption("sidecar-secret", "-a", "the name of a Secret"),
     InvalidOption("release-delay-seconds", "3601", "0 to 3600"),
-    InvalidOption("lock-mode", "zookeeper", "redlock, etcd, memory"),
+    InvalidOption("lock-mode", "zookeeper", "redlock, etcd, kubernetes, memory"),
     InvalidOption("redis-addresses", "a:1,,b:1", "separated by commas"),
     InvalidOption("redis-addresses", "a:1,a:1", "different servers"),
     InvalidOption("redis-timeout", "0s", "1ms to 30s"),

@@ -28,7 +28,7 @@ struct LockSidecarFixture {
     token: Token? = nil, expiration: Duration = .seconds(60),
     margin: Duration = .seconds(5), fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
     grace: Duration = .seconds(10), releaseDelay: Duration = .zero, uid: String = Self.uid,
-    prerequisites: [String] = [],
+    prerequisites: [String] = [], outlastsOutages: Bool = false,
     beside other: LockSidecarFixture? = nil, time: ManualTime = ManualTime(),
     store: ScriptedStore? = nil
   ) {
@@ -53,7 +53,8 @@ struct LockSidecarFixture {
     sidecar = LockSidecar(
       configuration: configuration,
       timing: LeaseTiming(
-        expiration: expiration, fenceMargin: margin, releaseDelay: releaseDelay),
+        expiration: expiration, fenceMargin: margin, releaseDelay: releaseDelay,
+        outlastsOutages: outlastsOutages),
       store: self.store, time: self.time,
       wallClock: { Self.today }, effects: effects,
       logger: Logger(label: "test") { _ in capture.handler })

@@ -10,7 +10,13 @@ final class ScriptedStore: LockStore, Scripted {
   let memory: MemoryLockStore
   let script = CallScript<Operation>()
 
-  init(time: any MonotonicTime) { memory = MemoryLockStore(time: time) }
+  /// Simulates a remote store: decides whether an extension arrives before its deadline.
+  private let network: (@Sendable (_ deadline: Duration) async -> Bool)?
+
+  init(time: any MonotonicTime, network: (@Sendable (_ deadline: Duration) async -> Bool)? = nil) {
+    memory = MemoryLockStore(time: time)
+    self.network = network
+  }
 
   static let unavailable = StoreError(
     .noQuorum, key: NamespacedKey(namespace: "demo", key: "k"), quorum: 2, members: 3,
@@ -46,7 +52,9 @@ final class ScriptedStore: LockStore, Scripted {
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     try script.enter(.extend)
-    let result = try await memory.extend(key, lease, as: holder, ttl: ttl, deadline: deadline)
+    if await network?(deadline) == false { throw Self.unavailable }
+    let result = try await memory.extend(
+      key, lease, as: holder, ttl: network == nil ? ttl : ttl.minusClockDrift, deadline: deadline)
     try script.finish(.extend)
     return result
   }

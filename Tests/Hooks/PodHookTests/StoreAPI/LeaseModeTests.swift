@@ -1,0 +1,127 @@
+import ArgumentParser
+import Coordination
+import Core
+import JSON
+import Kubernetes
+import Logging
+import ServiceKit
+import ServiceLifecycle
+import Testing
+
+@testable import PodHook
+
+/// The options, the admission and the injection with `--lock-mode kubernetes`.
+@Suite(.timeLimit(.minutes(2))) struct LeaseModeTests {
+  private static let volume = "exactly-one-pod-sidecar-token"
+
+  private func fixture(_ address: String = "[fd00::1]:9444") throws -> AdmissionFixture {
+    var template = AdmissionFixture.template
+    template.storeRoute = StoreRoute(
+      address: try #require(ListenAddress(address)), serverName: "hook.ns.svc", trustBundle: "PEM")
+    return AdmissionFixture(template)
+  }
+
+  @Test func onlyTheSidecarGetsTheTokenAndTheRoute() async throws {
+    let webhook = try fixture()
+    let admitted = try await webhook.admit(
+      Pods.pod(labels: ["istio.io/rev": "a"], spec: ["automountServiceAccountToken": false]))
+    let (pod, sidecar) = (admitted.pod, admitted.sidecar)
+    #expect(sidecar.argument("--store-address") == "[fd00::1]:9444")
+    #expect(sidecar.argument("--store-server-name") == "hook.ns.svc")
+    #expect(sidecar["env"]?.array?.last == ["name": "STORE_CA", "value": "PEM"])
+    #expect(sidecar["volumeMounts"]?[0]?["name"]?.string == Self.volume)
+    #expect(pod.container("app")?["volumeMounts"] == nil)
+    let token = pod["spec"]?["volumes"]?[0]?["projected"]?["sources"]?[0]?["serviceAccountToken"]
+    #expect(token == ["audience": "hook.ns.svc", "expirationSeconds": 86_400, "path": "token"])
+    #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundPorts") == "9444")
+    let again = try await webhook.create(pod)
+    #expect(again.outcome == .reinvoked && again.response.patch == nil)
+  }
+
+  @Test func aCopiedPodGetsTheCurrentRoute() async throws {
+    let original = try await fixture().admit(Pods.pod()).pod
+    let copy = try await fixture("10.0.0.9:443").admit(original)
+    #expect(copy.sidecar.argument("--store-address") == "10.0.0.9:443")
+    #expect(copy.pod.names(of: "volumes") == [Self.volume])
+    #expect(try await AdmissionFixture().admit(original).pod.names(of: "volumes") == [])
+  }
+
+  @Test func admitsNothingBeforeTheFirstCheckAndStaysReadyAfterIt() async throws {
+    var webhook = AdmissionFixture()
+    let isAllowed = Observed(false)
+    let requireRight: @Sendable () throws -> Void = {
+      if !isAllowed.current { throw KubernetesError(.forbidden, "cannot create tokenreviews") }
+    }
+    let monitor = StoreRouteMonitor(
+      serverName: "hook.ns.svc", check: { try requireRight() },
+      findAddress: {
+        try requireRight()
+        return .tcp(host: "10.0.0.9", port: 9444)
+      }, trustBundle: { "PEM" }, time: webhook.time,
+      logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+    webhook.hook.storeRoutes = monitor
+    _ = try await ServiceOutcome.of(monitor) { group async throws in
+      await webhook.time.settle()
+      #expect(await monitor.healthCheck() == .unhealthy("cannot create tokenreviews"))
+      let refused = try await webhook.create(Pods.pod())
+      #expect(refused.response.denial?.message.contains("cannot create tokenreviews") == true)
+      #expect(webhook.store.calls == [])
+      for value in [true, false] {
+        isAllowed.update { $0 = value }
+        await webhook.time.step()
+        #expect(await monitor.healthCheck() == .healthy)
+      }
+      let sidecar = try await webhook.admit(Pods.pod()).sidecar
+      #expect(sidecar.argument("--store-address") == "10.0.0.9:9444")
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func limitsTheLengthAndWarnsAboutShortExpirations() throws {
+    func read(_ expiration: String, length: String? = nil) throws -> [String] {
+      let pod = Pods.pod(
+        expiration: expiration, annotations: ["length": length.map(JSONValue.string)])
+      let root = try JSONDocument(parsing: pod.encoded).root
+      let rules = PodAnnotations.Rules(
+        expiration: 1...3600, length: length == nil ? nil : 1...1000, usesLeases: true)
+      let annotations = try #require(try root.field("metadata", "annotations"))
+      return rules.warnings(
+        for: try PodAnnotations(reading: annotations, of: .exactlyOne(variant: nil), by: rules))
+    }
+    #expect(try read("59").first?.hasPrefix("expiration 59 is short for Leases") == true)
+    #expect(try read("60") + read("10", length: "200") == [])
+    let refusal = #expect(throws: PodRefusal.self) { try read("60", length: "201") }
+    #expect(refusal?.message.contains("Redis or etcd") == true)
+  }
+
+  private struct Command: ParsableArguments {
+    @OptionGroup var store: StoreOptions
+    @OptionGroup var queue: QueueOptions
+    @OptionGroup var kubernetes: KubernetesOptions
+    @OptionGroup var remote: RemoteStoreOptions
+  }
+
+  @Test(arguments: [
+    ("kubernetes", "", true), ("kubernetes", "redis", false), ("redlock", "kubernetes", false),
+  ])
+  func leasesStoreBothOrNeither(lockMode: String, queueMode: String, isValid: Bool) throws {
+    let command = try Command.parse([])
+    var reader = OptionReader(environment: ["LOCK_MODE": lockMode, "QUEUE_MODE": queueMode])
+    let queue = command.queue.resolve(&reader, store: command.store.resolve(&reader))
+    #expect(reader.faults.map(\.option) == (isValid ? [] : ["--queue-mode"]))
+    #expect(!isValid || queue.mode == .kubernetes)
+  }
+
+  @Test func missingAccessIsOneError() throws {
+    let command = try Command.parse(["--lock-mode", "kubernetes"])
+    var readers = [OptionReader](repeating: OptionReader(environment: [:]), count: 3)
+    _ = command.store.resolve(&readers[0], cluster: ClusterConfiguration(isReaperEnabled: false))
+    _ = command.store.resolve(&readers[1], remote: command.remote)
+    _ = command.store.resolve(
+      &readers[2], command: command.kubernetes, identity: .exactlyOne(variant: nil),
+      environment: ["HOME": "/nowhere"])
+    for (reader, advice) in zip(readers, ["--kubeconfig", "--store-ca", "/nowhere/.kube/config"]) {
+      #expect(reader.faults.map { $0.allowed.contains(advice) } == [true])
+    }
+  }
+}

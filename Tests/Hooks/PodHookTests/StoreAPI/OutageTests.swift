@@ -1,0 +1,47 @@
+import Coordination
+import Core
+import ServiceLifecycle
+import Testing
+
+@testable import PodHook
+
+/// With Leases, a holder survives every outage shorter than the expiration minus one renewal
+/// interval and the margin.
+@Suite(.timeLimit(.minutes(2))) struct OutageTests {
+  /// - Parameter failsAfter: How long a request takes to fail during the outage, in milliseconds.
+  @Test(arguments: [15, 60, 137, 600], [0, 900, 60_000])
+  func survivesTheLongestPromisedOutage(expiration: Int, failsAfter: Int) async throws {
+    let (time, outageEnd) = (ManualTime(), Observed(Duration.zero))
+    let store = ScriptedStore(time: time) { deadline in
+      guard time.now < outageEnd.current else { return true }
+      try? await time.sleep(until: min(deadline, time.now + .milliseconds(failsAfter)))
+      return false
+    }
+    let claim = try await store.memory.acquire(
+      LockSidecarFixture.key, as: Holder(pod: "app-0", since: 0), ttl: .seconds(120),
+      deadline: .zero)
+    guard case .granted(let lease) = claim else { throw AdmissionFixture.Occupied() }
+    let fixture = LockSidecarFixture(
+      token: lease.token, expiration: .seconds(expiration), margin: .seconds(3),
+      outlastsOutages: true, time: time, store: store)
+    let outage = Duration.seconds(expiration - min(expiration / 3, 10) - 3)
+    _ = try await fixture.run { group async throws in
+      await time.settle()
+      // Each round has another jitter.
+      for _ in 0..<5 {
+        // The worst start is just before a renewal.
+        let end = try #require(time.nextAlarm) + outage
+        outageEnd.update { $0 = end }
+        let old = fixture.sidecar.status.lease(at: time.now)?.validUntil
+        while fixture.sidecar.status.lease(at: time.now)?.validUntil == old {
+          // The attempt that succeeds also has time for its response.
+          let alarm = try #require(time.nextAlarm)
+          try #require(fixture.sidecar.status.lease(at: alarm + .milliseconds(500)) != nil)
+          await time.step()
+        }
+        #expect(fixture.isReady && time.now >= end)
+      }
+      await group.triggerGracefulShutdown()
+    }
+  }
+}

@@ -1,0 +1,169 @@
+import ArgumentParser
+import Coordination
+import Core
+import Foundation
+import Kubernetes
+import LocalServers
+import Logging
+import NIOPosix
+import ServiceKit
+import ServiceLifecycle
+import TLS
+import Testing
+
+@testable import PodHook
+
+/// A sidecar's stores, over HTTPS to the store API, with in-memory stores behind it.
+@Suite(.timeLimit(.minutes(2))) struct RemoteStoreTests {
+  private static let key = NamespacedKey(namespace: "demo", key: "k")
+  private static let holder = Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 1)
+  private static let other = Holder(pod: "app-1", podUID: "uid-1", since: 1)
+  private let deadline = Duration.seconds(1100)
+  private let time: ManualTime
+  private let locks: ScriptedStore
+  private let permits: ScriptedQueue
+
+  init() {
+    time = ManualTime()
+    locks = ScriptedStore(time: time)
+    permits = ScriptedQueue(staleAfter: .seconds(120), time: time)
+  }
+
+  /// Runs `body` with a client for `holder`, and the path of its token.
+  private func withServer(
+    _ body: (StoreAPIClient, _ tokenFile: String) async throws -> Void
+  ) async throws {
+    let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path
+    try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(atPath: directory) }
+    let authority = try TestCertificates(directory: directory).authority
+    let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+    let server = StoreAPIServer(
+      socket: try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil),
+      tls: try ServingCertificates(
+        directory: directory, metrics: PrometheusRegistry(), logger: logger
+      ).handlerFactory(server: "test"),
+      authenticator: PodAuthenticator(time: time) {
+        $0 == "good" ? PodIdentity(namespace: "demo", uid: "uid-0") : nil
+      },
+      endpoint: StoreEndpoint(store: .semaphores(permits, locks: locks, history: PermitHistory())),
+      time: time, logger: logger)
+    let tokenFile = "\(directory)/token"
+    try "good\n".write(toFile: tokenFile, atomically: true, encoding: .utf8)
+    var reader = OptionReader(environment: ["STORE_CA": authority])
+    let resolved = try RemoteStoreOptions.parse([
+      "--store-address", "\(server.socket.address)", "--store-server-name", "localhost",
+      "--store-token-file", tokenFile,
+    ]).resolve(&reader)
+    let client = StoreAPIClient(
+      try #require(resolved), eventLoopGroup: MultiThreadedEventLoopGroup.singleton, time: time)
+    let outcome = try await ServiceOutcome.of(server) { group in
+      try await body(client, tokenFile)
+      await group.triggerGracefulShutdown()
+    }
+    #expect(outcome == .returned)
+  }
+
+  @Test func holdsALock() async throws {
+    try await withServer { client, _ async throws in
+      let (store, key, start) = (RemoteLockStore(client: client), Self.key, time.now)
+      // The lease is counted from before the request, however long that takes.
+      locks.before { [time] _ in time.advance(by: .seconds(1)) }
+      let result = try await store.acquire(
+        key, as: Self.holder, ttl: .seconds(100), deadline: deadline)
+      guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
+      #expect(lease.validUntil == start + .milliseconds(98_998) && lease.fencingToken == 1)
+      #expect(
+        try await store.writeStartRecord(
+          key, token: lease.token, podUID: "uid-0", deadline: deadline))
+      let snapshot = try await store.inspect(key, podUID: "uid-0", deadline: deadline)
+      #expect(snapshot.hasStartRecord)
+      #expect(snapshot.owner?.record == LockRecord(token: lease.token, holder: Self.holder))
+      func extend() async throws -> LockExtension {
+        try await store.extend(
+          key, .init(token: lease.token), as: Self.holder, ttl: .seconds(9), deadline: deadline)
+      }
+      guard case .extended = try await extend() else { throw AdmissionFixture.Occupied() }
+      #expect(try await store.release(key, token: lease.token, podUID: "uid-0", deadline: deadline))
+      guard case .notHeld(nil) = try await extend() else { throw AdmissionFixture.Occupied() }
+    }
+  }
+
+  @Test func reportsWhyARequestFailed() async throws {
+    try await withServer { client, tokenFile async throws in
+      func failure(_ namespace: String) async -> String {
+        let error = await #expect(throws: StoreError.self) {
+          try await RemoteLockStore(client: client)
+            .inspect(.init(namespace: namespace, key: "k"), podUID: nil, deadline: deadline)
+        }
+        return error?.description ?? ""
+      }
+      #expect(await failure("other").contains("403: this Pod can use only keys in namespace demo"))
+      locks.fail(.inspect)
+      #expect(await failure("demo").contains("redis-1:6379: connection refused"))
+      try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
+      #expect(await failure("demo").contains("401"))
+    }
+  }
+
+  @Test func wakesAWaiterAndEndsTheWatchOnShutdown() async throws {
+    let wakeups = Observed(0)
+    try await withThrowingTaskGroup(of: Void.self) { tasks in
+      defer { tasks.cancelAll() }
+      // The clock stands still, so only the shutdown can end the watch.
+      try await withServer { client, _ async throws in
+        let taken = try await locks.acquire(
+          Self.key, as: Self.other, ttl: .seconds(60), deadline: deadline)
+        guard case .granted(let lease) = taken else { throw AdmissionFixture.Occupied() }
+        tasks.addTask {
+          await RemoteLockStore(client: client).watchWaitQueue(Self.key, Waiter(id: "w")) {
+            wakeups.update { $0 += 1 }
+          }
+        }
+        _ = try await wakeups.first { $0 == 1 ? true : nil }
+        let result = try await RemoteLockStore(client: client).acquire(
+          Self.key, as: Self.holder, ttl: .seconds(60), waiter: Waiter(id: "w"), deadline: deadline)
+        guard case .taken(let owner) = result else { throw AdmissionFixture.Occupied() }
+        #expect(owner.record.holder == Self.other && owner.position?.ahead == 0)
+        _ = try await locks.release(
+          Self.key, token: lease.token, podUID: "uid-1", deadline: deadline)
+        _ = try await wakeups.first { $0 >= 2 ? true : nil }
+      }
+    }
+  }
+
+  @Test func releasesThePermitOfAFailedPop() async throws {
+    try await withServer { client, _ async throws in
+      let key = Self.key
+      let store = RemoteSemaphoreStore(client: client, staleAfter: .seconds(120))
+      let semaphore = Coordination.Semaphore(
+        store: store, locks: RemoteLockStore(client: client), name: "test", time: time)
+      _ = try await store.reconcile(key, length: 2, deadline: deadline)
+      permits.fail(.pop)
+      await #expect(throws: StoreError.self) {
+        try await store.pop(
+          key, length: 2, ahead: 0, as: Self.holder, lifetime: .seconds(120), deadline: deadline)
+      }
+      permits.recover()
+      // What the failed request may have done, and another Pod's permit.
+      for holder in [Self.holder, Self.other] {
+        _ = try await permits.pop(
+          key, length: 2, ahead: 0, as: holder, lifetime: .seconds(120), deadline: deadline)
+      }
+      let joined = try await store.joinWaitQueue(
+        key, Waiter(id: "w"), as: Self.holder, deadline: deadline)
+      #expect(joined.counts.inFlight == 1 && joined.position.ahead == 0)
+      let result = try await semaphore.acquire(
+        key, length: 2, lockTTL: .seconds(3600), as: Self.holder, lifetime: .seconds(120), ahead: 0,
+        deadline: deadline)
+      guard case .granted(let token) = result else { throw AdmissionFixture.Occupied() }
+      #expect(try await store.permits(key, deadline: deadline).map(\.token) == [token])
+      #expect(try await store.permit(key, token: token, deadline: deadline)?.holder == Self.holder)
+      #expect(
+        try await store.heartbeat(key, token: token, as: Self.holder, deadline: deadline) == .alive)
+      #expect(try await store.release(key, token: token, podUID: "uid-0", deadline: deadline))
+      #expect(
+        try await store.heartbeat(key, token: token, as: Self.holder, deadline: deadline) != .alive)
+    }
+  }
+}
