@@ -117,6 +117,8 @@ def _check_upgrade(objects: list, hooks: list) -> dict:
             else:
                 uninstall.check([hook])
             continue
+        if any(item["kind"] == "Namespace" and "deletionTimestamp" in item["metadata"] for item in existing):
+            raise Failure(f"the namespace {hook} is being deleted: run `make uninstall` to finish that")
         if others := cluster.foreign(hook):
             raise Failure(f"{describe(others[0])} was installed in another way, such as Kustomize, and may use another "
                           "store. Upgrade it in that way, or stop all guarded Pods and remove it first.")

@@ -103,13 +103,17 @@ def _dry_run(hook: str, image: str):
 
 
 def _log(hook: str, subject: str) -> str:
-    """Returns the latest warnings about a Pod and the end of its log, as far as they can be read."""
+    """Returns the latest warnings about a Pod, its readiness response and the end of its log, if available."""
     if not subject.startswith("Pod "):
         return ""
     name, lines = subject.rpartition("/")[2], []
     with contextlib.suppress(Failure):
         events = get("events", f"--namespace={hook}", f"--field-selector=involvedObject.name={name},type=Warning")
         lines += [event["message"] for event in events[-4:]]
+    try:
+        kubectl("get", f"--raw=/api/v1/namespaces/{hook}/pods/{name}:8081/proxy/readyz", "--request-timeout=5s")
+    except Failure as failure:
+        lines += [f"/readyz: {failure}"] if "ServiceUnavailable" in str(failure) else []
     with contextlib.suppress(Failure):
         lines += kubectl("logs", f"--namespace={hook}", name, "--tail=8", "--request-timeout=10s").splitlines()
     return "".join(f"\n  {line}" for line in lines)
