@@ -51,7 +51,8 @@ class Values(unittest.TestCase):
 
     def test_the_hooks_share_a_redis_without_sharing_keys(self):
         lock, semaphore = self.webhooks(SET="store.type=redis store.addresses={a:1,b:2} exactlyOne.env.CLAIM_SECONDS=9")
-        self.assertEqual((lock["LOCK_MODE"], lock["REDIS_ADDRESSES"], lock["CLAIM_SECONDS"]), ("redlock", "a:1,b:2", "9"))
+        self.assertEqual((lock["LOCK_MODE"], lock["REDIS_ADDRESSES"], lock["CLAIM_SECONDS"]),
+                         ("redlock", "a:1,b:2", "9"))
         self.assertEqual((semaphore["KEY_PREFIX"], semaphore["QUEUE_REDIS_ADDRESS"]), ("_semaphore/", "redis://a:1/1"))
 
     def test_guards_and_limits_come_first(self):

@@ -49,13 +49,14 @@ def run():
     wanted = set(map(describe, objects))
     for hook, existing in installed.items():
         if hook in hooks:
-            uninstall.delete([item for item in existing if describe(item) not in wanted and item["kind"] != "Namespace"])
+            uninstall.delete([item for item in existing
+                              if describe(item) not in wanted and item["kind"] != "Namespace"])
         elif existing:
             uninstall.remove({hook: existing})
     hook = hooks[0]
     print(NEXT_STEPS.format(hook=hook, annotations="\n".join(
         f'  {name}: "{value}"' for name, value in readiness.annotations(hook, "writer").items())))
-    if any(item["spec"]["template"]["spec"].get("imagePullSecrets") for item in objects if item["kind"] == "Deployment"):
+    if any("imagePullSecrets" in item["spec"]["template"]["spec"] for item in objects if item["kind"] == "Deployment"):
         print("Guarded Pods need imagePullSecrets of their own for the sidecar's image: see docs/install.md.")
 
 
@@ -126,7 +127,7 @@ def _check_upgrade(objects: list, hooks: list) -> dict:
         changes = [f"{name} would change from {old.get(name, '')!r} to {new.get(name, '')!r}"
                    for name in STORE_VARIABLES if old.get(name, "") != new.get(name, "")]
         if changes and not switch("FORCE") and (pods := cluster.pods_with_sidecar(hook)):
-            reason = bullets(changes) if old else "\n  they are left from an earlier installation, whose store is unknown"
+            reason = bullets(changes) if old else "\n  they are left from an earlier installation with an unknown store"
             raise Failure(f"guarded Pods of {hook} exist:{bullets(pods)}\nA second Pod could get their keys:{reason}\n"
                           "Pass the same SET and VALUES as before, or stop these Pods first. FORCE=1 accepts the risk.")
     return installed
