@@ -44,6 +44,13 @@ class Installation(abc.ABC):
             wait_until(f"the Pods of {hook} to be ready", lambda: _is_rolled_out(self.cluster, hook), 300, interval=1)
             wait_until(f"{hook} to admit Pods", lambda: _injects_sidecar(self.cluster, hook))
 
+    def restart(self, *hooks):
+        """Replaces the Pods of webhooks with a rollout."""
+        with self.on_first_node():
+            for hook in hooks:
+                self.cluster.kubectl("rollout", "restart", f"deployment/{hook}", f"--namespace={hook}")
+            self.wait_until_ready()
+
     def webhooks(self, hook=LOCK):
         """Returns the Pods of a webhook."""
         return self.cluster.list("pods", hook, "app.kubernetes.io/component=webhook")

@@ -9,8 +9,6 @@ LONG_EXPIRATION = 60
 RENEWAL_INTERVAL = 10
 # The expiration, less the renewal interval and the margin.
 LIMIT = LONG_EXPIRATION - RENEWAL_INTERVAL - 3
-# Less the sidecar's allowance for jitter and clock drift, and its retry interval.
-OUTAGE = LIMIT - 3
 PHASES = 5
 
 
@@ -32,7 +30,7 @@ def start_holders(case):
 def expect_outcome(case, survivors, start):
     """Checks the holders after an outage that has just ended."""
     seconds = time.time() - start
-    require(seconds < LIMIT, f"the outage took {seconds:.1f} s instead of {OUTAGE} s; use an idle machine")
+    require(seconds < LIMIT, f"the outage took {seconds:.1f} s, more than {LIMIT} s; use an idle machine")
     stopped = case.history().of("holder")[0].end - start
     require(0 < stopped < EXPIRATION, f"the holder with a lease of {EXPIRATION} s ran until {stopped:.1f} s")
     recovered = case.wait_for_heartbeat().start - start - seconds
@@ -55,7 +53,8 @@ def api_server_killed(case):
     startup = time.time() - killed
     survivors = start_holders(case)
     with case.api_server_killed() as killed:
-        case.sleep(max(0, OUTAGE - startup))
+        # The time that it takes varies.
+        case.sleep(max(0, LIMIT - 2 - startup))
     return expect_outcome(case, survivors, killed)
 
 
@@ -63,5 +62,5 @@ def api_server_killed(case):
 def api_server_paused(case):
     survivors = start_holders(case)
     with case.api_server_paused() as paused:
-        case.sleep(OUTAGE)
+        case.sleep(LIMIT - 1)
     return expect_outcome(case, survivors, paused)

@@ -1,0 +1,192 @@
+"""The quick install: installing, upgrading, rotating the CA, errors and removal."""
+
+import shutil
+import tempfile
+import time
+
+from case import require, scenario
+from commands import CommandError
+from heartbeats import Failure
+from installation import HOOKS, LOCK, STALE_SECONDS
+from workloads import EXPIRATION, LOCK_SIDECAR, application, deployment, lock, permit
+
+INSTALL_LIMIT = 60
+
+
+def start_deployment(case, key):
+    """Starts a Deployment that both hooks guard, and returns the time at which its application started."""
+    template = case.template(application(key=key), annotations=lock(key) | permit(length=1))
+    case.apply(deployment(template, replicas=1))
+    run = case.wait_for_heartbeat(key=key)
+    sidecars = [container["name"] for container in case.pod(run.pod)["spec"]["initContainers"]]
+    require(run.fencing_token and len(sidecars) == 2, f"the Pod is not guarded: {run}, sidecars {sidecars}")
+    return run.start
+
+
+def delete_deployment(case):
+    case.kubectl("delete", "deployment", "workload", "--cascade=foreground")
+
+
+def expect_refusal(case, *words):
+    """Returns the message with which a guarded Pod is refused."""
+    try:
+        case.create("refused")
+    except CommandError as refusal:
+        require(all(word in refusal.stderr for word in words), f"the refusal lacks {words}: {refusal.stderr}")
+        return refusal.stderr.strip()
+    raise Failure("a guarded Pod was admitted")
+
+
+def expect_error(case, arguments, *words):
+    """Runs `make`, which must fail with one error that has all the words."""
+    done = case.cluster.hooks.make(*arguments, check=False)
+    errors = [line for line in done.stderr.splitlines() if line.startswith("error: ")]
+    require(done.returncode and len(errors) == 1 and all(word in done.stderr for word in words),
+            f"expected one error with {words} from make {' '.join(arguments)}, found: {done.stderr}")
+
+
+def require_nothing_left(case):
+    kinds = case.cluster.kubectl("api-resources", "--verbs=list", "--output=name").stdout.split()
+    names = case.cluster.kubectl("get", ",".join(kind for kind in kinds if not kind.startswith("events")),
+                                 "--all-namespaces", "--output=name").stdout.split()
+    left = [name for name in names if any(word in name for word in (*HOOKS, "hippocampus"))]
+    require(not left, f"these objects are left: {left}")
+
+
+@scenario(alone=True, store="leases", limit=420)
+def upgrade_and_ca_rotation(case):
+    """Pods keep the sidecar image and the CA of their admission, and must work with every later webhook."""
+    cluster, hooks = case.cluster, case.cluster.hooks
+    case.create("permit-holder", application(key="permit"), annotations=permit(length=1))
+    case.start_pair()
+    case.wait_for_heartbeat("permit-holder", key="permit")
+    case.start_standby("permit-standby", application(key="permit"), annotations=permit(length=1))
+
+    def images():
+        return {pod["spec"]["containers"][0]["image"] for hook in HOOKS for pod in hooks.webhooks(hook)}
+
+    programs, before = case.cleanup.enter_context(tempfile.TemporaryDirectory()), images()
+    for name in (*HOOKS, "pod-supervisor"):
+        # A trailing byte changes the image's digest, but not the program.
+        with open(shutil.copy(hooks.programs / name, programs), "ab") as program:
+            program.write(b"\0")
+    case.note("upgrade")
+    with hooks.on_first_node():
+        hooks.make("install", f"VALUES={hooks.values()}", f"PROGRAMS={programs}")
+        hooks.wait_until_ready()
+    require(not before & images(), f"the webhooks still run {before & images()}")
+
+    def authorities(hook):
+        return (cluster.get("secret", f"{hook}-certificates", hook) or {}).get("data", {}).get("ca.crt")
+
+    for verb in ("annotate", "annotate", "delete"):
+        for hook in HOOKS:
+            old = authorities(hook)
+            case.note(f"{verb} the Secret of {hook}")
+            cluster.kubectl(verb, "secret", f"{hook}-certificates", f"--namespace={hook}",
+                            *([f"{hook}.kaidotio.github.io/rotate=now"] if verb == "annotate" else []))
+            case.wait("a new CA", lambda: authorities(hook) not in (old, None))
+    # Open connections would hide a certificate that old sidecars do not trust.
+    case.note("restart the webhooks")
+    hooks.restart(*HOOKS)
+    case.kill_sidecar("holder")
+    case.wait_for_restart("holder", LOCK_SIDECAR)
+    case.sleep(max(EXPIRATION, STALE_SECONDS) + 2)
+    case.require_undisturbed("holder")
+    case.require_undisturbed("permit-holder", key="permit")
+
+    case.delete("holder")
+    case.wait_for_heartbeat("permit-standby", key="permit", since=case.delete("permit-holder"))
+    case.history("permit").require_no_overlap(pods=2)
+    figures = case.expect_handover()
+    case.create("new", application(key="new"), annotations=lock("new"))
+    case.wait_for_heartbeat("new", key="new")
+    return f"an upgrade and 3 rotations stopped no holder; old waiters took over, {figures}"
+
+
+@scenario(alone=True, store="leases")
+def missing_right(case):
+    """A running webhook refuses guarded Pods, and a new one says once why it is not ready."""
+    cluster, hooks = case.cluster, case.cluster.hooks
+    role = cluster.get("role", LOCK, LOCK)
+    role["metadata"] = {name: role["metadata"][name] for name in ("name", "namespace", "labels")}
+    old = [pod["metadata"]["name"] for pod in hooks.webhooks()]
+
+    def errors():
+        return [line for pod in hooks.webhooks() if pod["metadata"]["name"] not in old for line in cluster.kubectl(
+            "logs", pod["metadata"]["name"], f"--namespace={LOCK}", check=False).stdout.splitlines()
+            if '"error"' in line]
+
+    with hooks.on_first_node():
+        cluster.apply(role | {"rules": [rule for rule in role["rules"] if "leases" not in rule["resources"]]})
+        try:
+            cluster.kubectl("rollout", "restart", f"deployment/{LOCK}", f"--namespace={LOCK}")
+            case.wait("an error in the log of the new webhook", errors)
+            case.sleep(5)
+            found = errors()
+            require(len(found) == 1 and "leases" in found[0], f"expected one error about leases, found {found}")
+            message = expect_refusal(case, "leases", "403")
+        finally:
+            cluster.apply(role)
+            hooks.wait_until_ready()
+    start_deployment(case, "granted")
+    return f"logged once, recovered; Pods get: {message.partition('denied the request: ')[2]}"
+
+
+@scenario(alone=True, store="leases", limit=480)
+def uninstall_and_install(case):
+    cluster, hooks = case.cluster, case.cluster.hooks
+    case.cleanup.callback(hooks.install)
+    start_deployment(case, "before")
+    expect_error(case, ["uninstall"], f"Deployment {case.namespace}/workload", f"Pod {case.namespace}/workload-")
+    case.require_undisturbed(case.history("before").pods[0], key="before")
+    hooks.make("uninstall", "FORCE=1")
+    require_nothing_left(case)
+    delete_deployment(case)
+
+    expect_error(case, ["install", "SET=replicas=many"], "replicas", "integer")
+    require_nothing_left(case)
+    # Only the webhook itself can reject this value.
+    expect_error(case, ["install", "SET=exactlyOne.env.FENCE=wall semaphore.enabled=false"], "wall", "supervisor")
+    expect_refusal(case, LOCK)
+    hooks.make("uninstall")
+
+    for node in cluster.nodes:
+        # Nodes must pull the images again. Each has several names, which share a digest.
+        cluster.shell(node, """
+            for digest in $(ctr -n k8s.io images list | awk '/-pod-hook/ { print $3 }' | sort -u); do
+              ctr -n k8s.io images remove --sync $(ctr -n k8s.io images list | awk "/$digest/ { print \\$1 }")
+            done""")
+    with hooks.on_first_node():
+        started = case.note("make install")
+        hooks.make("install", f"VALUES={hooks.values()}")
+        installed = time.time() - started
+    seconds = start_deployment(case, "after") - started
+    figures = f"make install took {installed:.0f} s, and a guarded Deployment ran after {seconds:.0f} s"
+    require(seconds < INSTALL_LIMIT, f"{figures}; the limit is {INSTALL_LIMIT} s")
+    return f"{figures}; uninstall refused, then left nothing; 2 bad values explained"
+
+
+@scenario(alone=True, store="leases", limit=420)
+def helm_and_install_yaml(case):
+    cluster, hooks = case.cluster, case.cluster.hooks
+    case.cleanup.callback(hooks.install)
+    registry = f"{cluster.registry}/hippocampus:dev"
+    hooks.make("uninstall")
+
+    cluster.client("helm", "install", "hippocampus", hooks.checkout / "cluster/charts/hippocampus", "--wait",
+                   f"--set=image.registry={registry}")
+    try:
+        hooks.wait_until_ready()
+        start_deployment(case, "helm")
+        delete_deployment(case)
+    finally:
+        cluster.client("helm", "uninstall", "hippocampus", "--wait")
+    hooks.make("uninstall")
+    require_nothing_left(case)
+
+    manifest = cluster.client("env", f"REGISTRY={registry}", hooks.checkout / "scripts/hooks", "render").stdout
+    cluster.kubectl("apply", "--filename=-", stdin=manifest)
+    hooks.wait_until_ready()
+    start_deployment(case, "manifest")
+    return "both run a guarded Deployment"

@@ -1,0 +1,96 @@
+"""Locks in Leases survive a deleted Lease, and only a Pod of their namespace can use them."""
+
+import json
+
+from case import require, scenario
+from installation import LOCK
+from workloads import EXPIRATION, KEY, LOCK_SIDECAR, application
+
+SERVER_NAME = f"{LOCK}.{LOCK}.svc"
+STORE_TOKEN = "var/run/secrets/hippocampus-store/token"
+API_TOKEN = "var/run/secrets/kubernetes.io/serviceaccount/token"
+
+
+def lease_of(case):
+    return next((lease for lease in case.cluster.list("leases", LOCK) if lease["metadata"].get("annotations", {}).get(
+        "hippocampus.kaidotio.github.io/key", "").endswith(f"{case.namespace}/{KEY}")), None)
+
+
+@scenario(store="leases")
+def deleted_lease(case):
+    """A Lease that is being deleted is honoured until its holder releases it."""
+    case.start_pair()
+    deleted = lease_of(case)["metadata"]
+    case.note("delete the Lease")
+    case.cluster.kubectl("delete", "lease", deleted["name"], f"--namespace={LOCK}", "--wait=false")
+    case.sleep(EXPIRATION + 2)
+    case.require_undisturbed("holder")
+    case.delete("holder")
+    figures = case.expect_handover()
+    require(lease_of(case)["metadata"]["uid"] != deleted["uid"], "the deleted Lease still exists")
+    before, after = (run.fencing_token for run in case.history().runs)
+    require(before < after, f"the fencing token went from {before} to {after}")
+    return f"0 restarts; then {figures}, tokens {before} and {after}"
+
+
+@scenario(store="leases")
+def tokens(case):
+    """The store token is only in the sidecar, and is good only for its own Pod's use of its own namespace."""
+    other = f"{case.namespace}-b"
+    case.cluster.kubectl("create", "namespace", other)
+    case.cleanup.callback(case.cluster.kubectl, "delete", "namespace", other, "--wait=false")
+    case.wait("the other ServiceAccount", lambda: case.cluster.get("serviceaccount", "default", other))
+    case.cluster.kubectl("run", "intruder", "--image=unused", f"--namespace={other}",
+                         '--overrides={"spec": {"schedulerName": "none"}}')
+    intruder = case.cluster.kubectl("create", "token", "default", f"--namespace={other}", f"--audience={SERVER_NAME}",
+                                    "--bound-object-kind=Pod", "--bound-object-name=intruder").stdout.strip()
+    case.start_pair()
+    holder = case.pod("holder")
+    own = case.cluster.processes(holder, LOCK_SIDECAR)[0].read(f"root/{STORE_TOKEN}")
+    address = case.cluster.get("service", LOCK, LOCK)["spec"]["clusterIP"]
+
+    def expect(status, token, operation, **fields):
+        found = case.cluster.on_node(
+            case.holder_node, "curl", "--silent", "--show-error", "--insecure", "--write-out", " %{http_code}",
+            "--oauth2-bearer", token, "--data", json.dumps({"key": f"{case.namespace}/{KEY}", **fields}),
+            f"https://{address}:{case.cluster.hooks.store_port}/v1/locks/{operation}").stdout
+        require(found.endswith(f" {status}"), f"{operation} with {fields} returned {found} instead of {status}")
+
+    expect(200, own, "inspect")
+    expect(200, intruder, "inspect", key=f"{other}/{KEY}")
+    for operation in ("inspect", "acquire", "extend", "release", "watch"):
+        expect(403, intruder, operation, token="any")
+    expect(403, own, "inspect", key=f"{other}/{KEY}")
+    expect(403, own, "release", token="any", podUID=case.pod("standby")["metadata"]["uid"])
+    expect(401, case.execute("holder", f"cat /{API_TOKEN}"), "inspect")
+
+    files = case.execute("holder", "find / -name token -not -path '/proc/*' -not -path '/sys/*' -type l").split()
+    require(files == [f"/{API_TOKEN}"], f"the application can see the tokens {files}")
+    refusal = case.cluster.kubectl("get", "--raw=/api", f"--token={own}", check=False).stderr
+    require("logged in" in refusal, f"the API server accepts the store token: {refusal}")
+    for namespace in (case.namespace, LOCK):
+        rights = case.cluster.kubectl("auth", "can-i", "--list", "--no-headers", f"--namespace={namespace}",
+                                      f"--as=system:serviceaccount:{case.namespace}:default").stdout.splitlines()
+        added = [line for line in rights if not line.startswith((" ", "selfsubject"))]
+        require(not added, f"the application's service account has rights in {namespace}: {added}")
+    case.require_undisturbed("holder")
+    return "403 across namespaces; the application has no store token and no rights"
+
+
+@scenario(alone=True, store="leases")
+def force_delete_without_kubelet(case):
+    """The Pod object is gone, but its containers run. Its token works only while a webhook has it cached."""
+    case.start_pair(application("--ignore-term"))
+    case.note("stop the kubelet")
+    case.cluster.stop_kubelet(case.holder_node)
+    try:
+        deleted = case.delete("holder", "--force", "--grace-period=0")
+        case.sleep(EXPIRATION + 2)
+        case.history().require_no_overlap(pods=1)
+        case.cluster.hooks.restart(LOCK)
+        figures = case.expect_handover()
+    finally:
+        case.cluster.start_kubelet(case.holder_node)
+    stopped = case.history().of("holder")[-1].end - deleted
+    case.cluster.kubectl("wait", "node", case.holder_node, "--for=condition=Ready", "--timeout=60s")
+    return f"{figures}, stopped {stopped:.0f} s after the deletion"
