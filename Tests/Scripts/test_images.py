@@ -36,10 +36,10 @@ class ImageTests(unittest.TestCase):
         return f"127.0.0.1:{port}"
 
     def test_a_pushed_image_runs_and_is_reproducible(self):
-        registry, hook = self.start_registry(), "exactly-one-pod-hook"
-        line = self.output("scripts/images", hook, REGISTRY=f"{registry}/team:one", PUSH="1")
-        self.assertRegex(line, rf"^{hook} {registry}/team/{hook}:one@sha256:\w{{64}}$")
-        self.assertEqual(self.output("scripts/images", hook, REGISTRY=f"{registry}/team", TAG="two", PUSH="1"),
+        registry, name = self.start_registry(), "exporter-merger"
+        line = self.output("scripts/images", name, REGISTRY=f"{registry}/team:one", PUSH="1")
+        self.assertRegex(line, rf"^{name} {registry}/team/{name}:one@sha256:\w{{64}}$")
+        self.assertEqual(self.output("scripts/images", name, REGISTRY=f"{registry}/team", TAG="two", PUSH="1"),
                          line.replace(":one@", ":two@"))
 
         reference = line.split()[1]
@@ -49,8 +49,7 @@ class ImageTests(unittest.TestCase):
         self.output("sh", "-c", '"$0" export "$1" | tar -x --no-same-owner -C "$2"', CRANE, reference, root)
         in_image = ["unshare", "--map-root-user", "--pid", "--fork", "--mount-proc", f"--root={root}"]
         self.assertEqual(self.output(*in_image, *configuration["Entrypoint"], "--version"), VERSION)
-        for path in ("pod-supervisor", "etc/ssl/certs/ca-certificates.crt", "usr/share/doc/libc6/copyright",
-                     "var/lib/dpkg/status"):
+        for path in ("etc/ssl/certs/ca-certificates.crt", "usr/share/doc/libc6/copyright", "var/lib/dpkg/status"):
             self.assertGreater(os.path.getsize(f"{root}/{path}"), 0)
 
     def test_valid_registries(self):
