@@ -160,9 +160,10 @@ class SelfManaged(unittest.TestCase):
         self.assertEqual(self.read(f"{CONFIGURATIONS}/{NAME}")["webhooks"], installed["webhooks"])
 
         damaged = self.cluster.request("PATCH", SECRET, {"data": {"ca.key": None}})[1]
-        for replica, hook in self.hooks.items():
+        for hook in self.hooks.values():
             eventually(lambda: "(ca.key is missing): delete it" in hook.log.read_text(), "the damage is reported")
-            self.admit(replica)
+            self.assertEqual(hook.get("/readyz")[0], 200)
+        self.assertTrue(self.has_converged())
         self.assertEqual(self.read(SECRET), damaged)
 
     def rotate_in_every_way(self):
