@@ -49,10 +49,10 @@ def tokens(case):
     own = case.cluster.processes(holder, LOCK_SIDECAR)[0].read(f"root/{STORE_TOKEN}")
     address = case.cluster.get("service", LOCK, LOCK)["spec"]["clusterIP"]
 
-    def expect(status, token, operation, **fields):
+    def expect(status, bearer, operation, **fields):
         found = case.cluster.on_node(
             case.holder_node, "curl", "--silent", "--show-error", "--insecure", "--write-out", " %{http_code}",
-            "--oauth2-bearer", token, "--data", json.dumps({"key": f"{case.namespace}/{KEY}", **fields}),
+            "--oauth2-bearer", bearer, "--data", json.dumps({"key": f"{case.namespace}/{KEY}", **fields}),
             f"https://{address}:{case.cluster.hooks.store_port}/v1/locks/{operation}").stdout
         require(found.endswith(f" {status}"), f"{operation} with {fields} returned {found} instead of {status}")
 
@@ -64,7 +64,7 @@ def tokens(case):
     expect(403, own, "release", token="any", podUID=case.pod("standby")["metadata"]["uid"])
     expect(401, case.execute("holder", f"cat /{API_TOKEN}"), "inspect")
 
-    files = case.execute("holder", "find / -name token -not -path '/proc/*' -not -path '/sys/*' -type l").split()
+    files = case.execute("holder", "find / -path /proc -prune -o -path /sys -prune -o -name token -type l -print").split()
     require(files == [f"/{API_TOKEN}"], f"the application can see the tokens {files}")
     refusal = case.cluster.kubectl("get", "--raw=/api", f"--token={own}", check=False).stderr
     require("logged in" in refusal, f"the API server accepts the store token: {refusal}")

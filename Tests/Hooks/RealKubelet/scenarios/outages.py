@@ -33,7 +33,7 @@ def expect_outcome(case, survivors, start):
     require(seconds < LIMIT, f"the outage took {seconds:.1f} s, more than {LIMIT} s; use an idle machine")
     stopped = case.history().of("holder")[0].end - start
     require(0 < stopped < EXPIRATION, f"the holder with a lease of {EXPIRATION} s ran until {stopped:.1f} s")
-    recovered = case.wait_for_heartbeat().start - start - seconds
+    recovered = case.wait_for_heartbeat().start - start
     # By then, every lease from before the outage has ended.
     case.sleep(max(0, start + LONG_EXPIRATION + 2 - time.time()))
     for name in survivors:
@@ -42,7 +42,7 @@ def expect_outcome(case, survivors, start):
     case.wait_for_heartbeat("waiter", key=survivors[0], since=case.delete(survivors[0]))
     case.history(survivors[0]).require_no_overlap(pods=2)
     return (f"{seconds:.1f} s stopped 0 of {PHASES} holders with {LONG_EXPIRATION} s leases; one with {EXPIRATION} s"
-            f" stopped after {stopped:.1f} s, overlap 0, and its key ran {recovered:.1f} s after the outage")
+            f" stopped after {stopped:.1f} s, overlap 0, and its key ran again after {recovered:.1f} s")
 
 
 @scenario(alone=True, store="leases", limit=300)
@@ -62,5 +62,5 @@ def api_server_killed(case):
 def api_server_paused(case):
     survivors = start_holders(case)
     with case.api_server_paused() as paused:
-        case.sleep(LIMIT - 1)
+        case.sleep(LIMIT - 1.5)
     return expect_outcome(case, survivors, paused)

@@ -143,8 +143,10 @@ def warnings(case):
         require("standby" in found, f"a {workload['kind']} that can never roll got no advice: {found!r}")
     found = warnings_for(deployment(case.template(), replicas=1))
     require("maxSurge" in found, f"no warning says that the strategy was changed: {found!r}")
-    for workload in [deployment(case.template(), replicas=1, strategy={"type": "Recreate"}),
-                     deployment(standby_template(case), replicas=2)]:
+    # With Leases, a shorter expiration causes a warning of its own.
+    waiting, ready = lock(expiration=60), lock(policy=None, expiration=60, standby="ready")
+    for workload in [deployment(case.template(annotations=waiting), replicas=1, strategy={"type": "Recreate"}),
+                     deployment(case.template(annotations=ready), replicas=2)]:
         found = warnings_for(workload)
         require(not found, f"a Deployment that rolls got a warning: {found!r}")
     return "4 workloads with a warning, 2 without"
