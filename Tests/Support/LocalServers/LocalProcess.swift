@@ -162,7 +162,7 @@ package final class LocalProcess: Sendable {
   }
 
   /// Whether the process is stopped (`T` in `/proc/<pid>/stat`).
-  private static func isStopped(_ identifier: Int32) -> Bool {
+  static func isStopped(_ identifier: Int32) -> Bool {
     guard let file = fopen("/proc/\(identifier)/stat", "r") else { return true }
     defer { fclose(file) }
     var bytes = [UInt8](repeating: 0, count: 512)

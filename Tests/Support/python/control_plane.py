@@ -4,7 +4,8 @@
     Tests/Support/python/control_plane.py --kubeconfig FILE [--controllers deployment,replicaset]
 
 The command writes an administrator's kubeconfig to FILE and prints a line once the cluster is ready.
-SIGTERM or SIGINT stops the cluster and deletes its data. There are no nodes, so Pods never start.
+SIGHUP kills and restarts kube-apiserver. SIGTERM or SIGINT stops the cluster and deletes its data.
+There are no nodes, so Pods never start.
 
 It needs the openssl command and `scripts/install kube-apiserver kube-controller-manager etcd-3.5`.
 """
@@ -95,6 +96,12 @@ class ControlPlane:
     def stop(self):
         self._stack.close()
 
+    def restart_api_server(self):
+        """Kills kube-apiserver and starts it again. etcd keeps the data."""
+        self.api_server.stop()
+        self.api_server = self._start("kube-apiserver", *self.api_server.process.args[1:])
+        self._wait_for(self.api_server, "/readyz")
+
     def write_kubeconfig(self, path):
         write_kubeconfig(path, "control-plane", self.token, {
             "server": f"https://127.0.0.1:{self.port}", "certificate-authority-data": ca_bundle(self.certificate)})
@@ -138,11 +145,12 @@ class ControlPlane:
 
     def _start_api_server(self, arguments):
         etcd = f"http://127.0.0.1:{free_port()}"
-        self._start("etcd-3.5", "--data-dir=data", "--unsafe-no-fsync", "--listen-client-urls", etcd,
-                    "--advertise-client-urls", etcd, "--listen-peer-urls", f"http://127.0.0.1:{free_port()}")
+        self.etcd = self._start(
+            "etcd-3.5", "--data-dir=data", "--unsafe-no-fsync", "--listen-client-urls", etcd,
+            "--advertise-client-urls", etcd, "--listen-peer-urls", f"http://127.0.0.1:{free_port()}")
         certificate, key, tokens = (self.folder / name for name in ("tls.crt", "tls.key", "tokens.csv"))
         tokens.write_text(f"{self.token},{self.USER},1,system:masters\n")
-        server = self._start(
+        self.api_server = server = self._start(
             "kube-apiserver", "--etcd-servers", etcd, "--bind-address=127.0.0.1", "--secure-port", self.port,
             # The endpoints of the `kubernetes` Service must not be loopback addresses, and no Pod needs them.
             "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
@@ -170,8 +178,18 @@ def main():
         signal.signal(number, signal.default_int_handler)
     with contextlib.suppress(KeyboardInterrupt), ControlPlane(options.controllers) as cluster:
         cluster.write_kubeconfig(options.kubeconfig)
-        print("The cluster is ready.", flush=True)
-        signal.pause()
+
+        def report():
+            print(f"The cluster is ready. kube-apiserver has the PID {cluster.api_server.process.pid}", flush=True)
+
+        def restart(*_):
+            cluster.restart_api_server()
+            report()
+
+        signal.signal(signal.SIGHUP, restart)
+        report()
+        while True:
+            signal.pause()
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@ import Coordination
 import TestSupport
 import Testing
 
+extension StoreContractTests {
 @Suite(.sharedServers) struct HoldingTests {
   @Test(arguments: StoreKind.allCases)
   func aFreeLockIsGrantedAndThenTaken(kind: StoreKind) async throws {
@@ -110,4 +111,5 @@ import Testing
     _ = try await store.release(key, token: first.token, podUID: "u1", deadline: later)
     #expect(try await store.isHeld(key, by: #require(second).token))
   }
+}
 }

@@ -2,6 +2,7 @@ import Coordination
 import TestSupport
 import Testing
 
+extension StoreContractTests {
 @Suite(.sharedServers) struct LockInspectionTests {
   /// Keys with characters that are special in shells, patterns, paths or Unicode.
   static let specialKeys = [
@@ -77,4 +78,5 @@ import Testing
   func aHealthyStorePassesItsChecks(kind: StoreKind) async throws {
     try await store(kind).check(deadline: later)
   }
+}
 }

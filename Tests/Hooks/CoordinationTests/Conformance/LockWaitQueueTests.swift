@@ -5,6 +5,7 @@ import Redis
 import TestSupport
 import Testing
 
+extension StoreContractTests {
 @Suite(.sharedServers) struct LockWaitQueueTests {
   @Test(arguments: StoreKind.allCases)
   func waitersAcquireInArrivalOrder(kind: StoreKind) async throws {
@@ -118,6 +119,7 @@ import Testing
     }
     #expect(time.now - lastSeen >= Waiter.lifetime - .seconds(1))
   }
+}
 }
 
 extension LockStore {

@@ -2,6 +2,7 @@ import Coordination
 import TestSupport
 import Testing
 
+extension StoreContractTests {
 @Suite(.sharedServers) struct ReleasingTests {
   @Test(arguments: StoreKind.allCases)
   func onlyTheHolderReleases(kind: StoreKind) async throws {
@@ -92,4 +93,5 @@ import Testing
     #expect(try await store.release(key, token: claim.token, podUID: "u1", deadline: later))
     #expect(try await !hasStartRecord("u1"))
   }
+}
 }

@@ -2,6 +2,7 @@ import Coordination
 import TestSupport
 import Testing
 
+extension StoreContractTests {
 @Suite(.sharedSemaphoreServers) struct LengthTests {
   @Test(arguments: SemaphoreKind.allCases)
   func aLoweredLengthDrainsWithoutEvictingAnyone(kind: SemaphoreKind) async throws {
@@ -76,4 +77,5 @@ import Testing
     #expect(try await store.reconcile(key, most - 1).numbers == [most - 1, most - 1, 0])
     #expect(try await store.reconcile(key, 1).numbers == [1, 1, 0])
   }
+}
 }

@@ -2,6 +2,7 @@ import Coordination
 import TestSupport
 import Testing
 
+extension StoreContractTests {
 @Suite(.sharedSemaphoreServers) struct PermitTests {
   @Test(arguments: SemaphoreKind.allCases)
   func lengthPermitsCanBeTakenAndReleased(kind: SemaphoreKind) async throws {
@@ -105,4 +106,5 @@ import Testing
     #expect(try await store.isInFlight(key, kept))
     #expect(next != token)
   }
+}
 }

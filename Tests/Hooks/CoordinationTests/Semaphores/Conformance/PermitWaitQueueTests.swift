@@ -3,6 +3,7 @@ import Core
 import LocalServers
 import Testing
 
+extension StoreContractTests {
 @Suite(.sharedSemaphoreServers) struct PermitWaitQueueTests {
   @Test(arguments: SemaphoreKind.allCases)
   func freePermitsAreReservedForWaiters(kind: SemaphoreKind) async throws {
@@ -55,6 +56,7 @@ import Testing
       }
     }
   }
+}
 }
 
 extension SemaphoreStore {

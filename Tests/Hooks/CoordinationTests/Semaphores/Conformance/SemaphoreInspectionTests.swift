@@ -2,6 +2,7 @@ import Coordination
 import TestSupport
 import Testing
 
+extension StoreContractTests {
 @Suite(.sharedSemaphoreServers) struct SemaphoreInspectionTests {
   @Test(arguments: SemaphoreKind.allCases)
   func keysMayContainSpecialCharacters(kind: SemaphoreKind) async throws {
@@ -115,4 +116,5 @@ import Testing
   func aHealthyStorePassesItsChecks(kind: SemaphoreKind) async throws {
     try await store(kind).check(deadline: later)
   }
+}
 }

@@ -1,6 +1,7 @@
 import Coordination
 import Testing
 
+extension StoreContractTests {
 /// Holders that have stopped sending heartbeats.
 @Suite(.sharedSemaphoreServers) struct StaleHolderTests {
   private let holder = Holder.pod("a", uid: "u1")
@@ -176,4 +177,5 @@ import Testing
     #expect(try await store.isInFlight(key, retaken))
     #expect(try await store.counts(key).numbers == [1, 0, 1])
   }
+}
 }

@@ -18,7 +18,7 @@ import Testing
   }
 
   /// A semaphore's keys never parse as a lock, for any namespace and key.
-  @Test(arguments: LockInspectionTests.specialKeys + ["team", "queue", "a/2f"])
+  @Test(arguments: StoreContractTests.LockInspectionTests.specialKeys + ["team", "queue", "a/2f"])
   func semaphoreKeysNeverCollideWithLocks(text: String) {
     for namespace in ["team", "queue", "heartbeat", "semaphore"] {
       let key = NamespacedKey(namespace: namespace, key: text)
