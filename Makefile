@@ -12,12 +12,12 @@ PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-m
   chrome-devtools-protocol-server cortex-api
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
-  minio weed tofu ccache chromium curl docker-registry ip pdftotext promtool \
+  helm minio weed tofu ccache chromium crane curl docker-registry ip pdftotext promtool \
   prometheus-node-exporter prometheus-redis-exporter
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
   ip iptables
-E2E_BUILDS := dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook dist-pod-supervisor
+E2E_BUILDS := dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook dist-pod-supervisor dist-http-kvs
 SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
 # All tests and what they run. `--build-tests` would also build the tools of every dependency.
 TESTS := hippocampusPackageTests
@@ -64,7 +64,8 @@ $(PRODUCTS) pod-supervisor provider-constant: # One program, built as for the de
 
 .PHONY: lint
 lint: ## Check format, style and the imports between components
-	@scripts/install python3
+	@scripts/install python3 actionlint
+	@actionlint
 	@swift format lint --strict --parallel --recursive $(SWIFT_SOURCES)
 	@scripts/check-sources
 	@scripts/check-imports
@@ -76,7 +77,7 @@ format: ## Format the Swift sources in place
 
 .PHONY: manifests
 manifests: ## Render and validate everything in cluster/, including alerts
-	@scripts/install kubectl promtool redis-server
+	@scripts/install helm kubectl promtool redis-server
 	@python=$$(scripts/python-environment) \
 	  && "$$python" scripts/check-manifests && "$$python" scripts/check-observability \
 	  && "$$python" -B -m unittest discover -q -s scripts/manifest_checks_tests -t scripts
@@ -90,11 +91,21 @@ man: ## Write manual pages into .build/man
 	@python3 scripts/generate-reference --man .build/man .build/release
 
 .PHONY: e2e
-e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; ONLY=… names scenarios, SEED=… repeats a run
-	@scripts/install kubectl openssl gcc busybox redis-server \
+e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; STORE=leases|redis, ONLY=… names scenarios
+	@scripts/install kubectl openssl gcc busybox redis-server crane curl docker-registry \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
-	  --manifests '$(or $(MANIFESTS),.)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
+	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
+
+# Both read REGISTRY, TAG, SET, VALUES, PROGRAMS, BUILD and FORCE: see scripts/hooks.
+.PHONY: install
+install: ## Build, push and install or upgrade both hooks in the current kubectl context: REGISTRY=host/path
+	@command -v python3 >/dev/null || scripts/install python3
+	@scripts/hooks install
+
+.PHONY: uninstall
+uninstall: ## Remove the hooks; if guarded Pods exist, only with FORCE=1
+	@scripts/hooks uninstall
 
 .PHONY: docs
 docs: build-tests ## Write the API reference of the libraries (DocC) into .build/documentation
@@ -102,6 +113,22 @@ docs: build-tests ## Write the API reference of the libraries (DocC) into .build
 
 .PHONY: build
 build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binaries into .build/dist
+
+.PHONY: images
+images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes them
+	@scripts/install python3
+	@scripts/images --check $(ONLY)
+	@for name in $(if $(PROGRAMS)$(PLATFORM),,$(filter $(PRODUCTS),$(or $(ONLY),$(PRODUCTS)))); do \
+	  $(MAKE) --no-print-directory dist-$$name; done
+	@scripts/images $(ONLY)
+
+.PHONY: release
+release: ## Publish the images of this version to REGISTRY=…, and write its files into .build/artifacts
+	@scripts/release
+
+.PHONY: products
+products:
+	@echo $(PRODUCTS)
 
 # The images of both hooks contain the supervisor.
 dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook: dist-pod-supervisor
@@ -129,6 +156,7 @@ bench-binaries: dependencies build dist-admission-constant dist-s3-constant dist
 dependencies: ## Install the servers and clients that the tests use
 	@scripts/install $(TEST_PROGRAMS)
 	@scripts/python-environment >/dev/null
+	@scripts/image-root http-kvs
 	@unshare --map-root-user --mount --net true 2>/dev/null || echo "warning: user namespaces are not" \
 	  "permitted here, so tests in Tests/ChromiumServer and Tests/Manifests will fail." \
 	  "In a container, use --privileged." >&2

@@ -57,12 +57,12 @@ let hooks: [Target] = [
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),
   optimized(library("Hooks/LeaseFile", [])),
-  library("Hooks/Coordination", ["EtcdClient", "JSON", "Redis", .metrics]),
+  library("Hooks/Coordination", ["EtcdClient", "JSON", "Kubernetes", "Redis", .metrics]),
   library(
     "Hooks/PodHook",
     [
       "Coordination", "ImageRegistry", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS",
-      .hummingbirdCore, .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras,
+      .hummingbirdCore, .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras, .crypto, .x509,
     ]),
   .systemLibrary(name: "CSupervisor", path: "Sources/Hooks/CSupervisor"),
   optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "LeaseFile"])),

@@ -1,0 +1,154 @@
+import Core
+import HTTPClient
+import JSON
+package import Logging
+import NIOCore
+
+/// A monotonic clock for watches and Events, which tests replace.
+package struct WatchTime: Sendable {
+  let now: @Sendable () -> Duration
+  let sleep: @Sendable (Duration) async throws -> Void
+
+  package init(
+    now: @escaping @Sendable () -> Duration,
+    sleep: @escaping @Sendable (Duration) async throws -> Void
+  ) {
+    self.now = now
+    self.sleep = sleep
+  }
+}
+
+/// Watches Pods.
+package typealias PodWatch = Reflector<KubernetesPod>
+
+extension Reflector<KubernetesPod> {
+  /// Creates a watch that calls `onFailure` after each failed list or watch request.
+  package init(
+    _ client: KubernetesClient, _ selector: PodSelector, time: WatchTime, logger: Logger,
+    onFailure: @escaping @Sendable () -> Void = {}
+  ) {
+    self.init(
+      client: client, selector: selector, resource: "Pods", time: time, logger: logger,
+      decode: { node throws(KubernetesError) in try KubernetesPod(decoding: node) },
+      onFailure: onFailure)
+  }
+}
+
+/// Lists and then watches the objects that match a selector, like client-go's reflector.
+///
+/// A watch that ends resumes from the last resource version. If the server rejects that version,
+/// the objects are listed again. A watch that ends within a second without an event counts as a
+/// failure, and failures are retried with backoff. No objects are cached here.
+package struct Reflector<Object: Sendable>: Sendable {
+  /// An update to the set of matching objects.
+  package enum Change: Sendable {
+    /// A full list starts. Known objects that do not appear before it finishes have been deleted.
+    case listStarted
+    case listFinished
+    /// An object was added, modified or listed.
+    case upserted(Object)
+    /// An object was deleted or no longer matches the selector. The payload is its last state.
+    case deleted(Object)
+  }
+
+  let client: KubernetesClient
+  let selector: any ObjectSelector
+  /// The plural of the objects' kind, for the log.
+  let resource: String
+  let time: WatchTime
+  let logger: Logger
+  let decode: @Sendable (JSONNode) throws(KubernetesError) -> Object
+  let onFailure: @Sendable () -> Void
+
+  /// The server-side timeout of a watch request, which bounds how long a dead connection goes
+  /// unnoticed.
+  private static var watchSeconds: ClosedRange<Int> { 45...60 }
+  /// If the resource version of a list this recent has expired, that counts as a failure.
+  private static var freshListAge: Duration { .seconds(5) }
+  /// The values of client-go's reflector, so that a recovering API server is not overloaded.
+  private static var backoff: Backoff {
+    Backoff(.milliseconds(800) ... .seconds(30), jitter: 1...2)
+  }
+  private static var backoffResetInterval: Duration { .seconds(120) }
+
+  /// Passes each change to `receive`, until the task is cancelled.
+  package func run(_ receive: (Change) async -> Void) async throws {
+    var backoff = Self.backoff
+    var lastFailure: Duration?
+    var version: String?
+    var listedAt: Duration?
+    while true {
+      let start = time.now()
+      var hasEvents = false
+      do throws(KubernetesError) {
+        if version == nil {
+          listedAt = start
+          version = try await list(receive)
+          continue
+        }
+        try await watch(&version) { change in
+          hasEvents = true
+          if let change { await receive(change) }
+        }
+        if hasEvents || time.now() - start >= .seconds(1) { continue }
+        throw KubernetesError(.unreachable, "the watch ended immediately")
+      } catch {
+        if error.kind == .cancelled { throw CancellationError() }
+        // The resource version is still valid after an outage or rate limiting.
+        if error.kind != .unreachable, error.kind != .tooManyRequests { version = nil }
+        // An expired version is normal, so relist at once, unless it came from a fresh list.
+        if error.kind == .expired, let listedAt, start - listedAt > Self.freshListAge { continue }
+        onFailure()
+        logger.warning("\(resource) could not be watched", metadata: ["reason": "\(error)"])
+      }
+      let now = time.now()
+      if let lastFailure, now - lastFailure > Self.backoffResetInterval { backoff.reset() }
+      lastFailure = now
+      try await time.sleep(backoff.next())
+    }
+  }
+
+  private func list(
+    _ receive: (Change) async -> Void
+  ) async throws(KubernetesError) -> String {
+    await receive(.listStarted)
+    let version = try await client.list(selector) { node throws(KubernetesError) in
+      await receive(.upserted(try decode(node)))
+    }
+    await receive(.listFinished)
+    return version
+  }
+
+  /// - Parameters:
+  ///   - version: The resource version to start from. It is updated after each event.
+  ///   - receive: Called with nil for a bookmark.
+  private func watch(
+    _ version: inout String?, _ receive: (Change?) async -> Void
+  ) async throws(KubernetesError) {
+    let target = selector.target(
+      ("watch", "1"), ("allowWatchBookmarks", "true"), ("resourceVersion", version ?? ""),
+      ("timeoutSeconds", String(Int.random(in: Self.watchSeconds))))
+    let response = try await client.open(.init(target: target))
+    var lines = LineSplitter(limit: WatchEvent.maximumBytes)
+    while let chunk = try await KubernetesClient.next(of: response) {
+      lines.append(chunk.readableBytesView)
+      while let line = try Self.line(&lines) {
+        let (event, next) = try WatchEvent.parse(line)
+        switch event {
+        case .upserted(let node): await receive(.upserted(try decode(node)))
+        case .deleted(let node): await receive(.deleted(try decode(node)))
+        case .bookmark: await receive(nil)
+        }
+        if !next.isEmpty { version = next }
+      }
+    }
+  }
+
+  private static func line(_ lines: inout LineSplitter) throws(KubernetesError) -> [UInt8]? {
+    do throws(LineSplitter.TooLong) {
+      return try lines.next()
+    } catch {
+      throw KubernetesError(.tooLarge, "an event has more than \(lines.limit) bytes")
+    }
+  }
+}
