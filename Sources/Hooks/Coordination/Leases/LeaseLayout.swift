@@ -10,6 +10,8 @@ package protocol LeaseState: KeyState {
   func leaseHolder(in namespace: String) -> KubernetesLease.Holder?
   /// Drops everything that has expired, and returns whether the rest can be deleted.
   mutating func cleanUp(_ context: ChangeContext) -> Bool
+  /// Whether a holder is late whose expiry an outage of the API server would postpone.
+  func hasLateHeartbeat(now: Duration) -> Bool
 }
 
 extension LockState: LeaseState {
@@ -21,8 +23,11 @@ extension LockState: LeaseState {
 
   package mutating func cleanUp(_ context: ChangeContext) -> Bool {
     removeExpired(now: context.now)
+    if owner == nil { removeOldStartRecords() }
     return isEmpty
   }
+
+  package func hasLateHeartbeat(now: Duration) -> Bool { false }
 }
 
 extension SemaphoreState: LeaseState {
@@ -39,6 +44,10 @@ extension SemaphoreState: LeaseState {
     reclaim(context)
     waitQueue.removeExpired(now: context.now)
     return inFlight.isEmpty && waitQueue.ids.isEmpty
+  }
+
+  package func hasLateHeartbeat(now: Duration) -> Bool {
+    inFlight.contains { $0.renewal.expiresAt - now < $0.renewal.ttl / 2 }
   }
 }
 
@@ -96,7 +105,14 @@ struct LeaseLayout<State: LeaseState>: Sendable {
     // namespace from being deleted.
     if lease.holder == nil || !key.isTenantKey {
       lease.finalizers.removeAll { $0 == Self.finalizer }
-    } else if !lease.finalizers.contains(Self.finalizer), !lease.isTerminating {
+    } else if !lease.finalizers.contains(Self.finalizer) {
+      // It can get no new finalizer, so it could vanish while it is held.
+      guard !lease.isTerminating else {
+        throw KubernetesError(
+          .malformed,
+          "the Lease \(lease.name) is being deleted, and can be used again once it has lost the "
+            + "finalizers \(lease.finalizers.joined(separator: ", "))")
+      }
       lease.finalizers.append(Self.finalizer)
     }
     return lease

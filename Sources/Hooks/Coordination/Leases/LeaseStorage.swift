@@ -3,6 +3,7 @@ import CoreMetrics
 import Kubernetes
 import Logging
 import Metrics
+import Synchronization
 
 /// Keeps the state of each lock or semaphore in one Kubernetes Lease.
 ///
@@ -16,6 +17,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private static var memberName: String { "Kubernetes API" }
   private static var cleanUpInterval: Duration { .seconds(2) }
+  private static var probeInterval: Duration { .seconds(2) }
   /// The delays after repeated conflicts with other replicas.
   private static var backoff: Backoff {
     Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
@@ -24,12 +26,13 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private let client: LeaseClient
   private let configuration: LeaseStoreConfiguration
   private let layout: LeaseLayout<State>
-  private let cache: LeaseCache<State>
+  let cache: LeaseCache<State>
   private let time: any MonotonicTime
   private let logger: Logger
   private let releaser = BackgroundReleaser(concurrency: 8)
   /// The keys that this process is changing. Concurrent writes of one key would only conflict.
   private let busyKeys = Observed<Set<NamespacedKey>>([])
+  private let outages = Mutex(OutageTracker())
   private let errors = Counter(label: "lock_store_errors_total", dimensions: [("node", "leases")])
   private let durations = Timer(
     label: "lock_store_duration_seconds", dimensions: [("node", "leases")])
@@ -161,7 +164,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       waiterRenewalInterval: configuration.waiterLifetime / 3,
       maximumWaiters: LeaseStoreConfiguration.maximumWaiters,
       maximumPermits: LeaseStoreConfiguration.maximumPermits,
-      maximumTombstones: LeaseStoreConfiguration.maximumPermits)
+      maximumTombstones: LeaseStoreConfiguration.maximumPermits,
+      outages: outages.withLock { $0.recent(now: time.now) })
   }
 
   // MARK: Reading
@@ -244,10 +248,15 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       do {
         let value = try await withDeadline(limit, body)
         durations.record(duration: time.now - start)
+        outages.withLock { $0.recordSuccess(now: time.now) }
         return value
       } catch {
         if Task.isCancelled { throw StoreError(.cancelled, key: key, quorum: 1, members: 1) }
         errors.increment()
+        // One unusable Lease says nothing about the API server.
+        if (error as? KubernetesError)?.kind != .malformed {
+          outages.withLock { $0.recordFailure(startedAt: start) }
+        }
         let delay = backoff.next()
         if (error as? KubernetesError)?.kind == .tooManyRequests, .now + delay < limit {
           // Cancellation is reported by the next attempt.
@@ -270,9 +279,24 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       time: WatchTime(now: { self.time.now }, sleep: { try await self.time.sleep(for: $0) }),
       logger: logger)
     await releaser.run(clients: [
-      // Both end only on cancellation.
+      // They end only on cancellation.
       { try? await self.cache.follow(reflector) }, { try? await self.cleanUpPeriodically() },
+      { try? await self.probeWhileHeartbeatsAreLate() },
     ])
+  }
+
+  /// Lets this replica notice an outage even if the failing heartbeats go to other replicas.
+  private func probeWhileHeartbeatsAreLate() async throws {
+    while true {
+      try await time.sleep(for: Self.probeInterval)
+      let now = time.now
+      guard cache.all.values.contains(where: { $0.state.hasLateHeartbeat(now: now) }) else {
+        continue
+      }
+      _ = try? await request(nil, deadline: now + Self.probeInterval) { [self] in
+        try await client.get(layout.name(of: .probe))
+      }
+    }
   }
 
   private func cleanUpPeriodically() async throws {

@@ -37,6 +37,13 @@ package struct LockState: KeyState {
     startRecords.removeAll { $0.renewal.expiresAt <= now }
   }
 
+  /// Drops the start records that have expired by the time of day. Few processes live long enough to
+  /// observe that.
+  mutating func removeOldStartRecords() {
+    let oldest = Timestamp.currentUnixMilliseconds - Int(Self.startRecordTTL / .milliseconds(1))
+    startRecords.removeAll { Timestamp.unixMilliseconds(of: $0.renewal.at.id) < oldest }
+  }
+
   /// Acquires the lock with `token`. A repeated call has the same result.
   mutating func acquire(
     with token: Token, as holder: Holder, ttl: Duration, waiter: Waiter?, validUntil: Duration,

@@ -45,11 +45,16 @@ package struct SemaphoreState: KeyState {
     available = UInt32(clamping: length - inFlight.count)
   }
 
+  /// After an outage every holder looks dead, so holders first get time to send a heartbeat.
   mutating func reclaim(_ context: ChangeContext) {
     let now = context.now
-    let stale = inFlight.filter { $0.renewal.expiresAt < now }
+    func isDead(_ permit: InFlightPermit) -> Bool {
+      permit.renewal.expiresAt < now
+        && !context.outages.contains { $0.explainsMissedHeartbeats(staleAfter: permit.renewal.ttl) }
+    }
+    let stale = inFlight.filter(isDead)
     if stale.isEmpty { return }
-    inFlight.removeAll { $0.renewal.expiresAt < now }
+    inFlight.removeAll(where: isDead)
     tombstones += stale.map { Tombstone(token: $0.token, reclaimedAt: Timestamp(now: now)) }
     reclaimed &+= UInt32(clamping: stale.count)
     tombstones.removeAll {

@@ -66,4 +66,6 @@ package struct ChangeContext: Sendable {
   var maximumPermits = Int.max
   /// The number of reclaimed permits that a semaphore remembers.
   var maximumTombstones = 1000
+  /// The storage's recent outages, as this process saw them.
+  var outages: [Outage] = []
 }

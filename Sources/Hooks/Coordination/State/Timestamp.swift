@@ -74,5 +74,8 @@ struct Renewal: Sendable, Equatable, Codable {
     ttlMilliseconds = Int(clamping: (ttl.attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000)
   }
 
-  var expiresAt: Duration { at.observedAt + .milliseconds(ttlMilliseconds) }
+  /// Limited to a thousand years, so that no stored value can make a conversion overflow.
+  var ttl: Duration { .milliseconds(min(max(ttlMilliseconds, 0), 31_536_000_000_000)) }
+
+  var expiresAt: Duration { at.observedAt + ttl }
 }

@@ -3,80 +3,81 @@ import TestSupport
 import Testing
 
 extension StoreContractTests {
-@Suite(.sharedServers) struct LockInspectionTests {
-  /// Keys with characters that are special in shells, patterns, paths or Unicode.
-  static let specialKeys = [
-    "*", "a*", "[ab]", "?", "\\", "\\*", "^", "a b", " ", "a/b", "a/", "/a", "//", "é", "e\u{301}",
-    "\u{301}x", "鍵", "🔑", "\"", "'", "{a}", "a\nb", "a\r\nb", "\u{0}", "-", "_fence", "$", "%2F",
-    String(repeating: "k", count: 5000),
-  ]
+  @Suite(.sharedServers) struct LockInspectionTests {
+    /// Keys with characters that are special in shells, patterns, paths or Unicode.
+    static let specialKeys = [
+      "*", "a*", "[ab]", "?", "\\", "\\*", "^", "a b", " ", "a/b", "a/", "/a", "//", "é",
+      "e\u{301}",
+      "\u{301}x", "鍵", "🔑", "\"", "'", "{a}", "a\nb", "a\r\nb", "\u{0}", "-", "_fence", "$", "%2F",
+      String(repeating: "k", count: 5000),
+    ]
 
-  @Test(arguments: StoreKind.allCases)
-  func keysMayContainSpecialCharacters(kind: StoreKind) async throws {
-    let store = try store(kind)
-    let keys = Self.specialKeys.map { NamespacedKey(namespace: "odd", key: $0) }
-    var leases: [NamespacedKey: LockLease] = [:]
-    // Hold all at once, to show that none collide.
-    for key in keys { leases[key] = try await store.take(key, as: .pod(key.key)) }
-    #expect(leases.count == keys.count)
-    let listed = try await store.keys(deadline: later).filter { $0.namespace == "odd" }
-    #expect(Set(listed) == Set(keys))
-    #expect(listed.count == keys.count)
-    for key in keys {
-      let owner = try await store.acquire(key, as: .pod("b"), ttl: .seconds(9), deadline: later)
-        .owner
-      #expect(owner?.record.token == leases[key]?.token)
-      #expect(owner?.record.holder?.pod == key.key)
-      let token = try #require(leases[key]?.token)
-      #expect(try await store.release(key, token: token, podUID: nil, deadline: later))
-      #expect(try await store.isFree(key))
+    @Test(arguments: StoreKind.allCases)
+    func keysMayContainSpecialCharacters(kind: StoreKind) async throws {
+      let store = try store(kind)
+      let keys = Self.specialKeys.map { NamespacedKey(namespace: "odd", key: $0) }
+      var leases: [NamespacedKey: LockLease] = [:]
+      // Hold all at once, to show that none collide.
+      for key in keys { leases[key] = try await store.take(key, as: .pod(key.key)) }
+      #expect(leases.count == keys.count)
+      let listed = try await store.keys(deadline: later).filter { $0.namespace == "odd" }
+      #expect(Set(listed) == Set(keys))
+      #expect(listed.count == keys.count)
+      for key in keys {
+        let owner = try await store.acquire(key, as: .pod("b"), ttl: .seconds(9), deadline: later)
+          .owner
+        #expect(owner?.record.token == leases[key]?.token)
+        #expect(owner?.record.holder?.pod == key.key)
+        let token = try #require(leases[key]?.token)
+        #expect(try await store.release(key, token: token, podUID: nil, deadline: later))
+        #expect(try await store.isFree(key))
+      }
     }
-  }
 
-  @Test(arguments: StoreKind.allCases)
-  func anUnknownLockIsReportedAsFree(kind: StoreKind) async throws {
-    let snapshot = try await store(kind).inspect(
-      NamespacedKey(namespace: "team", key: "never"), podUID: "u1", deadline: later)
-    #expect(snapshot.owner == nil)
-    #expect(snapshot.fencingToken == 0)
-    #expect(!snapshot.hasStartRecord)
-  }
-
-  @Test(arguments: StoreKind.allCases)
-  func inspectingShowsTheHolderAndChangesNothing(kind: StoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "looked-at")
-    let holder = Holder(
-      pod: "web-\u{1F511}-\"x\"", isGeneratedName: true, podUID: "u1", node: "n 1",
-      owner: "ReplicaSet/web-5d", since: 1_700_000_123)
-    let lease = try await store.take(key, as: holder)
-    for _ in 0..<3 {
-      let snapshot = try await store.inspect(key, podUID: "u1", deadline: later)
-      #expect(snapshot.owner?.record == LockRecord(token: lease.token, holder: holder))
-      #expect(snapshot.fencingToken == lease.fencingToken)
+    @Test(arguments: StoreKind.allCases)
+    func anUnknownLockIsReportedAsFree(kind: StoreKind) async throws {
+      let snapshot = try await store(kind).inspect(
+        NamespacedKey(namespace: "team", key: "never"), podUID: "u1", deadline: later)
+      #expect(snapshot.owner == nil)
+      #expect(snapshot.fencingToken == 0)
       #expect(!snapshot.hasStartRecord)
     }
-    #expect(try await store.keys(deadline: later).contains(key))
-    #expect(try await store.release(key, token: lease.token, podUID: "u1", deadline: later))
-    let after = try await store.inspect(key, podUID: "u1", deadline: later)
-    #expect(after.owner == nil)
-    #expect(after.fencingToken == (kind.countsFencingTokens ? lease.fencingToken : 0))
-    #expect(try await !store.keys(deadline: later).contains(key))
-  }
 
-  @Test(arguments: StoreKind.allCases)
-  func manyKeysAreListedInOrder(kind: StoreKind) async throws {
-    let store = try store(kind)
-    let keys = (1000..<Soak.size(1040, soaking: 1400)).map {
-      NamespacedKey(namespace: "listed", key: "\($0)")
+    @Test(arguments: StoreKind.allCases)
+    func inspectingShowsTheHolderAndChangesNothing(kind: StoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "looked-at")
+      let holder = Holder(
+        pod: "web-\u{1F511}-\"x\"", isGeneratedName: true, podUID: "u1", node: "n 1",
+        owner: "ReplicaSet/web-5d", since: 1_700_000_123)
+      let lease = try await store.take(key, as: holder)
+      for _ in 0..<3 {
+        let snapshot = try await store.inspect(key, podUID: "u1", deadline: later)
+        #expect(snapshot.owner?.record == LockRecord(token: lease.token, holder: holder))
+        #expect(snapshot.fencingToken == lease.fencingToken)
+        #expect(!snapshot.hasStartRecord)
+      }
+      #expect(try await store.keys(deadline: later).contains(key))
+      #expect(try await store.release(key, token: lease.token, podUID: "u1", deadline: later))
+      let after = try await store.inspect(key, podUID: "u1", deadline: later)
+      #expect(after.owner == nil)
+      #expect(after.fencingToken == (kind == .etcd ? 0 : lease.fencingToken))
+      #expect(try await !store.keys(deadline: later).contains(key))
     }
-    for key in keys.shuffled() { _ = try await store.take(key) }
-    #expect(try await store.keys(deadline: later).filter { $0.namespace == "listed" } == keys)
-  }
 
-  @Test(arguments: StoreKind.allCases)
-  func aHealthyStorePassesItsChecks(kind: StoreKind) async throws {
-    try await store(kind).check(deadline: later)
+    @Test(arguments: StoreKind.allCases)
+    func manyKeysAreListedInOrder(kind: StoreKind) async throws {
+      let store = try store(kind)
+      let keys = (1000..<Soak.size(1040, soaking: 1400)).map {
+        NamespacedKey(namespace: "listed", key: "\($0)")
+      }
+      for key in keys.shuffled() { _ = try await store.take(key) }
+      #expect(try await store.keys(deadline: later).filter { $0.namespace == "listed" } == keys)
+    }
+
+    @Test(arguments: StoreKind.allCases)
+    func aHealthyStorePassesItsChecks(kind: StoreKind) async throws {
+      try await store(kind).check(deadline: later)
+    }
   }
-}
 }

@@ -5,16 +5,16 @@ import Testing
 
 /// The lock store implementations that the conformance tests cover.
 enum StoreKind: CaseIterable, CustomTestStringConvertible {
-  case memory, oneServer, redis8, threeServers, etcd
+  case memory, oneServer, redis8, threeServers, etcd, kubernetes
 
   var testDescription: String { "\(self)" }
 
-  /// Whether fencing tokens are counted for each key, and the last one is known while the lock is
-  /// free. In etcd they are revisions of the whole store.
-  var countsFencingTokens: Bool { self != .etcd }
+  /// Whether fencing tokens are counted for each key. In etcd and in Leases they are revisions of
+  /// the whole store.
+  var countsFencingTokens: Bool { self != .etcd && self != .kubernetes }
 }
 
-/// The servers of every ``StoreKind``, shared by the tests of a suite, which use different keys.
+/// The Redis and etcd servers of ``StoreKind``, shared by the tests of a suite, which use different keys.
 struct SharedServers: SuiteTrait, TestScoping {
   @TaskLocal static var three: Cluster?
   @TaskLocal static var one: Cluster?
@@ -54,6 +54,7 @@ func store(_ kind: StoreKind) throws -> any LockStore {
   case .oneServer: try #require(SharedServers.one).store
   case .threeServers: try #require(SharedServers.three).store
   case .etcd: try #require(SharedServers.etcd)
+  case .kubernetes: try #require(SharedLeaseStores.locks)
   case .redis8: try #require(SharedServers.redis8).store
   }
 }

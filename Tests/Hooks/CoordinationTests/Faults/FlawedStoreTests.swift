@@ -57,7 +57,7 @@ import Testing
   }
 
   /// Acquires the lock, writes and releases it, sometimes after sleeping past the lease.
-  private struct Worker: Sendable {
+  struct Worker: Sendable {
     let name: String
     let store: FlawedStore
     let register: FencedRegister

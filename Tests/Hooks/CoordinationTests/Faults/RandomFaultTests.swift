@@ -8,22 +8,22 @@ import Testing
 /// With random clients and one random server fault at a time, leases never overlap and fencing
 /// tokens increase.
 @Suite struct RandomFaultTests {
-  private static let key = NamespacedKey(namespace: "team", key: "model")
-  private static let ttl = Duration.milliseconds(1500)
+  private static let key = RandomHolders.key
 
   @Test(arguments: [UInt64.random(in: 0 ... .max)])
   func leasesNeverOverlapAndFencingTokensAreUnique(seed: UInt64) async throws {
     let stores = Array(
       repeating: RedlockStore.Configuration.nodeTimeout(.milliseconds(250)), count: 6)
     try await withCluster(3, stores: stores, settings: .init(appendOnly: true)) { cluster in
-      let holdLog = Observed(HoldLog())
+      let holdLog = Observed(RandomHolders.HoldLog())
       let enough = Soak.size(6, soaking: 15)
       try await withThrowingTaskGroup(of: Void.self) { group in
         for (number, store) in cluster.stores.dropFirst().enumerated() {
           group.addTask {
             var random = SeededRandom(seed: seed &+ UInt64(number) &+ 1)
             while !Task.isCancelled {
-              await Self.runRound(as: "pod-\(number)", on: store, holdLog, using: &random)
+              await RandomHolders.runRound(
+                as: "pod-\(number)", on: [store], holdLog, using: &random)
             }
           }
         }
@@ -38,91 +38,8 @@ import Testing
         }
         group.cancelAll()
       }
-      let intervals = holdLog.current.intervals
-      #expect(intervals.count >= enough)
-      for (one, next) in zip(intervals, intervals.dropFirst()) {
-        #expect(one.until <= next.from, "\(one) \(next)")
-        #expect(one.last < next.first, "\(one) \(next)")
-      }
-    }
-  }
-
-  // MARK: Holders
-
-  /// The interval in which a holder believed that it held the lock, and its fencing tokens.
-  private struct HoldInterval: Sendable {
-    let pod: String
-    let from: Duration
-    var until: Duration
-    let first: UInt64
-    var last: UInt64
-  }
-
-  private struct HoldLog: Sendable {
-    private var byToken: [Token: HoldInterval] = [:]
-    var intervals: [HoldInterval] { byToken.values.sorted { $0.from < $1.from } }
-
-    func last(of token: Token) -> UInt64? { byToken[token]?.last }
-    func until(of token: Token) -> Duration { byToken[token]?.until ?? .zero }
-
-    mutating func recordGrant(_ lease: LockLease, _ pod: String) {
-      let now = time.now
-      // A holder that was stalled for the whole lease never held the lock.
-      guard now < lease.validUntil else { return }
-      byToken[lease.token] = HoldInterval(
-        pod: pod, from: now, until: lease.validUntil, first: lease.fencingToken,
-        last: lease.fencingToken)
-    }
-
-    mutating func extended(_ lease: LockLease) {
-      byToken[lease.token]?.until = lease.validUntil
-      byToken[lease.token]?.last = lease.fencingToken
-    }
-
-    mutating func ended(_ token: Token) {
-      let until = min(until(of: token), time.now)
-      byToken[token]?.until = until
-    }
-  }
-
-  /// Acquires the lock if it is free, holds it for a while, and then releases or abandons it.
-  private static func runRound(
-    as pod: String, on store: RedlockStore, _ holdLog: Observed<HoldLog>,
-    using random: inout SeededRandom
-  ) async {
-    let holder = Holder.pod(pod, uid: Bool.random(using: &random) ? "\(pod)-uid" : nil)
-    let testTimeout = Duration.milliseconds(Int.random(in: 20...1500, using: &random))
-    let acquisition = try? await store.acquire(
-      key, as: holder, ttl: ttl, deadline: time.now + testTimeout)
-    guard let lease = acquisition?.lease else {
-      try? await Task.sleep(for: .milliseconds(Int.random(in: 1...60, using: &random)))
-      return
-    }
-    holdLog.update { $0.recordGrant(lease, pod) }
-    let bound = Holder.pod(pod, uid: "\(pod)-uid")
-    for _ in 0..<Int.random(in: 0...4, using: &random) {
-      try? await Task.sleep(for: .milliseconds(Int.random(in: 0...150, using: &random)))
-      let knowing = Bool.random(using: &random) ? holdLog.current.last(of: lease.token) : nil
-      let result = try? await store.extend(
-        key, .init(token: lease.token, fencingToken: knowing), as: bound, ttl: ttl,
-        deadline: time.now + .milliseconds(600))
-      if let next = result?.lease {
-        holdLog.update { $0.extended(next) }
-      } else if result?.isNotHeld == true {
-        // The lock must not be lost during its lease, whatever a single server does.
-        #expect(holdLog.current.until(of: lease.token) <= time.now)
-        return
-      }
-    }
-    switch Int.random(in: 0..<3, using: &random) {
-    case 0:
-      holdLog.update { $0.ended(lease.token) }
-      _ = try? await store.release(
-        key, token: lease.token, podUID: bound.podUID, deadline: time.now + .seconds(1))
-    case 1:
-      holdLog.update { $0.ended(lease.token) }
-      store.releaseInBackground(key, token: lease.token, podUID: bound.podUID)
-    default: break  // It crashes: the lease runs out.
+      #expect(holdLog.current.intervals.count >= enough)
+      holdLog.current.expectNoOverlapAndIncreasingTokens()
     }
   }
 
@@ -146,7 +63,7 @@ import Testing
   /// Wipes one server while the other two hold the lock and its counter, which is the guaranteed
   /// case.
   private static func wipe(
-    _ cluster: Cluster, _ holdLog: Observed<HoldLog>, using random: inout SeededRandom
+    _ cluster: Cluster, _ holdLog: Observed<RandomHolders.HoldLog>, using random: inout SeededRandom
   ) async throws {
     let store = cluster.store
     let holder = Holder.pod("guardian", uid: "guardian")

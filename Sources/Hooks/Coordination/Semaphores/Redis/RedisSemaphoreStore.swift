@@ -81,26 +81,14 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     let now = ContinuousClock.now
     let hasJustRecovered = connections.all.contains { node in
       node.client.lastOutage.map {
-        Self.outageExplainsMissedHeartbeats(
-          $0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
+        Outage(duration: $0.duration, endedAgo: $0.end.duration(to: now))
+          .explainsMissedHeartbeats(staleAfter: staleAfter)
       } ?? false
     }
     return hasJustRecovered ? Self.never : staleAfter
   }
 
   private static let never = Duration.seconds(100 * 365 * 86_400)
-
-  /// Whether an outage may be the reason that a live holder has sent no heartbeat.
-  ///
-  /// Holders send more than two heartbeats per `staleAfter`, so a shorter outage cannot make them
-  /// stale. Clients reconnect within two seconds of its end.
-  static func outageExplainsMissedHeartbeats(
-    _ outage: Duration, endedAgo: Duration, staleAfter: Duration
-  )
-    -> Bool
-  {
-    outage >= staleAfter / 4 && endedAgo < max(staleAfter / 8, .seconds(5))
-  }
 
   package func pop(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,

@@ -10,8 +10,8 @@ final class APIServerProxy: Sendable {
     case forward
     /// Responds with this status. The API server does not see the request.
     case reject(Int)
-    /// Closes the connection. The API server does not see the request.
-    case dropRequest
+    /// Responds with 504 although the API server has handled the request.
+    case timeOut
     /// Closes the connection after the API server has responded.
     case dropResponse
   }
@@ -70,7 +70,9 @@ final class APIServerProxy: Sendable {
       let request = try await read(from: connection)
       state.update { $0.requests.append(request) }
       switch try await state.current.rule(request) {
-      case .dropRequest: return
+      case .timeOut:
+        _ = try await server.open(request)
+        try await respond(504, ByteBuffer(string: Self.status(504)), on: connection)
       case .dropResponse:
         _ = try await server.open(request)
         return

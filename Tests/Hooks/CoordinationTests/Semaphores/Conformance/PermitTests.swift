@@ -3,108 +3,108 @@ import TestSupport
 import Testing
 
 extension StoreContractTests {
-@Suite(.sharedSemaphoreServers) struct PermitTests {
-  @Test(arguments: SemaphoreKind.allCases)
-  func lengthPermitsCanBeTakenAndReleased(kind: SemaphoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "taken")
-    #expect(try await store.reconcile(key, 3).numbers == [3, 3, 0])
-    var tokens: Set<Token> = []
-    for taken in 1...3 {
-      tokens.insert(try #require(try await store.pop(key, 3)))
-      #expect(try await store.counts(key).numbers == [3, 3 - taken, taken])
+  @Suite(.sharedSemaphoreServers) struct PermitTests {
+    @Test(arguments: SemaphoreKind.allCases)
+    func lengthPermitsCanBeTakenAndReleased(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "taken")
+      #expect(try await store.reconcile(key, 3).numbers == [3, 3, 0])
+      var tokens: Set<Token> = []
+      for taken in 1...3 {
+        tokens.insert(try #require(try await store.pop(key, 3)))
+        #expect(try await store.counts(key).numbers == [3, 3 - taken, taken])
+      }
+      #expect(tokens.count == 3)
+      #expect(try await store.pop(key, 3) == nil)
+      #expect(try await store.reconcile(key, 3).numbers == [3, 0, 3])
+      #expect(try await store.pop(key, 3) == nil)
+      for (index, token) in tokens.enumerated() {
+        #expect(try await store.release(key, token))
+        #expect(try await !store.release(key, token))
+        #expect(try await store.counts(key).numbers == [3, index + 1, 2 - index])
+      }
+      let next = try #require(try await store.pop(key, 3))
+      #expect(!tokens.contains(next))
     }
-    #expect(tokens.count == 3)
-    #expect(try await store.pop(key, 3) == nil)
-    #expect(try await store.reconcile(key, 3).numbers == [3, 0, 3])
-    #expect(try await store.pop(key, 3) == nil)
-    for (index, token) in tokens.enumerated() {
-      #expect(try await store.release(key, token))
-      #expect(try await !store.release(key, token))
-      #expect(try await store.counts(key).numbers == [3, index + 1, 2 - index])
-    }
-    let next = try #require(try await store.pop(key, 3))
-    #expect(!tokens.contains(next))
-  }
 
-  @Test(arguments: SemaphoreKind.allCases)
-  func anUnreconciledSemaphoreHasNoPermits(kind: SemaphoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "never")
-    #expect(try await store.pop(key, 3) == nil)
-    #expect(try await store.heartbeat(key, .uuid(), as: .pod("a")) == .lost(overLength: .zero))
-    #expect(try await !store.release(key, .uuid()))
-    #expect(try await !store.release(key, .uuid(), "u1"))
-    let counts = try await store.counts(key)
-    #expect(
-      counts
-        == SemaphoreCounts(
-          length: nil, free: 0, inFlight: 0, stale: 0, oldest: nil, reclaimed: 0, lost: 0,
-          overLength: .zero))
-    #expect(try await store.permits(key).isEmpty)
-    #expect(try await !store.keys(deadline: later).contains(key))
-  }
-
-  @Test(arguments: SemaphoreKind.allCases)
-  func firstSidecarWithTheTokenBindsTheClaim(kind: SemaphoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "bound")
-    let token = try await store.permit(key, of: 2)
-    #expect(try await store.heartbeat(key, token, as: .pod("a")) == .alive)
-    #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
-    for holder in [Holder.pod("copy", uid: "u2"), .pod("nobody")] {
+    @Test(arguments: SemaphoreKind.allCases)
+    func anUnreconciledSemaphoreHasNoPermits(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "never")
+      #expect(try await store.pop(key, 3) == nil)
+      #expect(try await store.heartbeat(key, .uuid(), as: .pod("a")) == .lost(overLength: .zero))
+      #expect(try await !store.release(key, .uuid()))
+      #expect(try await !store.release(key, .uuid(), "u1"))
+      let counts = try await store.counts(key)
       #expect(
-        try await store.heartbeat(key, token, as: holder) == .lost(overLength: .zero))
+        counts
+          == SemaphoreCounts(
+            length: nil, free: 0, inFlight: 0, stale: 0, oldest: nil, reclaimed: 0, lost: 0,
+            overLength: .zero))
+      #expect(try await store.permits(key).isEmpty)
+      #expect(try await !store.keys(deadline: later).contains(key))
     }
-    #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
-    let permit = try await store.permit(key, token: token, deadline: later)
-    #expect(permit?.holder == .pod("a", uid: "u1"))
-    // Another Pod does not get the permit, and that is not counted as a loss.
-    #expect(try await store.counts(key).lost == 0)
-  }
 
-  @Test(arguments: SemaphoreKind.allCases)
-  func aPermitTakenWithAUIDIsBoundAtOnce(kind: SemaphoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "bound-at-once")
-    let token = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
-    #expect(try await store.heartbeat(key, token, as: .pod("b", uid: "u2")).isLost)
-    #expect(try await !store.release(key, token))
-    #expect(try await store.isInFlight(key, token))
-  }
+    @Test(arguments: SemaphoreKind.allCases)
+    func firstSidecarWithTheTokenBindsTheClaim(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "bound")
+      let token = try await store.permit(key, of: 2)
+      #expect(try await store.heartbeat(key, token, as: .pod("a")) == .alive)
+      #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
+      for holder in [Holder.pod("copy", uid: "u2"), .pod("nobody")] {
+        #expect(
+          try await store.heartbeat(key, token, as: holder) == .lost(overLength: .zero))
+      }
+      #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
+      let permit = try await store.permit(key, token: token, deadline: later)
+      #expect(permit?.holder == .pod("a", uid: "u1"))
+      // Another Pod does not get the permit, and that is not counted as a loss.
+      #expect(try await store.counts(key).lost == 0)
+    }
 
-  @Test(arguments: SemaphoreKind.allCases)
-  func onlyTheHolderReleasesAPermit(kind: SemaphoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "released")
-    let mine = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
-    let other = try await store.permit(key, of: 2, as: .pod("b", uid: "u2"))
-    #expect(try await !store.release(key, mine, "u2"))
-    #expect(try await !store.release(key, .uuid(), "u1"))
-    #expect(try await !store.release(key, mine))
-    #expect(try await store.counts(key).numbers == [2, 0, 2])
-    for _ in 0..<3 { _ = try await store.release(key, mine, "u1") }
-    #expect(try await store.counts(key).numbers == [2, 1, 1])
-    #expect(try await store.isInFlight(key, other))
-    #expect(try await !store.isInFlight(key, mine))
-  }
+    @Test(arguments: SemaphoreKind.allCases)
+    func aPermitTakenWithAUIDIsBoundAtOnce(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "bound-at-once")
+      let token = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
+      #expect(try await store.heartbeat(key, token, as: .pod("b", uid: "u2")).isLost)
+      #expect(try await !store.release(key, token))
+      #expect(try await store.isInFlight(key, token))
+    }
 
-  @Test(arguments: SemaphoreKind.allCases)
-  func aBackgroundReleaseCompletes(kind: SemaphoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "given-back")
-    let token = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
-    let kept = try await store.permit(key, of: 2, as: .pod("b", uid: "u2"))
-    store.releaseInBackground(key, token: kept, podUID: nil)
-    store.releaseInBackground(key, token: kept, podUID: "u1")
-    store.releaseInBackground(key, token: .uuid(), podUID: "u2")
-    store.releaseInBackground(key, token: token, podUID: "u1")
-    store.releaseInBackground(key, token: token, podUID: "u1")
-    try await waitUntil("the permit is free") { try await !store.isInFlight(key, token) }
-    let next = try #require(try await store.pop(key, 2))
-    #expect(try await store.counts(key).numbers == [2, 0, 2])
-    #expect(try await store.isInFlight(key, kept))
-    #expect(next != token)
+    @Test(arguments: SemaphoreKind.allCases)
+    func onlyTheHolderReleasesAPermit(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "released")
+      let mine = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
+      let other = try await store.permit(key, of: 2, as: .pod("b", uid: "u2"))
+      #expect(try await !store.release(key, mine, "u2"))
+      #expect(try await !store.release(key, .uuid(), "u1"))
+      #expect(try await !store.release(key, mine))
+      #expect(try await store.counts(key).numbers == [2, 0, 2])
+      for _ in 0..<3 { _ = try await store.release(key, mine, "u1") }
+      #expect(try await store.counts(key).numbers == [2, 1, 1])
+      #expect(try await store.isInFlight(key, other))
+      #expect(try await !store.isInFlight(key, mine))
+    }
+
+    @Test(arguments: SemaphoreKind.allCases)
+    func aBackgroundReleaseCompletes(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "given-back")
+      let token = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
+      let kept = try await store.permit(key, of: 2, as: .pod("b", uid: "u2"))
+      store.releaseInBackground(key, token: kept, podUID: nil)
+      store.releaseInBackground(key, token: kept, podUID: "u1")
+      store.releaseInBackground(key, token: .uuid(), podUID: "u2")
+      store.releaseInBackground(key, token: token, podUID: "u1")
+      store.releaseInBackground(key, token: token, podUID: "u1")
+      try await waitUntil("the permit is free") { try await !store.isInFlight(key, token) }
+      let next = try #require(try await store.pop(key, 2))
+      #expect(try await store.counts(key).numbers == [2, 0, 2])
+      #expect(try await store.isInFlight(key, kept))
+      #expect(next != token)
+    }
   }
-}
 }

@@ -4,59 +4,59 @@ import LocalServers
 import Testing
 
 extension StoreContractTests {
-@Suite(.sharedSemaphoreServers) struct PermitWaitQueueTests {
-  @Test(arguments: SemaphoreKind.allCases)
-  func freePermitsAreReservedForWaiters(kind: SemaphoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "line")
-    let tokens = [
-      try await store.permit(key, of: 2, as: .pod("x", uid: "x")),
-      try await store.permit(key, of: 2, as: .pod("y", uid: "y")),
-    ]
-    let first = try await store.join(key, "a1", expecting: 0)
-    _ = try await store.join(key, "b1", expecting: 1)
-    #expect(try await store.counts(key).waiting == 2)
-    #expect(try await store.waiters(key, deadline: later).map(\.pod) == ["a1", "b1"])
+  @Suite(.sharedSemaphoreServers) struct PermitWaitQueueTests {
+    @Test(arguments: SemaphoreKind.allCases)
+    func freePermitsAreReservedForWaiters(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "line")
+      let tokens = [
+        try await store.permit(key, of: 2, as: .pod("x", uid: "x")),
+        try await store.permit(key, of: 2, as: .pod("y", uid: "y")),
+      ]
+      let first = try await store.join(key, "a1", expecting: 0)
+      _ = try await store.join(key, "b1", expecting: 1)
+      #expect(try await store.counts(key).waiting == 2)
+      #expect(try await store.waiters(key, deadline: later).map(\.pod) == ["a1", "b1"])
 
-    #expect(try await store.release(key, tokens[0], "x"))
-    #expect(try await store.pop(key, 2) == nil)
-    #expect(try await store.pop(key, 2, ahead: 1, as: .pod("b1", uid: "b1")) == nil)
-    #expect(try await store.pop(key, 2, ahead: 0, as: .pod("a1", uid: "a1")) != nil)
-    try await store.leaveWaitQueue(key, first, deadline: later)
-    _ = try await store.join(key, "b1", expecting: 0)
+      #expect(try await store.release(key, tokens[0], "x"))
+      #expect(try await store.pop(key, 2) == nil)
+      #expect(try await store.pop(key, 2, ahead: 1, as: .pod("b1", uid: "b1")) == nil)
+      #expect(try await store.pop(key, 2, ahead: 0, as: .pod("a1", uid: "a1")) != nil)
+      try await store.leaveWaitQueue(key, first, deadline: later)
+      _ = try await store.join(key, "b1", expecting: 0)
 
-    // Free permits beyond the number of waiters are available to other callers.
-    _ = try await store.reconcile(key, 4)
-    #expect(try await store.pop(key, 4) != nil)
-    #expect(try await store.pop(key, 4) == nil)
-    #expect(try await store.pop(key, 4, ahead: 0) != nil)
-  }
+      // Free permits beyond the number of waiters are available to other callers.
+      _ = try await store.reconcile(key, 4)
+      #expect(try await store.pop(key, 4) != nil)
+      #expect(try await store.pop(key, 4) == nil)
+      #expect(try await store.pop(key, 4, ahead: 0) != nil)
+    }
 
-  @Test(arguments: SemaphoreKind.allCases)
-  func aFreePermitWakesAWaiter(kind: SemaphoreKind) async throws {
-    let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "wakeup")
-    let turns = Observed(0)
-    try await withThrowingTaskGroup(of: Void.self) { group in
-      defer { group.cancelAll() }
-      group.addTask {
-        await store.watchWaitQueue(key, Waiter(id: "a1")) { turns.update { $0 += 1 } }
-      }
-      try await withDeadline(.seconds(60), "the waiter is woken") {
-        // A release before the watch has started may be missed, so repeat it.
-        while turns.current == 0 {
-          let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
-          let waiter = try await store.join(key, "a1", expecting: 0)
-          #expect(try await store.release(key, token, "x"))
-          try? await withDeadline(.seconds(1), "a turn") {
-            try await turns.first { $0 > 0 ? () : nil }
+    @Test(arguments: SemaphoreKind.allCases)
+    func aFreePermitWakesAWaiter(kind: SemaphoreKind) async throws {
+      let store = try store(kind)
+      let key = NamespacedKey(namespace: "team", key: "wakeup")
+      let turns = Observed(0)
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        defer { group.cancelAll() }
+        group.addTask {
+          await store.watchWaitQueue(key, Waiter(id: "a1")) { turns.update { $0 += 1 } }
+        }
+        try await withDeadline(.seconds(60), "the waiter is woken") {
+          // A release before the watch has started may be missed, so repeat it.
+          while turns.current == 0 {
+            let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
+            let waiter = try await store.join(key, "a1", expecting: 0)
+            #expect(try await store.release(key, token, "x"))
+            try? await withDeadline(.seconds(1), "a turn") {
+              try await turns.first { $0 > 0 ? () : nil }
+            }
+            try await store.leaveWaitQueue(key, waiter, deadline: later)
           }
-          try await store.leaveWaitQueue(key, waiter, deadline: later)
         }
       }
     }
   }
-}
 }
 
 extension SemaphoreStore {

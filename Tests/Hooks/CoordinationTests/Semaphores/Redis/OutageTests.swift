@@ -21,8 +21,8 @@ import Testing
     outage: Int, endedAgo: Int, isExcuse: Bool
   ) {
     #expect(
-      RedisSemaphoreStore.outageExplainsMissedHeartbeats(
-        .seconds(outage), endedAgo: .seconds(endedAgo), staleAfter: .seconds(120)) == isExcuse)
+      Outage(duration: .seconds(outage), endedAgo: .seconds(endedAgo))
+        .explainsMissedHeartbeats(staleAfter: .seconds(120)) == isExcuse)
   }
 
   @Test func reclaimingIsSuspendedAfterAnOutage() async throws {

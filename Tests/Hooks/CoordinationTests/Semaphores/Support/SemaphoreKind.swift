@@ -9,13 +9,13 @@ import Testing
 
 /// The semaphore store implementations that the conformance tests cover.
 enum SemaphoreKind: CaseIterable, CustomTestStringConvertible {
-  case memory, redis, redis6, redis8, etcd
+  case memory, redis, redis6, redis8, etcd, kubernetes
 
   static let redisVersions: [Self] = [.redis, .redis6, .redis8]
 
   var testDescription: String { "\(self)" }
 
-  /// Whether holders are reclaimed by lease expiry and not by reconciliation. Such a store never
+  /// Whether holders are reclaimed by the expiry of etcd leases and not by reconciliation. Such a store never
   /// has stale holders.
   var usesLeases: Bool { self == .etcd }
 
@@ -35,7 +35,7 @@ struct SemaphoreSubject: Sendable {
   let advanceTime: @Sendable (Duration, NamespacedKey) async throws -> Void
 }
 
-/// The servers of every ``SemaphoreKind``, shared by the tests of a suite, which use different keys.
+/// The Redis and etcd servers of ``SemaphoreKind``, shared by the tests of a suite, which use different keys.
 struct SharedSemaphoreServers: SuiteTrait, TestScoping {
   /// Each has two stores: one with the default `staleAfter`, and one for ``SemaphoreSubject``.
   @TaskLocal static var queues: [SemaphoreKind: SemaphoreRedis] = [:]
@@ -84,6 +84,7 @@ func subject(_ kind: SemaphoreKind) throws -> SemaphoreSubject {
   case .redis, .redis6, .redis8:
     let queue = try #require(SharedSemaphoreServers.queues[kind])
     return SemaphoreSubject(store: queue.stores[1]) { try await queue.age($1, by: $0) }
+  case .kubernetes: return try #require(SharedLeaseStores.permits)
   case .etcd: return etcdSubject(client: try #require(SharedSemaphoreServers.etcd).etcd.client)
   }
 }

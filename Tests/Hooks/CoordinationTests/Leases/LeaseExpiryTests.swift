@@ -1,0 +1,150 @@
+import TestSupport
+import Testing
+
+@testable import Coordination
+
+extension LeaseTests {
+  /// An entry expires when a replica has seen it unchanged for the entry's own duration.
+  @Suite struct LeaseExpiryTests {
+    @Test func aNewReplicaWaitsForAWholeDuration() async throws {
+      try await LeaseCluster.with { cluster in
+        let old = try await cluster.addReplica()
+        let lease = try await old.locks.take(key, as: holder)
+        old.clock.advance(by: ttl * 10)
+        let new = try await cluster.addReplica()
+        try await new.observe(key, for: ttl * 0.6)
+        // The contender's own TTL does not count.
+        let early = try await new.locks.acquire(
+          key, as: .pod("b"), ttl: .seconds(1), deadline: later)
+        #expect(early.owner?.record.token == lease.token)
+        new.clock.advance(by: ttl * 0.4)
+        #expect(try #require(try await new.contend().lease).fencingToken > lease.fencingToken)
+      }
+    }
+
+    @Test func theWatchStartsTheObservation() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        _ = try await one.locks.take(key, as: holder)
+        try await waitUntil("the watch delivers the holder") {
+          other.locks.storage.cache[key]?.state.owner != nil
+        }
+        other.clock.advance(by: ttl)
+        #expect(try await other.contend().lease != nil)
+      }
+    }
+
+    @Test func writesOfWaitersNeitherExtendNorShortenALock() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        _ = try await one.locks.take(key, as: holder)
+        let waiter = Waiter(id: "w1")
+        for _ in 0..<3 {
+          try await other.observe(key, for: ttl * 0.2)
+          #expect(try await other.contend(as: waiter).owner?.record.holder == holder)
+        }
+        other.clock.advance(by: ttl * 0.4)
+        #expect(try await other.contend(as: waiter).lease != nil)
+      }
+    }
+
+    @Test(arguments: ["0", "253402300799000"])
+    func theWritersTimeOfDayChangesNothing(unixMilliseconds: String) async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica()
+        _ = try await replica.locks.take(key, as: holder)
+        try await cluster.editState(ofLock: key) {
+          $0.replacing(/"at":"\d+/, with: #""at":"\#(unixMilliseconds)"#)
+        }
+        // Even a command that displays ages by the time of day does not act on them.
+        #expect(try await cluster.addReplica { $0.isOneShot = true }.contend().lease == nil)
+        try await replica.observe(key, for: ttl * 0.6)
+        #expect(try await replica.contend().lease == nil)
+        replica.clock.advance(by: ttl * 0.4)
+        #expect(try await replica.contend().lease != nil)
+      }
+    }
+
+    @Test func aReplicaThatReportsALossStoresIt() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        let lease = try await one.locks.take(key, as: holder)
+        try await other.observe(key, for: ttl)
+        #expect(try await other.locks.extend(key, lease.token, as: holder).isNotHeld)
+        #expect(try await one.locks.extend(key, lease.token, as: holder).isNotHeld)
+      }
+    }
+
+    @Test func aWaiterIsServedFromTheCacheUntilItsEntryIsDueAndThenExpires() async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica { $0.waiterLifetime = ttl }
+        let lease = try await replica.locks.take(key, as: holder, ttl: ttl * 10)
+        var writes: Int { replica.proxy.requests.count(where: \.isWrite) }
+        let before = writes
+        for _ in 0..<5 { _ = try await replica.contend(as: Waiter(id: "w1")) }
+        #expect(writes == before + 1)
+        replica.clock.advance(by: ttl * 0.5)
+        _ = try await replica.contend(as: Waiter(id: "w1"))
+        #expect(writes == before + 2)
+
+        _ = try await replica.locks.release(key, token: lease.token, podUID: "u1", deadline: later)
+        replica.clock.advance(by: ttl * 0.6)
+        #expect(try await replica.contend().owner?.isWaiting == true)
+        replica.clock.advance(by: ttl * 0.4)
+        #expect(try await replica.contend().lease != nil)
+      }
+    }
+
+    @Test func aStaleCacheNeverCostsAHolderItsLockOrPermit() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, stale) = try await (cluster.addReplica(), cluster.addReplica())
+        stale.proxy.holdEvents()
+        // The stale replica last saw other holders.
+        let previous = try await stale.locks.take(key)
+        let previousPermit = try await stale.permits.permit(key, of: 1)
+        #expect(
+          try await one.locks.release(key, token: previous.token, podUID: nil, deadline: later))
+        #expect(try await one.permits.release(key, previousPermit))
+        let lease = try await one.locks.take(key, as: holder)
+        let permit = try await one.permits.permit(key, of: 1, as: holder)
+        #expect(try await stale.locks.extend(key, lease.token, as: holder).lease != nil)
+        #expect(try await stale.permits.heartbeat(key, permit, as: holder) == .alive)
+
+        // It has missed a renewal, so both look expired.
+        for isContended in [false, true] {
+          #expect(try await one.locks.extend(key, lease.token, as: holder).lease != nil)
+          #expect(try await one.permits.heartbeat(key, permit, as: holder) == .alive)
+          stale.clock.advance(by: stale.permits.staleAfter * 2)
+          if isContended {
+            #expect(try await stale.contend().owner?.record.token == lease.token)
+            #expect(try await stale.permits.reconcile(key, 1).numbers == [1, 0, 1])
+          }
+          #expect(try await stale.locks.extend(key, lease.token, as: holder).lease != nil)
+          #expect(try await stale.permits.heartbeat(key, permit, as: holder) == .alive)
+        }
+      }
+    }
+
+    /// The replica gets no request during the outage, so it has to notice the outage by itself.
+    @Test func permitHoldersGetTimeToReturnAfterAnOutage() async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica()
+        let (store, proxy) = (replica.permits, replica.proxy)
+        let alive = try await store.permit(key, of: 2, as: holder)
+        _ = try await store.permit(key, of: 2, as: .pod("dead", uid: "u2"))
+        proxy.setRule { _ in .reject(503) }
+        let before = proxy.requests.count
+        replica.clock.advance(by: store.staleAfter * 0.6)
+        try await waitUntil("one probe has failed, and the next has started") {
+          proxy.requests[before...].count { $0.target.contains("/semaphore-") } >= 2
+        }
+        replica.clock.advance(by: store.staleAfter * 0.6)
+        proxy.setRule { _ in .forward }
+        for _ in 0..<2 { #expect(try await store.reconcile(key, 2).numbers == [2, 0, 2]) }
+        #expect(try await store.heartbeat(key, alive, as: holder) == .alive)
+        replica.clock.advance(by: store.staleAfter / 8)
+        #expect(try await store.reconcile(key, 2).numbers == [2, 1, 1])
+      }
+    }
+  }
+}

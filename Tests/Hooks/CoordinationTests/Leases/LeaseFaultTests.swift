@@ -1,0 +1,240 @@
+import AsyncHTTPClient
+import Core
+import JSON
+import Kubernetes
+import LocalServers
+import LockHistories
+import NIOHTTP1
+import TestSupport
+import Testing
+
+@testable import Coordination
+
+extension LeaseTests {
+  /// Failures of the API server and of the connections to it.
+  @Suite struct LeaseFaultTests {
+    @Test(arguments: [APIServerProxy.Action.timeOut, .reject(504)])
+    func aClaimWithAnUnknownOutcomeIsUndone(action: APIServerProxy.Action) async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica()
+        let (locks, permits, proxy) = (replica.locks, replica.permits, replica.proxy)
+        // Both Leases exist, so the next write is the one that takes them.
+        _ = try await locks.release(key, token: locks.take(key).token, podUID: nil, deadline: later)
+        _ = try await permits.reconcile(key, 1)
+
+        func fail(_ take: () async throws -> Void, version: @escaping @Sendable () -> UInt64?)
+          async throws
+        {
+          let (sent, before) = (proxy.requests.count, version())
+          proxy.failWrites(with: action)
+          #expect(try await storeError(take).description.contains("504"))
+          try await waitUntil("the Lease is rewritten") { version() != before }
+          // The request may have been delayed instead of lost.
+          let write = try #require(proxy.requests[sent...].first(where: \.isWrite))
+          #expect(try await cluster.server.open(write).status == .conflict)
+        }
+        try await fail {
+          _ = try await locks.take(key)
+        } version: {
+          locks.storage.cache[key]?.lease.version
+        }
+        try await fail {
+          _ = try await permits.pop(key, 1)
+        } version: {
+          permits.storage.cache[key]?.lease.version
+        }
+        try await waitUntil("the lock is free") { try await locks.isFree(key) }
+        try await waitUntil("the permit is free") {
+          try await permits.counts(key).numbers == [1, 1, 0]
+        }
+      }
+    }
+
+    @Test func aWaiterResumesALockWhoseResponseWasLost() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        let waiter = Waiter(id: "w1")
+        one.proxy.setRule { $0.method == .PUT ? .timeOut : .forward }
+        _ = try await storeError { try await one.contend(as: waiter) }
+        let record = try #require(try await other.contend(as: waiter).owner?.record)
+        #expect(record.holder?.podUID == "w1")
+        let resumed = try await other.locks.extend(key, record.token, as: .pod("w1", uid: "w1"))
+        #expect(resumed.lease != nil)
+      }
+    }
+
+    @Test func aDelayedWriteDoesNotAffectTheNextHolder() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        let lease = try await one.locks.take(key, as: holder)
+        one.proxy.failWrites(2, with: .reject(504))
+        _ = try await storeError { try await one.locks.extend(key, lease.token, as: holder) }
+        _ = try await storeError {
+          try await one.locks.release(key, token: lease.token, podUID: "u1", deadline: later)
+        }
+        try await other.observe(key, for: ttl)
+        let next = try #require(try await other.contend().lease)
+        let updates = one.proxy.requests.filter { $0.method == .PUT }
+        for update in updates { #expect(try await cluster.server.open(update).status == .conflict) }
+        #expect(try await other.locks.isHeld(key, by: next.token))
+
+        // Nor does it bring back a Lease that has been deleted.
+        _ = try await other.locks.release(key, token: next.token, podUID: "u2", deadline: later)
+        try await cluster.server.send(.DELETE, cluster.path(ofLock: key))
+        for update in updates { _ = try await cluster.server.open(update) }
+        #expect(try await cluster.leases().isEmpty)
+      }
+    }
+
+    @Test func rateLimitedRequestsAreRetriedUntilTheDeadline() async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica()
+        let lease = try await replica.locks.take(key, as: holder)
+        replica.proxy.failWrites(2, with: .reject(429))
+        #expect(try await replica.locks.extend(key, lease.token, as: holder).lease != nil)
+        replica.proxy.failWrites(.max, with: .reject(429))
+        // A stall can use the deadline up before the first response.
+        try await waitUntil("the error names the status") {
+          try await storeError {
+            try await replica.locks.extend(
+              key, .init(token: lease.token), as: holder, ttl: ttl,
+              deadline: replica.clock.now + .milliseconds(500))
+          }.description.contains("429")
+        }
+      }
+    }
+
+    @Test func anExpiredWatchIsReplacedAndKeepsItsObservations() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        let cache = other.locks.storage.cache
+        let deleted = NamespacedKey(namespace: "team", key: "deleted")
+        let added = NamespacedKey(namespace: "team", key: "added")
+        try await waitUntil("both stores watch") {
+          other.proxy.requests.count(where: \.isWatch) >= 2
+        }
+        _ = try await one.locks.take(key, as: holder)
+        let token = try await one.locks.take(deleted).token
+        try await waitUntil("the watch delivers both") { cache[deleted]?.state.owner != nil }
+        other.proxy.holdEvents()
+        other.clock.advance(by: ttl * 0.6)
+        _ = try await one.locks.release(deleted, token: token, podUID: nil, deadline: later)
+        try await cluster.server.send(.DELETE, cluster.path(ofLock: deleted))
+        _ = try await one.locks.take(added)
+        other.proxy.expireWatches()
+        try await waitUntil("the cache is current") { cache[deleted] == nil && cache[added] != nil }
+        other.clock.advance(by: ttl * 0.4)
+        #expect(try await other.contend().lease != nil)
+      }
+    }
+
+    @Test func holdersSurviveAPauseAndARestartOfTheAPIServer() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        let lease = try await one.locks.take(key, as: holder, ttl: .seconds(3600))
+        let permit = try await one.permits.permit(key, of: 1, as: holder)
+        func expectFailures() async throws {
+          let error = try await storeError {
+            try await one.locks.extend(
+              key, .init(token: lease.token), as: holder, ttl: .seconds(3600),
+              deadline: one.clock.now + .milliseconds(300))
+          }
+          #expect(error.kind == .noQuorum && error.failures.map(\.address) == ["Kubernetes API"])
+          _ = try await storeError {
+            try await other.permits.check(deadline: other.clock.now + .milliseconds(300))
+          }
+        }
+        try await cluster.server.process.pause()
+        try await expectFailures()
+        try await cluster.server.process.kill()
+        try await expectFailures()
+        try await cluster.server.process.restart()
+
+        #expect(try await other.contend().owner?.record.token == lease.token)
+        let extended = try await one.locks.extend(key, lease.token, as: holder)
+        #expect(extended.lease?.fencingToken == lease.fencingToken)
+        #expect(try await other.permits.heartbeat(key, permit, as: holder) == .alive)
+        _ = try await one.locks.release(key, token: lease.token, podUID: "u1", deadline: later)
+        try await waitUntil("the watch has resumed") {
+          other.locks.storage.cache[key].map { $0.state.owner == nil } ?? false
+        }
+        #expect(try #require(try await other.contend().lease).fencingToken > lease.fencingToken)
+      }
+    }
+
+    /// Holders use three replicas at random, and each fault hits one replica or the API server.
+    @Test(arguments: [UInt64.random(in: 0 ... .max)])
+    func leasesNeverOverlapUnderRandomFaults(seed: UInt64) async throws {
+      try await LeaseCluster.with { cluster in
+        var replicas: [LeaseReplica] = []
+        for _ in 0..<3 {
+          replicas.append(
+            try await cluster.addReplica(clockOffset: .zero) { $0.idleTimeout = .zero })
+        }
+        let stores: [any LockStore] = replicas.map(\.locks)
+        let (holdLog, register) = (Observed(RandomHolders.HoldLog()), FencedRegister())
+        let enough = Soak.size(8, soaking: 200)
+        try await withThrowingTaskGroup(of: Void.self) { group in
+          defer { group.cancelAll() }
+          for (number, store) in stores.enumerated() {
+            group.addTask {
+              var random = SeededRandom(seed: seed &+ UInt64(number) &+ 1)
+              while !Task.isCancelled {
+                await RandomHolders.runRound(
+                  as: "pod-\(number)", on: stores, holdLog, using: &random)
+              }
+            }
+            group.addTask {
+              var random = SeededRandom(seed: seed &- UInt64(number) &- 1)
+              let worker = FlawedStoreTests.Worker(
+                name: "pod-\(number)", store: FlawedStore(store: store, flaw: nil),
+                register: register)
+              while !Task.isCancelled { try? await worker.runRound(using: &random) }
+            }
+          }
+          var random = SeededRandom(seed: seed)
+          var progress: Int { min(holdLog.current.intervals.count, register.history.runs.count) }
+          // On a slow machine, continue until enough events have happened.
+          for turn in 0..<enough * 30 where turn < enough || progress < enough {
+            let proxy = replicas[Int.random(in: 0..<3, using: &random)].proxy
+            let duration = Duration.milliseconds(Int.random(in: 1...700, using: &random))
+            try await injectFault(turn, into: cluster, proxy, for: duration)
+          }
+          #expect(progress >= enough)
+        }
+        holdLog.current.expectNoOverlapAndIncreasingTokens()
+        #expect(register.history.violations.isEmpty)
+      }
+    }
+
+    private func injectFault(
+      _ turn: Int, into cluster: LeaseCluster, _ proxy: APIServerProxy, for duration: Duration
+    ) async throws {
+      switch turn % 7 {
+      case 0: proxy.setRule { $0.isWrite ? .dropResponse : .forward }
+      case 1: proxy.setRule { $0.isWrite ? .timeOut : .forward }
+      case 2: proxy.setRule { _ in .reject(429) }
+      case 3:
+        proxy.setRule {
+          if $0.isWrite { try await Task.sleep(for: duration * 3) }
+          return .forward
+        }
+      case 4: proxy.holdEvents()
+      case 5:
+        // Without a precondition, the API server can miss a finalizer that is added during the deletion.
+        for lease in try await cluster.leases() {
+          let version = lease["metadata"]?["resourceVersion"] ?? .null
+          let options: JSONValue = ["preconditions": ["resourceVersion": version]]
+          let target = "\(cluster.leasesPath)/\(lease["metadata"]?["name"]?.string ?? "")"
+          _ = try await cluster.server.open(
+            .init(method: .DELETE, target: target, body: options.encoded))
+        }
+      default: try await cluster.server.process.pause()
+      }
+      try await Task.sleep(for: duration)
+      try await cluster.server.process.resume()
+      proxy.setRule { _ in .forward }
+      if turn % 7 == 4 { proxy.expireWatches() }
+    }
+  }
+}
