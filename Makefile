@@ -51,7 +51,8 @@ soak: build-tests ## Run the tests at full size, optimised, with their timing ch
 .PHONY: faults
 faults: build-tests ## Inject faults into locks and semaphores at full length; FAULT_SEED=… repeats a run
 	@SOAK=1 scripts/run-tests \
-	  Hooks/HookIntegrationTests/{{,FiveRedis,Etcd}LockFaultTests,SemaphoreChaosTests}
+	  Hooks/HookIntegrationTests/{{,FiveRedis,Etcd,Lease}LockFaultTests,SemaphoreChaosTests} \
+	  Hooks/CoordinationTests/LeaseTests
 
 .PHONY: build-tests
 build-tests: dependencies

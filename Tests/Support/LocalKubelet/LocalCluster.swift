@@ -7,6 +7,8 @@ package struct LocalCluster: Sendable {
   package let redis: [RedisServer]
   /// The members of one cluster; none if the stores are on Redis.
   package let etcd: [EtcdServer]
+  /// Nil unless the stores are Leases.
+  package let apiServer: KubernetesServer?
   package let certificates: TestCertificates
   /// The webhooks in call order. Replicas of one hook are adjacent.
   package let hooks: [HookProcess]
@@ -18,6 +20,8 @@ package struct LocalCluster: Sendable {
     package var redis = RedisServer.Settings()
     /// The number of etcd members. With any, all stores are on etcd, and no Redis is needed.
     package var etcdCount = 0
+    /// Whether all stores are Leases. A sidecar then uses the replica that admitted its Pod.
+    package var usesLeases = false
     /// More options of the webhook.
     package var hookArguments: [String] = []
     package var hookEnvironment: [String: String] = [:]
@@ -61,8 +65,8 @@ package struct LocalCluster: Sendable {
       }
       guard program == .atLeastSemaphore else { return arguments }
       if !keyPrefix.isEmpty { arguments += ["--key-prefix", keyPrefix] }
-      return arguments
-        + (redis.first.map { ["--queue-redis-address", $0] } ?? ["--queue-mode", "etcd"])
+      if let queue = redis.first { return arguments + ["--queue-redis-address", queue] }
+      return arguments + ["--queue-mode", etcd.isEmpty ? "kubernetes" : "etcd"]
     }
   }
 
@@ -81,6 +85,9 @@ package func withLocalCluster<Result: Sendable>(
     let redis = try await processes.startRedisServers(settings.redisCount, settings.redis)
     let etcd =
       settings.etcdCount > 0 ? try await processes.startEtcdServers(settings.etcdCount) : []
+    let apiServer = settings.usesLeases ? try await processes.startKubernetesServer() : nil
+    var kubeletSettings = settings.kubelet
+    kubeletSettings.registry = apiServer.map { PodRegistry(server: $0) }
     let certificates = try TestCertificates(directory: processes.newDirectory("certificates"))
     // The servers of these clusters have no TLS.
     let redisAddresses = redis.map { "127.0.0.1:\(settings.storePort($0.port))" }
@@ -96,17 +103,27 @@ package func withLocalCluster<Result: Sendable>(
       process.environment["VARIANT"] = hook.variant
       var replicas: [HookProcess] = []
       for _ in 0..<hook.replicas {
-        replicas.append(try await HookProcess.start(process, in: processes))
+        var replica = process
+        if let apiServer {
+          let port = try FreePort.next()
+          replica.arguments += [
+            "--lock-mode", "kubernetes", "--kubeconfig", apiServer.kubeconfig,
+            "--pod-namespace", "default", "--service-name", "hook", "--store-port", "\(port)",
+            "--store-address", "127.0.0.1:\(settings.storePort(port))",
+          ]
+        }
+        replicas.append(try await HookProcess.start(replica, in: processes))
       }
       hooks.append(replicas)
     }
     return try await withLocalKubelet(
-      settings.kubelet, webhooks: hooks.map { $0.map(\.address) },
+      kubeletSettings, webhooks: hooks.map { $0.map(\.address) },
       authorityPath: certificates.authorityPath, in: processes
     ) { kubelet in
       try await body(
         LocalCluster(
-          processes: processes, redis: redis, etcd: etcd, certificates: certificates,
+          processes: processes, redis: redis, etcd: etcd, apiServer: apiServer,
+          certificates: certificates,
           hooks: hooks.flatMap { $0 }, kubelet: kubelet))
     }
   }

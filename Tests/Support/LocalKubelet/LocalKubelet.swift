@@ -8,7 +8,7 @@ import NIOSSL
 /// applies its patch, and runs the containers as processes, with the real sidecar and supervisor.
 ///
 /// It has no images, so every container needs a `command` that exists on this machine. Of a Pod's
-/// volumes it provides only `emptyDir`, and it does not run preStop hooks.
+/// volumes it provides only `emptyDir` and the sidecar's token, and it does not run preStop hooks.
 package final class LocalKubelet: Sendable {
   package struct Settings: Sendable {
     /// The programs in the hooks' images.
@@ -27,6 +27,8 @@ package final class LocalKubelet: Sendable {
     package var webhookTimeoutSeconds = 10
     /// The time limit for connecting to a webhook or sidecar, and for a sidecar's `GET /lock`.
     package var requestTimeoutSeconds = 2
+    /// Stores admitted Pods and issues their tokens, if the hooks use Leases.
+    var registry: PodRegistry?
 
     package init(executables: HookExecutables) {
       self.executables = executables
@@ -81,6 +83,7 @@ package final class LocalKubelet: Sendable {
         warnings += more
       }
     }
+    if let registry = settings.registry, !dryRun { pod = try await registry.register(pod) }
     return (pod, warnings)
   }
 

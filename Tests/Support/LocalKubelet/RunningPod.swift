@@ -27,7 +27,8 @@ package final class RunningPod: Sendable {
       metadata["name"]?.string
       ?? "\(metadata["generateName"]?.string ?? "pod-")\(RandomName.suffix())"
     namespace = metadata["namespace"]?.string ?? "default"
-    uid = RandomName.uid()
+    let token = metadata["annotations"]?[PodRegistry.tokenAnnotation]?.string
+    uid = (token == nil ? nil : metadata["uid"]?.string) ?? RandomName.uid()
     pod["metadata"]?["name"] = .string(name)
     pod["metadata"]?["uid"] = .string(uid)
     pod["spec"]?["nodeName"] = .string("node-of-\(name)")
@@ -42,9 +43,13 @@ package final class RunningPod: Sendable {
       "spec.nodeName": "node-of-\(name)", "status.podIP": "127.0.0.1", "status.hostIP": "127.0.0.1",
     ]
     let spec = pod["spec"] ?? [:]
-    for volume in spec["volumes"]?.array ?? [] where volume["emptyDir"] != nil {
-      try FileManager.default.createDirectory(
-        atPath: sandbox.volume(volume["name"]?.string ?? ""), withIntermediateDirectories: false)
+    for volume in spec["volumes"]?.array ?? []
+    where volume["emptyDir"] != nil || volume["projected"] != nil {
+      let path = sandbox.volume(volume["name"]?.string ?? "")
+      try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: false)
+      if volume["projected"] != nil {
+        try token?.write(toFile: "\(path)/token", atomically: false, encoding: .utf8)
+      }
     }
     let initContainers = spec["initContainers"]?.array ?? []
     let containers = spec["containers"]?.array ?? []

@@ -5,7 +5,7 @@ import SwiftASN1
 import X509
 
 /// A certificate authority for tests, and a directory with what it issued last: `tls.crt`,
-/// `tls.key` and `ca.crt`, P-256, valid for `localhost`, `127.0.0.1` and `::1`.
+/// `tls.key` and `ca.crt`, P-256, valid for `localhost`, `hook.default.svc`, `127.0.0.1` and `::1`.
 package struct TestCertificates: Sendable {
   /// As `--certDir` takes it.
   package let directory: String
@@ -70,7 +70,8 @@ package struct TestCertificates: Sendable {
         Critical(KeyUsage(digitalSignature: true))
         try ExtendedKeyUsage([.serverAuth, .clientAuth])
         SubjectAlternativeNames([
-          .dnsName("localhost"), .ipAddress(ASN1OctetString(contentBytes: [127, 0, 0, 1])),
+          .dnsName("localhost"), .dnsName("hook.default.svc"),
+          .ipAddress(ASN1OctetString(contentBytes: [127, 0, 0, 1])),
           .ipAddress(ASN1OctetString(contentBytes: Self.loopbackV6)),
         ])
       },

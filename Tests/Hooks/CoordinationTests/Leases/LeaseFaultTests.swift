@@ -30,7 +30,7 @@ extension LeaseTests {
           #expect(try await storeError(take).description.contains("504"))
           try await waitUntil("the Lease is rewritten") { version() != before }
           // The request may have been delayed instead of lost.
-          let write = try #require(proxy.requests[sent...].first(where: \.isWrite))
+          let write = try #require(proxy.requests[sent...].filter { $0.isWrite }.first)
           #expect(try await cluster.server.open(write).status == .conflict)
         }
         try await fail {
@@ -164,7 +164,7 @@ extension LeaseTests {
 
     /// Holders use three replicas at random, and each fault hits one replica or the API server.
     @Test(arguments: [UInt64.random(in: 0 ... .max)])
-    func leasesNeverOverlapUnderRandomFaults(seed: UInt64) async throws {
+    func locksNeverOverlapAndNoExtraPermitIsGrantedUnderRandomFaults(seed: UInt64) async throws {
       try await LeaseCluster.with { cluster in
         var replicas: [LeaseReplica] = []
         for _ in 0..<3 {
@@ -192,6 +192,15 @@ extension LeaseTests {
               while !Task.isCancelled { try? await worker.runRound(using: &random) }
             }
           }
+          let running = Observed(0)
+          for (number, replica) in replicas.enumerated() {
+            group.addTask {
+              while !Task.isCancelled {
+                try? await usePermit(of: replica.permits, as: "u\(number)", running)
+                try await Task.sleep(for: .milliseconds(100))
+              }
+            }
+          }
           var random = SeededRandom(seed: seed)
           var progress: Int { min(holdLog.current.intervals.count, register.history.runs.count) }
           // On a slow machine, continue until enough events have happened.
@@ -204,6 +213,28 @@ extension LeaseTests {
         }
         holdLog.current.expectNoOverlapAndIncreasingTokens()
         #expect(register.history.violations.isEmpty)
+      }
+    }
+
+    /// Takes one of two permits, counts itself in `running` for a moment, and releases the permit.
+    private func usePermit(
+      of store: LeaseSemaphoreStore, as uid: String, _ running: Observed<Int>
+    ) async throws {
+      let holder = Holder.pod(uid, uid: uid)
+      _ = try await store.reconcile(key, 2)
+      guard let token = try await store.pop(key, 2, as: holder, lifetime: .seconds(1)) else {
+        return
+      }
+      if (try? await store.heartbeat(key, token, as: holder)) == .alive {
+        running.update { $0 += 1 }
+        #expect(running.current <= 2)
+        try? await Task.sleep(for: .milliseconds(300))
+        let result = try? await store.heartbeat(key, token, as: holder)
+        #expect(result?.isLost != true)
+        running.update { $0 -= 1 }
+      }
+      while (try? await store.release(key, token, uid)) == nil {
+        try await Task.sleep(for: .milliseconds(100))
       }
     }
 

@@ -189,7 +189,7 @@ extension LeaseTests {
       try mutate(SemaphoreState(), seed: seed) { state in
         _ = state.counts(staleAfter: ttl, now: .zero).oldest?.heartbeatAge.components
         _ = state.release(token, podUID: "u1", now: .zero)
-        for lifetime in [-ttl, ttl] {
+        for lifetime in [Duration.zero, ttl] {
           state.reconcile(length: 3, ChangeContext(now: .seconds(1)))
           _ = state.pop(
             with: lifetime == ttl ? token : .uuid(), length: 3, ahead: 0, as: holder,

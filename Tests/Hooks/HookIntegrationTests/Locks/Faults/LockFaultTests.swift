@@ -21,19 +21,25 @@ import Testing
   @Test func noTwoPodsAtOnce() async throws { try await LockFaultRun(store: .threeEtcd).run() }
 }
 
+@Suite struct LeaseLockFaultTests {
+  @Test func noTwoPodsAtOnce() async throws { try await LockFaultRun(store: .leases).run() }
+}
+
 /// Injects faults while Pods contend for one lock, then checks the history.
 private struct LockFaultRun: Sendable {
-  enum Store { case threeRedis, fiveRedis, threeEtcd }
+  enum Store { case threeRedis, fiveRedis, threeEtcd, leases }
 
   let store: Store
 
-  private var members: Int { store == .fiveRedis ? 5 : 3 }
+  /// With Leases, the number of webhooks, which are what the sidecars connect to.
+  private var members: Int { store == .fiveRedis ? 5 : store == .leases ? 2 : 3 }
 
   func run() async throws {
     print("FAULT_SEED=\(faultSeed)")
     try await ConnectionRelay.with(members) { relays in
       try await withCluster {
-        $0.redisCount = store == .threeEtcd ? 0 : members
+        $0.usesLeases = store == .leases
+        $0.redisCount = [.threeRedis, .fiveRedis].contains(store) ? members : 0
         $0.etcdCount = store == .threeEtcd ? members : 0
         $0.redis.appendOnly = true
         $0.storePort = { port in relays.first { $0.forward(to: port) }?.port ?? port }

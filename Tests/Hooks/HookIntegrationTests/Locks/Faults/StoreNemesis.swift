@@ -2,16 +2,17 @@ import LocalKubelet
 import LocalServers
 import TestSupport
 
-/// A Redis or etcd server.
+/// A Redis server, an etcd member or a Kubernetes API server.
 protocol StoreMember: Sendable {
   func pause() async throws
-  func resume() throws
+  func resume() async throws
   func kill() async throws
   /// Restarts the server with its data.
   func restart() async throws
 }
 
 extension EtcdServer: StoreMember {}
+extension KubernetesServer: StoreMember {}
 extension RedisServer: StoreMember {
   func restart() async throws { try await restart(empty: false) }
 }
@@ -29,12 +30,13 @@ struct StoreNemesis: Sendable {
   }
 
   let contenders: Contenders
-  /// One relay per server.
+  /// One relay per server or, with Leases, per webhook.
   let relays: [ConnectionRelay]
   let seed: UInt64
 
   private var members: [any StoreMember] {
-    contenders.cluster.redis + contenders.cluster.etcd
+    if let apiServer = contenders.cluster.apiServer { return [apiServer] }
+    return contenders.cluster.redis + contenders.cluster.etcd
   }
 
   /// Returns once all faults are healed.
@@ -52,9 +54,10 @@ struct StoreNemesis: Sendable {
   }
 
   private func injectFault(_ step: FaultSchedule<Fault>.Step) async throws {
-    // A minority: one of three, one or two of five.
-    let count = step.fault == .outage ? members.count : 1 + step.victim % (members.count / 2)
+    // A minority: one of three, one or two of five. There is only one API server.
+    let count = step.fault == .outage ? members.count : 1 + step.victim % max(members.count / 2, 1)
     let victims = (0..<count).map { (step.victim + $0) % members.count }
+    let links = (0..<count).map { relays[(step.victim + $0) % relays.count] }
     // In a soak run, a fault may outlast the lease.
     let time = Duration.seconds(Soak.isOn ? Double(Contenders.expiration) * 1.2 : 4) * step.length
     switch step.fault {
@@ -68,10 +71,10 @@ struct StoreNemesis: Sendable {
     case .frozen:
       for victim in victims { try await members[victim].pause() }
       try await Task.sleep(for: time)
-      for victim in victims { try members[victim].resume() }
-    case .partitioned: try await set(.cut, at: victims, for: time)
-    case .silent: try await set(.silent, at: victims, for: time)
-    case .slow: try await set(.slow(.milliseconds(200)), at: victims, for: time)
+      for victim in victims { try await members[victim].resume() }
+    case .partitioned: try await set(.cut, at: links, for: time)
+    case .silent: try await set(.silent, at: links, for: time)
+    case .slow: try await set(.slow(.milliseconds(200)), at: links, for: time)
     case .emptied:
       // Redis only: an etcd member that lost its data must be re-added by an operator.
       guard let server = contenders.cluster.redis.wrapping(step.victim) else { return }
@@ -80,10 +83,10 @@ struct StoreNemesis: Sendable {
   }
 
   private func set(
-    _ link: ConnectionRelay.Link, at victims: [Int], for time: Duration
+    _ link: ConnectionRelay.Link, at relays: [ConnectionRelay], for time: Duration
   ) async throws {
-    for victim in victims { relays[victim].set(link) }
+    for relay in relays { relay.set(link) }
     try await Task.sleep(for: time)
-    for victim in victims { relays[victim].set(.healthy) }
+    for relay in relays { relay.set(.healthy) }
   }
 }
