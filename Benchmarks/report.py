@@ -11,7 +11,7 @@ FIGURES = {
     "p99": "p99, ms", "first": "first byte, ms", "busy": "CPU, ms", "cpu": "CPU per operation, µs",
     "share": "% of a core", "peak": "peak, MiB", "resident": "resident, MiB", "private": "private, MiB",
     "chromium": "Chromium, MiB", "size": "MB", "left": "left after 2 s", "leaked": "leaked",
-    "overtaken": "out of order, %",
+    "overtaken": "out of order, %", "lost": "lost locks", "remaining": "least lease left, s",
 }
 HIGHER_IS_BETTER = ("rate", "throughput")
 HEAD = """\
