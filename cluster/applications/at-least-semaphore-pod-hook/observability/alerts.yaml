@@ -76,7 +76,8 @@ groups:
           summary: The certificate of the webhook in {{ $labels.namespace }} expires in {{ $value | humanizeDuration }}
           description: >-
             From then on no guarded Pod can be created. It should have been renewed a month before its
-            end: kubectl -n {{ $labels.namespace }} describe certificate
+            end: read the log of the webhook, or with cert-manager run
+            kubectl -n {{ $labels.namespace }} describe certificate
           runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreNotReady
