@@ -1,5 +1,5 @@
-/// Keeps the distributed locks that the admission webhook and the Pods' sidecars take, in Redis or
-/// etcd. Locks have TTLs, fencing tokens and wait queues.
+/// Keeps the distributed locks that the admission webhook and the Pods' sidecars take, in the
+/// store. Locks have TTLs, fencing tokens and wait queues.
 ///
 /// Every call takes a deadline on the store's ``MonotonicTime`` and returns or throws by then. A
 /// lock that a failed call may have taken is released in the background. A lock that is already

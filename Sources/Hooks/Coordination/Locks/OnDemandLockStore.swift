@@ -1,6 +1,6 @@
 import ServiceLifecycle
 
-/// Wraps a lock store so that it connects to Redis or etcd only on first use.
+/// Wraps a lock store so that it connects only on first use.
 ///
 /// A cluster may have thousands of sidecars, and few of them ever take a lock.
 package final class OnDemandLockStore: LockStore {

@@ -1,5 +1,5 @@
 /// The lifecycle and health checks that lock stores and semaphore stores share. A store is a set of
-/// Redis servers, an etcd cluster, or this process's memory.
+/// Kubernetes Leases, Redis servers, an etcd cluster, or this process's memory.
 package protocol CoordinationStore: Sendable {
   /// Succeeds if enough servers accept writes for the store to grant a lock or a permit.
   ///
@@ -40,7 +40,7 @@ extension CoordinationStore {
   }
 }
 
-/// The health of one member of a store (a Redis server or an etcd member), for diagnostics.
+/// The health of one member of a store (such as a Redis server), for diagnostics.
 package struct StoreMember: Sendable, Hashable {
   /// The server's address.
   package let name: String

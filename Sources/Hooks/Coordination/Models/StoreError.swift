@@ -1,10 +1,9 @@
-/// A failed request to the Redis servers or the etcd cluster that store locks and semaphore
-/// permits.
+/// A failed request to the store of locks and semaphore permits.
 ///
-/// Each Redis or etcd server is a member of that store, and a request needs a majority of them. No
-/// lock or permit was granted, and one that only some members recorded is released.
+/// Each Redis or etcd server, or the Kubernetes API, is a member, and a request needs a majority of
+/// them. No lock or permit was granted, and one that only some members recorded is released.
 package struct StoreError: Error, Sendable, CustomStringConvertible {
-  /// Why one Redis or etcd server failed the request.
+  /// Why one member of the store failed the request.
   package struct MemberFailure: Sendable, Hashable {
     package let address: String
     package let reason: String

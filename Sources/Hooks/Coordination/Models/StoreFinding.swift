@@ -1,4 +1,4 @@
-/// A problem that a check found on a Redis or etcd server that stores locks or semaphores. It is
+/// A problem that a check found on a member of the store of locks or semaphores. It is
 /// logged for the operator.
 package struct StoreFinding: Sendable, Hashable {
   /// How the problem affects the store.

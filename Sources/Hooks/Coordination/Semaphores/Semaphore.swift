@@ -1,7 +1,7 @@
 import Core
 import Glibc
 
-/// A distributed counting semaphore in Redis or etcd, which limits how many Pods run at once.
+/// A distributed counting semaphore, which limits how many Pods run at once.
 ///
 /// It follows the protocol that other implementations use: under a distributed lock, reconcile the
 /// queue of free permits (reclaim those of dead holders and apply the requested number), then pop a
@@ -18,7 +18,7 @@ package final class Semaphore: Sendable {
   /// The delays between attempts to take the lock. Jitter separates competing replicas.
   private static let lockBackoff = Backoff(.milliseconds(5) ... .milliseconds(50), jitter: 0.5...1)
   /// How long to wait for the lock's release before continuing it in the background. This bounds
-  /// the delay that an unavailable Redis or etcd server causes.
+  /// the delay that an unavailable store server causes.
   private static let unlockTimeout = Duration.milliseconds(100)
 
   package let store: any SemaphoreStore

@@ -1,6 +1,6 @@
 /// The reason that a semaphore operation failed. No permit was taken.
 package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
-  /// Redis or etcd failed a request for the permits or for the lock that guards them.
+  /// The store failed a request for the permits or for the lock that guards them.
   case store(StoreError)
   /// Another client held the semaphore's lock until the deadline. If that client crashed, the lock
   /// expires after `timeLeft`.

@@ -1,5 +1,5 @@
-/// Keeps the counting semaphores that limit how many Pods run at once, in Redis or etcd. Each key
-/// has `length` permits: a queue of free ones, and a set of in-flight ones that Pods hold.
+/// Keeps the counting semaphores that limit how many Pods run at once. Each key has `length`
+/// permits: a queue of free ones, and a set of in-flight ones that Pods hold.
 ///
 /// A permit is in flight from ``pop(_:length:ahead:as:lifetime:deadline:)`` until it is released or
 /// reclaimed. Reconciliation reclaims a permit whose last heartbeat is older than ``staleAfter``.

@@ -6,7 +6,7 @@ package struct Waiter: Sendable, Hashable {
   /// An alphanumeric ID that is unique in the queue. It is stable across restarts, so a restarted
   /// waiter keeps its position.
   package let id: String
-  /// The ``QueuePosition/arrival`` that Redis or etcd last returned, or nil before that.
+  /// The ``QueuePosition/arrival`` that the store last returned, or nil before that.
   package var arrival: UInt64?
 
   package init(id: String, arrival: UInt64? = nil) {

@@ -28,7 +28,7 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case taken
   /// No permit is free.
   case exhausted
-  /// The lock and semaphore webhooks use the same keys in the same Redis or etcd.
+  /// The lock and semaphore webhooks use the same keys in the same store.
   case misconfigured
   case storeUnavailable = "store_unavailable"
 

@@ -1,6 +1,6 @@
 package import Coordination
 
-/// Acquires locks or semaphore permits in the store (Redis or etcd) for Pods during admission.
+/// Acquires locks or semaphore permits in the store for Pods during admission.
 ///
 /// A Pod has no UID at admission, so the webhook acquires a *claim*: a lock or permit that the
 /// Pod's sidecar later takes over and binds to the UID. A claim that is never taken over expires.

@@ -3,8 +3,8 @@ import Core
 import JSON
 import Kubernetes
 
-/// Admits or refuses one Pod with valid hook annotations: acquires a claim (a lock or permit in
-/// Redis or etcd, for the sidecar to take over) and builds the patch.
+/// Admits or refuses one Pod with valid hook annotations: acquires a claim (a lock or permit in the
+/// store, for the sidecar to take over) and builds the patch.
 struct GuardedPodAdmission {
   let admission: PodAdmission
   let request: AdmissionRequest

@@ -1,7 +1,7 @@
 package import Coordination
 
 /// Acquires locks for `exactly-one-pod-hook`, so that at most one Pod per key runs. A *claim* is a
-/// lock acquired in the store (Redis or etcd) at admission, which the Pod's sidecar takes over.
+/// lock acquired in the store at admission, which the Pod's sidecar takes over.
 package struct LockClaimProvider: ClaimProvider {
   private let store: any LockStore
   /// How long a claim lasts if no sidecar takes it over. `nil` uses the Pod's `expiration`, for

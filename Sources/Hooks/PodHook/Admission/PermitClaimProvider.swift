@@ -1,8 +1,8 @@
 package import Coordination
 
 /// Acquires permits for `at-least-semaphore-pod-hook`, so that N Pods per key can run at once. A
-/// *claim* is a permit acquired in the store (Redis or etcd) at admission, which the Pod's sidecar
-/// takes over. `length` is the number of permits.
+/// *claim* is a permit acquired in the store at admission, which the Pod's sidecar takes over.
+/// `length` is the number of permits.
 package struct PermitClaimProvider: ClaimProvider {
   private let semaphore: Semaphore
   private let locks: any LockStore

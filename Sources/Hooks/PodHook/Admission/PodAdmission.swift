@@ -42,7 +42,7 @@ struct PodAdmission: Sendable {
 
   /// Reviews a request. Errors become refusals, so the webhook fails closed.
   ///
-  /// - Parameter deadline: The deadline for Redis or etcd operations, on the monotonic clock.
+  /// - Parameter deadline: The deadline for store operations, on the monotonic clock.
   func review(_ request: AdmissionRequest, deadline: Duration) async -> Verdict {
     var pod = ""
     var key: NamespacedKey?

@@ -1,7 +1,7 @@
 package import Logging
 
 /// The settings, common to all Pods, of the injected sidecar that holds a Pod's lock or permit in
-/// the store (Redis or etcd).
+/// the store.
 package struct SidecarTemplate: Sendable {
   /// Where the sidecar goes among the init containers.
   enum Position: String, CaseIterable, Sendable {

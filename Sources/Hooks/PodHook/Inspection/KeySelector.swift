@@ -4,7 +4,7 @@ package import ServiceKit
 /// Selects the locks or semaphores, by key, that `status` shows.
 package enum KeySelector: Sendable {
   case all
-  /// One key, which is shown even if Redis or etcd does not have it.
+  /// One key, which is shown even if the store does not have it.
   case one(NamespacedKey)
   /// The keys that match a glob pattern, in which `*` matches any text.
   case pattern(String)

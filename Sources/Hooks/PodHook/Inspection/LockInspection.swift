@@ -1,7 +1,7 @@
 package import Coordination
 import ServiceKit
 
-/// Implements the `status` and `release` commands for locks in Redis or etcd.
+/// Implements the `status` and `release` commands for locks.
 package struct LockInspection: Sendable {
   private let store: any LockStore
   private let time: any MonotonicTime

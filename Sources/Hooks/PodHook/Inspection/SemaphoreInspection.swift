@@ -1,7 +1,7 @@
 package import Coordination
 import ServiceKit
 
-/// Implements the `status`, `release` and `resize` commands for semaphores in Redis or etcd.
+/// Implements the `status`, `release` and `resize` commands for semaphores.
 package struct SemaphoreInspection: Sendable {
   private let semaphore: Semaphore
   private let time: any MonotonicTime

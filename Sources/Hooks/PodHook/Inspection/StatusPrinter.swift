@@ -25,7 +25,7 @@ package struct StatusPrinter: Sendable {
     self.wallClock = wallClock
   }
 
-  /// - Parameter fetch: Reads from Redis or etcd. When watching, only the first call must succeed;
+  /// - Parameter fetch: Reads from the store. When watching, only the first call must succeed;
   ///   later store errors are retried.
   package func run<Report: StatusReport>(
     _ fetch: @escaping @Sendable () async throws -> StatusResult<Report>

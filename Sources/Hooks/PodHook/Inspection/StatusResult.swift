@@ -1,7 +1,7 @@
 package import Coordination
 
-/// The reports for several locks or semaphores in the store (Redis or etcd), and the errors for
-/// keys that could not be read.
+/// The reports for several locks or semaphores in the store, and the errors for keys that could not
+/// be read.
 package struct StatusResult<Report: Sendable>: Sendable {
   package var reports: [Report] = []
   /// One error for each key that exists but is unreadable.

@@ -1,8 +1,8 @@
 import Crypto
 import FoundationEssentials
 
-/// The webhook's HTML status page, which shows the locks or semaphores in the store (Redis or etcd)
-/// and the Pods that hold or wait for them.
+/// The webhook's HTML status page, which shows the locks or semaphores in the store and the Pods
+/// that hold or wait for them.
 ///
 /// Any text can come from an untrusted Pod, so `HTMLWriter` escapes all of it.
 struct OperatorPage: Sendable {
@@ -52,7 +52,7 @@ struct OperatorPage: Sendable {
     var waiting = Pods()
   }
 
-  /// The health of one Redis or etcd server.
+  /// The health of one member of the store.
   struct Server: Sendable {
     var name: String
     /// `nil` if the server is healthy.

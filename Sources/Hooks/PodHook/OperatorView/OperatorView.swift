@@ -4,8 +4,7 @@ import NIOHTTP1
 import ServiceKit
 import ServiceLifecycle
 
-/// The operator view: a status page and JSON API for the locks or semaphores in the store (Redis or
-/// etcd).
+/// The operator view: a status page and JSON API for the locks or semaphores in the store.
 protocol OperatorViewService: Service {
   var events: RecentEvents { get }
   func addRoutes(to routes: inout MonitorRoutes, for access: ViewAccess)

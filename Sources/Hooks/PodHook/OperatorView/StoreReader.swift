@@ -1,6 +1,6 @@
 import Coordination
 
-/// Reads a bounded number of locks or semaphores from Redis or etcd for the webhook's status page.
+/// Reads a bounded number of locks or semaphores from the store for the webhook's status page.
 struct StoreReader<Report: KeyReport>: Sendable {
   /// Returns the reports in display order, and the total number of keys.
   let read: @Sendable (_ deadline: Duration) async throws -> (StatusResult<Report>, total: Int)

@@ -2,8 +2,8 @@ package import ArgumentParser
 import Core
 package import ServiceKit
 
-/// The `webhook` options for the injected sidecar, which holds a Pod's lock or permit in the store
-/// (Redis or etcd), and for the fence, which stops the application if that is lost.
+/// The `webhook` options for the injected sidecar, which holds a Pod's lock or permit in the store,
+/// and for the fence, which stops the application if that is lost.
 package struct InjectionOptions: ParsableArguments {
   @Option(
     help: """

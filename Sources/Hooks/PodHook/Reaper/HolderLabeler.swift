@@ -7,7 +7,7 @@ import Synchronization
 /// Keeps the holder label on exactly those `standby: ready` Pods that hold their lock or a permit,
 /// so that a Service can select them.
 ///
-/// It polls Redis or etcd, because a handover changes nothing in a standby's status. The label only
+/// It polls the store, because a handover changes nothing in a standby's status. The label only
 /// routes traffic: mutual exclusion never depends on it.
 final class HolderLabeler: Sendable {
   /// The Pods of one key that have the label or may get it.

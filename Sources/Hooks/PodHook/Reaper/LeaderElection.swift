@@ -1,8 +1,8 @@
 import Coordination
 import Logging
 
-/// Uses a lock in Redis or etcd to elect the webhook replica that runs the reaper, which releases
-/// the locks and permits of stopped Pods.
+/// Uses a lock in the store to elect the webhook replica that runs the reaper, which releases the
+/// locks and permits of stopped Pods.
 ///
 /// The election only avoids duplicate work. Two replicas can briefly both be the leader, so the
 /// leader's work must be idempotent.

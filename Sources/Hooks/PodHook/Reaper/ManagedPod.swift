@@ -97,7 +97,7 @@ struct ManagedPod: Sendable, Hashable {
   /// startup probe held the container back.
   var needsLock: Bool { usesNativeSidecar && !isSupervised && runsApplication }
 
-  /// Whether a lock or permit in Redis or etcd belongs to this Pod.
+  /// Whether a lock or permit in the store belongs to this Pod.
   func holds(_ token: Token, _ holder: Holder?) -> Bool {
     guard let holder else { return false }
     guard let podUID = holder.podUID else { return token.publicID == claimID }

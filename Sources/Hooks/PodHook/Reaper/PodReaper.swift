@@ -6,8 +6,8 @@ import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Watches Pods and releases their locks or permits in Redis or etcd as soon as they have provably
-/// stopped. It also maintains the holder label. Only the elected replica does this.
+/// Watches Pods and releases their locks or permits as soon as they have provably stopped. It also
+/// maintains the holder label. Only the elected replica does this.
 ///
 /// Sidecars normally release on their own. The reaper covers those that were killed or never
 /// started. A forced deletion, a lost node or Pod garbage collection does not prove that a Pod has

@@ -4,8 +4,8 @@ import Kubernetes
 import Logging
 import Synchronization
 
-/// Releases the locks or permits of stopped Pods in batches per key, and retries while Redis or
-/// etcd is unavailable.
+/// Releases the locks or permits of stopped Pods in batches per key, and retries while the store is
+/// unavailable.
 final class ReleaseQueue: Sendable {
   private struct Batch {
     var pods: [ManagedPod] = []

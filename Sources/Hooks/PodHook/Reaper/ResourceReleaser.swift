@@ -1,8 +1,7 @@
 import Coordination
 import Kubernetes
 
-/// Releases, in Redis or etcd, the locks or semaphore permits of Pods that are known to have
-/// stopped.
+/// Releases the locks or semaphore permits of Pods that are known to have stopped.
 protocol ResourceReleaser: Sendable {
   var resource: ResourceKind { get }
 

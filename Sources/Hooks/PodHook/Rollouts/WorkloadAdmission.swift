@@ -4,7 +4,7 @@ import Kubernetes
 /// Reviews a Deployment or other workload whose Pod template opts in to the hook, so that its owner
 /// learns of problems from `kubectl apply` instead of from a rollout that hangs.
 ///
-/// It never refuses a workload and never uses Redis or etcd. Its only change is to a Deployment
+/// It never refuses a workload and never uses the store. Its only change is to a Deployment
 /// strategy that can never finish. Every rollout begins with an update of the Deployment, so this
 /// also covers a Deployment that was scaled through its `scale` subresource in the meantime.
 struct WorkloadAdmission: Sendable {

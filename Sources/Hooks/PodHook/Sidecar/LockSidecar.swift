@@ -5,8 +5,8 @@ package import Logging
 import Metrics
 package import ServiceKit
 
-/// Holds one Pod's lock in the store (Redis or etcd): takes over the *claim* (the lock that the
-/// webhook acquired at admission), renews it and releases it on shutdown.
+/// Holds one Pod's lock in the store: takes over the *claim* (the lock that the webhook acquired at
+/// admission), renews it and releases it on shutdown.
 ///
 /// It fails closed: a lock that cannot be renewed in time counts as lost, and the ``Fence`` stops
 /// the application. With the `supervisor` fence, it publishes each renewal to the supervisors, which

@@ -4,11 +4,11 @@ import LeaseFile
 package import Logging
 package import ServiceKit
 
-/// Holds one Pod's semaphore permit in the store (Redis or etcd): takes over the *claim* (the
-/// permit that the webhook acquired at admission), sends heartbeats and releases it on shutdown.
-/// With the `supervisor` fence, it publishes a lease without deadlines to the supervisors. With the
-/// other fences, the *gate* is the startup probe that holds back the application, and a *marker*
-/// file tells a restarted sidecar that it was opened.
+/// Holds one Pod's semaphore permit in the store: takes over the *claim* (the permit that the
+/// webhook acquired at admission), sends heartbeats and releases it on shutdown. With the
+/// `supervisor` fence, it publishes a lease without deadlines to the supervisors. With the other
+/// fences, the *gate* is the startup probe that holds back the application, and a *marker* file
+/// tells a restarted sidecar that it was opened.
 ///
 /// Unlike ``LockSidecar``, it fails open. The application keeps running while the store is
 /// unavailable, and is stopped (*fenced*) only if its permit was reclaimed after missed heartbeats

@@ -14,7 +14,7 @@ package struct SidecarEffects: Sendable {
 
 /// A record in the Pod that the application was allowed to start.
 ///
-/// A restarted sidecar can read it even while Redis or etcd is unavailable.
+/// A restarted sidecar can read it even while the store is unavailable.
 protocol StartMarker: Sendable {
   /// When the previous sidecar gave up the lock or would have, on its `MonotonicTime`; `nil` if no
   /// application was allowed to start.

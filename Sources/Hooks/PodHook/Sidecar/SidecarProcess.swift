@@ -6,8 +6,8 @@ package import NIOCore
 package import ServiceKit
 import ServiceLifecycle
 
-/// Assembles and runs the `sidecar` command: the store connections (Redis or etcd), the probe
-/// server and the ``PodSidecar``, which holds the Pod's lock or permit.
+/// Assembles and runs the `sidecar` command: the store connections, the probe server and the
+/// ``PodSidecar``, which holds the Pod's lock or permit.
 package struct SidecarProcess: Sendable {
   private let runner: ServiceRunner
 

@@ -13,7 +13,7 @@ import ServiceLifecycle
 /// The "gate" is the sidecar's startup probe. If the Pod has one, the kubelet starts the application
 /// only after it succeeds.
 struct SidecarRuntime: Sendable {
-  /// The Redis or etcd operations on the wait queue of the sidecar's key.
+  /// The store operations on the wait queue of the sidecar's key.
   struct WaitQueue: Sendable {
     /// Calls `onWakeup` whenever the waiter should poll again. Runs until cancelled.
     let watch: @Sendable (Waiter, _ onWakeup: @escaping @Sendable () -> Void) async -> Void

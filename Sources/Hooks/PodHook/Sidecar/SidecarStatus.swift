@@ -9,7 +9,7 @@ final class SidecarStatus: Sendable {
   /// A held lock or permit. Instants are on the sidecar's `MonotonicTime`.
   struct Lease: Sendable, Hashable {
     var fencingToken: UInt64?
-    /// When Redis or etcd may expire it; `nil` until that has been confirmed.
+    /// When the store may expire it; `nil` until that has been confirmed.
     var validUntil: Duration?
     /// When the sidecar stops reporting it as held; `nil` for permits, which fail open.
     var giveUpAt: Duration?

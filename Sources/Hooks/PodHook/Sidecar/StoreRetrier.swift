@@ -2,7 +2,7 @@ import Coordination
 import Core
 import Logging
 
-/// Retries a Redis or etcd operation until it succeeds, and logs each failure.
+/// Retries a store operation until it succeeds, and logs each failure.
 ///
 /// Its methods throw only `CancellationError`.
 struct StoreRetrier: Sendable {

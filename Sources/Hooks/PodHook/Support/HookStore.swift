@@ -8,7 +8,7 @@ enum ResourceKind: String, Sendable {
   case permit
 }
 
-/// The stores (Redis or etcd) in which an admission webhook keeps its locks or semaphores.
+/// The stores in which an admission webhook keeps its locks or semaphores.
 package enum HookStore: Sendable {
   case locks(any LockStore)
   /// The permits, the locks that serialize access to them, and recent usage for the status page.

@@ -7,8 +7,8 @@ import NIOExtras
 /// A Hummingbird child channel that handles each connection's requests on that connection's event
 /// loop.
 ///
-/// An admission waits for a few short Redis or etcd replies and computes little, so switching
-/// threads would cost more than the work itself. Request handlers must not block.
+/// An admission waits for a few short store replies and computes little, so switching threads would
+/// cost more than the work itself. Request handlers must not block.
 ///
 /// The pipeline is configured only once the connection's task runs. A connection that is accepted
 /// during shutdown may never get a task, and an unused `NIOAsyncChannel` must not be deallocated

@@ -5,7 +5,7 @@ import Metrics
 import ServiceLifecycle
 import Synchronization
 
-/// Polls Redis or etcd and exports the permit counts of recently used semaphores as metrics.
+/// Polls the store and exports the permit counts of recently used semaphores as metrics.
 ///
 /// Every replica reports the same store-wide totals, such as permits reclaimed after missed
 /// heartbeats. Aggregate them with `max`, not `sum`.

@@ -2,8 +2,7 @@ import Coordination
 import Logging
 import ServiceLifecycle
 
-/// Periodically checks the Redis or etcd servers for outages and unsafe settings, and logs each new
-/// finding once.
+/// Periodically checks the store for outages and unsafe settings, and logs each new finding once.
 struct StoreMonitor: Service {
   private static let timeout = Duration.seconds(5)
   /// The pause between checks while every server works.

@@ -1,4 +1,4 @@
-/// The settings that an injected sidecar needs to reach the webhook's stores (Redis or etcd).
+/// The settings that an injected sidecar needs to reach the webhook's stores.
 package struct SidecarStoreAccess: Sendable {
   /// Command-line arguments. They contain no secrets.
   var arguments: [String] = []

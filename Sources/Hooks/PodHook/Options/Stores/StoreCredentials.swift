@@ -2,8 +2,8 @@ import FoundationEssentials
 import Logging
 import ServiceKit
 
-/// The user name, password and TLS files for a store (Redis or etcd), from flags, the environment
-/// or a mounted Secret.
+/// The user name, password and TLS files for a store, from flags, the environment or a mounted
+/// Secret.
 struct StoreCredentials: Sendable {
   var authorityFile: String?
   var certificateFile: String?
