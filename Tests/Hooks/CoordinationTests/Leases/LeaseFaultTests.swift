@@ -38,12 +38,12 @@ extension LeaseTests {
         } version: {
           locks.storage.cache[key]?.lease.version
         }
+        try await waitUntil("the lock is free") { try await locks.isFree(key) }
         try await fail {
           _ = try await permits.pop(key, 1)
         } version: {
           permits.storage.cache[key]?.lease.version
         }
-        try await waitUntil("the lock is free") { try await locks.isFree(key) }
         try await waitUntil("the permit is free") {
           try await permits.counts(key).numbers == [1, 1, 0]
         }
