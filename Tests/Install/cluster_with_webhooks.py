@@ -29,6 +29,9 @@ class ClusterWithWebhooks(contextlib.ExitStack):
     def __init__(self):
         super().__init__()
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="install-")))
+        # scripts/hooks prefers the user's own programs to those in .build/tools.
+        for program in ("helm", "kubectl"):
+            (self.folder / program).symlink_to(ROOT / ".build/tools" / program)
         self._ports, self._processes = {hook: free_port() for hook in HOOKS}, {}
         proxy = socketserver.ThreadingUnixStreamServer(str(self.folder / "proxy"), self._forward)
         proxy.daemon_threads = True
@@ -45,7 +48,8 @@ class ClusterWithWebhooks(contextlib.ExitStack):
 
     def run(self, *command, stdin="", **variables):
         """Runs a command as the administrator. `stdout` of the result includes standard error."""
-        environment = os.environ | {"KUBECONFIG": str(self.api.kubeconfig), "KUBECACHEDIR": str(self.folder)}
+        environment = os.environ | {"KUBECONFIG": str(self.api.kubeconfig), "KUBECACHEDIR": str(self.folder),
+                                    "PATH": f"{self.folder}:{os.environ['PATH']}", "GOGC": "400"}
         return subprocess.run(command, cwd=ROOT, env=environment | variables, input=stdin, text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
 

@@ -49,6 +49,10 @@ class Installation(unittest.TestCase):
         return (self.read(f"/api/v1/namespaces/{HOOK}/services/{HOOK}")["spec"]["clusterIP"],
                 [webhook["clientConfig"]["caBundle"] for webhook in self.read(CONFIGURATION)["webhooks"]])
 
+    def held_lease(self):
+        return next(lease for lease in self.read(LEASES)["items"] if lease["metadata"].get("finalizers")
+                    and "default/writer" in lease["metadata"]["annotations"]["hippocampus.kaidotio.github.io/key"])
+
     def assert_removed(self):
         self.cluster.stop_webhooks()
         kinds = "mutatingwebhookconfigurations,validatingadmissionpolicies,validatingadmissionpolicybindings," \
@@ -85,8 +89,7 @@ class Installation(unittest.TestCase):
         self.refuse("use `helm upgrade hooks", "make", "install", "REGISTRY=registry.example/a", "BUILD=0")
 
         self.succeed("helm", "uninstall", "hooks")
-        lease, = self.read(LEASES)["items"]
-        self.assertNotIn("deletionTimestamp", lease["metadata"])
+        self.assertNotIn("deletionTimestamp", self.held_lease()["metadata"])
         self.succeed("make", "uninstall", "FORCE=1")
         self.assert_removed()
         self.api.request("DELETE", f"{PODS}/writer")
@@ -179,7 +182,7 @@ class Installation(unittest.TestCase):
         self.refuse("cannot list guarded Pods and workloads, so nothing was removed", "make", "uninstall",
                     KUBECONFIG=self.cluster.kubeconfig("default", "partial"))
 
-        self.assertTrue(self.read(LEASES)["items"][0]["metadata"]["finalizers"])
+        self.assertTrue(self.held_lease())
         self.succeed("make", "uninstall", "FORCE=1")
         self.assert_removed()
         self.assertIn("nothing to remove", self.succeed("make", "uninstall"))
