@@ -96,6 +96,7 @@ kubectl apply -f cluster/applications/$component/examples/deployment.yaml
 kubectl apply -f Tests/Documents/affected_workloads.yaml
 """,
             "docs/observability.md": "",
+            "docs/leases.md": "",
             "docs/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
         }, OPERATIONS, substitutions={
             # Tests/Install runs these without a dry run.
