@@ -18,8 +18,7 @@ groups:
           runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreStoreAway
-        # The readiness probe queries the store continuously, so this fires even when no Pods are
-        # created.
+        # The webhook checks the store periodically, so this fires even when no Pods are created.
         expr: |
           sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
           unless
@@ -31,15 +30,20 @@ groups:
           summary: "{{ $labels.node }} gives the webhooks in {{ $labels.namespace }} no answer"
           description: >-
             No guarded Pod can start, unless this is one of several servers for the locks; those that run
-            go on. Bring the server back, with its data.
+            go on. Restore the server with its data. With Leases, check the API server and the webhook's rights.
           runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphorePodsCutOff
+        # With Leases, sidecars have no store metrics, so failed heartbeats count too.
         expr: |
           count by (namespace) (
             sum by (namespace, pod) (increase(lock_store_errors_total[5m]) and on (instance) permit_held) > 0
             unless
             sum by (namespace, pod) (increase(lock_store_duration_seconds_count[5m]) and on (instance) permit_held) > 0
+            or
+            sum by (namespace, pod) (increase(permit_heartbeat_failures_total[5m])) > 0
+            unless
+            sum by (namespace, pod) (increase(permit_heartbeats_total[5m])) > 0
           )
         for: 2m
         labels:

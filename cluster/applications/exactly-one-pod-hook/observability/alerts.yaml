@@ -13,13 +13,13 @@ groups:
         annotations:
           summary: No webhook of exactly-one-pod-hook is left in {{ $labels.namespace }}
           description: >-
-            No guarded Pod can be created in the cluster; those that run go on. Look at the Pods first:
+            No guarded Pod can be created. With Leases, running applications are stopped too. Check the Pods:
             kubectl -n {{ $labels.namespace }} get pods
           runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneStoreAway
-        # At least half of the members return only errors. The readiness probe queries them
-        # continuously, so this fires even when no Pods are created.
+        # At least half of the members return only errors. The webhook checks them
+        # periodically, so this fires even when no Pods are created.
         expr: |
           2 * count by (namespace) (
             sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
@@ -35,7 +35,7 @@ groups:
           summary: No majority of the lock store answers the webhooks in {{ $labels.namespace }}
           description: >-
             No guarded Pod can start, and applications that run are stopped as their locks run out.
-            Bring the servers of the store back, with their data.
+            Restore the servers with their data. With Leases, check the API server and the webhook's rights.
           runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneStoreMemberAway
@@ -54,11 +54,17 @@ groups:
           runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOnePodsCutOff
+        # With Leases, sidecars have no store metrics, and they stop renewing once the lock is lost.
+        # The second condition therefore looks back at their failed renewals.
         expr: |
           count by (namespace) (
             sum by (namespace, pod) (increase(lock_store_errors_total[5m]) and on (instance) lock_held) > 0
             unless
             sum by (namespace, pod) (increase(lock_store_duration_seconds_count[5m]) and on (instance) lock_held) > 0
+            or
+            sum by (namespace, pod) (increase(lock_renewal_failures_total[15m]) unless on (instance) lock_store_errors_total) > 0
+            unless
+            sum by (namespace, pod) (increase(lock_renewed_total[2m])) > 0
           )
         for: 2m
         labels:

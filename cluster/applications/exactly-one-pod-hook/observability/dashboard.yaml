@@ -12,11 +12,12 @@ rows:
         queries:
           "{{outcome}}": sum by (outcome) (rate(admissions_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
       - title: Errors
-        about: Pods refused as the store did not answer, requests that were none, and commands that a member of the store failed.
+        about: Pods refused because of the store, malformed reviews, failed requests of sidecars to the Lease store, and errors by store server.
         unit: cps
         queries:
           store unavailable: sum(rate(admissions_total{namespace=~"$namespace",outcome="store_unavailable"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           malformed: sum(rate(admission_malformed_requests_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
+          "store API {{outcome}}": sum by (outcome) (rate(store_api_requests_total{namespace=~"$namespace",outcome!="ok"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
           "{{node}}": sum by (node) (rate(lock_store_errors_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
       - title: Latency
         about: Of a decision about a guarded Pod. The API server waits for 5 s.
