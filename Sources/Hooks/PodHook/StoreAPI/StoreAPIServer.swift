@@ -51,7 +51,7 @@ struct StoreAPIServer: Service {
     } catch let error as StoreAPIError {
       return try await refuse(operation, error, exchange)
     } catch let error as StoreError {
-      return try await refuse(operation, StoreAPIError(.unavailable, "\(error)"), exchange)
+      return try await refuse(operation, StoreAPIError(error), exchange)
     }
     Self.count(operation, outcome: "ok")
     switch reply {

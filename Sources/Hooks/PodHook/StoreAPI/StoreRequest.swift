@@ -51,6 +51,12 @@ struct StoreAPIError: Error, Sendable {
     self.message = message
   }
 
+  /// Keeps only the reasons, because the client wraps them in a `StoreError` of its own.
+  init(_ error: StoreError) {
+    let reasons = error.failures.map { "\($0.address): \($0.reason)" }
+    self.init(.unavailable, reasons.isEmpty ? "\(error)" : reasons.joined(separator: "; "))
+  }
+
   var status: HTTPResponseStatus {
     switch kind {
     case .invalid: .badRequest

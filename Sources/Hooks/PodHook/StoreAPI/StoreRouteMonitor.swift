@@ -84,7 +84,8 @@ struct StoreRouteMonitor: Service {
       logger.notice("Leases can be used", metadata: ["storeAddress": "\(found)"])
       return true
     } catch {
-      let reason = NotReady(description: "\(error)")
+      let reason = NotReady(
+        description: (error as? StoreError)?.failures.first?.reason ?? "\(error)")
       if !Task.isCancelled, address.current != .failure(reason) {
         logger.error("Leases cannot be used yet", metadata: ["reason": "\(reason)"])
       }
