@@ -46,11 +46,11 @@ final class Demonstration {
       let locks = "\(examples)/exactly-one-pod-hook/examples"
       // Shorten the leases and the Jobs to keep the demo quick.
       let deployments = try Manifest.all(inFile: "\(locks)/deployment.yaml") { text in
-        text.replacing("expiration: \"15\"", with: "expiration: \"10\"")
+        text.replacing("expiration: \"60\"", with: "expiration: \"10\"")
       }
       let standbys = try Manifest.all(inFile: "\(locks)/deployment.yaml") { text in
         text.replacing("key: writer", with: "key: standby\n        \(Self.annotation)policy: wait")
-          .replacing("expiration: \"15\"", with: "expiration: \"10\"")
+          .replacing("expiration: \"60\"", with: "expiration: \"10\"")
       }
       let jobs = try Manifest.all(inFile: "\(locks)/job.yaml") { text in
         text.replacing("sleep 15", with: "sleep 2")

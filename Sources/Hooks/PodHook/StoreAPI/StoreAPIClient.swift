@@ -1,7 +1,9 @@
 import Coordination
 import Core
+import CoreMetrics
 import HTTPClient
 import JSON
+import Metrics
 import NIOCore
 import NIOHTTP1
 import NIOSSL
@@ -38,6 +40,9 @@ final class StoreAPIClient: Sendable {
   private let settings: Settings
   private let eventLoopGroup: any EventLoopGroup
   private let state = Mutex(State())
+  private let errors = Counter(label: "lock_store_errors_total", dimensions: [("node", "webhook")])
+  private let durations = Timer(
+    label: "lock_store_duration_seconds", dimensions: [("node", "webhook")])
   private let background = AsyncStream.makeStream(
     of: (StoreOperation, StoreRequest).self, bufferingPolicy: .bufferingNewest(16))
 
@@ -79,7 +84,21 @@ final class StoreAPIClient: Sendable {
     _ operation: StoreOperation, _ request: StoreRequest, deadline: Duration,
     decode: (JSONValue) -> Value?
   ) async throws(StoreError) -> Value {
-    let timeout = max(deadline - time.now, .zero)
+    let start = time.now
+    do throws(StoreError) {
+      let value = try await send(operation, request, timeout: max(deadline - start, .zero), decode)
+      durations.record(duration: time.now - start)
+      return value
+    } catch {
+      if error.kind != .cancelled { errors.increment() }
+      throw error
+    }
+  }
+
+  private func send<Value>(
+    _ operation: StoreOperation, _ request: StoreRequest, timeout: Duration,
+    _ decode: (JSONValue) -> Value?
+  ) async throws(StoreError) -> Value {
     var request = request
     // Leaves time for the store's own error to arrive.
     request.timeout = timeout * 0.9

@@ -34,16 +34,11 @@ groups:
           runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphorePodsCutOff
-        # With Leases, sidecars have no store metrics, so failed heartbeats count too.
         expr: |
           count by (namespace) (
             sum by (namespace, pod) (increase(lock_store_errors_total[5m]) and on (instance) permit_held) > 0
             unless
             sum by (namespace, pod) (increase(lock_store_duration_seconds_count[5m]) and on (instance) permit_held) > 0
-            or
-            sum by (namespace, pod) (increase(permit_heartbeat_failures_total[5m])) > 0
-            unless
-            sum by (namespace, pod) (increase(permit_heartbeats_total[5m])) > 0
           )
         for: 2m
         labels:

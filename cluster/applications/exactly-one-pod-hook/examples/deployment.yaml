@@ -23,7 +23,7 @@ spec:
       annotations:
         exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true"
         exactly-one-pod-hook.kaidotio.github.io/key: writer
-        exactly-one-pod-hook.kaidotio.github.io/expiration: "15"
+        exactly-one-pod-hook.kaidotio.github.io/expiration: "60"
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 10
@@ -71,7 +71,7 @@ spec:
       annotations:
         exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true"
         exactly-one-pod-hook.kaidotio.github.io/key: writer
-        exactly-one-pod-hook.kaidotio.github.io/expiration: "15"
+        exactly-one-pod-hook.kaidotio.github.io/expiration: "60"
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 10

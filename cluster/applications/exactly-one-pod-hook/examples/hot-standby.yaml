@@ -21,7 +21,7 @@ spec:
       annotations:
         exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true"
         exactly-one-pod-hook.kaidotio.github.io/key: ledger
-        exactly-one-pod-hook.kaidotio.github.io/expiration: "15"
+        exactly-one-pod-hook.kaidotio.github.io/expiration: "60"
         exactly-one-pod-hook.kaidotio.github.io/standby: ready
     spec:
       automountServiceAccountToken: false

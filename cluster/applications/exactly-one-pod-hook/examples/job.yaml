@@ -17,7 +17,7 @@ spec:
       annotations:
         exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true"
         exactly-one-pod-hook.kaidotio.github.io/key: ledger
-        exactly-one-pod-hook.kaidotio.github.io/expiration: "15"
+        exactly-one-pod-hook.kaidotio.github.io/expiration: "60"
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
@@ -64,7 +64,7 @@ spec:
       annotations:
         exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true"
         exactly-one-pod-hook.kaidotio.github.io/key: ledger
-        exactly-one-pod-hook.kaidotio.github.io/expiration: "15"
+        exactly-one-pod-hook.kaidotio.github.io/expiration: "60"
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false

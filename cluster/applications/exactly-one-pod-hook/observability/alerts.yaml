@@ -54,17 +54,11 @@ groups:
           runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOnePodsCutOff
-        # With Leases, sidecars have no store metrics, and they stop renewing once the lock is lost.
-        # The second condition therefore looks back at their failed renewals.
         expr: |
           count by (namespace) (
             sum by (namespace, pod) (increase(lock_store_errors_total[5m]) and on (instance) lock_held) > 0
             unless
             sum by (namespace, pod) (increase(lock_store_duration_seconds_count[5m]) and on (instance) lock_held) > 0
-            or
-            sum by (namespace, pod) (increase(lock_renewal_failures_total[15m]) unless on (instance) lock_store_errors_total) > 0
-            unless
-            sum by (namespace, pod) (increase(lock_renewed_total[2m])) > 0
           )
         for: 2m
         labels:

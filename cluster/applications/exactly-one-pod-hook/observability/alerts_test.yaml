@@ -258,21 +258,3 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="ExactlyOneHolderLabelFailing",alertstate="firing",namespace="hippocampus",severity="critical"}
             value: 1
-
-  - name: with Leases, one sidecar is cut off, and another recovers from a brief outage
-    interval: 1m
-    input_series:
-      - series: lock_renewal_failures_total{namespace="shop",pod="app-1",instance="10.0.0.1:65531"}
-        values: 0x10 40x20
-      - series: lock_renewed_total{namespace="shop",pod="app-1",instance="10.0.0.1:65531"}
-        values: 0+2x10 20x20
-      - series: lock_renewal_failures_total{namespace="bank",pod="app-1",instance="10.0.0.2:65531"}
-        values: 0x10 9x20
-      - series: lock_renewed_total{namespace="bank",pod="app-1",instance="10.0.0.2:65531"}
-        values: 0+2x30
-    promql_expr_test:
-      - expr: ALERTS
-        eval_time: 20m
-        exp_samples:
-          - labels: ALERTS{alertname="ExactlyOnePodsCutOff",alertstate="firing",namespace="shop",severity="critical"}
-            value: 1
