@@ -36,7 +36,7 @@ struct Sidecar: AsyncParsableCommand {
     @OptionGroup var sidecar: SidecarOptions
     @OptionGroup(title: "Queue") var queue: QueueOptions
     @OptionGroup(title: "Store") var store: StoreOptions
-    @OptionGroup(title: "Store") var remote: RemoteStoreOptions
+    @OptionGroup(title: "Store API") var remote: RemoteStoreOptions
     @OptionGroup var hook: HookOptions
     @OptionGroup var logging: LoggingOptions
 

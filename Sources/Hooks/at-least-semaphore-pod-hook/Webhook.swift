@@ -19,7 +19,7 @@ struct Webhook: AsyncParsableCommand {
   @OptionGroup(title: "Cluster") var cluster: ClusterOptions
   @OptionGroup(title: "Queue") var queue: QueueOptions
   @OptionGroup(title: "Store") var store: StoreOptions
-  @OptionGroup(title: "Store") var storeAPI: StoreAPIOptions
+  @OptionGroup(title: "Store API") var storeAPI: StoreAPIOptions
   @OptionGroup var hook: HookOptions
   @OptionGroup var logging: LoggingOptions
 
