@@ -74,6 +74,7 @@ def _build(hooks: list) -> list:
     if not (os.environ.get("PROGRAMS") or os.environ.get("PLATFORM")):
         if subprocess.run(["make", "--no-print-directory", "-C", ROOT, *(f"dist-{hook}" for hook in hooks)]).returncode:
             raise Failure("the build failed, so nothing was installed")
+    print("Building and pushing the images.")
     references = dict(line.split() for line in _images(*hooks).splitlines())
     return [f"{chart.HOOKS[hook]}.digest={references[hook].partition('@')[2]}" for hook in hooks]
 
