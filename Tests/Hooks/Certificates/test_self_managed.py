@@ -159,6 +159,15 @@ class SelfManaged(unittest.TestCase):
             entry["clientConfig"]["caBundle"] = self.bundles[-1]
         self.assertEqual(self.read(f"{CONFIGURATIONS}/{NAME}")["webhooks"], installed["webhooks"])
 
+        # Sidecars need a new replica even if the configuration has been deleted.
+        self.cluster.request("DELETE", f"{CONFIGURATIONS}/{NAME}")
+        late = self.start("c")
+        for role in ROLES:
+            self.grant(role, "abc")
+        late.wait_until_ready()
+        late.stop()
+        self.cluster.create(CONFIGURATIONS, {"metadata": {"name": NAME}, "webhooks": installed["webhooks"]})
+
         damaged = self.cluster.request("PATCH", SECRET, {"data": {"ca.key": None}})[1]
         for hook in self.hooks.values():
             eventually(lambda: "(ca.key is missing): delete it" in hook.log.read_text(), "the damage is reported")

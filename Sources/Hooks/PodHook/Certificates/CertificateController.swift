@@ -60,10 +60,12 @@ struct CertificateController: Service, CustomStringConvertible {
     // newer than that Secret, the patch therefore conflicts.
     var configuration: CertificateResources.Configuration?
     do { configuration = try await resources.configuration() } catch { errors.append(error) }
+    // Operators delete the configuration in emergencies. Sidecars must still be able to renew.
+    let isDeleted = (errors.first as? KubernetesError)?.kind == .notFound
     do {
       let wasInstalled = configuration?.bundles.contains { !$0.isEmpty } ?? false
       let set = try await reconcileSecret(wasInstalled: wasInstalled, errors: &errors)
-      if served != nil { try serve(set) }
+      if served != nil || isDeleted { try serve(set) }
       guard let configuration else { return errors }
       let bundle = try set.trustBundle()
       if configuration.bundles.contains(where: { $0 != bundle }) {
