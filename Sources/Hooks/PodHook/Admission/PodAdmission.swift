@@ -59,7 +59,7 @@ struct PodAdmission: Sendable {
         return refuse(.ambiguous, .denied("the request has no namespace"), nil, pod)
       }
       var admission = self
-      admission.template.storeRoute = try storeRoutes?.route()
+      if let storeRoutes { admission.template.storeRoute = try storeRoutes.route() }
       let planner = PodPlanner(
         admission: admission, pod: guarded.manifest, annotations: annotations,
         namespace: request.namespace, deadline: deadline)
