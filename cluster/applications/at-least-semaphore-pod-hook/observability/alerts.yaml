@@ -18,8 +18,7 @@ groups:
           runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreStoreAway
-        # The readiness probe queries the store continuously, so this fires even when no Pods are
-        # created.
+        # The webhook checks the store periodically, so this fires even when no Pods are created.
         expr: |
           sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
           unless
@@ -31,7 +30,7 @@ groups:
           summary: "{{ $labels.node }} gives the webhooks in {{ $labels.namespace }} no answer"
           description: >-
             No guarded Pod can start, unless this is one of several servers for the locks; those that run
-            go on. Bring the server back, with its data.
+            go on. Restore the server with its data. With Leases, check the API server and the webhook's rights.
           runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphorePodsCutOff
@@ -76,7 +75,8 @@ groups:
           summary: The certificate of the webhook in {{ $labels.namespace }} expires in {{ $value | humanizeDuration }}
           description: >-
             From then on no guarded Pod can be created. It should have been renewed a month before its
-            end: kubectl -n {{ $labels.namespace }} describe certificate
+            end: read the log of the webhook, or with cert-manager run
+            kubectl -n {{ $labels.namespace }} describe certificate
           runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreNotReady

@@ -13,13 +13,13 @@ groups:
         annotations:
           summary: No webhook of exactly-one-pod-hook is left in {{ $labels.namespace }}
           description: >-
-            No guarded Pod can be created in the cluster; those that run go on. Look at the Pods first:
+            No guarded Pod can be created. With Leases, running applications are stopped too. Check the Pods:
             kubectl -n {{ $labels.namespace }} get pods
           runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneStoreAway
-        # At least half of the members return only errors. The readiness probe queries them
-        # continuously, so this fires even when no Pods are created.
+        # At least half of the members return only errors. The webhook checks them
+        # periodically, so this fires even when no Pods are created.
         expr: |
           2 * count by (namespace) (
             sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
@@ -35,7 +35,7 @@ groups:
           summary: No majority of the lock store answers the webhooks in {{ $labels.namespace }}
           description: >-
             No guarded Pod can start, and applications that run are stopped as their locks run out.
-            Bring the servers of the store back, with their data.
+            Restore the servers with their data. With Leases, check the API server and the webhook's rights.
           runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneStoreMemberAway
@@ -100,7 +100,8 @@ groups:
           summary: The certificate of the webhook in {{ $labels.namespace }} expires in {{ $value | humanizeDuration }}
           description: >-
             From then on no guarded Pod can be created. It should have been renewed a month before its
-            end: kubectl -n {{ $labels.namespace }} describe certificate
+            end: read the log of the webhook, or with cert-manager run
+            kubectl -n {{ $labels.namespace }} describe certificate
           runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneNotReady
