@@ -90,7 +90,8 @@ class LeaseInstallation(Installation):
     def values(self, variables=None):
         """Writes the chart's values into a file, and returns its path."""
         variables, path = variables or self._variables(), self.cluster.state / "values.json"
-        path.write_text(json.dumps({"exactlyOne": {"env": variables[LOCK]}, "semaphore": {"env": variables[SEMAPHORE]}}))
+        path.write_text(json.dumps({"exactlyOne": {"env": variables[LOCK]},
+                                    "semaphore": {"env": variables[SEMAPHORE]}}))
         return path
 
     def _apply(self, variables):

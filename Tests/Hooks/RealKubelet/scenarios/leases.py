@@ -64,7 +64,8 @@ def tokens(case):
     expect(403, own, "release", token="any", podUID=case.pod("standby")["metadata"]["uid"])
     expect(401, case.execute("holder", f"cat /{API_TOKEN}"), "inspect")
 
-    files = case.execute("holder", "find / -path /proc -prune -o -path /sys -prune -o -name token -type l -print").split()
+    search = "find / -path /proc -prune -o -path /sys -prune -o -name token -type l -print"
+    files = case.execute("holder", search).split()
     require(files == [f"/{API_TOKEN}"], f"the application can see the tokens {files}")
     refusal = case.cluster.kubectl("get", "--raw=/api", f"--token={own}", check=False).stderr
     require("logged in" in refusal, f"the API server accepts the store token: {refusal}")
