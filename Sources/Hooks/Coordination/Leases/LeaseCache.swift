@@ -11,6 +11,8 @@ final class LeaseCache<State: LeaseState>: Sendable {
     let state: State
     /// When this version was first seen.
     let seenAt: Duration
+    /// When a response or an event last contained this version.
+    fileprivate(set) var confirmedAt: Duration
     fileprivate let observations: [String: Duration]
   }
 
@@ -39,14 +41,19 @@ final class LeaseCache<State: LeaseState>: Sendable {
     let now = time.now
     let (old, new) = try entries.withLock { entries throws(KubernetesError) -> (Entry?, Entry) in
       let old = entries[key]
-      if let old, old.lease.version == lease.version { return (old, old) }
+      if let old, old.lease.version == lease.version {
+        entries[key]?.confirmedAt = now
+        return (old, old)
+      }
       if let old, old.lease.version > lease.version, old.lease.version != outdated {
         return (old, old)
       }
       entries[key] = nil
       let observer = TimestampObserver { old?.observations[$0] ?? now }
       let state = try layout.state(of: lease, observer: observer)
-      let new = Entry(lease: lease, state: state, seenAt: now, observations: observer.observations)
+      let new = Entry(
+        lease: lease, state: state, seenAt: now, confirmedAt: now,
+        observations: observer.observations)
       entries[key] = new
       return (old, new)
     }

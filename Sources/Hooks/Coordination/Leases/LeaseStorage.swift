@@ -17,6 +17,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private static var memberName: String { "Kubernetes API" }
   private static var cleanUpInterval: Duration { .seconds(2) }
+  /// Bounds the delay that a broken watch causes for callers that poll.
+  private static var recentAge: Duration { .seconds(5) }
   private static var probeInterval: Duration { .seconds(2) }
   /// The delays after repeated conflicts with other replicas.
   private static var backoff: Backoff {
@@ -174,6 +176,13 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     try await request(key, deadline: deadline) {
       try await self.fetch(key).map(self.displayedState) ?? State()
     }
+  }
+
+  package func readRecent(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> State {
+    if let entry = cache[key], time.now - entry.confirmedAt < Self.recentAge { return entry.state }
+    return try await read(key, deadline: deadline)
   }
 
   package func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State] {

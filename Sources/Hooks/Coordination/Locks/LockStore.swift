@@ -67,11 +67,20 @@ package protocol LockStore: CoordinationStore {
     _ key: NamespacedKey, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot
 
+  /// Returns the lock's holder, for callers that poll. It may be a few seconds out of date.
+  func recentHolder(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> Holder?
+
   /// Returns all locked keys, sorted. It scans the whole store, so use it only for diagnostics.
   func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
 }
 
 extension LockStore {
+  package func recentHolder(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> Holder? {
+    try await inspect(key, podUID: nil, deadline: deadline).owner?.record.holder
+  }
+
   /// Acquires the lock without joining its wait queue.
   package func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, deadline: Duration

@@ -79,8 +79,20 @@ package protocol SemaphoreStore: CoordinationStore {
   /// diagnostics and for a restarted sidecar.
   func permits(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Permit]
 
+  /// Returns the holders of all permits, for callers that poll. They may be a few seconds out of
+  /// date.
+  func recentHolders(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder]
+
   /// Returns all keys that have free or in-flight permits, sorted. It scans the whole store.
   func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
+}
+
+extension SemaphoreStore {
+  package func recentHolders(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> [Holder] {
+    try await permits(key, deadline: deadline).compactMap(\.holder)
+  }
 }
 
 /// The result of a heartbeat.

@@ -72,6 +72,12 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
     try await storage.read(key, deadline: deadline).snapshot(podUID: podUID, now: time.now)
   }
 
+  package func recentHolder(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> Holder? {
+    try await storage.readRecent(key, deadline: deadline).ownership(now: time.now)?.record.holder
+  }
+
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     let states = try await storage.readAll(deadline: deadline)
     return states.filter { $0.value.ownership(now: time.now) != nil }.keys

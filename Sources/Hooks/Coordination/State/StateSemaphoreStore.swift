@@ -90,6 +90,12 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     try await storage.read(key, deadline: deadline).permits(staleAfter: staleAfter, now: time.now)
   }
 
+  package func recentHolders(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> [Holder] {
+    try await storage.readRecent(key, deadline: deadline).inFlight.map(\.holder)
+  }
+
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     try await storage.readAll(deadline: deadline).filter(\.value.isInUse).keys.sortedByName()
   }

@@ -33,6 +33,9 @@ package protocol StateStorage<State>: CoordinationStore {
   /// Returns the current state.
   func read(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> State
 
+  /// Returns a state that was current a few seconds ago or later.
+  func readRecent(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> State
+
   /// Returns the current state of every key.
   func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State]
 
@@ -41,6 +44,12 @@ package protocol StateStorage<State>: CoordinationStore {
 }
 
 extension StateStorage {
+  package func readRecent(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> State {
+    try await read(key, deadline: deadline)
+  }
+
   func update<Result: Sendable>(
     _ key: NamespacedKey, allowsCached: Bool = false, deadline: Duration,
     _ change: @escaping StateChange<State, Result>

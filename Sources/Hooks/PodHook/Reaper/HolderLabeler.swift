@@ -132,10 +132,10 @@ final class HolderLabeler: Sendable {
     let deadline = time.now + Self.storeTimeout
     switch store {
     case .locks(let locks):
-      let owner = try await locks.inspect(key, podUID: nil, deadline: deadline).owner
-      return Set([owner?.record.holder?.podUID].compactMap(\.self))
+      let holder = try await locks.recentHolder(key, deadline: deadline)
+      return Set([holder?.podUID].compactMap(\.self))
     case .semaphores(let permits, _, _):
-      return Set(try await permits.permits(key, deadline: deadline).compactMap(\.holder?.podUID))
+      return Set(try await permits.recentHolders(key, deadline: deadline).compactMap(\.podUID))
     }
   }
 }

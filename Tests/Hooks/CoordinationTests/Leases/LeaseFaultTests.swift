@@ -50,6 +50,27 @@ extension LeaseTests {
       }
     }
 
+    @Test func pollingUsesTheCacheAndOutlastsABrokenWatch() async throws {
+      try await LeaseCluster.with { cluster in
+        let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
+        let lease = try await one.locks.take(key, as: holder)
+        other.proxy.holdEvents()
+        #expect(try await other.locks.isHeld(key, by: lease.token))
+        let path = cluster.path(ofLock: key)
+        func reads() -> Int { other.proxy.requests.count { $0.target == path } }
+        let (before, start) = (reads(), other.clock.now)
+        for _ in 0..<100 {
+          #expect(try await other.locks.recentHolder(key, deadline: later) == holder)
+        }
+        #expect(reads() - before <= Int((other.clock.now - start) / .seconds(5)) + 1)
+
+        _ = try await one.locks.release(
+          key, token: lease.token, podUID: holder.podUID, deadline: later)
+        other.clock.advance(by: .seconds(5))
+        #expect(try await other.locks.recentHolder(key, deadline: later) == nil)
+      }
+    }
+
     @Test func aWaiterResumesALockWhoseResponseWasLost() async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
