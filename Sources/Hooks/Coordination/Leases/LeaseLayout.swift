@@ -123,7 +123,7 @@ struct LeaseLayout<State: LeaseState>: Sendable {
     of lease: KubernetesLease, observer: TimestampObserver
   ) throws(KubernetesError) -> State {
     let decoder = JSONDecoder()
-    if let key = CodingUserInfoKey(rawValue: "observer") { decoder.userInfo[key] = observer }
+    if let key = TimestampObserver.key { decoder.userInfo[key] = observer }
     let json = Data((lease.annotations[Self.stateAnnotation] ?? "").utf8)
     guard let state = try? decoder.decode(State.self, from: json) else {
       throw KubernetesError(

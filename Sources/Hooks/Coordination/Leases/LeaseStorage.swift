@@ -81,8 +81,9 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private func schedule(
     _ key: NamespacedKey, _ change: @escaping StateChange<State, Bool>, alwaysWrites: Bool
   ) {
+    // Counted from now, so that an outage leaves no backlog.
+    let deadline = time.now + BackgroundReleaser.timeout
     releaser.submit { [self] in
-      let deadline = time.now + BackgroundReleaser.timeout
       while time.now < deadline {
         let result = try? await request(key, deadline: deadline) {
           try await self.compareAndSwap(key, alwaysWrites: alwaysWrites, change)
@@ -137,6 +138,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private func write(_ lease: KubernetesLease, of key: NamespacedKey) async throws(KubernetesError)
   {
     let written = try await client.update(lease)
+    // Only a write ends an outage. Reads can work while heartbeats fail, as when etcd is full.
+    outages.withLock { $0.recordSuccess(now: time.now) }
     if lease.isTerminating, lease.finalizers.isEmpty {
       // The API server has deleted the Lease instead of storing it.
       cache.remove(key, upTo: written.version)
@@ -257,7 +260,6 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       do {
         let value = try await withDeadline(limit, body)
         durations.record(duration: time.now - start)
-        outages.withLock { $0.recordSuccess(now: time.now) }
         return value
       } catch {
         if Task.isCancelled { throw StoreError(.cancelled, key: key, quorum: 1, members: 1) }
@@ -302,10 +304,14 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       guard cache.all.values.contains(where: { $0.state.hasLateHeartbeat(now: now) }) else {
         continue
       }
-      _ = try? await request(nil, deadline: now + Self.probeInterval) { [self] in
-        try await client.get(layout.name(of: .probe))
-      }
+      try? await request(nil, deadline: now + Self.probeInterval) { try await self.writeProbe() }
     }
+  }
+
+  private func writeProbe() async throws {
+    let key = NamespacedKey(namespace: NamespacedKey.probe.namespace, key: "writes")
+    if cache[key] == nil { _ = try await createEmpty(key) }
+    try await compareAndSwap(key, alwaysWrites: true) { _, _ in }
   }
 
   private func cleanUpPeriodically() async throws {

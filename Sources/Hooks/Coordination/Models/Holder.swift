@@ -1,7 +1,7 @@
 import JSON
 
-/// Describes the Pod that holds or waits for a lock or a semaphore permit. It is stored in the
-/// store for messages and status pages, and proves no ownership.
+/// Describes the Pod that holds or waits for a lock or a semaphore permit. It is kept for messages
+/// and status pages, and proves no ownership.
 package struct Holder: Sendable, Hashable {
   /// The Pod's name, or its `generateName` if it has no name yet.
   package var pod: String

@@ -21,7 +21,9 @@ struct Timestamp: Sendable, Equatable, Codable {
   /// Needs a ``TimestampObserver`` in the decoder's `userInfo`.
   init(from decoder: any Decoder) throws {
     id = try decoder.singleValueContainer().decode(String.self)
-    guard let observer = decoder.userInfo.values.first as? TimestampObserver else {
+    guard
+      let observer = TimestampObserver.key.flatMap({ decoder.userInfo[$0] as? TimestampObserver })
+    else {
       throw DecodingError.dataCorrupted(.init(codingPath: [], debugDescription: "no observer"))
     }
     observedAt = observer.observe(id)
@@ -48,6 +50,9 @@ struct Timestamp: Sendable, Equatable, Codable {
 
 /// Assigns a local time to each ``Timestamp`` of a state that is being decoded.
 final class TimestampObserver: Sendable {
+  /// The observer's key in a decoder's `userInfo`.
+  static let key = CodingUserInfoKey(rawValue: "observer")
+
   private let firstSeen: @Sendable (_ id: String) -> Duration
   private let assigned = Mutex<[String: Duration]>([:])
 

@@ -27,6 +27,9 @@ final class PodAuthenticator: Sendable {
   private static let staleLifetime = Duration.seconds(3600)
   /// How long a request waits for a review if it can fall back to an earlier one.
   private static let staleWait = Duration.milliseconds(250)
+  /// How long a valid token is accepted after its first rejection. The API server also rejects a token
+  /// if it fails to read the token's Pod or service account.
+  private static let revocationDelay = Duration.seconds(30)
   private static let rejectionLifetime = Duration.seconds(1)
 
   private typealias Verdict = Result<PodIdentity?, StoreAPIError>
@@ -34,8 +37,8 @@ final class PodAuthenticator: Sendable {
   private struct Entry {
     /// Nil if the token was rejected.
     let pod: PodIdentity?
-    let freshUntil: Duration
-    let usableUntil: Duration
+    var freshUntil: Duration
+    var usableUntil: Duration
   }
 
   private struct State {
@@ -105,8 +108,7 @@ final class PodAuthenticator: Sendable {
   private func runReview(_ token: String, _ digest: SHA256.Digest) async -> Verdict {
     defer { state.withLock { $0.reviews[digest] = nil } }
     do {
-      let pod = try await review(token)
-      remember(pod, for: digest)
+      let pod = remember(try await review(token), for: digest)
       if pod == nil { try? await Task.sleep(for: limits.rejectionDelay) }
       return .success(pod)
     } catch {
@@ -114,17 +116,25 @@ final class PodAuthenticator: Sendable {
     }
   }
 
-  private func remember(_ pod: PodIdentity?, for digest: SHA256.Digest) {
+  /// Caches the result of a review, and returns the Pod that the token now stands for.
+  private func remember(_ pod: PodIdentity?, for digest: SHA256.Digest) -> PodIdentity? {
     let now = time.now
     let fresh = pod == nil ? Self.rejectionLifetime : Self.lifetime.jittered
     let usable = pod == nil ? Self.rejectionLifetime : Self.staleLifetime
-    state.withLock { state in
+    return state.withLock { state in
+      if pod == nil, var valid = state.entries[digest], valid.pod != nil, now < valid.usableUntil {
+        valid.usableUntil = min(valid.usableUntil, now + Self.revocationDelay)
+        valid.freshUntil = now + Self.rejectionLifetime
+        state.entries[digest] = valid
+        return valid.pod
+      }
       if state.entries.count >= limits.entries {
         // Rejections go first. Evicting a quarter at once keeps the cost per entry low.
         let byExpiry = state.entries.sorted { $0.value.usableUntil < $1.value.usableUntil }
         for (key, _) in byExpiry.prefix(limits.entries / 4 + 1) { state.entries[key] = nil }
       }
       state.entries[digest] = Entry(pod: pod, freshUntil: now + fresh, usableUntil: now + usable)
+      return pod
     }
   }
 }

@@ -14,7 +14,8 @@ import Synchronization
 /// A sidecar's connection to the webhook's store API.
 ///
 /// After a transport failure it drops all its connections, so that a webhook Pod that has vanished
-/// costs one attempt. If the address keeps failing, it sometimes tries the Service's DNS name.
+/// costs one attempt. It also reconnects if the webhook reports failures, because another replica may
+/// still reach the API server. If the address keeps failing, it sometimes tries the Service's DNS name.
 final class StoreAPIClient: Sendable {
   struct Settings: Sendable {
     let host: String
@@ -30,10 +31,14 @@ final class StoreAPIClient: Sendable {
     var upstream: HTTPUpstream?
     /// Transport failures since the last response.
     var failures = 0
+    /// When `upstream` was created.
+    var connectedAt = Duration.zero
   }
 
   /// After one in this many consecutive failures, the DNS name replaces the address.
   private static let dnsPeriod = 4
+  /// Limits the TLS handshakes with which all sidecars load the webhooks while the API server is down.
+  private static let reconnectInterval = Duration.seconds(2)
   private static let maximumResponseBytes = 512 << 10
 
   let time: any MonotonicTime
@@ -51,6 +56,9 @@ final class StoreAPIClient: Sendable {
     self.eventLoopGroup = eventLoopGroup
     self.time = time
   }
+
+  /// Whether the next request can reuse a connection.
+  var isConnected: Bool { state.withLock { $0.upstream != nil } }
 
   /// Sends the background requests until graceful shutdown or cancellation.
   func run() async {
@@ -108,6 +116,7 @@ final class StoreAPIClient: Sendable {
     let limits = JSONDocument.Limits(depth: 8, values: 4096)
     let json = try? JSONValue(parsing: Array(body.readableBytesView), limits: limits)
     guard status == 200 else {
+      if status >= 500 { leaveReplica() }
       throw failure(request.key, "returned \(status): \(json?["message"]?.string ?? "no reason")")
     }
     guard let value = json.flatMap(decode) else {
@@ -146,7 +155,7 @@ final class StoreAPIClient: Sendable {
       ], body: .bytes([ByteBuffer(bytes: request.encoded)]), isIdempotent: operation != .pop)
     var used: HTTPUpstream?
     do {
-      let upstream = try currentUpstream()
+      let upstream = try currentUpstream(allowsDNS: timeout > StoreRetrier.attemptTimeout * 0.8)
       used = upstream
       let value = try await withDeadline(.now + timeout) { try await read(upstream.send(message)) }
       state.withLock { $0.failures = 0 }
@@ -168,12 +177,13 @@ final class StoreAPIClient: Sendable {
     }
   }
 
-  private func currentUpstream() throws -> HTTPUpstream {
+  /// - Parameter allowsDNS: False for a short attempt, which may be the last before the lock is lost.
+  private func currentUpstream(allowsDNS: Bool) throws -> HTTPUpstream {
     try state.withLock { state in
       if let upstream = state.upstream { return upstream }
       var configuration = HTTPUpstreamConfiguration(
         origin: HTTPOrigin(usesTLS: true, host: settings.serverName, port: settings.port))
-      let usesDNS = state.failures % Self.dnsPeriod == Self.dnsPeriod - 1
+      let usesDNS = allowsDNS && state.failures % Self.dnsPeriod == Self.dnsPeriod - 1
       configuration.address = usesDNS ? nil : settings.host
       configuration.tlsContext = settings.tls
       configuration.maximumConnections = 4
@@ -181,9 +191,16 @@ final class StoreAPIClient: Sendable {
       configuration.idleTimeout = .seconds(90)
       configuration.bodyIdleTimeout = StoreRequest.watchDuration * 2
       let upstream = try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup)
-      state.upstream = upstream
+      (state.upstream, state.connectedAt) = (upstream, time.now)
       return upstream
     }
+  }
+
+  private func leaveReplica() {
+    let upstream = state.withLock { state in
+      time.now - state.connectedAt >= Self.reconnectInterval ? state.upstream.take() : nil
+    }
+    upstream?.shutDown()
   }
 
   private func discard(_ upstream: HTTPUpstream) {

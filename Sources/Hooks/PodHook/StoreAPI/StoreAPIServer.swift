@@ -3,6 +3,7 @@ import Core
 import CoreMetrics
 import HTTPServer
 import JSON
+import Kubernetes
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -19,6 +20,7 @@ struct StoreAPIServer: Service {
   let endpoint: StoreEndpoint
   let time: any MonotonicTime
   let logger: Logger
+  private let quota = PodQuota()
 
   func run() async throws {
     guard let descriptor = socket.takeDescriptor() else {
@@ -42,27 +44,19 @@ struct StoreAPIServer: Service {
   private func handle(_ exchange: HTTPExchange) async throws {
     let head = exchange.request
     let operation = head.method == .POST ? StoreOperation(path: head.uri) : nil
-    let reply: StoreEndpoint.Reply
     do {
       guard let operation else {
         throw StoreAPIError(.invalid, "only POST to an operation under /v1/ is served here")
       }
-      reply = try await perform(operation, exchange)
+      try await perform(operation, exchange)
     } catch let error as StoreAPIError {
-      return try await refuse(operation, error, exchange)
+      try await refuse(operation, error, exchange)
     } catch let error as StoreError {
-      return try await refuse(operation, StoreAPIError(error), exchange)
-    }
-    Self.count(operation, outcome: "ok")
-    switch reply {
-    case .json(let json): try await Self.send(.ok, json, exchange)
-    case .wakeups(let watch): try await stream(watch, exchange)
+      try await refuse(operation, StoreAPIError(error), exchange)
     }
   }
 
-  private func perform(
-    _ operation: StoreOperation, _ exchange: HTTPExchange
-  ) async throws -> StoreEndpoint.Reply {
+  private func perform(_ operation: StoreOperation, _ exchange: HTTPExchange) async throws {
     let start = time.now
     let header = exchange.request.headers.first(name: "authorization") ?? ""
     // The body of an unknown client is never read.
@@ -70,6 +64,8 @@ struct StoreAPIServer: Service {
       header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : "",
       from: exchange.channel.remoteAddress?.ipAddress ?? "",
       deadline: start + StoreRetrier.attemptTimeout * 0.9)
+    try quota.beginRequest(of: pod.uid, now: start)
+    defer { quota.endRequest(of: pod.uid) }
     var body: [UInt8] = []
     while let chunk = try await exchange.nextBodyChunk() {
       guard body.count + chunk.readableBytes <= StoreRequest.maximumBytes else {
@@ -78,8 +74,14 @@ struct StoreAPIServer: Service {
       body += chunk.readableBytesView
     }
     let request = try StoreRequest(parsing: body)
-    return try await endpoint.respond(
+    try quota.use(request.key, by: pod.uid)
+    let reply = try await endpoint.respond(
       to: operation, request, from: pod, deadline: start + request.timeout)
+    Self.count(operation, outcome: "ok")
+    switch reply {
+    case .json(let json): try await Self.send(.ok, json, exchange)
+    case .wakeups(let watch): try await stream(watch, exchange)
+    }
   }
 
   /// Responds with one newline per wakeup, until the watch times out or the server shuts down. The

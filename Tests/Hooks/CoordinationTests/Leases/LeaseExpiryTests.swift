@@ -126,19 +126,21 @@ extension LeaseTests {
     }
 
     /// The replica gets no request during the outage, so it has to notice the outage by itself.
-    @Test func permitHoldersGetTimeToReturnAfterAnOutage() async throws {
+    @Test(arguments: [true, false])
+    func permitHoldersGetTimeToReturnAfterAnOutage(ofWritesOnly: Bool) async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica()
         let (store, proxy) = (replica.permits, replica.proxy)
         let alive = try await store.permit(key, of: 2, as: holder)
         _ = try await store.permit(key, of: 2, as: .pod("dead", uid: "u2"))
-        proxy.setRule { _ in .reject(503) }
+        proxy.setRule { $0.isWrite || !ofWritesOnly ? .reject(503) : .forward }
         let before = proxy.requests.count
         replica.clock.advance(by: store.staleAfter * 0.6)
         try await waitUntil("one probe has failed, and the next has started") {
-          proxy.requests[before...].count { $0.target.contains("/semaphore-") } >= 2
+          proxy.requests[before...].count(where: \.isWrite) >= 2
         }
         replica.clock.advance(by: store.staleAfter * 0.6)
+        if ofWritesOnly { #expect(try await store.counts(key).stale == 2) }
         proxy.setRule { _ in .forward }
         for _ in 0..<2 { #expect(try await store.reconcile(key, 2).numbers == [2, 0, 2]) }
         #expect(try await store.heartbeat(key, alive, as: holder) == .alive)

@@ -55,6 +55,19 @@ import Testing
     #expect(await refusal("good") == .unauthenticated)
   }
 
+  @Test func revokesAKnownTokenOnlyIfItsRejectionPersists() async {
+    #expect(await refusal("good") == nil)
+    for persists in [false, true] {
+      time.advance(by: .seconds(600))
+      reviewer.update { $0.isRevoked = true }
+      let before = reviewer.current.reviews
+      #expect(await refusal("good") == nil && reviewer.current.reviews == before + 1)
+      reviewer.update { $0.isRevoked = persists }
+      time.advance(by: .seconds(30))
+      #expect(await refusal("good") == (persists ? .unauthenticated : nil))
+    }
+  }
+
   @Test func acceptsAKnownTokenDuringAnOutage() async {
     #expect(await refusal("good") == nil)
     reviewer.update { $0.isDown = true }

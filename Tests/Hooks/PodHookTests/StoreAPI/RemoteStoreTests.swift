@@ -106,6 +106,42 @@ import Testing
     }
   }
 
+  @Test func reconnectsWhileTheReplicaReportsFailures() async throws {
+    try await withServer { client, _ async throws in
+      locks.fail(.inspect)
+      for (delay, staysConnected) in [(0, true), (1, true), (1, false)] {
+        time.advance(by: .seconds(delay))
+        await #expect(throws: StoreError.self) {
+          try await RemoteLockStore(client: client).inspect(
+            Self.key, podUID: nil, deadline: deadline)
+        }
+        #expect(client.isConnected == staysConnected)
+      }
+    }
+  }
+
+  @Test func limitsTheKeysOfOnePod() async throws {
+    try await withServer { client, _ async throws in
+      func inspect(_ number: Int) async throws {
+        _ = try await RemoteLockStore(client: client)
+          .inspect(.init(namespace: "demo", key: "\(number)"), podUID: nil, deadline: deadline)
+      }
+      for number in 1...PodQuota.maximumKeys { try await inspect(number) }
+      let error = await #expect(throws: StoreError.self) { try await inspect(0) }
+      #expect(error?.description.contains("403: a Pod can use at most 16 keys") == true)
+      try await inspect(1)
+    }
+  }
+
+  @Test func limitsTheConcurrentRequestsOfOnePod() throws {
+    let quota = PodQuota()
+    for _ in 1...PodQuota.maximumRequests { try quota.beginRequest(of: "a", now: .zero) }
+    #expect(throws: StoreAPIError.self) { try quota.beginRequest(of: "a", now: .zero) }
+    try quota.beginRequest(of: "b", now: .zero)
+    quota.endRequest(of: "a")
+    try quota.beginRequest(of: "a", now: .zero)
+  }
+
   @Test func wakesAWaiterAndEndsTheWatchOnShutdown() async throws {
     let wakeups = Observed(0)
     try await withThrowingTaskGroup(of: Void.self) { tasks in

@@ -106,9 +106,7 @@ spec:
               port: probes
             periodSeconds: 2
             timeoutSeconds: 2
-            # With Leases, an API server outage fails this probe on all replicas. If they left the
-            # Service, sidecars could not renew as soon as the API server is back.
-            failureThreshold: {{ $usesLeases | ternary 60 5 }}
+            failureThreshold: 5
           lifecycle:
             # Keeps serving until every API server has observed the endpoint's removal.
             preStop:
