@@ -98,14 +98,21 @@ e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; ST
 	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
 	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
 
-# Both read REGISTRY, TAG, SET, VALUES, PROGRAMS, BUILD and FORCE: see scripts/hooks.
+# `make uninstall ONLY=…` must not remove both hooks.
+REFUSE_ONLY = $(if $(ONLY),$(error make $@ does not take ONLY; to keep one hook, run make install with \
+  SET=semaphore.enabled=false or SET=exactlyOne.enabled=false))
+# Unlike scripts/install, this also works on other operating systems.
+NEED_PYTHON := command -v python3 >/dev/null || scripts/install python3
+
+# scripts/hooks describes the variables: REGISTRY, TAG, SET, VALUES, PROGRAMS, BUILD and FORCE.
 .PHONY: install
 install: ## Build, push and install or upgrade both hooks in the current kubectl context: REGISTRY=host/path
-	@command -v python3 >/dev/null || scripts/install python3
+	@$(REFUSE_ONLY)$(NEED_PYTHON)
 	@scripts/hooks install
 
 .PHONY: uninstall
 uninstall: ## Remove the hooks; if guarded Pods exist, only with FORCE=1
+	@$(REFUSE_ONLY)$(NEED_PYTHON)
 	@scripts/hooks uninstall
 
 .PHONY: docs
@@ -117,7 +124,7 @@ build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binar
 
 .PHONY: images
 images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes them
-	@scripts/install python3
+	@$(NEED_PYTHON)
 	@scripts/images --check $(ONLY)
 	@for name in $(if $(PROGRAMS)$(PLATFORM),,$(filter $(PRODUCTS),$(or $(ONLY),$(PRODUCTS)))); do \
 	  $(MAKE) --no-print-directory dist-$$name; done
@@ -125,6 +132,7 @@ images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes 
 
 .PHONY: release
 release: ## Publish the images of this version to REGISTRY=…, and write its files into .build/artifacts
+	@$(NEED_PYTHON)
 	@scripts/release
 
 .PHONY: products

@@ -49,6 +49,19 @@ class Values(unittest.TestCase):
             self.assertEqual({semaphore["image"], semaphore["SIDECAR_IMAGE"]},
                              {f"r.example:5000/a/at-least-semaphore-pod-hook:1.0@{digest}"})
 
+    def test_the_tag_is_never_dropped_or_changed(self):
+        lock, _ = self.webhooks(REGISTRY="127.0.0.1:5000:v1", SET="image.registry=r.example/a")
+        self.assertEqual(lock["image"], "r.example/a/exactly-one-pod-hook:v1")
+        self.assert_fails("set only one", "render", REGISTRY="r.example/a:v1", TAG="v2")
+        self.assert_fails("set only one", "render", SET="image.registry=r.example/a:v1 image.tag=2")
+        values = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "values.yaml")
+        values.write_text("image: {tag: 20261226}")
+        self.assert_fails("put it in quotes", "render", VALUES=values)
+
+    def test_only_is_refused(self):
+        for goal in ("install", "uninstall"):
+            self.assertIn(f"make {goal} does not take ONLY", run("make", goal, "ONLY=exactly-one-pod-hook").stderr)
+
     def test_the_hooks_share_a_redis_without_sharing_keys(self):
         lock, semaphore = self.webhooks(SET="store.type=redis store.addresses={a:1,b:2} exactlyOne.env.CLAIM_SECONDS=9")
         self.assertEqual((lock["LOCK_MODE"], lock["REDIS_ADDRESSES"], lock["CLAIM_SECONDS"]),
@@ -76,6 +89,7 @@ class Values(unittest.TestCase):
         self.assert_fails("REGISTRY is not set", REGISTRY="")
         # This would name an account on Docker Hub.
         self.assert_fails("REGISTRY", REGISTRY="team/hooks")
+        self.assert_fails("'team/hooks' must be host", REGISTRY="team/hooks", BUILD="0")
 
     def test_unusable_cluster(self):
         self.assert_fails("kubectl has no cluster")
@@ -85,10 +99,14 @@ class Values(unittest.TestCase):
             self.assert_fails("cannot reach the API server of the kubectl context old", command, KUBECONFIG=kubeconfig)
 
         class OldServer(http.server.BaseHTTPRequestHandler):
+            body = b'{"gitVersion": "v1.29.3-eks-1"}'
+
             def do_GET(self):
-                self.wfile.write(b'HTTP/1.0 200 OK\r\n\r\n{"gitVersion": "v1.29.3-eks-1"}')
+                self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + self.body)
 
         server = self.enterContext(http.server.HTTPServer(("127.0.0.1", port), OldServer))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.addCleanup(server.shutdown)
         self.assert_fails("v1.29.3-eks-1, but the hooks need 1.30 or later", KUBECONFIG=kubeconfig)
+        OldServer.body = b"<html>Sign in</html>"
+        self.assert_fails("is not a Kubernetes API server", KUBECONFIG=kubeconfig)

@@ -28,7 +28,7 @@ def render(registry: str, overrides: list = ()) -> str:
         raise Failure(f"SET must be 'key=value key=value': {error}") from None
     arguments = [f"--values={file}" for file in ("-", os.environ.get("VALUES")) if file]
     arguments += [f"--set={setting}" for setting in (*settings, *overrides)]
-    image = {"registry": registry.replace("/:", ":").rstrip("/"), "tag": os.environ.get("TAG", "")}
+    image = _image(registry)
     find("helm")  # A missing program is not an error in the values.
     try:
         text = output("helm", "template", "hippocampus", CHART, "--kube-version=1.30.0", *arguments,
@@ -36,10 +36,22 @@ def render(registry: str, overrides: list = ()) -> str:
     except Failure as failure:
         reason = re.sub(r"execution error at \(.*?\): |\nUse --debug.*|values don't meet .*\nhippocampus:", "",
                         str(failure))
+        reason = re.sub(r"(?<=/image/registry': )(\S+) does not match pattern .*",
+                        r"\1 must be host[:port][/path][:tag], such as registry.example.com/hippocampus", reason)
         raise Failure(f"invalid values (see {CHART.relative_to(ROOT)}/values.yaml): {reason}") from None
     documents = [(KINDS.index(kind[1]), document.strip()) for document in re.split(r"(?m)^---$", text)
                  if (kind := re.search(r"(?m)^kind: (\w+)$", document))]
     return "".join(f"---\n{document}\n" for _, document in sorted(documents, key=lambda entry: entry[0]))
+
+
+def _image(registry: str) -> dict:
+    """Returns the values for REGISTRY and TAG. The tag is separate, so it stays if SET names another registry."""
+    match = re.fullmatch(r"([^/:]+(?::\d+)?(?:/[^:]*?)?)/?(?::([^/:]+))?", registry)
+    registry, suffix = match.groups() if match else (registry, None)
+    tag = os.environ.get("TAG") or suffix or ""
+    if suffix not in (None, tag):
+        raise Failure(f"REGISTRY ends in the tag {suffix}, but TAG is {tag}; set only one")
+    return {"registry": registry, "tag": tag}
 
 
 def objects(registry: str, overrides: list = ()) -> list:

@@ -30,6 +30,8 @@ def connect() -> str:
         version = json.loads(kubectl("get", "--raw=/version", "--request-timeout=15s"))["gitVersion"]
     except Failure as failure:
         raise Failure(f"cannot reach the API server of the kubectl context {context}: {failure}") from None
+    except (ValueError, KeyError, TypeError):
+        raise Failure(f"the server of the kubectl context {context} is not a Kubernetes API server") from None
     if tuple(map(int, re.findall(r"\d+", version)[:2])) < (1, 30):
         raise Failure(f"the context {context} runs Kubernetes {version}, but the hooks need 1.30 or later")
     return context

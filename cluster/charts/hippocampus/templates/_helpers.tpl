@@ -28,7 +28,13 @@ hippocampus.kaidotio.github.io/installation: {{ .name }}
 {{- define "hippocampus.image" -}}
 {{- $tagInRegistry := regexFind "/.*:.*" .Values.image.registry | splitList ":" | last }}
 {{- $registry := trimSuffix (print ":" $tagInRegistry) .Values.image.registry }}
-{{- $registry }}/{{ .name }}:{{ $tagInRegistry | default .Values.image.tag | default .Chart.AppVersion }}
+{{- $tag := .Values.image.tag }}
+{{- if kindIs "float64" $tag }}
+  {{- fail "image.tag is a number, which YAML can change (1.0 becomes 1): put it in quotes" }}
+{{- else if and $tagInRegistry $tag (ne $tagInRegistry (toString $tag)) }}
+  {{- fail (printf "image.registry ends in the tag %s, but image.tag is %v: set only one" $tagInRegistry $tag) }}
+{{- end }}
+{{- $registry }}/{{ .name }}:{{ $tagInRegistry | default $tag | default .Chart.AppVersion }}
 {{- with .hook.digest }}@{{ . }}{{ end }}
 {{- end }}
 
