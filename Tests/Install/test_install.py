@@ -77,6 +77,15 @@ class Installation(unittest.TestCase):
         self.assertIn(f"{HOOK} stays", self.succeed("scripts/hooks", "uninstall", FORCE="1"))
         self.succeed("kubectl", "delete", "-f", base)
 
+    def test_the_leases_of_a_variant_stay(self):
+        self.succeed("kubectl", "create", "namespace", HOOK)
+        self.addCleanup(self.succeed, "kubectl", "delete", "namespace", HOOK)
+        self.succeed("kubectl", "-n", HOOK, "create", "deployment", "variant", "--image=a.example/a", "--replicas=0")
+        self.succeed("kubectl", "-n", HOOK, "label", "deployment", "variant", "app.kubernetes.io/component=webhook")
+        self.api.create(LEASES, {"metadata": {"name": "a", "labels": {"hippocampus.kaidotio.github.io/store": "lock"}}})
+        self.succeed("scripts/hooks", "uninstall")
+        self.read(f"{LEASES}/a")
+
     def test_helm(self):
         release = ("hooks", CHART, "--set=semaphore.enabled=false,replicas=1")
         self.succeed("helm", "install", *release)

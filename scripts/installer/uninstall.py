@@ -76,6 +76,9 @@ def remove(installed: dict):
 
 
 def _leases(hook: str) -> list:
+    """Returns the hook's Leases, or none if another installation in its namespace, a variant, may be using them."""
+    if get("deployments.apps", f"--namespace={hook}", f"--selector=app.kubernetes.io/component=webhook,!{LABEL}"):
+        return []
     return get("leases.coordination.k8s.io", f"--namespace={hook}", f"--selector={STORE_LABEL}")
 
 

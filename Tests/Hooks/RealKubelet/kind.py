@@ -67,10 +67,10 @@ class KindCluster(Cluster):
         run("docker", "start", node)
 
     def kill_api_server(self):
-        self.shell(f"{self.name}-control-plane", f"mv {API_SERVER_MANIFEST} /root/ && pkill -KILL -x kube-apiserver")
+        self.shell(f"{self.name}-control-plane", f"mv {API_SERVER_MANIFEST} /var/ && pkill -KILL -x kube-apiserver")
 
     def start_api_server(self):
-        self.shell(f"{self.name}-control-plane", f"mv /root/kube-apiserver.yaml {API_SERVER_MANIFEST}")
+        self.shell(f"{self.name}-control-plane", f"mv /var/kube-apiserver.yaml {API_SERVER_MANIFEST}")
 
     def signal_api_server(self, number):
         self.shell(f"{self.name}-control-plane", f"pkill -{int(number)} -x kube-apiserver")
