@@ -17,6 +17,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private static var memberName: String { "Kubernetes API" }
   private static var cleanUpInterval: Duration { .seconds(2) }
+  /// Bounds the delay that a broken watch causes for callers that poll.
+  private static var recentAge: Duration { .seconds(5) }
   private static var probeInterval: Duration { .seconds(2) }
   /// The delays after repeated conflicts with other replicas.
   private static var backoff: Backoff {
@@ -79,8 +81,9 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private func schedule(
     _ key: NamespacedKey, _ change: @escaping StateChange<State, Bool>, alwaysWrites: Bool
   ) {
+    // Counted from now, so that an outage leaves no backlog.
+    let deadline = time.now + BackgroundReleaser.timeout
     releaser.submit { [self] in
-      let deadline = time.now + BackgroundReleaser.timeout
       while time.now < deadline {
         let result = try? await request(key, deadline: deadline) {
           try await self.compareAndSwap(key, alwaysWrites: alwaysWrites, change)
@@ -135,6 +138,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private func write(_ lease: KubernetesLease, of key: NamespacedKey) async throws(KubernetesError)
   {
     let written = try await client.update(lease)
+    // Only a write ends an outage. Reads can work while heartbeats fail, as when etcd is full.
+    outages.withLock { $0.recordSuccess(now: time.now) }
     if lease.isTerminating, lease.finalizers.isEmpty {
       // The API server has deleted the Lease instead of storing it.
       cache.remove(key, upTo: written.version)
@@ -174,6 +179,13 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     try await request(key, deadline: deadline) {
       try await self.fetch(key).map(self.displayedState) ?? State()
     }
+  }
+
+  package func readRecent(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> State {
+    if let entry = cache[key], time.now - entry.confirmedAt < Self.recentAge { return entry.state }
+    return try await read(key, deadline: deadline)
   }
 
   package func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State] {
@@ -248,7 +260,6 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       do {
         let value = try await withDeadline(limit, body)
         durations.record(duration: time.now - start)
-        outages.withLock { $0.recordSuccess(now: time.now) }
         return value
       } catch {
         if Task.isCancelled { throw StoreError(.cancelled, key: key, quorum: 1, members: 1) }
@@ -293,10 +304,14 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       guard cache.all.values.contains(where: { $0.state.hasLateHeartbeat(now: now) }) else {
         continue
       }
-      _ = try? await request(nil, deadline: now + Self.probeInterval) { [self] in
-        try await client.get(layout.name(of: .probe))
-      }
+      try? await request(nil, deadline: now + Self.probeInterval) { try await self.writeProbe() }
     }
+  }
+
+  private func writeProbe() async throws {
+    let key = NamespacedKey(namespace: NamespacedKey.probe.namespace, key: "writes")
+    if cache[key] == nil { _ = try await createEmpty(key) }
+    try await compareAndSwap(key, alwaysWrites: true) { _, _ in }
   }
 
   private func cleanUpPeriodically() async throws {
