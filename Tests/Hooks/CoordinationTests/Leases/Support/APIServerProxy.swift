@@ -110,22 +110,29 @@ final class APIServerProxy: Sendable {
     _ events: HTTPClientResponse.Body, of generation: Int, to channel: any Channel
   ) async throws {
     try await channel.writeAndFlush(
-      ByteBuffer(string: "HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n"))
+      ByteBuffer(string: "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"))
     try await withThrowingTaskGroup(of: Void.self) { [state] group in
       defer { group.cancelAll() }
       group.addTask {
         for try await bytes in events {
           try await state.first { !$0.areEventsHeld && $0.watchGeneration == generation ? () : nil }
-          try await channel.writeAndFlush(bytes)
+          try await channel.writeAndFlush(Self.chunk(bytes))
         }
       }
       group.addTask {
         try await state.first { $0.watchGeneration > generation ? () : nil }
         try await channel.writeAndFlush(
-          ByteBuffer(string: #"{"type":"ERROR","object":\#(Self.status(410))}"# + "\n"))
+          Self.chunk(ByteBuffer(string: #"{"type":"ERROR","object":\#(Self.status(410))}"# + "\n")))
       }
       try await group.next()
     }
+  }
+
+  private static func chunk(_ bytes: ByteBuffer) -> ByteBuffer {
+    var chunk = ByteBuffer(string: String(bytes.readableBytes, radix: 16) + "\r\n")
+    chunk.writeImmutableBuffer(bytes)
+    chunk.writeString("\r\n")
+    return chunk
   }
 
   private static func status(_ code: Int) -> String {
