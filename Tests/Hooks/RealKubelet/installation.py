@@ -4,6 +4,7 @@ import abc
 import base64
 import contextlib
 import json
+import uuid
 
 import yaml
 
@@ -54,6 +55,18 @@ class Installation(abc.ABC):
     def webhooks(self, hook=LOCK):
         """Returns the Pods of a webhook."""
         return self.cluster.list("pods", hook, "app.kubernetes.io/component=webhook")
+
+    def wait_for_routing(self):
+        """Waits until every node follows changes of the webhooks' endpoints again, after an API server outage.
+
+        The watches of kube-proxy and the controllers back off, and have taken 90 s to resume.
+        """
+        name = f"canary-{uuid.uuid4().hex[:8]}"
+        self.cluster.kubectl("expose", "service", LOCK, f"--namespace={LOCK}", f"--name={name}", "--port=9443")
+        for node in self.cluster.nodes:
+            wait_until(f"kube-proxy on {node} to route a new Service", lambda: (
+                f"{LOCK}/{name} -> " in self.cluster.on_node(node, "iptables-save", "--table=nat").stdout), 240, interval=1)
+        self.cluster.kubectl("delete", "service", name, f"--namespace={LOCK}")
 
     @contextlib.contextmanager
     def on_first_node(self):

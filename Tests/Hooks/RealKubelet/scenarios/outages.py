@@ -39,13 +39,18 @@ def expect_outcome(case, survivors, start):
     for name in survivors:
         case.require_undisturbed(name, key=name)
     case.history().require_no_overlap(pods=1)
-    case.wait_for_heartbeat("waiter", key=survivors[0], since=case.delete(survivors[0]))
+    # The kubelet sees the deletion only when its watch has resumed.
+    case.wait_for_heartbeat("waiter", key=survivors[0], since=case.delete(survivors[0]), timeout=180)
+    case.cluster.hooks.wait_for_routing()
+    case.cluster.hooks.wait_until_ready()
+    for name in survivors[1:]:
+        case.require_undisturbed(name, key=name)
     case.history(survivors[0]).require_no_overlap(pods=2)
     return (f"{seconds:.1f} s stopped 0 of {PHASES} holders with {LONG_EXPIRATION} s leases; one with {EXPIRATION} s"
             f" stopped after {stopped:.1f} s, overlap 0, and its key ran again after {recovered:.1f} s")
 
 
-@scenario(alone=True, store="leases", limit=300)
+@scenario(alone=True, store="leases", limit=600)
 def api_server_killed(case):
     """The outage lasts until the new server is ready, so a first restart measures how long that takes."""
     with case.api_server_killed() as killed:
@@ -58,7 +63,7 @@ def api_server_killed(case):
     return expect_outcome(case, survivors, killed)
 
 
-@scenario(alone=True, store="leases", limit=300)
+@scenario(alone=True, store="leases", limit=600)
 def api_server_paused(case):
     survivors = start_holders(case)
     with case.api_server_paused() as paused:
