@@ -39,7 +39,7 @@ package struct MessagesResponse: Sendable {
     else { throw .badGateway("The provider's response has no message.") }
     var content = MessageContent(for: context)
     content.add(message)
-    let stopReason = StopReason(
+    let stopReason = MessagesStopReason(
       choice.finishReason, choice: choice.node, hasTools: content.hasTools,
       hasRefusal: content.hasRefusal, stopSequences: context.stopSequences)
     let usage =

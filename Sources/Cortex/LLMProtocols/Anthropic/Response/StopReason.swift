@@ -1,7 +1,7 @@
 import JSON
 
 /// Anthropic's `stop_reason`, translated from the `finish_reason` of a chat completion.
-enum StopReason: Sendable, Hashable {
+enum MessagesStopReason: Sendable, Hashable {
   case endTurn
   case maximumTokens
   case toolUse

@@ -25,7 +25,7 @@ package struct MessagesStreamTranslator: Sendable {
     case waiting
     case streaming
     /// The response is complete, but its usage may still follow.
-    case stopping(StopReason)
+    case stopping(MessagesStopReason)
     case ended
   }
 
@@ -112,7 +112,7 @@ package struct MessagesStreamTranslator: Sendable {
   private mutating func stop(_ finishReason: String?, _ choice: JSONNode?) {
     blocks.finish()
     phase = .stopping(
-      StopReason(
+      MessagesStopReason(
         finishReason, choice: choice, hasTools: blocks.hasTools, hasRefusal: hasRefusal,
         stopSequences: context.stopSequences))
   }
@@ -150,7 +150,7 @@ package struct MessagesStreamTranslator: Sendable {
     }
   }
 
-  private mutating func end(_ reason: StopReason) -> [MessagesStreamEvent] {
+  private mutating func end(_ reason: MessagesStopReason) -> [MessagesStreamEvent] {
     phase = .ended
     let usage = meter.reading(promptTokens: context.estimatedPromptTokens).usage
     let delta = MessagesStreamEvent(.messageDelta, reserving: 256) { event in

@@ -1,6 +1,6 @@
 import JSON
 
-/// A JSON value in an Anthropic Messages request, with its path for error messages, such as
+/// A JSON value in a client's request, with its path for error messages, such as
 /// `messages.0.content.1.source`.
 struct RequestField {
   let node: JSONNode
@@ -47,6 +47,23 @@ struct RequestField {
     return number
   }
 
+  func double() throws(APIError) -> Double {
+    guard let number = node.number.flatMap({ Double($0) }), number.isFinite else {
+      throw typeMismatch("a number")
+    }
+    return number
+  }
+
+  /// Returns a copy of the whole value.
+  func value() throws(APIError) -> JSONValue {
+    do { return try JSONValue(node) } catch { throw .invalidJSON(error) }
+  }
+
+  /// Returns the names of the members that are neither null nor in `known`.
+  func names(otherThan known: Set<String>) -> [String] {
+    node.members.filter { !$0.value.isNull && !known.contains($0.key) }.map(\.key)
+  }
+
   func object() throws(APIError) -> RequestField {
     guard node.isObject else { throw typeMismatch("an object") }
     return self
@@ -75,6 +92,6 @@ struct RequestField {
   }
 
   func unsupported(_ what: String) -> APIError {
-    .invalidRequest("\(path): \(what) is not supported here", param: path)
+    .untranslatable(what, field: path)
   }
 }

@@ -1,0 +1,17 @@
+import JSON
+
+extension JSONValue {
+  init(_ text: String) { self = .string(text) }
+
+  init(_ number: Int) { self = .number(String(number)) }
+
+  /// `number` must be finite.
+  init(_ number: Double) { self = .number(String(number)) }
+
+  /// An object of the members that are not nil.
+  static func compact(_ members: KeyValuePairs<String, JSONValue?>) -> JSONValue {
+    var object = JSONObject()
+    for (key, value) in members { object[key] = value }
+    return .object(object)
+  }
+}

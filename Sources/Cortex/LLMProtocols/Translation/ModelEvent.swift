@@ -1,0 +1,48 @@
+/// One step of a model's response, independent of any API.
+///
+/// A response is a sequence of parts that never overlap, followed by `stop`. A part is `partStart`,
+/// any number of `delta` and `partEnd`. `usage` can occur anywhere, and the last one counts.
+enum ModelEvent: Sendable, Equatable {
+  case partStart(PartKind)
+  /// Text, reasoning, or a fragment of a tool call's JSON arguments. Never empty.
+  case delta(RawText)
+  /// Only reasoning has a signature.
+  case partEnd(ReasoningSignature?)
+  case usage(TokenUsage)
+  case stop(StopReason)
+}
+
+/// The kind of a part of a model's response.
+enum PartKind: Sendable, Equatable {
+  case text
+  case refusal
+  case reasoning
+  /// `name` is the name that the provider knows. `id.value` is empty if the provider sent none;
+  /// encoders always receive one.
+  case toolCall(id: ToolCallID, name: String)
+}
+
+/// Why a model stopped generating.
+enum StopReason: Sendable, Equatable {
+  case endTurn
+  case maximumTokens
+  case toolUse
+  /// The model refused, or a content filter stopped it.
+  case refusal
+  case stopSequence(String)
+}
+
+/// A complete response of a model, independent of any API.
+struct ModelResponse: Sendable {
+  struct Part: Sendable {
+    var kind: PartKind
+    /// Text, reasoning, or a tool call's JSON arguments.
+    var text = RawText()
+    var signature: ReasoningSignature?
+  }
+
+  var parts: [Part] = []
+  var stopReason = StopReason.endTurn
+  /// Nil if the provider reported none. Encoders always receive one.
+  var usage: TokenUsage?
+}

@@ -1,0 +1,170 @@
+import JSON
+
+/// A request to a language model, independent of any API.
+///
+/// A ``Codec`` decodes a client's request into this form, and another encodes it for the provider.
+/// Decoders reject what this type cannot represent, and encoders reject what their API cannot.
+struct ModelRequest: Sendable {
+  /// The API that the client used.
+  let api: ModelAPI
+  var model: String?
+  var messages: [ModelMessage] = []
+  var tools: [Tool] = []
+  var webSearch: WebSearch?
+  var toolChoice: ToolChoice?
+  var allowsParallelToolCalls: Bool?
+  var maximumOutputTokens: Int?
+  var temperature: Double?
+  var topP: Double?
+  var topK: Int?
+  var stopSequences: [String] = []
+  /// `none`, `minimal`, `low`, `medium`, `high`, `xhigh` or `max`.
+  var effort: String?
+  var reasoningDisplay = ReasoningDisplay.shown
+  var outputFormat: OutputFormat?
+  var isStreaming = false
+  /// Whether a Chat Completions stream ends with its usage. The other APIs always send it.
+  var includesUsage = true
+  /// An identifier of the end user, at most 64 characters.
+  var user: String?
+  /// OpenAI's name for the tier, such as `default` or `flex`.
+  var serviceTier: String?
+  /// The paths of the client's fields that do not reach the provider.
+  var ignoredFields: [String] = []
+
+  /// A function that the model may call and the client runs.
+  struct Tool: Sendable {
+    /// The name for the provider; see ``ToolName/upstream``.
+    var name: String { clientName.upstream }
+    var clientName: ToolName
+    var description: String?
+    /// A JSON Schema of type `object`.
+    var parameters: JSONValue
+    var isStrict: Bool?
+  }
+
+  /// A web search tool that the provider runs.
+  struct WebSearch: Sendable {
+    /// The path of the tool in the client's request.
+    let field: String
+    var allowedDomains: [String] = []
+    /// Whether the client forces a search, or offers no other tool. An optional search is left out
+    /// for a provider that has none.
+    var isRequired: Bool
+  }
+
+  enum ToolChoice: Sendable, Equatable {
+    case auto
+    case none
+    case required
+    /// The tool's name for the provider.
+    case tool(String)
+  }
+
+  /// How much of the model's reasoning the client wants to receive.
+  enum ReasoningDisplay: Sendable {
+    case shown
+    /// No text, but whatever the provider needs back in the next request.
+    case omitted
+    case disabled
+  }
+
+  enum OutputFormat: Sendable {
+    /// Any JSON object. `field` is its path in the client's request.
+    case jsonObject(field: String)
+    case jsonSchema(name: String, schema: JSONValue, isStrict: Bool?)
+  }
+}
+
+/// One message of a conversation.
+struct ModelMessage: Sendable {
+  enum Role: String, Sendable {
+    /// Includes OpenAI's `developer`.
+    case system
+    case user
+    case assistant
+  }
+
+  let role: Role
+  /// A system message has only text. A user message has text, attachments and tool results. An
+  /// assistant message has text, reasoning and tool calls. Text is never empty.
+  var parts: [Part]
+
+  enum Part: Sendable {
+    case text(String)
+    case attachment(Attachment)
+    case reasoning(String, ReasoningSignature?)
+    /// `name` is the name for the provider. `arguments` is JSON text, unless the model erred.
+    case toolCall(id: ToolCallID, name: String, arguments: String)
+    /// `content` has only text and attachments.
+    case toolResult(id: ToolCallID, content: [Part], isError: Bool)
+
+    var text: String? {
+      if case .text(let text) = self { text } else { nil }
+    }
+  }
+}
+
+/// An image or a document in a message.
+struct Attachment: Sendable {
+  enum Kind: Sendable {
+    /// `detail` is OpenAI's resolution hint, such as `low`.
+    case image(detail: String?)
+    case document(filename: String)
+  }
+
+  enum Source: Sendable {
+    case base64(mediaType: String, data: String)
+    case url(String)
+    /// A file that was uploaded to the provider.
+    case fileID(String)
+
+    /// Parses a URL, which may be a base64 `data:` URL (RFC 2397).
+    init(url: String) {
+      let header = url.utf8.prefix(256).prefix { $0 != UInt8(ascii: ",") }
+      let text = String(decoding: header, as: UTF8.self)
+      guard text.hasPrefix("data:"), text.hasSuffix(";base64") else {
+        self = .url(url)
+        return
+      }
+      self = .base64(
+        mediaType: String(text.dropFirst("data:".count).prefix { $0 != ";" }),
+        data: String(decoding: url.utf8.dropFirst(header.count + 1), as: UTF8.self))
+    }
+
+    /// The URL or `data:` URL, or nil for an uploaded file.
+    var url: String? {
+      switch self {
+      case .base64(let mediaType, let data): "data:\(mediaType);base64,\(data)"
+      case .url(let url): url
+      case .fileID: nil
+      }
+    }
+  }
+
+  let kind: Kind
+  let source: Source
+  /// The path in the client's request.
+  let field: String
+}
+
+extension [ModelMessage] {
+  /// Adds parts to the last message if it has the same role, and otherwise starts a message.
+  mutating func append(_ parts: [ModelMessage.Part], as role: ModelMessage.Role) {
+    if last?.role == role {
+      self[count - 1].parts += parts
+    } else {
+      append(ModelMessage(role: role, parts: parts))
+    }
+  }
+}
+
+extension APIError {
+  /// The provider's API has no equivalent for `what`, which is at the path `field`.
+  static func untranslatable(_ what: String, field: String, to api: ModelAPI? = nil) -> Self {
+    let target = api.map { "the \($0.title) API" } ?? "another API"
+    return invalidRequest(
+      "\(field): \(what) is not supported, because this model is served through \(target).",
+      param: field, code: "untranslatable")
+  }
+}

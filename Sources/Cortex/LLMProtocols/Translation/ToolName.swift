@@ -1,0 +1,35 @@
+/// A tool's name as the client knows it.
+struct ToolName: Sendable, Hashable {
+  private static let maximumBytes = 64
+
+  var name: String
+  /// The group of tools that it belongs to in the Responses API.
+  var namespace: String?
+  /// Whether it is a custom tool of the Responses API, whose input is free text. The provider sees
+  /// a function with one string parameter, `input`.
+  var isCustom = false
+
+  init(_ name: String, namespace: String? = nil, isCustom: Bool = false) {
+    self.name = name
+    self.namespace = namespace
+    self.isCustom = isCustom
+  }
+
+  /// The name for the provider. It is deterministic, so the history matches the tool list.
+  ///
+  /// OpenAI allows 64 bytes and Anthropic 128, and MCP tool names often exceed 64. A shortened name
+  /// ends in a hash of the original.
+  var upstream: String {
+    let name = namespace.map { "\($0)__\(self.name)" } ?? name
+    guard name.utf8.count > Self.maximumBytes else { return name }
+    // FNV-1a suffices: it only has to distinguish the names in one request.
+    var hash: UInt64 = 0xCBF2_9CE4_8422_2325
+    for byte in name.utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
+    let digits = String(hash, radix: 16)
+    let suffix = "_" + String(repeating: "0", count: 16 - digits.utf8.count) + digits
+    // Cut at a scalar boundary, because a grapheme cluster can be arbitrarily long.
+    var end = name.utf8.index(name.startIndex, offsetBy: Self.maximumBytes - suffix.utf8.count)
+    while end.samePosition(in: name.unicodeScalars) == nil { end = name.utf8.index(before: end) }
+    return name[..<end] + suffix
+  }
+}
