@@ -5,10 +5,12 @@ struct ProviderCall: Sendable {
   var method: HTTPMethod
   let endpoint: Endpoint
   /// The path after `/v1/`.
-  let path: String
+  var path: String
   var query: String?
   /// The client's name for the model.
   var model: String?
   /// Whether to retry after a delay when all providers have failed. Failover happens either way.
   var allowsRetries = true
+  /// Calls with the same value prefer the same provider and API key. `nil` chooses at random.
+  var affinityKey: UInt64?
 }

@@ -46,16 +46,17 @@ final class ProviderPool: Sendable {
   /// A request is repeated only before any output has reached the client: when a provider is
   /// unreachable, closes the connection without a response, or is overloaded.
   ///
-  /// - Parameter body: Returns the body, given a provider's name for the model.
+  /// - Parameter exchange: Sends the request, once for each provider and API key that is tried. If
+  ///   it throws an `APIError`, the next provider is tried, and the error is thrown only if no
+  ///   provider responds.
   func send(
-    _ call: ProviderCall, headers: HTTPHeaders,
-    body: (_ model: String?) async throws(APIError) -> ByteBuffer?
+    _ call: ProviderCall, exchange: (ProviderSender) async throws -> ProviderReply
   ) async throws -> ProviderReply {
     let candidates = try candidates(for: call.model)
     retryBudget.withLock { $0.callBegan(at: monotonicTime()) }
     var attemptNumber = 1
     while true {
-      let attempt = try await attempt(call, headers, candidates, body)
+      let attempt = try await attempt(call, candidates, exchange)
       guard call.allowsRetries, let retryAfter = attempt.minimumRetryDelay(call.endpoint),
         let delay = retryBudget.withLock({
           $0.delay(afterAttempt: attemptNumber, retryAfter: retryAfter, at: monotonicTime())
@@ -65,6 +66,19 @@ final class ProviderPool: Sendable {
       attempt.close()
       try await Task.sleep(for: delay)
       attemptNumber += 1
+    }
+  }
+
+  /// Like `send(_:exchange:)`, with one request for each provider.
+  ///
+  /// - Parameter body: Returns the body, given a provider's name for the model.
+  func send(
+    _ call: ProviderCall, headers: HTTPHeaders,
+    body: (_ model: String?) async throws(APIError) -> ByteBuffer?
+  ) async throws -> ProviderReply {
+    try await send(call) { sender in
+      let content = try await body(sender.provider.upstreamName(of: call.model))
+      return try await sender.send(call, headers: headers, body: content)
     }
   }
 
@@ -86,8 +100,8 @@ final class ProviderPool: Sendable {
   func send(
     _ call: ProviderCall, headers: HTTPHeaders, length: Int?, from source: any HTTPBodySource
   ) async throws -> ProviderReply {
-    try await send(
-      call, to: candidates(for: call.model)[0], headers, .stream(length: length), source)
+    try await ProviderSender(provider: candidates(for: call.model)[0], monitor: monitor)
+      .send(call, headers: headers, body: .stream(length: length), from: source)
   }
 
   /// Fails all current and future requests.
@@ -96,42 +110,31 @@ final class ProviderPool: Sendable {
   }
 
   private func attempt(
-    _ call: ProviderCall, _ headers: HTTPHeaders, _ candidates: [Provider],
-    _ body: (String?) async throws(APIError) -> ByteBuffer?
-  ) async throws(APIError) -> Attempt {
+    _ call: ProviderCall, _ candidates: [Provider],
+    _ exchange: (ProviderSender) async throws -> ProviderReply
+  ) async throws -> Attempt {
     var attempt = Attempt()
     for provider in candidates {
       let isLast = provider === candidates.last
-      let content = try await body(provider.upstreamName(of: call.model))
-      do throws(HTTPUpstreamError) {
-        let reply = try await send(
-          call, to: provider, headers, content.map { .bytes([$0]) } ?? .none)
+      do {
+        let reply = try await exchange(ProviderSender(provider: provider, monitor: monitor))
         let isFinal = !Self.allowsFailover(reply.response.status, call.endpoint)
         attempt.record(reply, isFinal: isFinal)
         if isLast || isFinal { break }
         monitor.recordFailover(from: provider.name, reason: "\(reply.response.status)")
-      } catch {
+      } catch let error as HTTPUpstreamError {
         attempt.record(error)
         let isSafeToRepeat = !error.mayHaveBeenProcessed || call.endpoint.isRepeatable
         if isLast || error.kind == .cancelled || !isSafeToRepeat { break }
         monitor.recordFailover(from: provider.name, reason: "\(error.kind)", error: error)
+      } catch let error as APIError {
+        attempt.record(error)
+      } catch {
+        attempt.close()
+        throw error
       }
     }
     return attempt
-  }
-
-  private func send(
-    _ call: ProviderCall, to provider: Provider, _ headers: HTTPHeaders,
-    _ body: HTTPUpstreamRequest.Body, _ source: (any HTTPBodySource)? = nil
-  ) async throws(HTTPUpstreamError) -> ProviderReply {
-    do throws(HTTPUpstreamError) {
-      let response = try await provider.send(call, headers: headers, body: body, from: source)
-      monitor.record(response, of: provider.name)
-      return ProviderReply(response, from: provider, model: call.model)
-    } catch {
-      monitor.record(error, of: provider.name)
-      throw error
-    }
   }
 
   private static func allowsFailover(_ status: Int, _ endpoint: Endpoint) -> Bool {
@@ -150,6 +153,8 @@ private struct Attempt {
   private var last: Result<HTTPUpstreamResponse, HTTPUpstreamError>?
   /// The response that is most useful to the client so far. All others are closed.
   private var best: ProviderReply?
+  /// Why the request could not be written for the first provider that was skipped.
+  private var refusal: APIError?
 
   /// - Parameter isFinal: Whether the response ends the failover, and so replaces all earlier ones.
   mutating func record(_ reply: ProviderReply, isFinal: Bool) {
@@ -163,6 +168,8 @@ private struct Attempt {
   }
 
   mutating func record(_ error: HTTPUpstreamError) { last = .failure(error) }
+
+  mutating func record(_ error: APIError) { refusal = refusal ?? error }
 
   /// The delay that the provider asks for, or `nil` if the outcome does not allow a retry.
   func minimumRetryDelay(_ endpoint: Endpoint) -> Duration? {
@@ -181,7 +188,7 @@ private struct Attempt {
       close()
       throw error
     }
-    guard let best else { throw APIError.internal() }
+    guard let best else { throw refusal ?? APIError.internal() }
     return best
   }
 
