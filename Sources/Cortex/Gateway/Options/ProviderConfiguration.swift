@@ -1,3 +1,4 @@
+import LLMProtocols
 import ServiceKit
 
 /// The settings of one provider.
@@ -16,6 +17,10 @@ struct ProviderConfiguration: Sendable {
   var style = Style.openai
   /// Azure's `api-version` parameter.
   var apiVersion: String?
+  /// `nil` selects the profile by the style and the host.
+  var profile: ProviderProfile?
+  /// The APIs that it speaks, instead of those in the profile.
+  var apis: [ModelAPI]?
   /// The models it serves; empty means all.
   var models: [ModelPattern] = []
   /// Maps clients' model names to the provider's.
@@ -32,4 +37,8 @@ struct ProviderConfiguration: Sendable {
     guard !models.isEmpty, let model else { return true }
     return models.contains { $0.matches(model) }
   }
+
+  /// The allowed values of `profile` and `apis`, for error messages.
+  static let profileNames = ProviderProfile.all.map(\.name).joined(separator: ", ")
+  static let apiNames = ModelAPI.allCases.map(\.rawValue).joined(separator: ", ")
 }

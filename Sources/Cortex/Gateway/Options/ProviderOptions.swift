@@ -1,5 +1,6 @@
 package import ArgumentParser
 import HTTPClient
+import LLMProtocols
 import ServiceKit
 
 /// Flags for the upstream providers.
@@ -19,6 +20,21 @@ package struct ProviderOptions: ParsableArguments {
 
   @Option(help: "Azure's api-version parameter (default: 2024-10-21).")
   package var openaiAPIVersion: String?
+
+  @Option(
+    help: """
+      The provider's profile: \(ProviderConfiguration.profileNames) (default: detected from the \
+      base URL).
+      """,
+    completion: .list(ProviderProfile.all.map(\.name)))
+  package var upstreamProfile: String?
+
+  @Option(
+    help: """
+      The APIs that the provider speaks, separated by commas: \(ProviderConfiguration.apiNames) \
+      (default: those of its profile).
+      """)
+  package var upstreamApis: String?
 
   @Option(help: "A JSON file of providers in failover order, instead of a single provider.")
   package var upstreams: String?
@@ -56,6 +72,13 @@ package struct ProviderOptions: ParsableArguments {
     provider.key = reader.secret("openai-api-key", file: openaiAPIKeyFile)
     provider.style = reader.choice("openai-api-type", flag: openaiAPIType, default: .openai)
     provider.apiVersion = reader.string("openai-api-version", flag: openaiAPIVersion)
+    provider.profile = reader.value(
+      "upstream-profile", flag: upstreamProfile,
+      allowed: "one of \(ProviderConfiguration.profileNames)", parse: ProviderProfile.init(named:))
+    let apis = reader.list(
+      "upstream-apis", flag: upstreamApis, default: [], of: ProviderConfiguration.apiNames,
+      parse: ModelAPI.init)
+    provider.apis = apis.isEmpty ? nil : apis
     provider.caFile = reader.string("ssl-cert-file", flag: sslCertFile)
     provider.responseTimeout = reader.duration(
       "upstream-timeout", flag: upstreamTimeout, default: provider.responseTimeout,

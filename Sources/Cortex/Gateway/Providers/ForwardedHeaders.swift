@@ -22,7 +22,8 @@ enum ForwardedHeaders {
   private static let providerOnly: Set<String> = [
     "set-cookie", "date", "server", "alt-svc", "strict-transport-security", "x-request-id", "via",
     "openai-organization", "openai-project", "cf-ray", "cf-cache-status", "x-content-type-options",
-    "access-control-allow-origin", "access-control-expose-headers",
+    "access-control-allow-origin", "access-control-expose-headers", "request-id",
+    "anthropic-organization-id",
   ]
 
   /// Returns the request headers to send to a provider.
@@ -45,7 +46,7 @@ enum ForwardedHeaders {
     return headers.filter { name, _ in
       let key = name.lowercased()
       return !hopByHop.contains(key) && !providerOnly.contains(key) && !listed.contains(key)
-        && !key.hasPrefix("x-ratelimit-")
+        && !key.hasPrefix("x-ratelimit-") && !key.hasPrefix("anthropic-ratelimit-")
     }
   }
 

@@ -1,5 +1,6 @@
 import Core
 import HTTPClient
+import LLMProtocols
 import NIOCore
 import NIOHTTP1
 import ServiceKit
@@ -8,6 +9,9 @@ import WebSocket
 /// One upstream LLM provider and its connection pool.
 final class Provider: Sendable {
   let configuration: ProviderConfiguration
+  /// The configured profile, or else the detected one.
+  let profile: ProviderProfile
+  let learned: LearnedQuirks
   private let upstream: HTTPUpstream
   /// The path of the base URL, without a trailing slash.
   private let basePath: String
@@ -26,6 +30,13 @@ final class Provider: Sendable {
     }
     self.configuration = configuration
     basePath = path
+    profile =
+      configuration.profile
+      ?? (configuration.style == .azure ? ProviderProfile(named: "azure") : nil)
+      ?? .detect(host: origin.host)
+    var quirks = profile.quirks
+    if let apis = configuration.apis { quirks.useOnly(apis) }
+    learned = LearnedQuirks(base: quirks)
     var settings = HTTPUpstreamConfiguration(
       origin: origin, caFile: configuration.caFile)
     settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
@@ -49,15 +60,24 @@ final class Provider: Sendable {
     from source: (any HTTPBodySource)? = nil
   ) async throws(HTTPUpstreamError) -> HTTPUpstreamResponse {
     var headers = headers
-    authorize(&headers)
+    let isMessages = call.path == "messages" || call.path.hasPrefix("messages/")
+    authorize(&headers, isMessages: isMessages)
     return try await upstream.send(
       HTTPUpstreamRequest(
         call.method, target(of: call), headers: headers, body: body), from: source)
   }
 
   /// Adds the gateway's API key for this provider.
-  private func authorize(_ headers: inout HTTPHeaders) {
+  ///
+  /// Servers that imitate the Messages API differ in which header they read, so they get both.
+  private func authorize(_ headers: inout HTTPHeaders, isMessages: Bool = false) {
+    let isAnthropic = profile.name == "anthropic"
+    if isAnthropic || isMessages, !headers.contains(name: "anthropic-version") {
+      headers.add(name: "anthropic-version", value: Self.anthropicVersion)
+    }
     guard let key = configuration.key else { return }
+    if isAnthropic || isMessages { headers.replaceOrAdd(name: "x-api-key", value: key.reveal) }
+    if isAnthropic { return }
     switch configuration.style {
     case .openai: headers.replaceOrAdd(name: "Authorization", value: "Bearer \(key.reveal)")
     case .azure: headers.replaceOrAdd(name: "api-key", value: key.reveal)
@@ -91,6 +111,7 @@ final class Provider: Sendable {
   ]
 
   private static let azureVersion = "2024-10-21"
+  private static let anthropicVersion = "2023-06-01"
 
   /// Fails all current and future requests.
   func abort() { upstream.abort() }

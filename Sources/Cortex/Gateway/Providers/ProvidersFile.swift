@@ -17,6 +17,7 @@ struct ProvidersFile {
   static let maximumBytes = 1 << 20
   private static let fields = [
     "name", "base_url", "key_file", "key_env", "type", "api_version", "models", "names", "ca_file",
+    "profile", "apis",
   ]
 
   /// Lists every problem in the file.
@@ -67,6 +68,8 @@ struct ProvidersFile {
   ) -> ProviderConfiguration {
     var provider = defaults
     provider.key = nil
+    provider.profile = nil
+    provider.apis = nil
     provider.name = ""
     for (name, value) in node.members {
       let text = value.string
@@ -87,6 +90,17 @@ struct ProvidersFile {
           continue
         }
         provider.style = style
+      case "profile":
+        provider.profile = text.flatMap(ProviderProfile.init(named:))
+        if provider.profile == nil {
+          report(entryNumber, name, "must be one of \(ProviderConfiguration.profileNames)")
+        }
+      case "apis":
+        let apis = value.elements.compactMap { $0.string.flatMap(ModelAPI.init) }
+        provider.apis = apis
+        if apis.isEmpty || apis.count != value.elements.count {
+          report(entryNumber, name, "must be a list of any of \(ProviderConfiguration.apiNames)")
+        }
       case "api_version": provider.apiVersion = text
       case "ca_file": provider.caFile = text
       case "models":
