@@ -28,6 +28,35 @@ import Testing
     #expect(usage.total == total)
   }
 
+  @Test(arguments: [
+    // Anthropic, a proxy in front of it in two formats, DeepSeek, Gemini.
+    (
+      #"{"input_tokens":2,"cache_read_input_tokens":7,"cache_creation_input_tokens":1,"output_tokens":5,"output_tokens_details":{"thinking_tokens":3}}"#,
+      1
+    ),
+    (
+      #"{"prompt_tokens":10,"cache_read_input_tokens":7,"cache_creation_input_tokens":1,"completion_tokens":5,"completion_tokens_details":{"reasoning_tokens":3}}"#,
+      1
+    ),
+    (
+      #"{"input_tokens":10,"input_tokens_details":{"cached_tokens":7},"cache_read_input_tokens":7,"output_tokens":5,"output_tokens_details":{"reasoning_tokens":3}}"#,
+      0
+    ),
+    (
+      #"{"prompt_tokens":10,"prompt_cache_hit_tokens":7,"prompt_cache_miss_tokens":3,"completion_tokens":5,"completion_tokens_details":{"reasoning_tokens":3}}"#,
+      0
+    ),
+    (
+      #"{"prompt_tokens":10,"prompt_tokens_details":{"cached_tokens":7},"completion_tokens":2,"total_tokens":15}"#,
+      0
+    ),
+  ])
+  func providersThatCountDifferentlyGiveTheSameUsage(body: String, cacheWrite: Int) throws {
+    var expected = TokenUsage(input: 10, output: 5)
+    (expected.cachedInput, expected.cacheWrite, expected.reasoning) = (7, cacheWrite, 3)
+    #expect(TokenUsage(try json(body)) == expected)
+  }
+
   @Test(arguments: ["null", "7", "{}", "[]", #"{"type":"duration","seconds":3.5}"#])
   func countsNothingElse(body: String) throws {
     #expect(TokenUsage(try json(body)) == nil)

@@ -10,6 +10,8 @@ package struct TokenUsage: Sendable, Hashable {
   package var total = 0
   package var cachedInput = 0
   package var cacheWrite = 0
+  /// The part of ``cacheWrite`` that Anthropic keeps for an hour, at a higher price.
+  package var oneHourCacheWrite = 0
   package var reasoning = 0
   package var audioInput = 0
   package var audioOutput = 0
@@ -20,27 +22,48 @@ package struct TokenUsage: Sendable, Hashable {
     total = input + output
   }
 
-  /// Parses the `usage` of chat completions, embeddings, responses, images, transcriptions and
-  /// realtime. Returns nil if it has no token counts; some transcriptions report seconds.
+  /// Parses the `usage` of chat completions, responses, Anthropic's messages, embeddings, images,
+  /// transcriptions and realtime. Returns nil if it has no token counts; some transcriptions report
+  /// seconds.
+  ///
+  /// Providers count differently. The result always follows OpenAI: ``input`` includes cache reads
+  /// and writes, and ``output`` includes reasoning.
   package init?(_ usage: JSONNode) {
     guard usage.isObject else { return nil }
-    let input = usage.count("prompt_tokens") ?? usage.count("input_tokens")
+    let prompt = usage.count("prompt_tokens")
+    let input = prompt ?? usage.count("input_tokens")
     let output = usage.count("completion_tokens") ?? usage.count("output_tokens")
     let total = usage.count("total_tokens")
     guard input != nil || output != nil || total != nil else { return nil }
     self.init(input: input ?? 0, output: output ?? 0)
-    if let total { self.total = total }
     let inputDetails =
-      usage.member("prompt_tokens_details") ?? usage.member("input_tokens_details")
-      ?? usage.member("input_token_details")
+      usage.nonNullMember("prompt_tokens_details") ?? usage.nonNullMember("input_tokens_details")
+      ?? usage.nonNullMember("input_token_details")
     let outputDetails =
-      usage.member("completion_tokens_details") ?? usage.member("output_tokens_details")
-      ?? usage.member("output_token_details")
-    cachedInput = inputDetails?.count("cached_tokens") ?? 0
-    cacheWrite = inputDetails?.count("cache_write_tokens") ?? 0
+      usage.nonNullMember("completion_tokens_details")
+      ?? usage.nonNullMember("output_tokens_details") ?? usage.nonNullMember("output_token_details")
+    let cacheRead = usage.count("cache_read_input_tokens") ?? 0
+    let cacheCreation = usage.count("cache_creation_input_tokens") ?? 0
+    // `prompt_cache_hit_tokens` is DeepSeek's name.
+    cachedInput = max(
+      inputDetails?.count("cached_tokens") ?? 0, cacheRead,
+      usage.count("prompt_cache_hit_tokens") ?? 0)
+    cacheWrite = max(inputDetails?.count("cache_write_tokens") ?? 0, cacheCreation)
+    oneHourCacheWrite = usage.member("cache_creation")?.count("ephemeral_1h_input_tokens") ?? 0
     audioInput = inputDetails?.count("audio_tokens") ?? 0
-    reasoning = outputDetails?.count("reasoning_tokens") ?? 0
+    reasoning =
+      outputDetails?.count("reasoning_tokens") ?? outputDetails?.count("thinking_tokens") ?? 0
     audioOutput = outputDetails?.count("audio_tokens") ?? 0
+
+    // Anthropic's `input_tokens` excludes the cache. Proxies copy its cache fields into OpenAI's
+    // formats, whose counts already include them.
+    if prompt == nil, inputDetails == nil { self.input += cacheRead + cacheCreation }
+    // Gemini counts reasoning in the total, but not in `completion_tokens`.
+    if input != nil, let total, total > self.input + self.output {
+      reasoning = max(reasoning, total - self.input - self.output)
+      self.output = total - self.input
+    }
+    self.total = total ?? self.input + self.output
   }
 
   /// Finds the usage in a response body or event, at the top level or under `response`.
@@ -66,6 +89,7 @@ package struct TokenUsage: Sendable, Hashable {
     sum.total = left.total + right.total
     sum.cachedInput = left.cachedInput + right.cachedInput
     sum.cacheWrite = left.cacheWrite + right.cacheWrite
+    sum.oneHourCacheWrite = left.oneHourCacheWrite + right.oneHourCacheWrite
     sum.reasoning = left.reasoning + right.reasoning
     sum.audioInput = left.audioInput + right.audioInput
     sum.audioOutput = left.audioOutput + right.audioOutput
