@@ -35,6 +35,11 @@ package struct ErrorObject: Sendable, Hashable {
     }
   }
 
+  /// Whether the prompt does not fit into the model's context window.
+  package var isContextOverflow: Bool {
+    code == "context_length_exceeded" || type == "exceed_context_size_error"
+  }
+
   /// `{"error":{…}}`, for a response body or event data. All four members are always present,
   /// because typed clients expect them.
   package var encoded: [UInt8] {
