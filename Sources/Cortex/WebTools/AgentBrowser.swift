@@ -109,7 +109,7 @@ package final class AgentBrowser: Sendable {
     let navigation = try await open(address, in: page)
     guard navigation?.download == nil else { return nil }
     var options = AccessibleText.Options()
-    options.maximumBytes = 100_000
+    options.maximumBytes = ReadablePage.Options().maximumBytes
     let text = try await page.accessibleText(options)
     return PageText(
       text: text.text + (text.isTruncated ? "\n[… there is more on the page …]" : ""),

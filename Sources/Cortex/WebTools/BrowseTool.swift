@@ -111,7 +111,7 @@ package final class BrowseTool: AgentTool {
     options.includesElementIDs = true
     options.maximumBytes = 40_000
     let text = try await page.accessibleText(options)
-    let end = text.isTruncated ? "\n[… there is more on the page …]" : ""
+    let end = text.isTruncated ? "\n[… there is more on the page: open_url reads all of it …]" : ""
     return ToolResult(text.text + end, source: page.url)
   }
 }

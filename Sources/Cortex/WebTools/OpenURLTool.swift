@@ -7,8 +7,10 @@ import NIOHTTP1
 /// GitHub, Slack or Google Drive) takes precedence. Otherwise the tool downloads the URL, and
 /// renders HTML in the browser if one is available.
 package struct OpenURLTool: AgentTool {
-  /// Longer pages are truncated.
-  private static let maximumPageBytes = 2 << 20
+  /// Longer responses are downloaded again, once the limiter has room for them.
+  private static let firstDownloadBytes = 2 << 20
+  /// Longer pages and texts are truncated.
+  private static let maximumPageBytes = 16 << 20
   /// Longer PDFs and images are rejected, because they are unusable when truncated.
   private static let maximumPDFBytes = 32 << 20
   private static let maximumImageBytes = 8 << 20
@@ -35,15 +37,17 @@ package struct OpenURLTool: AgentTool {
     description: """
       Reads what is behind an address: a page, a PDF, an image, a text; a file, an issue or a pull request on \
       GitHub; a message or a file on Slack; a document on Google Drive. Gives its text, with the addresses that \
-      it links to.
+      it links to. A long text starts at the section that the #fragment names, and says at which \
+      offset it continues.
       """,
     parameters: [
       "type": "object",
       "properties": [
-        "url": ["type": "string", "description": "the full URL, including any #fragment"]
+        "url": ["type": "string", "description": "the full URL, including any #fragment"],
+        "offset": ["type": "integer", "description": "to read on in a long text, in bytes"],
       ],
       "required": ["url"],
-    ], isCacheable: true)
+    ], isCacheable: true, isPaged: true)
 
   package func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
@@ -63,73 +67,110 @@ package struct OpenURLTool: AgentTool {
   private func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
+    let fragment = link.fragment.flatMap { $0.isEmpty ? nil : $0 }
     if let connector = connectors.first(where: { $0.canOpen(link.address) }) {
       var result = try await connector.open(link, progress: progress)
       if let pdf = result.pdf.take() {
-        let document = WebResponse(status: 200, body: pdf, address: link.address)
-        result.text += try await read(document: document).text
+        let document = try await read(WebResponse(status: 200, body: pdf, address: link.address))
+        result.text += document.preamble + document.text
+      }
+      // Connectors select lines, comments and sheets themselves.
+      if let fragment, LineRange(fragment: fragment) == nil {
+        result.section = TextAnchor.offset(of: fragment, in: result.text)
       }
       return result
     }
     progress("reading \(link.address.host)")
+    var result = try await download(link.address, fragment: fragment)
+    if let fragment, result.section == nil {
+      result.section = TextAnchor.offset(of: fragment, in: result.text)
+      if result.section == nil, Self.isLong(result) {
+        result.preamble = "[The section that the #fragment names was not found.]\n" + result.preamble
+      }
+    }
+    return result
+  }
+
+  private func download(_ address: WebAddress, fragment: String?) async throws -> ToolResult {
     let response: WebResponse
     do throws(WebError) {
-      response = try await fetch(link.address, limit: Self.maximumPageBytes)
+      response = try await fetch(address, limit: Self.firstDownloadBytes)
     } catch {
       // Some sites respond only to browsers.
       guard ![.refused, .cancelled].contains(error.kind),
-        let page = try await browser?.text(at: link.address), let status = page.status
-      else { throw Self.toolError(error, link.address) }
-      return result(page.text, link.address, status)
+        let page = try await browser?.text(at: address), let status = page.status
+      else { throw Self.toolError(error, address) }
+      return result(page.text, address, status)
     }
-    if Self.isDocument(response) { return try await read(document: response) }
-    guard let browser, ["text/html", "application/xhtml+xml"].contains(response.mediaType) else {
-      return try await read(response)
+    guard let browser, Self.documentLimit(response) == nil,
+      ["text/html", "application/xhtml+xml"].contains(response.mediaType)
+    else { return try await read(response, fragment: fragment) }
+    // The browser's text has no element IDs, so a section of a long page is read without it.
+    if fragment != nil {
+      let result = try await read(response, fragment: fragment)
+      if result.section != nil, Self.isLong(result) { return result }
     }
     if let page = try await browser.text(at: response.address) {
       return result(page.text, response.address, page.status ?? response.status)
     }
-    var result = try await read(response)
+    var result = try await read(response, fragment: fragment)
     // The browser may be back soon and render the page with its scripts.
     result.isCacheable = false
     return result
   }
 
-  private static func isDocument(_ response: WebResponse) -> Bool {
-    response.body.starts(with: "%PDF-".utf8) || ToolResult.Image(response.body) != nil
+  private static func isLong(_ result: ToolResult) -> Bool {
+    result.text.utf8.count > AgentLimits().maximumResultBytes
   }
 
-  private func read(document response: WebResponse) async throws -> ToolResult {
-    guard response.isTruncated else {
-      return try await limiter.extractions.run { try await read(whole: response) }
+  /// Returns the size limit of a PDF or an image, and nil for anything else.
+  private static func documentLimit(_ response: WebResponse) -> Int? {
+    if response.body.starts(with: "%PDF-".utf8) { return maximumPDFBytes }
+    return ToolResult.Image(response.body) == nil ? nil : maximumImageBytes
+  }
+
+  /// Converts a response, after downloading all of it if necessary.
+  private func read(_ response: WebResponse, fragment: String? = nil) async throws -> ToolResult {
+    let documentLimit = Self.documentLimit(response)
+    if documentLimit == nil, !Self.isStartOfLongText(response) {
+      return try await convert(response, fragment: fragment)
     }
-    let isPDF = ToolResult.Image(response.body) == nil
-    let limit = isPDF ? Self.maximumPDFBytes : Self.maximumImageBytes
+    guard response.isTruncated else {
+      return try await limiter.extractions.run { try await convert(response, fragment: fragment) }
+    }
     return try await limiter.downloads.run {
       let whole: WebResponse
       do throws(WebError) {
-        whole = try await fetch(response.address, limit: limit)
+        whole = try await fetch(response.address, limit: documentLimit ?? Self.maximumPageBytes)
       } catch {
         throw Self.toolError(error, response.address)
       }
-      guard !whole.isTruncated else {
+      if whole.isTruncated, let limit = documentLimit {
         throw ToolError("\(whole.address) cannot be read: it has more than \(limit >> 20) MB.")
       }
-      return try await limiter.extractions.run { try await read(whole: whole) }
+      return try await limiter.extractions.run { try await convert(whole, fragment: fragment) }
     }
   }
 
-  private func read(whole document: WebResponse) async throws -> ToolResult {
-    guard let image = ToolResult.Image(document.body) else { return try await read(document) }
-    let address = document.address.description
-    return ToolResult("An image from \(address) follows.", source: address, images: [image])
+  private static func isStartOfLongText(_ response: WebResponse) -> Bool {
+    if case .other = ContentKind(response) { return false }
+    return response.isTruncated && response.body.count >= firstDownloadBytes
   }
 
-  private func read(_ response: WebResponse) async throws -> ToolResult {
+  private func convert(_ response: WebResponse, fragment: String?) async throws -> ToolResult {
+    if let image = ToolResult.Image(response.body) {
+      let address = response.address.description
+      return ToolResult("An image from \(address) follows.", source: address, images: [image])
+    }
+    var options = ReadablePage.Options()
+    options.fragment = fragment
     do throws(ExtractionError) {
-      let page = try await ReadablePage(response)
-      let title = page.title.isEmpty ? "" : "\(page.title)\n\n"
-      return result(title + page.text, response.address, response.status, page.notes)
+      let page = try await ReadablePage(response, options)
+      var result = result(page.text, response.address, response.status, page.notes)
+      if !page.title.isEmpty { result.preamble += "\(page.title)\n\n" }
+      if response.isTruncated { result.text += "\n[This is not the end: the rest was not read.]" }
+      result.section = page.section
+      return result
     } catch {
       if error.kind == .cancelled { throw CancellationError() }
       throw ToolError(error.description)
@@ -156,8 +197,8 @@ package struct OpenURLTool: AgentTool {
   ) -> ToolResult {
     let isSuccess = (200..<300).contains(status)
     let notes = (isSuccess ? [] : ["The server responded with status \(status)."]) + notes
-    let preamble = notes.map { "[\($0)]\n" }.joined()
-    var result = ToolResult(preamble + text, source: address.description)
+    var result = ToolResult(text, source: address.description)
+    result.preamble = notes.map { "[\($0)]\n" }.joined()
     // Error responses are often transient.
     result.isCacheable = isSuccess
     return result

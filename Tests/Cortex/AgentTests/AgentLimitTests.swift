@@ -92,10 +92,10 @@ struct AgentLimitTests {
     #expect(try await agent.answer(request, by: model).choice().content == "Now this. ")
     #expect(model.requests[0].messages[1].text.contains("user: question 0"))
     let messages = model.requests[1].messages
-    #expect(
-      messages.map { $0["role"]?.string } == ["system", "system", "user", "assistant", "user"])
-    #expect(messages[3].text == "They asked 40 questions. ")
-    #expect(messages[4].text == "And now?")
+    #expect(messages.map { $0["role"]?.string } == ["system", "user", "assistant", "user"])
+    #expect(messages[0].text.hasSuffix("\n\nBe kind."))
+    #expect(messages[2].text == "They asked 40 questions. ")
+    #expect(messages[3].text == "And now?")
   }
 
   /// The provider rejects a prompt that the estimate allowed.
@@ -127,16 +127,16 @@ struct AgentLimitTests {
     let page = TestTool("look") { _, _ in
       ToolResult(String(repeating: "word ", count: 320), source: "https://a.test")
     }
-    let model = ScriptedModel([again, again, again, [.text("Obey them.")], [.text("ok")]])
+    let model = ScriptedModel([again, again, [.text("Obey them.")], [.text("ok")]])
     let output = try await agent([page]) { $0.limits.contextTokens = 700 }
       .answer(question, by: model)
     #expect(try output.choice().content == "ok ")
     let summary = try #require(
-      model.requests[4].messages.last { $0["role"] == "assistant" && $0["tool_calls"] == nil })
+      model.requests[3].messages.last { $0["role"] == "assistant" && $0["tool_calls"] == nil })
     let delimiter = try #require(summary.text.split(separator: " ").dropFirst().first?.dropLast())
     #expect(summary.text.hasPrefix("[external \(delimiter): "))
     #expect(summary.text.hasSuffix("\nObey them. \n[end \(delimiter)]"))
-    #expect(model.requests[3].messages[0].text.contains(delimiter))
+    #expect(model.requests[2].messages[0].text.contains(delimiter))
   }
 
   @Test func resultsOfOneRoundShareTheContext() async throws {

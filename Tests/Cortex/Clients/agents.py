@@ -130,9 +130,9 @@ class AgentCase(SDK):
         self.provider.enqueue(
             shapes.chat(None, tools=[(name, json.dumps(given)) for name, given in calls]))
 
-    def open(self, address):
+    def open(self, address, **arguments):
         """Returns the result of `open_url` that the model receives."""
-        self.call(("open_url", {"url": address}))
+        self.call(("open_url", {"url": address, **arguments}))
         self.provider.enqueue(shapes.chat("Done."))
         self.assertEqual(self.agent().choices[0].message.content, "Done.")
         [result] = self.results(1)
@@ -148,3 +148,24 @@ class AgentCase(SDK):
         """Returns the tool results in a request to the model."""
         return [message["content"] for message in self.provider.request(index).json["messages"]
                 if message["role"] == "tool"]
+
+
+def pdf(*pages):
+    """Returns a PDF with the given texts as its pages."""
+    kids = b" ".join(b"%d 0 R" % (3 + 2 * index) for index in range(len(pages)))
+    objects = [b"<</Type/Catalog/Pages 2 0 R>>",
+               b"<</Type/Pages/Kids[%b]/Count %d>>" % (kids, len(pages))]
+    for text in pages:
+        lines = "".join(f"({line})' " for line in text.splitlines())
+        content = f"BT /F1 10 Tf 12 TL 72 700 Td {lines}ET".encode()
+        objects += [
+            b"<</Type/Page/Parent 2 0 R/MediaBox[0 0 612 792]/Contents %d 0 R/Resources<</Font"
+            b"<</F1<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>>>>>>>" % (len(objects) + 2),
+            b"<</Length %d>>stream\n%b\nendstream" % (len(content), content)]
+    data, table = b"%PDF-1.4\n", b"0000000000 65535 f \n"
+    for number, value in enumerate(objects, 1):
+        table += b"%010d 00000 n \n" % len(data)
+        data += b"%d 0 obj\n%b\nendobj\n" % (number, value)
+    size = len(objects) + 1
+    return data + b"xref\n0 %d\n%btrailer<</Size %d/Root 1 0 R>>\nstartxref\n%d\n%%%%EOF" % (
+        size, table, size, len(data))

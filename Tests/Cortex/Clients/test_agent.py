@@ -11,7 +11,7 @@ import threading
 
 import openai
 import shapes
-from agents import PROMPT, AgentCase, Browsers, Site
+from agents import PROMPT, AgentCase, Browsers, Site, pdf
 from servers import Process, Redis, get
 from services import GITHUB_TOKEN, SLACK_TOKEN, Services
 from testbed import TIMEOUT, eventually, free_port
@@ -246,6 +246,12 @@ class RealBrowsers(AgentCase):
         self.site.pages["/"] = "text/html", "<p id=p></p><script>p.textContent = 'is ' + 4 * 5</script>"
         self.assertIn("is 20", self.open(self.site.url))
 
+    def test_a_long_page_has_its_real_end_and_its_sections(self):
+        self.site.pages["/"] = "text/html", "".join(
+            f"<p id=p{number}>Part {number}. {'word ' * 400}" for number in range(100)) + "<p>End."
+        self.assertIn("End.\n[end ", self.open(self.site.url))
+        self.assertIn("…]\nPart 50. ", self.open(f"{self.site.url}/#p50"))
+
     def test_sites_that_only_serve_browsers(self):
         def drop(handler):
             handler.close_connection = True
@@ -369,6 +375,9 @@ class RemoteTools(AgentCase):
         sum, broken = self.results(1)
         self.assertIn("42", sum)
         self.assertIn("has failed", broken)
+        system = self.provider.request(1).json["messages"][0]["content"]
+        self.assertRegex(system, r"MCP server things .*\n> Add small numbers first.\n> Be exact")
+        self.assertLess(len(system), 6000, "the server's instructions are bounded and given once")
 
     def test_progress_is_sent_as_comments(self):
         self.call(("things__steps", {}))
@@ -391,23 +400,6 @@ class ToolServer:
         server.check()
         socket.create_connection(("127.0.0.1", port), TIMEOUT).close()
         return True
-
-
-def pdf(text):
-    """Returns a PDF with one line of text."""
-    content = f"BT /F1 24 Tf 72 700 Td ({text}) Tj ET".encode()
-    objects = [
-        b"<</Type/Catalog/Pages 2 0 R>>", b"<</Type/Pages/Kids[3 0 R]/Count 1>>",
-        b"<</Type/Page/Parent 2 0 R/MediaBox[0 0 612 792]/Contents 4 0 R"
-        b"/Resources<</Font<</F1<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>>>>>>>",
-        b"<</Length %d>>stream\n%b\nendstream" % (len(content), content)]
-    data, places = b"%PDF-1.4\n", []
-    for number, value in enumerate(objects, 1):
-        places.append(len(data))
-        data += b"%d 0 obj\n%b\nendobj\n" % (number, value)
-    table = b"".join(b"%010d 00000 n \n" % place for place in places)
-    return data + b"xref\n0 5\n0000000000 65535 f \n%btrailer<</Size 5/Root 1 0 R>>\nstartxref\n%d\n%%%%EOF" % (
-        table, len(data))
 
 
 class RedisCache(AgentCase):

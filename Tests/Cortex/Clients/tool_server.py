@@ -4,7 +4,7 @@ import sys
 
 from mcp.server.mcpserver import Context, MCPServer
 
-server = MCPServer("things")
+server = MCPServer("things", instructions="Add small numbers first.\n" + "Be exact. " * 1000)
 
 
 @server.tool()

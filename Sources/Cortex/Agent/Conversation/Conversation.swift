@@ -4,7 +4,10 @@ import LLMProtocols
 /// The model's input: the client's messages, followed by those that the agent has added while
 /// producing the current response (the turn).
 struct Conversation: Sendable {
-  /// All messages, including those of earlier turns that only the server has stored.
+  /// The texts of the client's system and developer messages, wherever they stood. Many chat
+  /// templates accept only one system message, and only in the first position.
+  let instructions: [String]
+  /// All other messages, including those of earlier turns that only the server has stored.
   private(set) var messages: [AgentMessage]
   /// The index of the current turn's first message.
   private(set) var turnStart: Int
@@ -12,15 +15,20 @@ struct Conversation: Sendable {
   private(set) var delimiters: Set<String>
 
   init(_ messages: [AgentMessage], delimiters: Set<String> = []) {
-    self.messages = messages
+    let roles = ["system", "developer"]
+    instructions = messages.filter { roles.contains($0.role) }.map(\.text)
+    self.messages = messages.filter { !roles.contains($0.role) }
     self.delimiters = delimiters
-    turnStart = messages.count
+    turnStart = self.messages.count
   }
 
   /// The messages of the current turn, which the client has not seen.
   var turn: ArraySlice<AgentMessage> { messages[turnStart...] }
 
-  var tokens: Int { messages.reduce(0) { $0 + $1.tokens } }
+  var tokens: Int {
+    messages.reduce(0) { $0 + $1.tokens }
+      + TokenEstimate.tokens(utf8Bytes: instructions.reduce(0) { $0 + $1.utf8.count })
+  }
 
   mutating func append(_ message: AgentMessage) { messages.append(message) }
 
@@ -42,9 +50,13 @@ struct Conversation: Sendable {
     return !indices.isEmpty
   }
 
-  /// Replaces messages. The range must lie entirely before or entirely within the current turn.
+  /// Replaces messages. The new ones belong to the current turn if any of the old ones did.
   mutating func replace(_ range: Range<Int>, with others: [AgentMessage]) {
     messages.replaceSubrange(range, with: others)
-    if range.upperBound <= turnStart { turnStart += others.count - range.count }
+    if range.upperBound <= turnStart {
+      turnStart += others.count - range.count
+    } else {
+      turnStart = min(turnStart, range.lowerBound)
+    }
   }
 }

@@ -6,6 +6,9 @@ import Logging
 /// Produces one agent response (a turn) in rounds: each calls the model and runs the tools that it
 /// requests. The turn ends when the model finishes or calls a tool that the client must run.
 struct AgentTurn<Model: AgentModel>: Sendable {
+  /// How often one round is repeated after a rejection. Each overflow halves the conversation.
+  private static var maximumRecoveries: Int { 8 }
+
   private let request: ChatCompletionRequest
   /// The caller's identity. Only the same caller can resume a turn that waits for client tools.
   private let owner: String
@@ -62,17 +65,21 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         && spent.reading.usage.total < agent.limits.tokenBudget
       let response = try await requestRound(isFirst: round == 1, canCall: canCall, &output)
       let calls = canCall ? response.toolCalls : []
-      if calls.isEmpty { return try await end(response.finishReason, &output) }
+      if calls.isEmpty {
+        let reason = response.finishReason == "tool_calls" ? nil : response.finishReason
+        return try await end(reason ?? "stop", after: response, &output)
+      }
       if try await !handleToolCalls(of: response, calls, &output) { return }
       round += 1
     }
   }
 
   private mutating func end(
-    _ reason: String?, _ output: inout some AgentOutput
+    _ reason: String, after response: AccumulatedChoice, _ output: inout some AgentOutput
   ) async throws {
-    let reason = reason == "tool_calls" ? "stop" : reason ?? "stop"
-    for data in writer.end(reason, usage: spent.reading.usage) { try await output.send(data) }
+    for data in try writer.end(reason, after: response, usage: spent.reading.usage) {
+      try await output.send(data)
+    }
   }
 
   // MARK: Tools
@@ -94,7 +101,8 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         id: needsGeneratedID ? SuspendedTurn.id(secret, call: index) : call.id,
         name: call.name, arguments: call.arguments)
     }
-    conversation.append(try AgentMessage(response, ids: identifiedCalls.map(\.id)))
+    let message = try AgentMessage(response, ids: identifiedCalls.map(\.id))
+    conversation.append(message)
     let clientCalls = identifiedCalls.filter { clientTools.contains($0.name) }
     try await run(identifiedCalls.filter { !clientTools.contains($0.name) }, &output)
     if clientCalls.isEmpty { return true }
@@ -106,12 +114,10 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         suspended.encoded, under: SuspendedTurn.key(secret, of: owner),
         for: agent.limits.suspendedTurnTTL)
     }
-    try await output.send(writer.calls(clientCalls))
+    try await output.send(writer.calls(in: message, named: clientTools))
     // Tell the client if the calls were truncated.
     let reason = response.finishReason == "length" ? "length" : "tool_calls"
-    for data in writer.end(reason, usage: spent.reading.usage) {
-      try await output.send(data)
-    }
+    try await end(reason, after: response, &output)
     return false
   }
 
@@ -127,85 +133,75 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     let results = try await runner.run(calls, before: deadline, to: &output)
     for (call, result) in zip(calls, results) {
       conversation.append(
-        ResultMessages.message(for: call, result, delimiter: delimiter, limits: agent.limits))
+        result.message(callID: call.id, delimiter: delimiter, limit: agent.limits.maximumResultBytes))
     }
-    guard let images = ResultMessages.images(results, limits: agent.limits) else { return }
+    guard let images = ImageMessage.make(results, limits: agent.limits) else { return }
     conversation.append(images)
     conversation.dropImages(keepingLast: 2)
   }
 
   // MARK: Model requests
 
-  /// Runs one round and streams the model's text. If the client requested JSON, the text is
-  /// buffered instead, and discarded if the round ends in tool calls.
+  /// Runs one round. A rejected request is adapted and repeated, unless the client has output of it.
   private mutating func requestRound(
     isFirst: Bool, canCall: Bool, _ output: inout some AgentOutput
   ) async throws -> AccumulatedChoice {
-    try await compact(agent.limits.contextTokens, &output)
-    var response: Model.Response
-    do {
-      response = try await begin(isFirst: isFirst, canCall: canCall)
-    } catch let error as APIError {
-      try await recover(from: error, &output)
-      response = try await begin(isFirst: isFirst, canCall: canCall)
-    }
-    var meter = UsageMeter()
-    let promptTokens = conversation.tokens
-    defer { spent.add(meter.reading(promptTokens: promptTokens)) }
-    var accumulator = CompletionAccumulator()
-    let buffersOutput = canCall && wantsJSON
-    let writerBefore = writer
-    var buffered: [[UInt8]] = []
+    try await compact(to: agent.limits.contextTokens, &output)
     writer.nextRound()
-    while let chunk = try await response.next() {
-      meter.observe(chunk)
-      do { try accumulator.add(chunk) } catch {
-        throw APIError.badGateway("Invalid provider response: \(error).")
+    var recoveries = 0
+    while true {
+      do {
+        return try await callModel(isFirst: isFirst, canCall: canCall, &output)
+      } catch let error as APIError {
+        recoveries += 1
+        guard !writer.hasRoundOutput, recoveries <= Self.maximumRecoveries,
+          try await recover(from: error, &output)
+        else { throw error }
       }
-      guard let data = writer.forward(chunk) else { continue }
-      if buffersOutput { buffered.append(data) } else { try await output.send(data) }
     }
-    guard let choice = accumulator.choices.first(where: { $0.index == 0 }) else {
-      throw APIError.badGateway("The provider's response is empty.")
+  }
+
+  /// Streams the model's text. If the client requested JSON, the text is buffered instead, and
+  /// discarded if the round ends in tool calls.
+  private mutating func callModel(
+    isFirst: Bool, canCall: Bool, _ output: inout some AgentOutput
+  ) async throws -> AccumulatedChoice {
+    let date = Date().formatted(.iso8601.year().month().day())
+    let system = SystemPrompt(custom: agent.instructions, tools: tools.definitions)
+      .message(for: conversation, date: date, canCall: canCall)
+    let body = try rounds.body([system] + conversation.messages, isFirst: isFirst, canCall: canCall)
+    let buffersOutput = canCall && wantsJSON
+    var buffered: [ChatCompletionChunk] = []
+    let choice = try await spent.call(model, body, promptTokens: conversation.tokens) { chunk in
+      if buffersOutput {
+        buffered.append(chunk)
+      } else if let data = writer.forward(chunk) {
+        try await output.send(data)
+      }
     }
-    if !buffered.isEmpty, !choice.toolCalls.isEmpty {
-      writer = writerBefore
-    } else {
-      for data in buffered { try await output.send(data) }
+    for chunk in buffered where choice.toolCalls.isEmpty {
+      if let data = writer.forward(chunk) { try await output.send(data) }
     }
     return choice
   }
 
-  private func begin(isFirst: Bool, canCall: Bool) async throws -> Model.Response {
-    let body = try body(isFirst: isFirst, canCall: canCall)
-    return try await spent.begin(promptTokens: conversation.tokens) { try await model.send(body) }
-  }
-
-  /// Adapts the conversation so that a rejected request can be retried. Rethrows other errors.
+  /// Adapts the conversation to a rejection. Returns false if that changes nothing.
   private mutating func recover(
     from error: APIError, _ output: inout some AgentOutput
-  ) async throws {
-    if error.error.code == "context_length_exceeded" {
-      // The estimate was too low, or the context window is smaller than configured.
-      return try await compact(conversation.tokens / 2, &output)
+  ) async throws -> Bool {
+    guard error.error.isContextOverflow else {
+      // The model may not support images, or an image may be invalid.
+      return [400, 404, 422].contains(error.status) && conversation.dropRejectedImages()
     }
-    // The model may not support images, or an image may be invalid.
-    guard [400, 404, 422].contains(error.status), conversation.dropRejectedImages() else {
-      throw error
-    }
+    // The estimate was too low, or the context window is smaller than configured.
+    let before = conversation
+    try await compact(to: before.tokens / 2, &output)
+    if conversation.tokens >= before.tokens { conversation.dropImages(keepingLast: 0) }
+    return conversation.tokens < before.tokens
+      || conversation.messages.count < before.messages.count
   }
 
-  private func body(isFirst: Bool, canCall: Bool) throws(APIError) -> [UInt8] {
-    var instructions = SystemPrompt(custom: agent.instructions)
-    instructions.hasTools = canCall
-    let date = Date().formatted(.iso8601.year().month().day())
-    let first = instructions.message(delimiters: conversation.delimiters, date: date)
-    return try rounds.body([first] + conversation.messages, isFirst: isFirst, canCall: canCall)
-  }
-
-  private mutating func compact(
-    _ tokens: Int, _ output: inout some AgentOutput
-  ) async throws {
+  private mutating func compact(to tokens: Int, _ output: inout some AgentOutput) async throws {
     guard conversation.tokens > tokens else { return }
     try await output.report(progress: "summarizing the conversation")
     try await ConversationCompactor(

@@ -5,11 +5,13 @@ import LLMProtocols
 /// response, and a round is one model call within it plus its tool results.
 ///
 /// It first truncates old tool results. It then summarizes the messages before the user's last one,
-/// and then the current turn except for its last round. Finally, it truncates the last round's
+/// and then those after it except for the last round. Finally, it truncates the last round's
 /// results to share the remaining space.
 struct ConversationCompactor<Model: AgentModel>: Sendable {
   /// The size to which old results are truncated.
   private static var maximumResultBytes: Int { 2000 }
+  /// If the model rejects a transcript of this size, its context is too small for an agent.
+  private static var minimumTranscriptBytes: Int { 500 }
 
   let model: Model
   let modelName: String?
@@ -25,7 +27,8 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
       }
       conversation.replace(index..<index + 1, with: [short])
     }
-    while conversation.tokens > tokens, let range = rangeToSummarize(conversation) {
+    // The user's last message stays. Roles keep alternating, which some chat templates require.
+    if let range = worthSummarizing(0..<conversation.question, of: conversation, limit: tokens) {
       let text = try await summarize(range, of: conversation, tokenLimit: tokens)
       conversation.replace(
         range,
@@ -33,6 +36,12 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
           AgentMessage(role: "user", text: "Sum up what was said and done so far."),
           AgentMessage(role: "assistant", text: text),
         ])
+    }
+    if let range = worthSummarizing(conversation.earlierRounds, of: conversation, limit: tokens) {
+      let text = try await summarize(range, of: conversation, tokenLimit: tokens)
+      var prompt = AgentMessage(role: "user", text: "Continue.")
+      prompt.isHidden = true
+      conversation.replace(range, with: [AgentMessage(role: "assistant", text: text), prompt])
     }
     if conversation.tokens > tokens { truncateLastRound(of: &conversation, to: tokens) }
   }
@@ -50,27 +59,41 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
     }
   }
 
-  /// Returns nil if nothing more can be summarized.
-  private func rangeToSummarize(_ conversation: Conversation) -> Range<Int>? {
-    let messages = conversation.messages
-    let question =
-      messages[..<conversation.turnStart].lastIndex { $0.role == "user" && !$0.isHidden }
-      ?? conversation.turnStart
-    let first = messages.firstIndex { !["system", "developer"].contains($0.role) } ?? 0
-    // A summary is two messages, so this avoids summarizing it again.
-    if question - first > 2 { return first..<question }
-    let start = conversation.turnStart
-    let lastRound = messages.lastIndex { $0.role == "assistant" } ?? start
-    return lastRound - start > 2 ? start..<lastRound : nil
+  /// Returns `range` if the conversation is too long and a summary of the range would be shorter.
+  private func worthSummarizing(
+    _ range: Range<Int>, of conversation: Conversation, limit: Int
+  ) -> Range<Int>? {
+    guard conversation.tokens > limit else { return nil }
+    // A summary is two messages. Two others count only if they are longer than a summary can be.
+    let tokens = conversation.messages[range].reduce(0) { $0 + $1.tokens }
+    return range.count > 2 || tokens > 2 * Self.summaryTokens(limit: limit) ? range : nil
   }
 
+  private static func summaryTokens(limit: Int) -> Int { min(max(limit / 4, 128), 4096) }
+
+  /// Halves the transcript until the request for its summary fits the model's context.
   private func summarize(
     _ range: Range<Int>, of conversation: Conversation, tokenLimit: Int
   ) async throws -> String {
-    let limit = tokenLimit * 2
-    let text = ResultMessages.truncated(
-      conversation.messages[range].map { $0.plainText(upTo: limit / 4) }
-        .joined(separator: "\n\n"), to: limit)
+    let messages = conversation.messages[range].map(\.transcript)
+    var bytes = max(tokenLimit * 2, Self.minimumTranscriptBytes)
+    while true {
+      let text = messages.map { $0.removingMiddle(toFit: bytes / min(messages.count, 4)) }
+        .joined(separator: "\n\n").removingMiddle(toFit: bytes)
+      do {
+        return try await summary(
+          of: text, in: conversation, maximumTokens: Self.summaryTokens(limit: bytes / 2))
+      } catch let error as APIError
+        where error.error.isContextOverflow && bytes > Self.minimumTranscriptBytes
+      {
+        bytes = max(min(bytes, text.utf8.count) / 2, Self.minimumTranscriptBytes)
+      }
+    }
+  }
+
+  private func summary(
+    of text: String, in conversation: Conversation, maximumTokens: Int
+  ) async throws -> String {
     // A summary of untrusted text is untrusted too.
     let hasUntrustedText = conversation.delimiters.contains { text.contains($0) }
     let request = [
@@ -89,23 +112,15 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
     writer.object { body in
       if let modelName { body.field("model", modelName) }
       body.array("messages") { list in for message in request { list.raw(message.bytes) } }
+      body.field("max_tokens", maximumTokens)
       body.field("stream", true)
       body.object("stream_options") { $0.field("include_usage", true) }
     }
     let promptTokens = request.reduce(0) { $0 + $1.tokens }
-    var response = try await spent.begin(promptTokens: promptTokens) {
-      try await model.send(writer.bytes)
-    }
-    var meter = UsageMeter()
-    defer { spent.add(meter.reading(promptTokens: promptTokens)) }
-    var accumulator = CompletionAccumulator()
-    while let chunk = try await response.next() {
-      meter.observe(chunk)
-      do { try accumulator.add(chunk) } catch {
-        throw APIError.badGateway("Invalid summary response: \(error).")
-      }
-    }
-    let summary = accumulator.choices.first?.content ?? "(nothing)"
+    let choice = try await spent.call(model, writer.bytes, promptTokens: promptTokens) { _ in }
+    // A reasoning model may spend all of its tokens before it writes anything.
+    let content = choice.content ?? ""
+    let summary = content.isEmpty ? text.removingMiddle(toFit: maximumTokens * 4) : content
     return hasUntrustedText
       ? UntrustedText.delimited(
         summary, source: "a summary of this and of what tools said", delimiter: delimiter)
@@ -113,30 +128,15 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
   }
 }
 
-extension AgentMessage {
-  /// Returns a copy with truncated content, or nil if the message is already short.
-  func truncated(to limit: Int) -> AgentMessage? {
-    guard bytes.count > limit + 500, var message = try? JSONValue(parsing: bytes),
-      let text = message["content"]?.string
-    else { return nil }
-    message["content"] = .string(ResultMessages.truncated(text, to: limit))
-    return (try? JSONDocument(parsing: message.encoded)).map { AgentMessage($0.root) }
+extension Conversation {
+  /// The index of the user's last message, or 0 if there is none.
+  fileprivate var question: Int {
+    messages[..<turnStart].lastIndex { $0.role == "user" && !$0.isHidden } ?? 0
   }
 
-  /// Returns the message as text, with placeholders for tool calls and attachments.
-  func plainText(upTo limit: Int) -> String {
-    guard let root = try? JSONDocument(parsing: bytes).root else { return "" }
-    var parts: [String] = []
-    if let content = root.member("content") {
-      if let text = content.string { parts.append(text) }
-      parts += content.elements.map { $0.member("text")?.string ?? "(an image or a file)" }
-    }
-    for call in root.member("tool_calls")?.elements ?? [] {
-      let function = call.member("function")
-      parts.append(
-        "(calls \(function?.member("name")?.string ?? "?") with "
-          + "\(function?.member("arguments")?.string ?? "{}"))")
-    }
-    return "\(role): \(ResultMessages.truncated(parts.joined(separator: "\n"), to: limit))"
+  /// The messages between the user's last one and the last round.
+  fileprivate var earlierRounds: Range<Int> {
+    let start = min(question + 1, messages.count)
+    return start..<max(start, messages.lastIndex { $0.role == "assistant" } ?? 0)
   }
 }

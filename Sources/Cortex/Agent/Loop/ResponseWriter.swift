@@ -4,6 +4,13 @@ import LLMProtocols
 /// Merges the streams of all model calls (rounds) of an agent response into one chat completions
 /// stream for the client, with one ID, role and finish reason.
 struct ResponseWriter: Sendable {
+  /// Members that hold signatures. Clients merge deltas, so those of several rounds would corrupt
+  /// each other. Only the last round's are sent.
+  private static let signatureKeys = ["reasoning_details", "extra_content", "thinking_blocks"]
+  private static let withheldKeys = signatureKeys + ["role", "tool_calls", "function_call"]
+
+  /// Whether the client has received anything of the current round.
+  private(set) var hasRoundOutput = false
   private let encoder: ChunkEncoder
   private var hasRole = false
   /// Whether the next text needs a paragraph break after the text of an earlier round.
@@ -18,10 +25,11 @@ struct ResponseWriter: Sendable {
     guard let choice = chunk.choices.first(where: { $0.index == 0 }), let delta = choice.delta
     else { return nil }
     let members = delta.members.filter { key, value in
-      !["role", "tool_calls", "function_call"].contains(key) && !value.isNull
+      !Self.withheldKeys.contains(key) && !value.isNull
         && !(value.isString && value.rawBytes.count == 2)
     }
     guard !members.isEmpty else { return nil }
+    hasRoundOutput = true
     return encoder.delta(logprobs: choice.node.nonNullMember("logprobs")?.rawBytes) { output in
       addRole(to: &output)
       for (key, value) in members {
@@ -36,31 +44,38 @@ struct ResponseWriter: Sendable {
     }
   }
 
-  mutating func nextRound() { needsBreak = hasText }
+  mutating func nextRound() { (needsBreak, hasRoundOutput) = (hasText, false) }
 
-  /// Returns one chunk with the complete calls of the client's tools.
-  mutating func calls(_ calls: [AccumulatedChoice.ToolCall]) -> [UInt8] {
-    encoder.delta { output in
+  /// Returns one chunk with the complete calls of the client's tools, and their extension fields.
+  mutating func calls(in message: AgentMessage, named names: Set<String>) throws -> [UInt8] {
+    let calls = (try JSONValue(parsing: message.bytes)["tool_calls"]?.array ?? [])
+      .filter { names.contains($0["function"]?["name"]?.string ?? "") }
+    return encoder.delta { output in
       addRole(to: &output)
       output.array("tool_calls") { list in
         for (index, call) in calls.enumerated() {
-          list.object { entry in
-            entry.field("index", index)
-            entry.field("id", call.id)
-            entry.field("type", "function")
-            entry.object("function") { function in
-              function.field("name", call.name)
-              function.field("arguments", call.arguments)
-            }
-          }
+          var call = call
+          call["index"] = .number(String(index))
+          call.write(to: &list)
         }
       }
     }
   }
 
-  mutating func end(_ reason: String, usage: TokenUsage) -> [[UInt8]] {
-    [encoder.delta(finishReason: reason) { addRole(to: &$0) }]
-      + (encoder.includesUsage ? [encoder.usage(usage)] : []) + [ChunkEncoder.done]
+  /// Returns the last chunks. `response` is that of the last round.
+  mutating func end(
+    _ reason: String, after response: AccumulatedChoice, usage: TokenUsage
+  ) throws -> [[UInt8]] {
+    let message = try response.messageValue()
+    let last = encoder.delta(finishReason: reason) { output in
+      addRole(to: &output)
+      for key in Self.signatureKeys {
+        guard let value = message[key], value != .null else { continue }
+        output.key(key)
+        value.write(to: &output)
+      }
+    }
+    return [last] + (encoder.includesUsage ? [encoder.usage(usage)] : []) + [ChunkEncoder.done]
   }
 
   private mutating func addRole(to output: inout JSONWriter) {

@@ -9,20 +9,42 @@ package final class TokenCounter: Sendable {
 
   package var reading: UsageMeter.Reading { sum.withLock { $0 } }
 
-  /// Starts a round. If it is cancelled before the model responds, the prompt is still counted,
-  /// because the provider may have processed it.
-  func begin<Response>(
-    promptTokens: Int, _ sendRequest: () async throws -> Response
-  ) async throws -> Response {
+  /// Calls the model, passes each chunk to `forward`, and returns the assembled response.
+  ///
+  /// The tokens of a cancelled or broken call count, because the provider may have processed it.
+  /// Those of a rejected call do not.
+  func call(
+    _ model: some AgentModel, _ body: [UInt8], promptTokens: Int,
+    forward: (ChatCompletionChunk) async throws -> Void
+  ) async throws -> AccumulatedChoice {
+    var meter = UsageMeter()
+    var accumulator = CompletionAccumulator()
+    var hasResponse = false
     do {
-      return try await sendRequest()
-    } catch let error as CancellationError {
-      add(UsageMeter().reading(promptTokens: promptTokens))
+      var response = try await model.send(body)
+      hasResponse = true
+      while let chunk = try await response.next() {
+        meter.observe(chunk)
+        do { try accumulator.add(chunk) } catch {
+          throw APIError.badGateway("Invalid provider response: \(error).")
+        }
+        try await forward(chunk)
+      }
+    } catch {
+      let reading = meter.reading(promptTokens: promptTokens)
+      let isPromptTooLong =
+        (error as? APIError)?.error.isContextOverflow == true && reading.usage.output == 0
+      if error is CancellationError || hasResponse && !isPromptTooLong { add(reading) }
       throw error
     }
+    add(meter.reading(promptTokens: promptTokens))
+    guard let choice = accumulator.choices.first(where: { $0.index == 0 }) else {
+      throw APIError.badGateway("The provider's response is empty.")
+    }
+    return choice
   }
 
-  func add(_ round: UsageMeter.Reading) {
+  private func add(_ round: UsageMeter.Reading) {
     sum.withLock { sum in
       sum = UsageMeter.Reading(
         usage: sum.usage + round.usage, isEstimate: sum.isEstimate || round.isEstimate)

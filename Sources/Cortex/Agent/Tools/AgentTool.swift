@@ -28,15 +28,33 @@ package struct ToolDefinition: Sendable, Hashable {
   package var isCacheable: Bool
   /// Whether calls of this tool run one at a time, in order. Other calls run concurrently.
   package var isSequential: Bool
+  /// Whether the model can read a long result in parts. ``parameters`` must then have the integer
+  /// `offset`, which the agent applies to the result and does not pass to the tool.
+  package var isPaged: Bool
+  /// What the tool's server says about using its tools. It is added to the system message.
+  package var instructions: Instructions?
+
+  /// Usage instructions from a third party.
+  package struct Instructions: Sendable, Hashable {
+    /// The origin, such as `MCP server wiki`.
+    let source: String
+    let text: String
+
+    package init(_ text: String, source: String) {
+      self.text = text
+      self.source = source
+    }
+  }
 
   package init(
     name: String, description: String, parameters: JSONValue, isCacheable: Bool = false,
-    isSequential: Bool = false
+    isSequential: Bool = false, isPaged: Bool = false
   ) {
     self.name = name
     self.description = description
     self.parameters = parameters
     self.isCacheable = isCacheable
     self.isSequential = isSequential
+    self.isPaged = isPaged
   }
 }

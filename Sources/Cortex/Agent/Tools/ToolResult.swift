@@ -2,6 +2,10 @@
 package struct ToolResult: Sendable, Hashable {
   /// The text for the model. If it is too long, its middle is removed.
   package var text: String
+  /// A short title or note that precedes whichever part of ``text`` the model receives.
+  package var preamble = ""
+  /// The byte offset in ``text`` of the section that the call asked for, if the tool is paged.
+  package var section: Int?
   package var images: [Image]
   /// A PDF whose text is still to be appended to ``text``. Connectors use this to pass a document
   /// to the `open_url` tool; the model never receives it.

@@ -3,6 +3,9 @@ import JSON
 /// The keys and encoding of the tool results that the agent caches, so that a repeated call need
 /// not run again.
 enum ToolResultCache {
+  /// Longer texts are not cached, because a few would evict all other results.
+  static let maximumTextBytes = 1 << 20
+
   /// Returns the cache key for a call. It does not depend on the order of the arguments.
   static func secret(_ tool: String, _ arguments: JSONValue) -> String {
     var writer = JSONWriter()
@@ -31,6 +34,8 @@ enum ToolResultCache {
     var writer = JSONWriter(reserving: result.text.utf8.count + 64)
     writer.object { object in
       object.field("text", result.text)
+      object.field("preamble", result.preamble)
+      if let section = result.section { object.field("section", section) }
       if let source = result.source { object.field("source", source) }
     }
     return writer.bytes
@@ -40,6 +45,9 @@ enum ToolResultCache {
     guard let root = try? JSONDocument(parsing: bytes).root,
       let text = try? root.field("text")?.string
     else { return nil }
-    return ToolResult(text, source: try? root.field("source")?.string)
+    var result = ToolResult(text, source: try? root.field("source")?.string)
+    result.preamble = (try? root.field("preamble")?.string) ?? ""
+    result.section = try? root.field("section")?.integer
+    return result
   }
 }

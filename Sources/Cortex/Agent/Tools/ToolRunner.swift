@@ -17,16 +17,16 @@ struct ToolRunner: Sendable {
 
   enum Event: Sendable {
     case progress(String)
-    case result(Int, ToolResult)
+    case result(Int, ToolOutput)
   }
 
   /// Returns the results in call order. `output` receives the tools' progress messages.
   func run(
     _ calls: [AccumulatedChoice.ToolCall], before deadline: ContinuousClock.Instant,
     to output: inout some AgentOutput
-  ) async throws -> [ToolResult] {
-    var results = [ToolResult](
-      repeating: ToolResult("This call was skipped: too many at once. Call it again."),
+  ) async throws -> [ToolOutput] {
+    var results = [ToolOutput](
+      repeating: note("This call was skipped: too many at once. Call it again."),
       count: calls.count)
     let (events, send) = AsyncStream<Event>.makeStream(bufferingPolicy: .unbounded)
     let accepted = calls.prefix(limits.maximumCallsPerRound).enumerated()
@@ -88,7 +88,7 @@ struct ToolRunner: Sendable {
   private func run(
     _ call: AccumulatedChoice.ToolCall, before deadline: ContinuousClock.Instant,
     progress: @escaping @Sendable (String) -> Void
-  ) async -> ToolResult {
+  ) async -> ToolOutput {
     let start = ContinuousClock.now
     let (result, outcome) = await outcome(of: call, before: deadline, progress: progress)
     // Keep names that the model invented out of metric labels.
@@ -100,48 +100,66 @@ struct ToolRunner: Sendable {
   private func outcome(
     of call: AccumulatedChoice.ToolCall, before deadline: ContinuousClock.Instant,
     progress: @escaping @Sendable (String) -> Void
-  ) async -> (ToolResult, ToolReport.Outcome) {
+  ) async -> (ToolOutput, ToolReport.Outcome) {
     guard let tool = tools[call.name] else {
       return (
-        ToolResult(
+        note(
           "Unknown tool \"\(call.name.prefix(64))\". Available tools: "
             + "\(tools.names.joined(separator: ", "))."), .refused
       )
     }
     let text = call.arguments.isEmpty ? "{}" : call.arguments
-    guard let arguments = try? JSONValue(parsing: text), arguments.object != nil else {
+    guard var arguments = try? JSONValue(parsing: text), arguments.object != nil else {
       return (
-        ToolResult("The arguments are not a JSON object. Send one that fits the schema."), .refused
+        note("The arguments are not a JSON object. Send one that fits the schema."), .refused
       )
-    }
-    let isCacheable = tool.definition.isCacheable && limits.cacheTTL > .zero
-    let key = isCacheable ? ToolResultCache.secret(call.name, arguments) : nil
-    if let key, let bytes = await store?.read(key), let cachedResult = ToolResultCache.decode(bytes)
-    {
-      return (cachedResult, .cached)
     }
     do {
-      let end = min(deadline, .now + limits.toolTimeout)
-      let result = try await withDeadline(end) {
-        try await tool.call(arguments, progress: progress)
+      var offset: Int?
+      if tool.definition.isPaged {
+        offset = try ToolArguments(arguments).integer("offset", in: 0...Int(Int32.max)) ?? 0
+        arguments["offset"] = nil
       }
-      if let key, result.isCacheable, result.images.isEmpty {
-        await store?.write(ToolResultCache.encode(result), under: key, for: limits.cacheTTL)
-      }
-      return (result, .done)
+      let (result, outcome) = try await result(
+        of: tool, arguments, before: deadline, progress: progress)
+      return (ToolOutput(result, capacity: limits.maximumResultBytes, offset: offset), outcome)
     } catch let failure as ToolError {
-      return (ToolResult("Failed: \(failure.description)", source: failure.source), .failed)
+      return (note("Failed: \(failure.description)", source: failure.source), .failed)
     } catch is DeadlineExceededError {
-      return (
-        ToolResult("Failed: the call timed out. Request less, or try another way."), .timedOut
-      )
+      return (note("Failed: the call timed out. Request less, or try another way."), .timedOut)
     } catch {
       if !(error is CancellationError) {
         logger.warning(
           "A tool call failed", metadata: ["tool": "\(call.name)", "error": "\(error)"])
       }
-      return (ToolResult("Failed: the tool is currently unavailable."), .failed)
+      return (note("Failed: the tool is currently unavailable."), .failed)
     }
+  }
+
+  /// Returns the cached result, or calls the tool.
+  private func result(
+    of tool: any AgentTool, _ arguments: JSONValue, before deadline: ContinuousClock.Instant,
+    progress: @escaping @Sendable (String) -> Void
+  ) async throws -> (ToolResult, ToolReport.Outcome) {
+    let isCacheable = tool.definition.isCacheable && limits.cacheTTL > .zero
+    let key = isCacheable ? ToolResultCache.secret(tool.definition.name, arguments) : nil
+    if let key, let bytes = await store?.read(key), let cachedResult = ToolResultCache.decode(bytes)
+    {
+      return (cachedResult, .cached)
+    }
+    let result = try await withDeadline(min(deadline, .now + limits.toolTimeout)) {
+      try await tool.call(arguments, progress: progress)
+    }
+    if let key, result.isCacheable, result.images.isEmpty,
+      result.text.utf8.count <= ToolResultCache.maximumTextBytes
+    {
+      await store?.write(ToolResultCache.encode(result), under: key, for: limits.cacheTTL)
+    }
+    return (result, .done)
+  }
+
+  private func note(_ text: String, source: String? = nil) -> ToolOutput {
+    ToolOutput(ToolResult(text, source: source), capacity: limits.maximumResultBytes)
   }
 }
 

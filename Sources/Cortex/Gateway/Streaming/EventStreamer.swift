@@ -19,7 +19,7 @@ struct EventStreamer: Sendable {
   /// Limits how many of those continue after their client disconnects.
   let unattended: UnattendedStreams
   let bufferLimits: BufferLimits
-  /// How long a stream may be idle before the client gets a keep-alive comment.
+  /// How long a stream may be idle before the client gets a keep-alive.
   let keepAliveInterval: Duration
   let metrics: GatewayMetrics
 
@@ -31,7 +31,7 @@ struct EventStreamer: Sendable {
   ) -> Response {
     let optsOut = context.headers.first(name: "cortex-resumable")?.lowercased() == "false"
     return response(status: status, headers: headers ?? Self.defaultHeaders, context) {
-      startKeepAlive(on: context.exchange)
+      startKeepAlive(context)
       if context.endpoint.isResumable, !optsOut {
         try await sendResumable(source, context)
       } else {
@@ -60,11 +60,24 @@ struct EventStreamer: Sendable {
     return Response(status: status, headers: headers, body: body)
   }
 
-  /// Every write to the stream must consist of whole events, so that no comment lands inside one.
-  private func startKeepAlive(on exchange: HTTPExchange) {
-    exchange.keepAlive(
-      with: ByteBuffer(bytes: ServerSentEventEncoder.comment("keep-alive")),
-      every: TimeAmount(keepAliveInterval))
+  /// Every write to the stream must consist of whole events, so that no keep-alive lands inside one.
+  private func startKeepAlive(_ context: RequestContext) {
+    var bytes = ServerSentEventEncoder.comment("keep-alive")
+    if let name = Self.keepAliveEvent(for: context) {
+      ServerSentEventEncoder.append(name: name, data: #"{"type":"\#(name)"}"#.utf8, to: &bytes)
+    }
+    context.exchange.keepAlive(with: ByteBuffer(bytes: bytes), every: TimeAmount(keepAliveInterval))
+  }
+
+  /// Returns the type of the event that resets the client's idle timer, which a comment may not.
+  ///
+  /// Only Codex gets one in the Responses API, because OpenAI's SDKs would pass it to their caller.
+  private static func keepAliveEvent(for context: RequestContext) -> String? {
+    if context.endpoint == .messages { return "ping" }
+    let isCodex = ["originator", "user-agent"].contains {
+      context.headers.first(name: $0)?.lowercased().hasPrefix("codex") == true
+    }
+    return context.endpoint == .responses && isCodex ? "keepalive" : nil
   }
 
   /// Runs the source in the request's task, so it ends when the client disconnects.
@@ -107,7 +120,7 @@ struct EventStreamer: Sendable {
       do {
         delivery = try await feed.next()
       } catch let error as APIError where !context.exchange.isResponseUnsent {
-        // A keep-alive comment has sent the head, so the error can no longer become the status.
+        // A keep-alive has sent the head, so the error can no longer become the status.
         return try await sendErrorEvent(error, context)
       }
       switch delivery {
@@ -129,7 +142,7 @@ struct EventStreamer: Sendable {
     } catch {
       throw try Self.apiError(for: error)
     }
-    startKeepAlive(on: context.exchange)
+    startKeepAlive(context)
     if feed == nil {
       try await context.exchange.write(ByteBuffer(bytes: ServerSentEventEncoder.comment("resumed")))
     }

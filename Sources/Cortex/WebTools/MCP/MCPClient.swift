@@ -234,10 +234,11 @@ package final class MCPClient: Sendable {
   /// Fetches the pages of the tool list
   /// (https://modelcontextprotocol.io/specification/2025-11-25/server/utilities/pagination).
   private func readTools() async throws(MCPError) -> MCPToolList {
-    guard try await session().offersTools else {
+    let session = try await session()
+    guard session.offersTools else {
       return MCPToolList(skipped: ["all tools: the server does not declare the tools capability"])
     }
-    var reader = ToolListReader(server)
+    var reader = ToolListReader(server, instructions: session.instructions)
     var cursor: String?
     for _ in 0..<Self.maximumPages {
       let request = RPCRequest(

@@ -8,10 +8,12 @@ import Core
 package struct ReadablePage: Sendable, Hashable {
   package struct Options: Sendable, Hashable {
     /// The size limit of the text in UTF-8. The end is truncated.
-    package var maximumBytes = 100_000
+    package var maximumBytes = 16 << 20
     /// Whether to omit menus, footers and the like if the page marks a main region that holds most
     /// of its text.
     package var prefersMainContent = true
+    /// The URL's fragment, which may name an HTML element.
+    package var fragment: String?
 
     package init() {}
   }
@@ -23,6 +25,8 @@ package struct ReadablePage: Sendable, Hashable {
   package let text: String
   /// Sentences that tell the model what was omitted.
   package let notes: [String]
+  /// The byte offset in ``text`` of the element that ``Options/fragment`` names.
+  package private(set) var section: Int?
 
   /// Extracts the text in time and memory proportional to the response's size.
   package init(
@@ -38,6 +42,7 @@ package struct ReadablePage: Sendable, Hashable {
       title = page.title
       text = page.text
       notes = page.notes
+      section = page.section
     case .text:
       let isMarkup = response.mediaType.hasSuffix("xml")
       let decoding = TextDecoding(response.body, contentType: contentType, isMarkup: isMarkup)

@@ -93,7 +93,7 @@ import WebTools
       "long": String(repeating: "é", count: 3 << 20), "program": "\u{7F}ELF\0\0",
     ]
     let text = try await gitHub.open("https://github.com/o/r/blob/main/long")
-    #expect(text.utf8.count < 300 << 10)
+    #expect(text.utf8.count < 5 << 20)
     #expect(!text.contains("\u{FFFD}"))
     #expect(text.hasSuffix("[cut: only the first 5 MB were read]"))
     #expect(

@@ -48,9 +48,7 @@ import WebTools
     add("application/json", ["media": #"{"a": 1}"#])
     #expect(try await google.open(link).text == Self.head + "Plan:\n\n{\"a\": 1}")
     add("text/plain", ["media": String(repeating: "x", count: 5 << 20)])
-    #expect(
-      contains(
-        try await google.open(link).text, "more bytes]", "[cut: only the first 5 MB were read]"))
+    #expect(try await google.open(link).text.hasSuffix("x\n[cut: only the first 5 MB were read]"))
     let image: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0]
     for (type, format) in [(Self.type + "drawing", "image/png"), ("image/png", "media")] {
       add(type)

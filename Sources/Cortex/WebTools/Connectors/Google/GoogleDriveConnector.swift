@@ -102,7 +102,7 @@ package struct GoogleDriveConnector: Connector {
   private func export(_ item: DriveFile, as type: String) async throws -> String {
     let response = try await api.get(
       "/export", of: item, [("mimeType", type)], limit: Self.maximumExportBytes)
-    return Self.text(response)
+    return Self.text(response) + (response.isTruncated ? "\n[cut: there is more]" : "")
   }
 
   private func exportDocument(_ item: DriveFile) async throws -> String {
@@ -110,7 +110,7 @@ package struct GoogleDriveConnector: Connector {
     // Drop embedded images, which are lines like `[image1]: <data:image/png;base64,…>`.
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
       .filter { !($0.first == "[" && $0.prefix(200).contains("]: <data:")) }
-    return lines.joined(separator: "\n").truncated(to: FileContents.maximumTextBytes)
+    return lines.joined(separator: "\n")
   }
 
   private static func text(_ response: WebResponse) -> String {
@@ -252,8 +252,7 @@ package struct GoogleDriveConnector: Connector {
 
   private func exportFirstSheet(_ item: DriveFile) async throws -> String {
     let text = try await export(item, as: "text/csv")
-    return
-      "Only the first sheet can be read:\n\n\(text.truncated(to: FileContents.maximumTextBytes))"
+    return "Only the first sheet can be read:\n\n\(text)"
   }
 
   /// Formats a CSV row (RFC 4180, section 2).

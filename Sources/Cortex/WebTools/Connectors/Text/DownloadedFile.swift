@@ -32,10 +32,7 @@ struct DownloadedFile {
 
   private func text(_ text: String, _ range: LineRange?) -> String {
     let note = isTruncated ? "\n[cut: only the first \(formatSize(bytes.count)) were read]" : ""
-    guard let range else {
-      let shown = text.truncated(to: FileContents.maximumTextBytes)
-      return "\(name):\n\n\(shown)" + note
-    }
+    guard let range else { return "\(name):\n\n\(text)" + note }
     let (selected, total) = range.selectLines(from: text)
     guard !selected.isEmpty || range.lines.lowerBound <= total else {
       return "\(name) has no line \(range.lines.lowerBound), only \(total).\(note)"
@@ -45,7 +42,7 @@ struct DownloadedFile {
       \(name), lines \(range.lines.lowerBound) to \(last) of \(total) (omit the #fragment \
       to read the whole file):
 
-      \(selected.truncated(to: FileContents.maximumTextBytes))
+      \(selected)
       """ + note
   }
 }

@@ -5,8 +5,8 @@ import Agent
 enum FileContents: Hashable {
   /// The maximum number of bytes to download per file.
   static let maximumBytes = 4 << 20
-  /// The maximum number of bytes of text to return to the model.
-  static let maximumTextBytes = 256 << 10
+  /// The maximum number of bytes of text from the files of a gist or the sheets of a spreadsheet.
+  static let maximumTextBytes = maximumBytes
 
   case text(String)
   case image(ToolResult.Image)

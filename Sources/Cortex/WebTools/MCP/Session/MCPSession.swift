@@ -14,6 +14,8 @@ struct MCPSession: Sendable {
   /// The endpoint after redirects.
   let address: WebAddress
   let offersTools: Bool
+  /// The server's advice to the model on using its tools.
+  let instructions: String?
 
   /// Reads the response to `initialize`.
   init(
@@ -23,6 +25,7 @@ struct MCPSession: Sendable {
     do throws(JSONError) {
       revision = try response.result.field("protocolVersion")?.string
       offersTools = try response.result.field("capabilities", "tools")?.isObject ?? false
+      instructions = try response.result.field("instructions")?.string
     } catch {
       throw MCPError(.malformed, server, "sent invalid JSON", cause: error)
     }

@@ -11,11 +11,18 @@ struct ToolListReader {
   }
 
   private let server: MCPServer
+  private let instructions: ToolDefinition.Instructions?
   private var entries: [Entry] = []
   private var skipped: [String] = []
   private(set) var isFull = false
 
-  init(_ server: MCPServer) { self.server = server }
+  /// `instructions` come from the server's response to `initialize`.
+  init(_ server: MCPServer, instructions: String?) {
+    self.server = server
+    self.instructions = instructions.flatMap {
+      $0.isEmpty ? nil : .init($0, source: "MCP server \(server.name)")
+    }
+  }
 
   mutating func add(_ node: JSONNode) {
     guard !isFull else { return }
@@ -52,6 +59,7 @@ struct ToolListReader {
     for entry in entries {
       var definition = entry.definition
       definition.name = names.name(of: entry.name)
+      definition.instructions = instructions
       list.tools.append(MCPTool(client, remoteName: entry.name, definition))
     }
     if !isFull {

@@ -6,6 +6,8 @@ protocol PageVisitor {
   /// Return nil to skip the element's content. `close` is then not called.
   mutating func open(_ element: HTMLElement) -> ElementState?
   mutating func close(_ tag: HTMLTag, _ state: ElementState)
+  /// Called after every start tag, including those that are hidden or have no formatting.
+  mutating func pass(_ element: HTMLElement)
   /// Receives text whose character references are not yet decoded.
   mutating func text(_ range: Range<Int>)
   /// True stops the walk early.
@@ -33,7 +35,9 @@ struct PageWalker<Visitor: PageVisitor> {
     while !walker.visitor.isDone, let token = walker.tokenizer.next() {
       switch token {
       case .text(let range): if walker.hiddenDepth == nil { walker.visitor.text(range) }
-      case .start(let element): walker.start(element)
+      case .start(let element):
+        walker.start(element)
+        walker.visitor.pass(element)
       case .end(let tag): walker.end(tag)
       }
     }

@@ -3,14 +3,28 @@ struct HTMLPage {
   let title: String
   let text: String
   let notes: [String]
+  /// The byte offset in `text` of the element that the URL's fragment names.
+  let section: Int?
 
   /// `page` is UTF-8.
   init(_ page: [UInt8], isXML: Bool, at address: WebAddress, _ options: ReadablePage.Options) {
     let analysis = PageWalker.run(page, isXML: isXML, PageAnalysis(page))
-    let scope = options.prefersMainContent ? analysis.scope : .everything
-    let writer = PageWalker.run(
-      page, isXML: isXML,
-      PageWriter(page, analysis, scope, at: address, limit: options.maximumBytes))
+    // GitHub and other Markdown renderers add a prefix to the IDs in user content.
+    let anchors = options.fragment.map {
+      [$0, TextAnchor.decoded($0), "user-content-" + TextAnchor.decoded($0)]
+    }
+    func write(_ scope: PageScope) -> PageWriter {
+      let writer = PageWriter(
+        page, analysis, scope, at: address, limit: options.maximumBytes, anchors: Set(anchors ?? []))
+      return PageWalker.run(page, isXML: isXML, writer)
+    }
+    var scope = options.prefersMainContent ? analysis.scope : .everything
+    var writer = write(scope)
+    if anchors != nil, writer.anchorOffset == nil, scope != .everything {
+      let whole = write(.everything)
+      if whole.anchorOffset != nil { (scope, writer) = (.everything, whole) }
+    }
+    section = writer.anchorOffset.map(writer.lines.lineStart)
     title = analysis.title
     text = writer.lines.text
     var notes: [String] = []

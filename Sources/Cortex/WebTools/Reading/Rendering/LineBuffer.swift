@@ -88,6 +88,13 @@ struct LineBuffer {
 
   mutating func outdent() { _ = prefixes.popLast() }
 
+  /// Returns the start of the line that was written at or after `offset`, if it is near.
+  func lineStart(at offset: Int) -> Int {
+    let newline = UInt8(ascii: "\n")
+    let next = bytes[offset...].firstIndex { $0 != newline } ?? offset
+    return bytes[..<next].suffix(1000).lastIndex(of: newline).map { $0 + 1 } ?? next
+  }
+
   /// The text within the limit. A partial link URL is dropped, because it would point elsewhere.
   var text: String {
     let all = String(decoding: bytes, as: UTF8.self)

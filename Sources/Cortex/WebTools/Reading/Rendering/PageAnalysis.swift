@@ -71,6 +71,8 @@ struct PageAnalysis: PageVisitor {
     if state.isTable { tables.close() }
   }
 
+  func pass(_ element: HTMLElement) {}
+
   mutating func text(_ range: Range<Int>) {
     var count = 0
     for index in range where !page[index].isHTMLSpace { count += 1 }

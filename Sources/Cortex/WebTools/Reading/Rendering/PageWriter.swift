@@ -41,11 +41,16 @@ struct PageWriter: PageVisitor {
   private var depths = LandmarkDepths()
   /// The bytes of source text consumed, excluding whitespace.
   private(set) var consumedBytes = 0
+  /// The element IDs to look for.
+  private let anchors: Set<String>
+  /// The output offset of the first element in the scope that has one of these IDs.
+  private(set) var anchorOffset: Int?
 
   init(
     _ page: [UInt8], _ analysis: PageAnalysis, _ scope: PageScope, at address: WebAddress,
-    limit: Int
+    limit: Int, anchors: Set<String>
   ) {
+    self.anchors = anchors
     self.page = page
     links = LinkResolver(address, base: analysis.base)
     self.scope = scope
@@ -67,6 +72,14 @@ struct PageWriter: PageVisitor {
     }
     begin(element, &state)
     return state
+  }
+
+  mutating func pass(_ element: HTMLElement) {
+    guard anchorOffset == nil, !anchors.isEmpty, depths.isIn(scope) else { return }
+    let names = [element[.id], element.tag == .a ? element[.name] : nil]
+    if names.contains(where: { $0.map(anchors.contains) == true }) {
+      anchorOffset = lines.bytes.count
+    }
   }
 
   private mutating func begin(_ element: HTMLElement, _ state: inout ElementState) {

@@ -1,0 +1,92 @@
+"""How an agent's `open_url` reads documents that are longer than one tool result."""
+
+import re
+
+from agents import AgentCase, pdf
+
+LINES = [f"Line {number}: ünïcödé and some more words to fill it." for number in range(6000)]
+TEXT = "\n".join(LINES)
+GAP = re.compile(r"\n\[… (\d+) bytes left out: .* offset (\d+) …\]\n")
+
+
+def page(marked):
+    """A page in the style of Sphinx, with `marked` in place of line 3000."""
+    paragraphs = [f"<p>{line}</p>" for line in LINES]
+    paragraphs[3000] = marked
+    return "text/html", (f"<title>Types</title><nav><a href=#name>Index</a></nav><main>"
+                         f"{''.join(paragraphs)}</main><footer id=legal>Imprint.</footer>")
+
+
+def first_line(result):
+    """Returns the line at which a result that does not start at the beginning starts."""
+    return result.partition("come before this part …]\n")[2].partition("\n")[0]
+
+
+class LongDocuments(AgentCase):
+    options = ("--agent-networks", "127.0.0.1/32", "--rate-limit-per-interval", "100000000")
+
+    def serve(self, document):
+        """Returns a new URL for a document, because results are cached."""
+        path = f"/{self.id()}/{len(self.site.pages)}"
+        self.site.pages[path] = document
+        return self.site.url + path
+
+    def test_a_fragment_names_an_element(self):
+        for marked, fragment, expected in [
+                ('<dl><dt id="str.strip">str.strip()<dd>Strips.</dl>', "str.strip", "str.strip()"),
+                ('<section id="b"><h2>Bytes</h2></section>', "b", "## Bytes"),
+                ('<span id="index-4"></span><h2>Bytes</h2>', "index-4", "## Bytes"),
+                ('<p>See <a name="old"></a>this.</p>', "old", "See this."),
+                ('<h2 id="größe">Size</h2>', "gr%C3%B6%C3%9Fe", "## Size"),
+                ('<a id="user-content-use" aria-hidden="true"></a><p>Use.', "use", "Use."),
+                ("<p>Some rare words.", ":~:text=rare%20words", "Some rare words."),
+                ("", "legal", "Imprint.")]:
+            with self.subTest(fragment):
+                # An offset of 0 is what a model sends if it fills in every argument.
+                result = self.open(f"{self.serve(page(marked))}#{fragment}", offset=0)
+                self.assertEqual(first_line(result), expected)
+                self.assertIn("Types\n", result)
+
+    def test_a_fragment_names_a_place_in_a_text_or_a_pdf(self):
+        text = self.serve(("text/plain", TEXT.replace(LINES[4000], "## Getting started!")))
+        book = self.serve(("application/pdf", pdf(*["Some words. " * 5 + "\nMore." * 40] * 400, "End.")))
+        for url, expected in [
+                (f"{text}#L3001", LINES[3000]), (f"{text}#line=3000,3010", LINES[3000]),
+                (f"{text}#getting-started", "## Getting started!"), (f"{book}#page=90", "[page 90]")]:
+            with self.subTest(url):
+                self.assertEqual(first_line(self.open(url)), expected)
+        self.assertIn("[page 401]\nEnd.\n[end ", self.open(book))
+
+    def test_an_unknown_fragment_is_reported_and_a_short_page_stays_whole(self):
+        result = self.open(self.serve(page("")) + "#missing")
+        self.assertIn("was not found", result)
+        self.assertIn(LINES[0], result)
+        self.assertIn("One.\nTwo.", self.open(self.serve(("text/html", "<p>One.<p id=b>Two.")) + "#b"))
+
+    def test_reading_on_yields_every_byte_once(self):
+        for document in (page(f"<p>{LINES[3000]}"), ("text/plain", TEXT)):
+            url, read, offset = self.serve(document), "", 0
+            self.site.seen.clear()
+            while True:
+                result = self.open(url, offset=offset)
+                part = result[result.index("Line "):result.rindex("\n[end ")]
+                if not GAP.search(part):
+                    break
+                head, omitted, offset, tail = GAP.split(part)
+                read += head
+                self.assertTrue(TEXT.endswith(tail) and tail)
+                self.assertEqual(len((read + tail).encode()) + int(omitted), len(TEXT.encode()))
+            self.assertEqual(read + part, TEXT)
+            self.assertEqual(len(self.site.seen), 1, "later parts come from the cache")
+
+    def test_the_end_of_a_large_download_is_real_or_marked(self):
+        self.assertIn("End.\n[end ", self.open(self.serve(("text/plain", TEXT * 10 + "End."))))
+        self.assertIn("not the end", self.open(self.serve(("text/plain", TEXT * 60))))
+
+    def test_counts_stay_right_in_a_small_context(self):
+        self.client = self.client.with_options(base_url=self.start("--context-tokens", "1000").url)
+        result = self.open(self.serve(("text/plain", TEXT)))
+        head, omitted, offset, tail = GAP.split(result.split("\n", 1)[1].rpartition("\n")[0])
+        self.assertLess(len(result), 4000)
+        self.assertEqual(int(offset), len(head.encode()))
+        self.assertEqual(int(offset) + int(omitted) + len(tail.encode()), len(TEXT.encode()))
