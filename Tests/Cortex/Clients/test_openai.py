@@ -310,10 +310,11 @@ class Endpoints(SDK):
 
     def test_unsupported_methods(self):
         for method in ("TRACE", "OPTIONS", "LINK", "PURGE"):
-            for path in ("/v1/models", "/v1/chat/completions", "/v1/no/such/thing"):
+            for path, allowed in (("/v1/models", "GET, HEAD"), ("/v1/chat/completions", "POST"),
+                                  ("/v1/no/such/thing", "GET, HEAD, POST, PUT, PATCH, DELETE")):
                 wire = self.wire().request(method, path)
                 self.assert_error(wire, 405, code="method_not_allowed")
-                self.assertIn("POST", wire.headers["allow"])
+                self.assertEqual(wire.headers["allow"], allowed)
         self.assertEqual(self.provider.requests, [])
 
     def test_client_key_is_not_forwarded(self):

@@ -2,6 +2,7 @@ import HTTPClient
 import HTTPServer
 import LLMProtocols
 import Logging
+import NIOHTTP1
 
 /// Turns a thrown error into an error response.
 ///
@@ -23,7 +24,7 @@ struct ErrorMiddleware: Middleware {
       }
       context.log.failure = failure.logLabel
       try await context.writer.send(
-        .error(failure, headers: headers(for: failure, context.endpoint), context: context))
+        .error(failure, headers: headers(for: failure, context.path), context: context))
     }
   }
 
@@ -47,11 +48,11 @@ struct ErrorMiddleware: Middleware {
     }
   }
 
-  private func headers(for error: APIError, _ endpoint: Endpoint) -> HeaderList {
+  private func headers(for error: APIError, _ path: RequestPath) -> HeaderList {
     var headers: HeaderList = []
     if error.status == 401 { headers.append(("www-authenticate", "Bearer")) }
     if error.status == 405 {
-      headers.append(("allow", endpoint == .other ? "GET, HEAD, POST, PUT, PATCH, DELETE" : "POST"))
+      headers.append(("allow", path.allowedMethods.map(\.rawValue).joined(separator: ", ")))
     }
     if let delay = error.retryAfter ?? (error.status == 503 ? .seconds(1) : nil) {
       headers.append(("retry-after", String(Int((delay / .seconds(1)).rounded(.up)))))

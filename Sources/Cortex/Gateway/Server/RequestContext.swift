@@ -8,9 +8,6 @@ import NIOHTTP1
 ///
 /// The context is a value: a middleware adds what it has learned to the copy that it passes on.
 struct RequestContext {
-  /// TRACE is excluded because its response echoes the request, including the provider's API key.
-  static let allowedMethods: [HTTPMethod] = [.GET, .HEAD, .POST, .PUT, .PATCH, .DELETE]
-
   let exchange: HTTPExchange
   let id: String
   let start = ContinuousClock.now
@@ -39,7 +36,7 @@ struct RequestContext {
     self.logger = logger
     id = RequestID.make(from: request.headers.first(name: "x-request-id"))
     path = RequestPath(request.uri)
-    if case .api(let path, let query) = path, Self.allowedMethods.contains(request.method) {
+    if case .api(let path, let query) = path {
       call = ProviderCall(
         method: request.method, endpoint: Endpoint(path: path), path: String(path),
         query: query.map(String.init))

@@ -1,4 +1,5 @@
 import Core
+import NIOHTTP1
 
 /// The route that a request target selects.
 enum RequestPath: Equatable {
@@ -6,6 +7,7 @@ enum RequestPath: Equatable {
   case api(Substring, query: Substring?)
   case health
   case readiness
+  case openAPIDocument
   case unknown
 
   init(_ target: String) {
@@ -17,9 +19,26 @@ enum RequestPath: Equatable {
     switch path {
     case "/healthz": self = .health
     case "/readyz": self = .readiness
+    case "/openapi.json": self = .openAPIDocument
     case _ where path.hasPrefix("/v1/"):
       self = Self.normalized(path.dropFirst(4)).map { .api($0, query: query) } ?? .unknown
     default: self = .unknown
+    }
+  }
+
+  /// The methods that the route supports, as `OpenAPIDocument` describes them.
+  var allowedMethods: [HTTPMethod] {
+    guard case .api(let path, _) = self else { return [.GET, .HEAD] }
+    switch path {
+    case "chat/completions", "responses", "messages", "messages/count_tokens", "embeddings",
+      "moderations", "images/generations", "images/edits", "audio/speech", "audio/transcriptions",
+      "audio/translations":
+      return [.POST]
+    case "spend": return [.GET]
+    case "models": return [.GET, .HEAD]
+    case _ where path.hasPrefix("models/"): return [.GET, .HEAD, .DELETE]
+    // TRACE is excluded because its response echoes the request, including the provider's API key.
+    default: return [.GET, .HEAD, .POST, .PUT, .PATCH, .DELETE]
     }
   }
 
