@@ -31,6 +31,8 @@ struct ModelRequest: Sendable {
   var serviceTier: String?
   /// The paths of the client's fields that do not reach the provider.
   var ignoredFields: [String] = []
+  /// The client's fields that a response of the Responses API repeats.
+  var echoedFields = JSONObject()
 
   /// A function that the model may call and the client runs.
   struct Tool: Sendable {

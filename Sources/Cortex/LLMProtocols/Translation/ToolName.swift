@@ -8,6 +8,8 @@ struct ToolName: Sendable, Hashable {
   /// Whether it is a custom tool of the Responses API, whose input is free text. The provider sees
   /// a function with one string parameter, `input`.
   var isCustom = false
+  /// Whether it is the `tool_search` tool of the Responses API, run by the client.
+  var isToolSearch = false
 
   init(_ name: String, namespace: String? = nil, isCustom: Bool = false) {
     self.name = name

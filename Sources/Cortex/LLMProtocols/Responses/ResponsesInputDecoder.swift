@@ -1,0 +1,167 @@
+import JSON
+
+/// Decodes `instructions` and `input` of a Responses request into messages.
+struct ResponsesInputDecoder {
+  private(set) var messages: [ModelMessage] = []
+  /// The request's tools. Input items can add more.
+  var tools: ResponsesToolDecoder
+  private let limits: RequestLimits
+
+  init(limits: RequestLimits) {
+    self.limits = limits
+    tools = ResponsesToolDecoder(limit: limits.tools)
+  }
+
+  mutating func decode(_ body: RequestField) throws(APIError) {
+    add(Self.text(try body.field("instructions")?.string() ?? ""), as: .system)
+    let input = try body.required("input")
+    if let text = input.node.string {
+      add(Self.text(text), as: .user)
+    } else if input.node.isArray {
+      for item in try input.elements(atMost: limits.messages) { try addItem(item.object()) }
+    } else {
+      throw input.typeMismatch("a string or a list of items")
+    }
+    guard !messages.isEmpty else { throw input.typeMismatch("at least one message with content") }
+  }
+
+  private mutating func add(_ parts: [ModelMessage.Part], as role: ModelMessage.Role) {
+    if !parts.isEmpty { messages.append(parts, as: role) }
+  }
+
+  private mutating func addItem(_ item: RequestField) throws(APIError) {
+    let isReference = item.node.member("role") == nil && item.node.member("id") != nil
+    switch try item.field("type")?.string() ?? (isReference ? "item_reference" : "message") {
+    case "message":
+      let role = try Self.role(item.required("role"))
+      add(try content(item.required("content"), of: role), as: role)
+    case "agent_message":
+      // Codex passes messages between its agents in these items.
+      let author = try item.required("author").string()
+      let parts = try content(item.required("content"), of: .user)
+      add([.text("Message from the agent \(author):")] + parts, as: .user)
+    case "reasoning": try addReasoning(item)
+    case "function_call":
+      try addCall(item, to: ToolName(item), arguments: item.required("arguments").string())
+    case "custom_tool_call":
+      let input = try item.required("input").string()
+      try addCall(item, to: ToolName(item), arguments: Self.json(["input": .string(input)]))
+    case "function_call_output", "custom_tool_call_output":
+      try addResult(item, content: content(item.required("output"), of: .user))
+    case "tool_search_call":
+      guard try Self.isClientSearch(item) else { return }
+      let arguments = try item.required("arguments").value()
+      try addCall(item, to: .toolSearch, arguments: arguments.string ?? Self.json(arguments))
+    case "tool_search_output":
+      let names = try tools.add(item.required("tools"))
+      guard try Self.isClientSearch(item) else { return }
+      let result = Self.json(["loaded_tools": .array(names.map { .string($0) })])
+      try addResult(item, content: [.text(result)])
+    case "additional_tools": try tools.add(item.required("tools"))
+    // The message that follows a search contains what the model learned from it.
+    case "web_search_call": break
+    case "item_reference": throw item.needsStoredState
+    case let type: throw item.unsupported("An item of type \"\(type.prefix(64))\"")
+    }
+  }
+
+  private mutating func addReasoning(_ item: RequestField) throws(APIError) {
+    var texts: [String] = []
+    for name in ["content", "summary"] where texts.isEmpty {
+      for part in try item.field(name)?.elements(atMost: limits.messages) ?? [] {
+        let text = try part.object().required("text").string()
+        if !text.isEmpty { texts.append(text) }
+      }
+    }
+    let carried = try item.field("encrypted_content")?.string() ?? ""
+    let signature = ReasoningSignature(carried: carried, native: .encrypted)
+    guard !texts.isEmpty || signature != nil else { return }
+    add([.reasoning(texts.joined(separator: "\n\n"), signature)], as: .assistant)
+  }
+
+  private mutating func addCall(
+    _ item: RequestField, to tool: ToolName, arguments: String
+  ) throws(APIError) {
+    let id = ToolCallID(carried: try item.required("call_id").string())
+    add([.toolCall(id: id, name: tool.upstream, arguments: arguments)], as: .assistant)
+  }
+
+  private mutating func addResult(
+    _ item: RequestField, content: [ModelMessage.Part]
+  ) throws(APIError) {
+    let id = ToolCallID(carried: try item.required("call_id").string())
+    add([.toolResult(id: id, content: content, isError: false)], as: .user)
+  }
+
+  private func content(
+    _ content: RequestField, of role: ModelMessage.Role
+  ) throws(APIError) -> [ModelMessage.Part] {
+    if let text = content.node.string { return Self.text(text) }
+    guard content.node.isArray else { throw content.typeMismatch("a string or a list of parts") }
+    var parts: [ModelMessage.Part] = []
+    for part in try content.elements(atMost: limits.messages) {
+      switch try part.object().required("type").string() {
+      case "input_text", "output_text", "text":
+        parts += Self.text(try part.required("text").string())
+      case "refusal": parts += Self.text(try part.required("refusal").string())
+      case "input_image" where role == .user: parts.append(.attachment(try Self.image(part)))
+      case "input_file" where role == .user: parts.append(.attachment(try Self.file(part)))
+      case let type:
+        throw part.unsupported("\"\(type.prefix(64))\" content with the role \(role.rawValue)")
+      }
+    }
+    return parts
+  }
+
+  private static func image(_ part: RequestField) throws(APIError) -> Attachment {
+    let source: Attachment.Source =
+      if let id = try part.field("file_id") {
+        .fileID(try id.string())
+      } else {
+        .init(url: try part.required("image_url").string())
+      }
+    // Only the Responses API has `original`.
+    let detail = try part.field("detail")?.string()
+    return Attachment(
+      kind: .image(detail: detail == "original" ? "high" : detail), source: source,
+      field: part.path)
+  }
+
+  private static func file(_ part: RequestField) throws(APIError) -> Attachment {
+    let source: Attachment.Source
+    if let id = try part.field("file_id") {
+      source = .fileID(try id.string())
+    } else if let url = try part.field("file_url") {
+      source = .init(url: try url.string())
+    } else {
+      let data = try part.required("file_data").string()
+      source =
+        data.hasPrefix("data:")
+        ? .init(url: data) : .base64(mediaType: "application/pdf", data: data)
+    }
+    let filename = try part.field("filename")?.string() ?? "document.pdf"
+    return Attachment(kind: .document(filename: filename), source: source, field: part.path)
+  }
+
+  private static func role(_ field: RequestField) throws(APIError) -> ModelMessage.Role {
+    let name = try field.string()
+    guard let role = ModelMessage.Role(rawValue: name == "developer" ? "system" : name) else {
+      throw field.typeMismatch("user, assistant, system or developer")
+    }
+    return role
+  }
+
+  /// Whether the client ran a tool search. A search that the server ran has no call ID.
+  private static func isClientSearch(_ item: RequestField) throws(APIError) -> Bool {
+    guard try item.field("call_id") != nil else { return false }
+    return try item.field("execution")?.string() != "server"
+  }
+
+  private static func text(_ text: String) -> [ModelMessage.Part] {
+    text.isEmpty ? [] : [.text(text)]
+  }
+
+  private static func json(_ value: JSONValue) -> String {
+    String(decoding: value.encoded, as: UTF8.self)
+  }
+}
