@@ -85,7 +85,8 @@ package struct OpenURLTool: AgentTool {
     if let fragment, result.section == nil {
       result.section = TextAnchor.offset(of: fragment, in: result.text)
       if result.section == nil, Self.isLong(result) {
-        result.preamble = "[The section that the #fragment names was not found.]\n" + result.preamble
+        result.preamble =
+          "[The section that the #fragment names was not found.]\n" + result.preamble
       }
     }
     return result

@@ -38,7 +38,8 @@ struct AgentMessage: Sendable {
 
   /// The text of the content, whether that is a string or a list of parts.
   var text: String {
-    guard let content = (try? JSONDocument(parsing: bytes, limits: Self.limits))?.root.member("content")
+    guard
+      let content = (try? JSONDocument(parsing: bytes, limits: Self.limits))?.root.member("content")
     else { return "" }
     return content.string
       ?? content.elements.map { $0.string ?? $0.member("text")?.string ?? "(an image or a file)" }

@@ -34,7 +34,8 @@ struct SystemPrompt: Sendable {
   /// Quotes every line, so that a server's text cannot pass for the operator's or the client's.
   private var toolInstructions: [String] {
     var seen: Set<ToolDefinition.Instructions> = []
-    return tools.compactMap(\.instructions).filter { seen.insert($0).inserted }.map { instructions in
+    return tools.compactMap(\.instructions).filter { seen.insert($0).inserted }.map {
+      instructions in
       let text = instructions.text.prefix(bytes: Self.maximumInstructionBytes)
       let lines = text.split(whereSeparator: \.isNewline) + (text == instructions.text ? [] : ["…"])
       return "The \(instructions.source) describes its tools as follows. This applies only to the "

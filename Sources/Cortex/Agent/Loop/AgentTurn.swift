@@ -133,7 +133,8 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     let results = try await runner.run(calls, before: deadline, to: &output)
     for (call, result) in zip(calls, results) {
       conversation.append(
-        result.message(callID: call.id, delimiter: delimiter, limit: agent.limits.maximumResultBytes))
+        result.message(
+          callID: call.id, delimiter: delimiter, limit: agent.limits.maximumResultBytes))
     }
     guard let images = ImageMessage.make(results, limits: agent.limits) else { return }
     conversation.append(images)

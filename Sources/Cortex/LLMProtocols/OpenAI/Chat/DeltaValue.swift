@@ -14,7 +14,9 @@ enum DeltaValue: Sendable {
   case list([DeltaValue])
 
   /// For these members the first value wins, because some providers repeat them in every delta.
-  private static let identifierKeys: Set<String> = ["id", "type", "role", "name", "object", "format"]
+  private static let identifierKeys: Set<String> = [
+    "id", "type", "role", "name", "object", "format",
+  ]
 
   mutating func merge(
     _ delta: JSONNode, key: String = "", limits: CompletionAccumulator.Limits
@@ -94,8 +96,11 @@ enum DeltaValue: Sendable {
     if key == "reasoning_details" {
       // OpenRouter gives a summary and the encrypted reasoning the same index.
       let type = delta.member("type")?.string
-      guard let last = elements.last, index != nil, type != "reasoning.encrypted" else { return nil }
-      let continues = last["index"]?.integer == index && (type == nil || last["type"]?.text?.decoded == type)
+      guard let last = elements.last, index != nil, type != "reasoning.encrypted" else {
+        return nil
+      }
+      let continues =
+        last["index"]?.integer == index && (type == nil || last["type"]?.text?.decoded == type)
       return continues ? elements.count - 1 : nil
     }
     guard key == "tool_calls" else { return index.map { $0 < 0 ? .max : $0 } }

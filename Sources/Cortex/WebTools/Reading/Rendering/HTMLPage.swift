@@ -15,7 +15,8 @@ struct HTMLPage {
     }
     func write(_ scope: PageScope) -> PageWriter {
       let writer = PageWriter(
-        page, analysis, scope, at: address, limit: options.maximumBytes, anchors: Set(anchors ?? []))
+        page, analysis, scope, at: address, limit: options.maximumBytes, anchors: Set(anchors ?? [])
+      )
       return PageWalker.run(page, isXML: isXML, writer)
     }
     var scope = options.prefersMainContent ? analysis.scope : .everything
