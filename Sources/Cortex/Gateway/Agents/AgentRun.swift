@@ -12,7 +12,7 @@ struct AgentRun: EventSource {
   let bodyReservation: ByteBudget.Reservation?
   let owner: String
   let model: ProviderModel
-  let tokens = TokenCounter()
+  let tokens: TokenCounter
 
   var usage: UsageMeter.Reading { tokens.reading }
 

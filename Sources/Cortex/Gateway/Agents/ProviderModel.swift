@@ -12,6 +12,8 @@ struct ProviderModel: AgentModel {
   let headers: HTTPHeaders
   /// The service tier that replaces the client's, if any.
   let tier: String?
+  /// Called with the name of the upstream that serves a round.
+  let onRound: @Sendable (String) -> Void
 
   func send(_ body: [UInt8]) async throws -> ProviderChunkStream {
     let request = try ChatCompletionRequest(
@@ -35,6 +37,7 @@ struct ProviderModel: AgentModel {
     guard reply.isEventStream else {
       throw APIError.badGateway("The provider does not stream, which an agent needs.")
     }
+    onRound(reply.provider.name)
     return ProviderChunkStream(response)
   }
 }

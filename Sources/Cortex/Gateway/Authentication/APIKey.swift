@@ -9,6 +9,8 @@ struct APIKey: Sendable, Hashable {
   /// The LLM tokens that this key may use per rate limit interval. If `nil`, the key shares the
   /// default limit with its owner's other such keys.
   let tokenLimit: Int?
+  /// This key's own budget in money. If `nil`, the key shares its owner's default budget.
+  let moneyBudget: MoneyBudget?
   /// The allowed models; `nil` allows all.
   let models: [ModelPattern]?
   /// The Unix time from which the key is invalid, if it expires.
@@ -18,6 +20,15 @@ struct APIKey: Sendable, Hashable {
 
   /// The ID under which the rate limiter counts this key's tokens. It survives edits of the file.
   var budgetKey: String { tokenLimit == nil ? "owner:\(owner)" : "key:\(keyHash.text)" }
+}
+
+/// The money that one API key may spend per calendar period.
+struct MoneyBudget: Sendable, Hashable {
+  let limit: Money
+  /// `nil` means the server's default.
+  let period: Period.Length?
+  /// The ID under which the key's spend is counted.
+  let key: String
 }
 
 /// A model name, or a prefix of model names followed by `*`.

@@ -6,6 +6,7 @@
 ///   random bits.
 /// - `owner`: The user's name.
 /// - `token_limit` (optional): Tokens per interval, in a budget for this key alone.
+/// - `budget`, `budget_period` (optional): Money per `day` or `month`, for this key alone.
 /// - `models` (optional): The allowed models. A trailing `*` matches any suffix.
 /// - `expires` (optional): The last valid day, or a timestamp, in UTC.
 struct APIKeys: Sendable {
@@ -18,10 +19,15 @@ struct APIKeys: Sendable {
   let all: [APIKey]
   private let keysByHash: [SHA256Hash: APIKey]
 
+  /// - Parameter hasPrices: Whether a price table is configured, which money budgets need.
   /// - Throws: Every problem in the file. No entry of an invalid file is used.
-  init(parsing bytes: [UInt8]) throws(APIKeysError) {
+  init(parsing bytes: [UInt8], hasPrices: Bool = true) throws(APIKeysError) {
     keysByHash = try APIKeysReader.read(bytes)
     all = keysByHash.values.sorted { $0.entryNumber < $1.entryNumber }
+    if !hasPrices, let key = all.first(where: { $0.moneyBudget != nil }) {
+      throw APIKeysError(
+        problems: [.init(entryNumber: key.entryNumber, field: "budget", "requires --prices")])
+    }
   }
 
   /// Returns the entry for a key, even if it has expired.

@@ -48,6 +48,8 @@ struct APIKeysReader {
     var keyHash: SHA256Hash?
     var owner: String?
     var tokenLimit: Int?
+    var budget: Money?
+    var period: Period.Length?
     var models: [ModelPattern]?
     var expiry: Int64?
     if !node.isObject { return report(entryNumber, nil, "must be an object") }
@@ -61,6 +63,8 @@ struct APIKeysReader {
       case "sha256": keyHash = sha256(value, entryNumber)
       case "owner": owner = ownerName(value, entryNumber)
       case "token_limit": tokenLimit = limit(value, entryNumber)
+      case "budget": budget = amount(value, entryNumber)
+      case "budget_period": period = periodLength(value, entryNumber)
       case "models": models = patterns(value, entryNumber)
       case "expires": expiry = expiryTime(value, entryNumber)
       default:
@@ -72,17 +76,24 @@ struct APIKeysReader {
     for name in ["sha256", "owner"] where !seen.contains(name) {
       report(entryNumber, name, "is missing")
     }
+    if seen.contains("budget_period"), !seen.contains("budget") {
+      report(entryNumber, "budget_period", #"requires "budget""#)
+    }
     guard problems.count == before, let keyHash, let owner else { return }
     if let other = keys[keyHash] {
       return report(entryNumber, "sha256", "duplicates entry \(other.entryNumber)")
     }
     keys[keyHash] = APIKey(
       entryNumber: entryNumber, keyHash: keyHash, owner: owner, tokenLimit: tokenLimit,
-      models: models,
-      expiry: expiry)
+      moneyBudget: budget.map {
+        MoneyBudget(limit: $0, period: period, key: "key:\(keyHash.text)")
+      },
+      models: models, expiry: expiry)
   }
 
-  private static let fields = ["sha256", "owner", "token_limit", "models", "expires"]
+  private static let fields = [
+    "sha256", "owner", "token_limit", "models", "expires", "budget", "budget_period",
+  ]
 
   private mutating func report(_ entryNumber: Int, _ field: String?, _ message: String) {
     problems.append(Problem(entryNumber: entryNumber, field: field, message))
@@ -120,6 +131,22 @@ struct APIKeysReader {
     return tokens
   }
 
+  private mutating func amount(_ value: JSONNode, _ entryNumber: Int) -> Money? {
+    guard let amount = value.number.flatMap(Money.init(parsing:)) else {
+      report(entryNumber, "budget", "must be \(Money.allowed), without quotes")
+      return nil
+    }
+    return amount
+  }
+
+  private mutating func periodLength(_ value: JSONNode, _ entryNumber: Int) -> Period.Length? {
+    guard let length = value.string.flatMap(Period.Length.init(rawValue:)) else {
+      report(entryNumber, "budget_period", "must be day or month")
+      return nil
+    }
+    return length
+  }
+
   private mutating func patterns(_ value: JSONNode, _ entryNumber: Int) -> [ModelPattern]? {
     let elements = value.elements
     let patterns = elements.compactMap { element in
@@ -149,7 +176,7 @@ struct APIKeysReader {
 
   /// Parses a UTC timestamp, or a date, which ends at the following midnight. Other time zones and
   /// fractional seconds are rejected.
-  private static func unixTime(endOf text: String) -> Int64? {
+  static func unixTime(endOf text: String) -> Int64? {
     let isDate = text.utf8.count == 10
     let timestamp = isDate ? text + "T00:00:00Z" : text
     let style = Date.ISO8601FormatStyle()

@@ -9,10 +9,21 @@ struct Caller: Sendable {
   var models: [ModelPattern]?
   /// LLM tokens per rate limit interval; `nil` means the server's default.
   var tokenLimit: Int?
+  /// The API key's own budget in money; `nil` means the server's default.
+  var moneyBudget: MoneyBudget?
 
   static let anonymous = Caller(name: "anonymous", budgetKey: "anonymous")
 
   var isAnonymous: Bool { budgetKey == Self.anonymous.budgetKey }
+
+  /// The ID under which the user's spend is recorded: `owner:NAME` for all API keys of one owner,
+  /// `user:NAME` for a service mesh user, or `anonymous`.
+  var account: String { budgetKey.hasPrefix("key:") ? "owner:\(name)" : budgetKey }
+
+  static func name(ofAccount account: String) -> String {
+    guard let colon = account.utf8.firstIndex(of: UInt8(ascii: ":")) else { return account }
+    return String(decoding: account.utf8[colon...].dropFirst(), as: UTF8.self)
+  }
 
   /// A caller who is limited to certain models must name one.
   func mayUse(_ model: String?) -> Bool {

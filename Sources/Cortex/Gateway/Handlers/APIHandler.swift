@@ -26,6 +26,7 @@ enum RequestCost {
   case unchecked
   /// Only access to the model: the request uses no tokens.
   case free(model: String?)
-  /// Access to the model, and the budget for an estimated prompt size.
-  case metered(model: String?, promptTokens: Int)
+  /// Access to the model, and the budgets for an estimated prompt size and the request's limit on
+  /// output tokens, if it has one.
+  case metered(model: String?, promptTokens: Int, outputLimit: Int? = nil)
 }

@@ -45,15 +45,17 @@ struct AgentHandler: APIHandler {
     let kind = CallKind(
       model: context.call.model ?? "", effort: request.reasoningEffort ?? "",
       isStreamed: request.isStreaming, runsTools: true)
+    let (tokens, tracker) = (TokenCounter(), context.usage)
     let model = ProviderModel(
       providers: client.providers, call: context.call,
       headers: client.providers.headers(forwarding: context.headers),
-      tier: await client.tierOverride(for: request.serviceTier, kind: kind, usage: context.usage))
+      tier: await client.tierOverride(for: request.serviceTier, kind: kind, usage: context.usage),
+      onRound: { name in tracker.update { $0.beginRound(at: name, after: tokens.reading.usage) } })
     var (agent, browser) = await agents.makeAgent()
     agent.limits.tokenBudget = min(agent.limits.tokenBudget, context.availableTokens ?? .max)
     let run = AgentRun(
       agent: agent, browser: browser, request: request, bodyReservation: context.body.reservation,
-      owner: context.caller.budgetKey, model: model)
+      owner: context.caller.budgetKey, model: model, tokens: tokens)
     if request.isStreaming { return streamer.response(from: run, context: context) }
     do {
       let completion = try await context.usage.withProbeLease { try await run.collect() }

@@ -72,9 +72,7 @@ struct RealtimeHandler: APIHandler {
     let bound = NIOLoopBound(relay, eventLoop: eventLoop)
     let closed = relay.start()
     await withTaskCancellationHandler {
-      await context.usage.meter(relay, caller: context.caller) {
-        let error = APIError.rateLimited(
-          "Your token budget is exhausted: see X-RateLimit-Reset of a new session.")
+      await context.usage.meter(relay, caller: context.caller) { error in
         relay.close(with: error.error, eventID: "event_\(context.id)")
       }
       // This future never fails.

@@ -53,7 +53,7 @@ struct AuthenticationMiddleware: Middleware {
     }
     return Caller(
       name: entry.owner, budgetKey: entry.budgetKey, models: entry.models,
-      tokenLimit: entry.tokenLimit)
+      tokenLimit: entry.tokenLimit, moneyBudget: entry.moneyBudget)
   }
 
   private func meshUser(_ headers: HTTPHeaders) throws(APIError) -> Caller? {

@@ -1,13 +1,15 @@
 import LLMProtocols
 
-/// Checks that the caller may use the model, and reserves LLM tokens under the caller's rate limit.
+/// Checks that the caller may use the model, and reserves tokens and money in the caller's budgets.
 ///
 /// The model and the prompt size are in the body. So this innermost layer wraps the selected
 /// handler, and runs between its `parse` and `execute` steps.
 struct BudgetMiddleware: Sendable {
   let limiter: TokenLimiter
+  let spend: SpendLimiter
 
-  /// - Throws: `APIError` with status 403 for a forbidden model, or 429 for an exhausted budget.
+  /// - Throws: `APIError` with status 403 for a forbidden model, 429 for an exhausted token
+  ///   budget, or what `SpendLimiter.admit` throws.
   func handle<Handler: APIHandler>(
     _ context: RequestContext, next handler: Handler
   ) async throws -> Handler.Output {
@@ -16,9 +18,9 @@ struct BudgetMiddleware: Sendable {
     switch cost {
     case .unchecked: break
     case .free(let model): try authorize(model, &context)
-    case .metered(let model, let promptTokens):
+    case .metered(let model, let promptTokens, let outputLimit):
       try authorize(model, &context)
-      try await reserve(promptTokens, &context)
+      try await reserve(promptTokens, outputLimit, &context)
     }
     return try await handler.execute(request, context: context)
   }
@@ -33,18 +35,31 @@ struct BudgetMiddleware: Sendable {
     }
   }
 
-  private func reserve(_ promptTokens: Int, _ context: inout RequestContext) async throws {
-    let admission = try await limiter.admit(context.caller, estimate: promptTokens)
-    context.writer.addHeaders(admission.headers)
-    guard !admission.isRefused else {
-      throw APIError.rateLimited(
-        "Your token budget is exhausted: see X-RateLimit-Reset and Retry-After.")
+  private func reserve(_ promptTokens: Int, _ outputLimit: Int?, _ context: inout RequestContext)
+    async throws
+  {
+    let output = Tokens.clamped(outputLimit ?? SpendLimiter.defaultOutputTokens)
+    let hold = try await spend.admit(
+      context.caller, model: context.call.model,
+      expected: TokenUsage(input: promptTokens, output: output))
+    let admission: TokenLimiter.Admission
+    do {
+      admission = try await limiter.admit(context.caller, estimate: promptTokens)
+      context.writer.addHeaders(admission.headers)
+      guard !admission.isRefused else {
+        throw APIError.rateLimited(
+          "Your token budget is exhausted: see X-RateLimit-Reset and Retry-After.")
+      }
+    } catch {
+      if let hold { await spend.release(hold) }
+      throw error
     }
-    context.availableTokens = admission.availableTokens
+    context.availableTokens = [admission.availableTokens, hold?.availableTokens].compactMap { $0 }
+      .min()
     context.usage.begin(
       UsageRecord(
         endpoint: context.endpoint, model: context.call.model ?? "", user: context.caller.name,
         start: context.start, promptTokens: promptTokens),
-      reservation: admission.reservation)
+      reservation: admission.reservation, hold: hold)
   }
 }

@@ -6,22 +6,26 @@ import LLMProtocols
 /// has received a complete response finds it counted on its next request.
 struct UsageMiddleware: Middleware {
   let limiter: TokenLimiter
+  let spend: SpendLimiter
   let breaker: CircuitBreaker
   let metrics: GatewayMetrics
 
   func makeTracker() -> UsageTracker {
-    UsageTracker(limiter: limiter, breaker: breaker, metrics: metrics)
+    UsageTracker(limiter: limiter, spend: spend, breaker: breaker, metrics: metrics)
   }
 
   func handle(
     _ context: RequestContext, next: (RequestContext) async throws -> Response
   ) async throws {
     let tracker = context.usage
+    func recordProvider() { tracker.update { $0.provider = $0.provider ?? context.log.provider } }
     do {
       let response = try await next(context)
+      recordProvider()
       await tracker.willSend(response)
       try await context.writer.send(response)
     } catch {
+      recordProvider()
       await tracker.requestEnded(throwing: error)
       throw error
     }

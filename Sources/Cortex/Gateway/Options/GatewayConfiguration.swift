@@ -28,9 +28,14 @@ package struct GatewayConfiguration: Sendable {
   var rejectsBrowserOrigins = false
   /// Whether to allow requests whose usage cannot be counted; see `UncountedOperation`.
   var allowsUncounted = false
-  /// The default token budget per user.
-  var tokensPerInterval = 100_000
+  /// The default token budget per user. Coding clients send their whole context with each request,
+  /// so it allows 200,000 tokens every three seconds.
+  var tokensPerInterval = 250_000_000
   var interval = Duration.seconds(3600)
+  var pricesFile: String?
+  /// The default budget in money per user and `budgetPeriod`; `nil` means no limit.
+  var budget: Money?
+  var budgetPeriod = Period.Length.month
   /// The limits of the buffer for resumable streams.
   var buffer = BufferLimits()
   /// Limits on streamed responses that continue after their client disconnects.

@@ -1,7 +1,7 @@
 package import ArgumentParser
 import ServiceKit
 
-/// Flags for authentication and token budgets.
+/// Flags for authentication, prices and budgets.
 package struct UserOptions: ParsableArguments {
   @Flag(
     inversion: .prefixedNo,
@@ -24,11 +24,20 @@ package struct UserOptions: ParsableArguments {
     completion: .file())
   package var apiKeysFile: String?
 
-  @Option(help: "The token budget per user and interval (default: 100000).")
+  @Option(help: "The token budget per user and interval (default: 250000000).")
   package var rateLimitPerInterval: String?
 
   @Option(help: "The length of the sliding interval, in seconds (default: 3600).")
   package var rateLimitIntervalSeconds: String?
+
+  @Option(help: "A JSON file with each model's prices per million tokens.", completion: .file())
+  package var prices: String?
+
+  @Option(help: "The money that each user may spend per period (default: no limit).")
+  package var budget: String?
+
+  @Option(help: "The calendar period of money budgets in UTC, day or month (default: month).")
+  package var budgetPeriod: String?
 
   package init() {}
 
@@ -46,6 +55,14 @@ package struct UserOptions: ParsableArguments {
       reader.integer(
         "rate-limit-interval-seconds", flag: rateLimitIntervalSeconds, default: 3600,
         in: 1...31_622_400))
+    configuration.pricesFile = reader.string("prices", flag: prices)
+    configuration.budget = reader.value(
+      "budget", flag: budget, allowed: Money.allowed, parse: Money.init(parsing:))
+    configuration.budgetPeriod = reader.choice(
+      "budget-period", flag: budgetPeriod, default: configuration.budgetPeriod)
+    if configuration.budget != nil, configuration.pricesFile == nil {
+      reader.reject("prices", value: nil, allowed: "a prices file, which --budget requires")
+    }
     let hasAuthentication = configuration.trustsUserHeader || configuration.keysFile != nil
     if !hasAuthentication, !allowsAnonymous, !configuration.address.isLoopback {
       reader.reject(

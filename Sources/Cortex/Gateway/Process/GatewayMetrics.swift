@@ -38,6 +38,8 @@ final class GatewayMetrics: Sendable {
 
   /// `processed_tokens_total` of one user and model.
   private struct TokenCounters: Sendable {
+    /// The model and the user, within the cardinality limits.
+    let labels: [(String, String)]
     let input: Counter
     let cached: Counter
     let output: Counter
@@ -103,6 +105,17 @@ final class GatewayMetrics: Sendable {
     tokens.reasoning.increment(by: usage.reasoning)
   }
 
+  /// Adds to a user's spend, or counts a request whose model has no price if `cost` is `nil`.
+  func recordCost(_ cost: Money?, of record: UsageRecord) {
+    let labels = series(record).1.labels
+    if let cost {
+      FloatingPointCounter(label: "cortex_spend_total", dimensions: labels)
+        .increment(by: cost.approximation)
+    } else {
+      Counter(label: "cortex_unpriced_requests_total", dimensions: labels).increment()
+    }
+  }
+
   /// Counts a request that the HTTP server rejected before it reached the gateway.
   func countInvalidRequest() { invalidRequests.increment() }
   func countFailover(_ provider: String) { failovers[provider]?.increment() }
@@ -131,7 +144,8 @@ final class GatewayMetrics: Sendable {
   /// not use up the limits.
   private func series(_ record: UsageRecord) -> (ModelSeries, TokenCounters) {
     let endpoint = record.endpoint
-    let isConfirmed = record.firstToken != nil || record.usage.map { !$0.isEstimate } == true
+    let isConfirmed =
+      record.firstToken != nil || record.usage.map { !$0.isEstimate || $0.usage.output > 0 } == true
     return table.withLock { table in
       var model = Self.label(record.model, table.models.keys, isConfirmed ? Self.maximumModels : 0)
       let user = Self.label(record.user, table.users.keys, isConfirmed ? Self.maximumUsers : 0)
@@ -179,7 +193,8 @@ final class GatewayMetrics: Sendable {
         dimensions: [("usage", usage), ("model", model), ("user", user)])
     }
     return TokenCounters(
-      input: counter("input"), cached: counter("cached_input"), output: counter("output"),
+      labels: [("model", model), ("user", user)], input: counter("input"),
+      cached: counter("cached_input"), output: counter("output"),
       reasoning: counter("reasoning"))
   }
 }

@@ -1,4 +1,5 @@
 import HTTPServer
+import LLMProtocols
 import Logging
 package import NIOCore
 import OTLP
@@ -32,7 +33,12 @@ package struct GatewayProcess: Sendable {
     let keys = try configuration.keysFile.map { path throws(FatalError) in
       try ReloadingFile(
         "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
-        parse: { try APIKeys(parsing: $0) })
+        parse: { try APIKeys(parsing: $0, hasPrices: configuration.pricesFile != nil) })
+    }
+    let prices = try configuration.pricesFile.map { path throws(FatalError) in
+      try ReloadingFile(
+        "prices file", path: path, limit: PriceTable.maximumBytes, logger: logger,
+        parse: { try PriceTable(parsing: $0) })
     }
     let stores = GatewayStores(configuration, eventLoopGroup: eventLoopGroup, logger: logger)
     let agents = try AgentFactory(
@@ -55,13 +61,6 @@ package struct GatewayProcess: Sendable {
     routes.addMetrics(telemetry.registry, readiness: readiness) { await gauges.record() }
     routes.addHealth()
     routes.addReadiness(readiness)
-    let monitor = try MonitorServer(
-      name: "monitor", address: configuration.monitorAddress, option: "monitor-address",
-      logger: logger, respond: routes.respond)
-    let socket = try ListenSocket(configuration.address, option: "host")
-    guard let descriptor = socket.takeDescriptor() else {
-      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
-    }
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let pool = ProviderPool(
@@ -70,6 +69,20 @@ package struct GatewayProcess: Sendable {
       store: stores.budgets, settlements: settlements,
       limit: TokenLimit(tokens: configuration.tokensPerInterval, interval: configuration.interval),
       holdFor: configuration.maximumResponseTime, logger: logger)
+    let spend = SpendLimiter(
+      configuration, prices: { prices?.value },
+      upstreams: { model throws(APIError) in
+        try pool.candidates(for: model).map { ($0.name, $0.upstreamName(of: model)) }
+      }, store: stores.moneyBudgets, logger: logger)
+    let spendHandler = SpendHandler(limiter: spend, ledger: stores.ledger)
+    routes.add("/spend") { await spendHandler.respond(to: $0) }
+    let monitor = try MonitorServer(
+      name: "monitor", address: configuration.monitorAddress, option: "monitor-address",
+      logger: logger, respond: routes.respond)
+    let socket = try ListenSocket(configuration.address, option: "host")
+    guard let descriptor = socket.takeDescriptor() else {
+      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
+    }
     let streamer = EventStreamer(
       streams: streams, generations: generations, unattended: unattended,
       bufferLimits: configuration.buffer, keepAliveInterval: configuration.keepAliveInterval,
@@ -83,9 +96,10 @@ package struct GatewayProcess: Sendable {
         trustsUserHeader: configuration.trustsUserHeader, keys: keys,
         allowsAnonymous: configuration.allowsAnonymous,
         rejectsBrowserOrigins: configuration.rejectsBrowserOrigins),
-      usage: UsageMiddleware(limiter: limiter, breaker: breaker, metrics: metrics),
+      usage: UsageMiddleware(limiter: limiter, spend: spend, breaker: breaker, metrics: metrics),
       router: Router(
-        configuration, providers: pool, limiter: limiter, breaker: breaker, streamer: streamer,
+        configuration, providers: pool, limiter: limiter, spend: spendHandler, breaker: breaker,
+        streamer: streamer,
         agents: agents, metrics: metrics),
       bodyLimits: bodyLimits, logger: logger)
     let server = HTTPServer(
@@ -102,6 +116,7 @@ package struct GatewayProcess: Sendable {
     services += stores.clients.map { .init($0, name: "redis") }
     services += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
     services.append(.init(agents.remoteTools, name: "MCP servers"))
+    if let prices { services += [.init(prices), .init(spend.settlements, name: "spend")] }
     if let keys { services.append(.init(keys)) }
     services += [.init(monitor), .init(drainingServer, name: "server")]
     self.services = services

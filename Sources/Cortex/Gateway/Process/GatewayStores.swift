@@ -8,6 +8,8 @@ import ServiceKit
 /// The state that replicas share through Redis, or its in-memory equivalent without Redis.
 struct GatewayStores: Sendable {
   let budgets: any TokenBudgetStore
+  let moneyBudgets: any TokenBudgetStore
+  let ledger: any SpendLedger
   let streams: any EntryStore
   let circuits: (any CircuitStore)?
   let agentCache: any BlobStore
@@ -21,6 +23,9 @@ struct GatewayStores: Sendable {
       logger.notice(
         "Budgets, streams and the breaker are in memory: not shared, and lost on restart")
       budgets = MemoryTokenBudgetStore()
+      let ledger = MemorySpendLedger()
+      self.ledger = ledger
+      moneyBudgets = MemoryTokenBudgetStore(ledger: ledger)
       streams = MemoryEntryStore(limits: configuration.buffer)
       circuits = nil
       agentCache = MemoryBlobStore()
@@ -35,6 +40,10 @@ struct GatewayStores: Sendable {
     }
     clients = perEventLoop.map(\.client)
     budgets = RedisTokenBudgetStore(clients: PerEventLoop(perEventLoop))
+    moneyBudgets = RedisTokenBudgetStore(
+      clients: PerEventLoop(perEventLoop),
+      configuration: .init(keyPrefix: RedisSpendLedger.keyPrefix))
+    ledger = RedisSpendLedger(client: clients[0])
     streams = RedisEntryStore(
       client: clients[0], connection: redis, limits: configuration.buffer,
       eventLoopGroup: eventLoopGroup, logger: logger)

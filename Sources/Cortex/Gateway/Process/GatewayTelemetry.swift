@@ -66,6 +66,10 @@ package struct GatewayTelemetry: Sendable {
     "cortex_buffer_lost_events": "Events evicted before their TTL.",
     "cortex_buffer_readers": "Resumed clients that wait for the next event.",
     "cortex_buffer_streams": "Streams that this process writes.",
+    "cortex_spend_total": "Money spent, in the currency of the prices file, by model and user.",
+    "cortex_unpriced_requests_total": "Requests that were served without a price for their model.",
+    "cortex_budget_refusals_total":
+      "Requests rejected by a budget in money, by reason: spent, reserved or unpriced.",
     "processed_tokens_total": "Tokens, by kind, model and user.",
   ]
 }

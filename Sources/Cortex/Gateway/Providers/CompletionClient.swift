@@ -28,8 +28,12 @@ struct CompletionClient: Sendable {
 
   /// Returns the tier to use instead of the requested one, or `nil` to keep it.
   func tierOverride(for tier: String?, kind: CallKind, usage: UsageTracker) async -> String? {
+    usage.update { $0.serviceTier = tier }
     guard tier == "flex" else { return nil }
-    guard case .admitted(let ticket) = await breaker.admit() else { return fallbackTier }
+    guard case .admitted(let ticket) = await breaker.admit() else {
+      usage.update { $0.serviceTier = fallbackTier }
+      return fallbackTier
+    }
     usage.update { $0.flex = (ticket, kind) }
     return nil
   }

@@ -13,9 +13,11 @@ struct Router: Sendable {
   private let passthrough: PassthroughHandler
   private let models: ModelsHandler
   private let resume: ResumeHandler
+  private let spend: SpendHandler
 
   init(
     _ configuration: GatewayConfiguration, providers: ProviderPool, limiter: TokenLimiter,
+    spend: SpendHandler,
     breaker: CircuitBreaker, streamer: EventStreamer, agents: AgentFactory, metrics: GatewayMetrics
   ) {
     let (model, allowsUncounted) = (configuration.model, configuration.allowsUncounted)
@@ -24,7 +26,8 @@ struct Router: Sendable {
     let responder = ProviderResponder(
       reader: BufferedResponseReader(totalBytes: configuration.maximumBodyBytesInFlight),
       streamer: streamer)
-    budget = BudgetMiddleware(limiter: limiter)
+    budget = BudgetMiddleware(limiter: limiter, spend: spend.limiter)
+    self.spend = spend
     chat = ChatHandler(client: client, responder: responder, defaultModel: model)
     responses = ResponsesHandler(
       client: client, responder: responder, defaultModel: model, allowsUncounted: allowsUncounted)
@@ -51,6 +54,7 @@ struct Router: Sendable {
       throw APIError.methodNotAllowed("/v1/\(call.path) takes POST, not \(call.method.rawValue).")
     case (.models, .GET) where context.usesAnthropicFormat:
       return try await models.respond(to: context)
+    case (.other, _) where call.path == "spend": return try await spend.respond(to: context)
     case (.realtime, _) where WebSocketUpgradeRequest.isRequested(context.headers):
       return try await run(realtime, context)
     default: return try await run(passthrough, context)

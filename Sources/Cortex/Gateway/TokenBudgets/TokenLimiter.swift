@@ -17,6 +17,8 @@ final class TokenLimiter: Sendable {
     var headers: HeaderList = []
     /// The tokens that the request may use in total; `nil` while the store is unavailable.
     var availableTokens: Int?
+    /// `nil` while the store is unavailable.
+    var status: BudgetStatus?
   }
 
   private let store: any TokenBudgetStore
@@ -45,18 +47,27 @@ final class TokenLimiter: Sendable {
     let limit =
       caller.tokenLimit.map { TokenLimit(tokens: $0, interval: defaultLimit.interval) }
       ?? defaultLimit
+    let admission = try await reserve(estimate, for: caller.budgetKey, limit: limit)
+    if admission.isRefused { refused.increment() }
+    if admission.status == nil { unlimited.increment() }
+    return admission
+  }
+
+  /// Reserves `estimate`, or the whole limit if that is less, in the budget with the given ID.
+  func reserve(
+    _ estimate: Int, for key: String, limit: TokenLimit
+  ) async throws(CancellationError) -> Admission {
     let estimate = min(estimate, limit.tokens)
     do throws(BudgetError) {
       let admission = try await store.admit(
-        caller.budgetKey, limit: limit, estimate: estimate, holdFor: holdFor)
+        key, limit: limit, estimate: estimate, holdFor: holdFor)
       if isStoreUnavailable.exchange(false, ordering: .relaxed) {
         logger.notice("The token budget store has recovered; limits are enforced again")
       }
-      if admission.reservation == nil { refused.increment() }
       return Admission(
         isRefused: admission.reservation == nil, reservation: admission.reservation,
         headers: RateLimitHeaders(admission).headers,
-        availableTokens: admission.status.remaining + estimate)
+        availableTokens: admission.status.remaining + estimate, status: admission.status)
     } catch {
       if case .cancelled = error.kind {
         settlements.settle(error.reservation, used: 0)
@@ -65,7 +76,6 @@ final class TokenLimiter: Sendable {
       if !isStoreUnavailable.exchange(true, ordering: .relaxed) {
         logger.error("The token budget store is unavailable; limits are not enforced", error: error)
       }
-      unlimited.increment()
       return Admission(reservation: error.reservation)
     }
   }

@@ -1,36 +1,43 @@
 import LLMProtocols
 import Synchronization
 
-/// Tracks one request's LLM tokens, from their reservation in the user's budget to the final
-/// charge.
+/// Tracks one request's LLM tokens and their cost, from the reservation in the user's budgets to the
+/// final charge.
 ///
 /// To *settle* a reservation is to charge the tokens used and release the rest. The private
-/// `settle(_:)` is the only place that does so, at most once per reservation. All methods do
+/// `settle` is the only place that does so, at most once per reservation. All methods do
 /// nothing for a request that the rate limiter never admitted.
 final class UsageTracker: Sendable {
   private struct State {
     var record: UsageRecord?
     var reservation: TokenReservation?
+    var hold: SpendLimiter.Hold?
     var isDetached = false
   }
 
   private let limiter: TokenLimiter
+  private let spend: SpendLimiter
   private let breaker: CircuitBreaker
   private let metrics: GatewayMetrics
   private let state = Mutex(State())
 
-  init(limiter: TokenLimiter, breaker: CircuitBreaker, metrics: GatewayMetrics) {
+  init(limiter: TokenLimiter, spend: SpendLimiter, breaker: CircuitBreaker, metrics: GatewayMetrics)
+  {
     self.limiter = limiter
+    self.spend = spend
     self.breaker = breaker
     self.metrics = metrics
   }
 
   var record: UsageRecord? { state.withLock { $0.record } }
   var promptTokens: Int { record?.promptTokens ?? 0 }
+  /// Whether requests are priced, which requires their model to be known.
+  var isPriced: Bool { spend.currency != nil }
 
   /// Starts tracking an admitted request.
-  func begin(_ record: UsageRecord, reservation: TokenReservation?) {
-    state.withLock { $0 = State(record: record, reservation: reservation) }
+  func begin(_ record: UsageRecord, reservation: TokenReservation?, hold: SpendLimiter.Hold? = nil)
+  {
+    state.withLock { $0 = State(record: record, reservation: reservation, hold: hold) }
   }
 
   func update(_ change: (inout UsageRecord) -> Void) {
@@ -54,7 +61,7 @@ final class UsageTracker: Sendable {
   func willSend(_ response: Response) async {
     if let usage = response.usage {
       update { ($0.usage, $0.firstToken) = (usage, .now) }
-      await settle(usage.usage)
+      await settle(usage)
     } else if case .bytes = response.body {
       await settle(nil)
     }
@@ -68,7 +75,7 @@ final class UsageTracker: Sendable {
     var sink = FirstEventObserver(sink: sink) { await self.recordFirstEvent() }
     defer { update { $0.usage = source.usage } }
     return try await withProbeLease {
-      try await source.run(to: &sink) { await settle($0.usage) }
+      try await source.run(to: &sink) { await settle($0) }
     }
   }
 
@@ -83,18 +90,28 @@ final class UsageTracker: Sendable {
   /// Settles each response of a realtime session as it completes, and reserves again for the next.
   /// Returns when the client's connection has closed or the task is cancelled.
   ///
-  /// - Parameter onExhausted: Called when the caller's budget has run out.
-  func meter(_ session: RealtimeRelay, caller: Caller, onExhausted: () -> Void) async {
+  /// - Parameter onExhausted: Called when one of the caller's budgets has run out.
+  func meter(_ session: RealtimeRelay, caller: Caller, onExhausted: (APIError) -> Void) async {
     for await _ in session.usageUpdates {
       guard let usage = session.takeUnsettledUsage() else { continue }
-      await settle(usage)
+      let settled = state.withLock { $0.hold }
+      await settle(UsageMeter.Reading(usage: usage, isEstimate: false))
+      var refusal: APIError?
+      if var hold = settled {
+        refusal = await spend.renew(&hold)
+        state.withLock { [hold] in $0.hold = hold }
+      }
       guard let admission = try? await limiter.admit(caller, estimate: 1) else { continue }
       state.withLock { $0.reservation = admission.reservation }
-      if admission.isRefused { onExhausted() }
+      if admission.isRefused, refusal == nil {
+        refusal = .rateLimited(
+          "Your token budget is exhausted: see X-RateLimit-Reset of a new session.")
+      }
+      if let refusal { onExhausted(refusal) }
     }
     let total = session.finishMetering()
     update { $0.usage = total }
-    await settle(session.takeUnsettledUsage())
+    await settle(session.takeUnsettledUsage().map { .init(usage: $0, isEstimate: true) })
   }
 
   // MARK: Closing
@@ -113,12 +130,20 @@ final class UsageTracker: Sendable {
   func close() async {
     guard let record = state.withLock({ $0.record.take() }) else { return }
     metrics.record(record)
-    await settle(record.usage?.usage)
+    await settle(record.usage, closing: record)
     if let flex = record.flex { await breaker.report(flex.ticket, record.outcome(as: flex.kind)) }
   }
 
-  private func settle(_ usage: TokenUsage?) async {
-    guard let reservation = state.withLock({ $0.reservation.take() }) else { return }
-    await limiter.settle(reservation, used: usage.map { max($0.total, $0.input + $0.output) } ?? 0)
+  /// - Parameter closing: The record, if `close()` has already taken it.
+  private func settle(_ reading: UsageMeter.Reading?, closing: UsageRecord? = nil) async {
+    let (reservation, hold) = state.withLock { ($0.reservation.take(), $0.hold.take()) }
+    if let reservation {
+      let used = reading.map { max($0.usage.total, $0.usage.input + $0.usage.output) }
+      await limiter.settle(reservation, used: used ?? 0)
+    }
+    guard let hold else { return }
+    guard let reading, var record = closing ?? record else { return await spend.release(hold) }
+    record.usage = reading
+    metrics.recordCost(await spend.settle(hold, usage: reading.usage, record: record), of: record)
   }
 }

@@ -143,7 +143,7 @@ import Testing
         entry 1: "token_limit" must be a whole number from 1 to 10^15, without quotes; \
         entry 2: "owner" appears twice; \
         entry 2: has an unknown field; \
-        allowed: sha256, owner, token_limit, models, expires; \
+        allowed: sha256, owner, token_limit, models, expires, budget, budget_period; \
         entry 3: "owner" is missing
         """)
   }

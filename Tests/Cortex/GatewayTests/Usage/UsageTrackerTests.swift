@@ -14,8 +14,11 @@ import Testing
     let limiter = TokenLimiter(
       store: store, settlements: DeferredSettlements(store: store, logger: .silent), limit: limit,
       holdFor: .seconds(600), logger: .silent)
+    let spend = SpendLimiter(
+      GatewayConfiguration(), prices: { nil }, upstreams: { _ in [] }, store: store, logger: .silent
+    )
     let tracker = UsageTracker(
-      limiter: limiter, breaker: CircuitBreaker(logger: .silent),
+      limiter: limiter, spend: spend, breaker: CircuitBreaker(logger: .silent),
       metrics: GatewayMetrics(providers: []))
     tracker.begin(
       UsageRecord(endpoint: .chat, model: "m", user: "ann", start: .now, promptTokens: 100),

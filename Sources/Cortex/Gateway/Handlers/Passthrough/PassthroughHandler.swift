@@ -36,7 +36,9 @@ struct PassthroughHandler: APIHandler {
         return (.json(request), cost(call, model: request.model, tokens: request.estimatedTokens))
       }
     }
-    if type == "multipart/form-data", context.caller.models != nil || providers.routesByModel {
+    let needsModel =
+      context.caller.models != nil || providers.routesByModel || context.usage.isPriced
+    if type == "multipart/form-data", needsModel {
       // Every Content-Type header counts, because a second one could name another boundary.
       let contentType = context.headers["content-type"].joined(separator: ";")
       return try await context.parseBody { form, _ throws(APIError) in

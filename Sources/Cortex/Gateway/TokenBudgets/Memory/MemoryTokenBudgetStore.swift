@@ -62,15 +62,17 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
   }
 
   private let configuration: Configuration
+  private let ledger: MemorySpendLedger?
   private let now: @Sendable () -> Duration
   private let state = Mutex(State())
 
   /// - Parameter now: A monotonic clock with any origin.
   init(
-    configuration: Configuration = Configuration(),
+    configuration: Configuration = Configuration(), ledger: MemorySpendLedger? = nil,
     now: @escaping @Sendable () -> Duration = monotonicTime
   ) {
     self.configuration = configuration
+    self.ledger = ledger
     self.now = now
   }
 
@@ -100,13 +102,20 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
   func settle(
     _ reservation: TokenReservation, used: Int, keepFor: Duration?
   ) async throws(BudgetError) -> TokenSettlement {
-    try withWindow(for: reservation) { window, now in
+    let (settlement, charged) = try withWindow(for: reservation) { window, now in
+      window.removeExpired(now: now)
+      let before = window.used
       let next = window.settle(
         reservation, used: Tokens.clamped(used), keepFor: keepFor?.clampedMilliseconds, now: now)
-      return TokenSettlement(
+      let settlement = TokenSettlement(
         reservation: next.held(for: next.isHeld ? keepFor : nil),
         status: window.status(reservation.limit, now: now))
+      return (settlement, window.used - before)
     }
+    if let entry = reservation.ledgerEntry, charged > 0 {
+      ledger?.record(entry, cost: Money(billionths: charged))
+    }
+    return settlement
   }
 
   private func withWindow<Result: Sendable>(

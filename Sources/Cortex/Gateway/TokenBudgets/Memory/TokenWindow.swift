@@ -90,6 +90,8 @@ struct TokenWindow: Sendable {
   }
 
   private mutating func charge(_ tokens: Int, now: Int64) {
+    // Usage can be charged without an admission, so the limit does not bound the sum.
+    let tokens = min(tokens, 1000 * Tokens.maximum - used)
     guard tokens > 0 else { return }
     let index = now / bucketMilliseconds
     used += tokens

@@ -17,6 +17,8 @@ struct TokenReservation: Sendable, Hashable {
   /// Until when, on the local clock, a hold exists or may still be created by an admission that got
   /// no reply; `nil` if there is no hold.
   var mayBeHeldUntil: ContinuousClock.Instant?
+  /// For a budget in money: what the store adds to the `SpendLedger` together with the charge.
+  var ledgerEntry: LedgerEntry?
 
   /// Whether the store has confirmed the hold. If so, settling is idempotent.
   var isHeld: Bool { expiresAt > 0 }

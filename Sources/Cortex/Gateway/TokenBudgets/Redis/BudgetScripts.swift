@@ -17,7 +17,7 @@ struct BudgetScripts: Sendable {
   let admit: RedisScript
   /// ARGV 5 to 10: the tokens used, the tokens already charged, the hold's expiry, ms to keep the
   /// remainder (or -1), the hold's generation, and the tombstone's TTL in ms. The decision is
-  /// always 1.
+  /// always 1. Further KEYS and ARGV are for `RedisSpendLedger.recording`.
   let settle: RedisScript
 
   static let atServerTime = BudgetScripts(
@@ -31,7 +31,8 @@ struct BudgetScripts: Sendable {
   init(clock: String) {
     let prelude = clock + Self.prelude + Self.expiring + Self.helpers
     admit = RedisScript(name: "admit", source: prelude + Self.admitting)
-    settle = RedisScript(name: "settle", source: prelude + Self.settling)
+    settle = RedisScript(
+      name: "settle", source: prelude + RedisSpendLedger.recording + Self.settling)
   }
 
   /// Loads the state and defines:
@@ -180,10 +181,14 @@ struct BudgetScripts: Sendable {
     local amount, priorCharge = tonumber(ARGV[5]), tonumber(ARGV[6])
     local expiresAt, ttl = tonumber(ARGV[7]), tonumber(ARGV[8])
     local tombstone = tonumber(ARGV[10])
+    local function book(tokens)
+      charge(tokens)
+      if tokens > 0 then record(tokens) end
+    end
     if not ownHold and tombstone > 0 then ownHold = '0 ' .. text(priorCharge) end
     if not ownHold then
       -- Charge if the hold expired or the server lost it. Otherwise this is a repetition.
-      if now >= expiresAt or generation ~= tonumber(ARGV[9]) then charge(amount - priorCharge) end
+      if now >= expiresAt or generation ~= tonumber(ARGV[9]) then book(amount - priorCharge) end
       return reply(1, 1, math.max(priorCharge, amount), 0)
     end
     local tokens, charged = string.match(ownHold, '^(%d+) (%d+)$')
@@ -201,7 +206,7 @@ struct BudgetScripts: Sendable {
       redis.call('HDEL', holds, id)
       redis.call('HSET', holds, 'held', text(held))
     end
-    charge(amount - charged)
+    book(amount - charged)
     return reply(1, 1, sum, expiresAt)
     """
 }

@@ -52,18 +52,22 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
   func settle(
     _ reservation: TokenReservation, used: Int, keepFor: Duration?
   ) async throws(BudgetError) -> TokenSettlement {
+    let entry = reservation.ledgerEntry
     let reply = try await run(
       scripts.settle, reservation,
       [
         .integer(Int64(Tokens.clamped(used))), .integer(Int64(reservation.charged)),
         .integer(reservation.expiresAt), .integer(keepFor?.clampedMilliseconds ?? -1),
         .integer(reservation.generation), .integer(reservation.tombstoneMilliseconds),
-      ])
+      ] + (entry.map(RedisSpendLedger.arguments) ?? []),
+      ledgerKeys: entry.map { RedisSpendLedger.keys(for: $0, prefix: configuration.keyPrefix) }
+        ?? [])
     return reply.settlement(of: reservation, keepFor: keepFor)
   }
 
   private func run(
-    _ script: RedisScript, _ reservation: TokenReservation, _ arguments: [RESPArgument]
+    _ script: RedisScript, _ reservation: TokenReservation, _ arguments: [RESPArgument],
+    ledgerKeys: [String] = []
   ) async throws(BudgetError) -> BudgetReply {
     let limit = reservation.limit
     let keys = BudgetKeys(prefix: configuration.keyPrefix, user: reservation.user, limit: limit)
@@ -75,7 +79,8 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     let value: RESPValue
     do throws(RedisError) {
       value = try await clients[clients.currentIndex].evaluate(
-        script, keys: keys.all, arguments: common + arguments, timeout: configuration.timeout)
+        script, keys: keys.all + ledgerKeys, arguments: common + arguments,
+        timeout: configuration.timeout)
     } catch {
       throw BudgetError(error, script, reservation)
     }

@@ -11,11 +11,6 @@ spec:
           env:
             - name: MCP_SERVERS
               value: /etc/cortex-api/mcp_servers.json
-            # Pages that an agent has read count towards every model call. One response may use
-            # 500,000 tokens (LOOP_TOKENS), so the default hourly budget would stop it after a few
-            # pages.
-            - name: RATE_LIMIT_PER_INTERVAL
-              value: "1000000"
             - name: GITHUB_TOKEN
               valueFrom:
                 secretKeyRef:
