@@ -8,6 +8,16 @@ import NIOHTTP1
 /// The `web_search` tool. It uses a SearXNG-compatible server, which must allow the `json` format
 /// (https://docs.searxng.org/dev/search_api.html).
 package struct SearchTool: AgentTool {
+  /// A page that the search found. Its fields are untrusted text.
+  package struct Hit: Sendable {
+    package let title: String
+    package let url: String
+    /// A few words of the page.
+    package let snippet: String
+    /// The publication date, such as `2027-01-31`, or an empty string.
+    package let date: String
+  }
+
   private static let maximumResults = 10
   private static let maximumFieldLength = 500
 
@@ -42,6 +52,26 @@ package struct SearchTool: AgentTool {
     let query = try arguments.string("query")
     let page = try arguments.integer("page", in: 1...100) ?? 1
     progress("searching for \(query)")
+    let (answers, hits) = try await search(query, page: page)
+    let parts =
+      answers.map { "Answer: \($0)" }
+      + hits.enumerated().map { index, hit in
+        "\(index + 1). \(hit.title)\(hit.date.isEmpty ? "" : " (\(hit.date))")\n\(hit.url)\n\(hit.snippet)"
+      }
+    var result = ToolResult(
+      parts.isEmpty ? "Nothing was found: try different search terms." : parts.joined(separator: "\n\n"),
+      source: "results of a search for \(query)")
+    // An empty result may only mean that the search engines were rate limited.
+    result.isCacheable = !parts.isEmpty
+    return result
+  }
+
+  /// Returns the server's direct answers, and up to ten hits whose URL `isWanted` accepts.
+  ///
+  /// - Throws: `ToolError`, `HTTPUpstreamError` or `CancellationError`.
+  package func search(
+    _ query: String, page: Int = 1, isWanted: (String) -> Bool = { _ in true }
+  ) async throws -> (answers: [String], hits: [Hit]) {
     let target =
       "\(path)/search?q=\(PercentEncoding.encode(query))&format=json&pageno=\(page)"
     let body: ByteBuffer
@@ -60,37 +90,18 @@ package struct SearchTool: AgentTool {
     guard let root = try? JSONDocument(parsing: Array(body.readableBytesView)).root else {
       throw ToolError("The search failed: the response is not valid JSON.")
     }
-    let text = Self.text(root)
-    var result = ToolResult(
-      text ?? "Nothing was found: try different search terms.",
-      source: "results of a search for \(query)")
-    // An empty result may only mean that the search engines were rate limited.
-    result.isCacheable = text != nil
-    return result
-  }
-
-  /// Formats the results, or returns nil if there are none.
-  private static func text(_ root: JSONNode) -> String? {
-    let answers = (try? root.field("answers"))?.elements ?? []
     // Newer versions return objects instead of strings.
-    var parts = answers.prefix(3).compactMap {
-      ($0.string ?? (try? $0.field("answer"))?.string).map {
-        "Answer: \($0.prefix(maximumFieldLength))"
-      }
+    let answers = ((try? root.field("answers"))?.elements ?? []).prefix(3).compactMap {
+      ($0.string ?? (try? $0.field("answer"))?.string).map { String($0.prefix(Self.maximumFieldLength)) }
     }
-    let results = (try? root.field("results"))?.elements ?? []
-    for (index, result) in results.prefix(maximumResults).enumerated() {
-      func field(_ name: String) -> Substring {
-        ((try? result.field(name))?.string ?? "").prefix(maximumFieldLength)
+    let hits = ((try? root.field("results"))?.elements ?? []).map { result in
+      func field(_ name: String, length: Int = Self.maximumFieldLength) -> String {
+        String(((try? result.field(name))?.string ?? "").prefix(length))
       }
-      let date = field("publishedDate").prefix(10)
-      parts.append(
-        """
-        \(index + 1). \(field("title"))\(date.isEmpty ? "" : " (\(date))")
-        \(field("url"))
-        \(field("content"))
-        """)
+      return Hit(
+        title: field("title"), url: field("url"), snippet: field("content"),
+        date: field("publishedDate", length: 10))
     }
-    return parts.isEmpty ? nil : parts.joined(separator: "\n\n")
+    return (answers, Array(hits.filter { isWanted($0.url) }.prefix(Self.maximumResults)))
   }
 }

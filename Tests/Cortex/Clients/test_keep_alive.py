@@ -1,5 +1,8 @@
 """Keep-alives, comments and heartbeats must not disturb the OpenAI and Anthropic SDKs."""
 
+import json
+import re
+
 import anthropic
 import httpx2
 import openai
@@ -11,6 +14,7 @@ from steps import Gate
 from test_openai import PROMPT
 from testbed import TIMEOUT
 
+AGENT = {"Cortex-Mode": "true"}
 HEARTBEATS = [
     b": OPENROUTER PROCESSING\n\n", b":\n\n", b"\n\n", b"id: 7\n\n", b"retry: 3000\n\n",
     b"data:\n\n", b"data: \r\n\r\n", b"data\n\n", b"data: {}\n\n", b"data: ping\n\n",
@@ -36,13 +40,30 @@ class Tap(httpx2.SyncByteStream):
         self.stream.close()
 
 
+class Reconnecting(httpx2.SyncByteStream):
+    """A response body that disconnects after the first event with an ID, and then resumes."""
+
+    def __init__(self, response):
+        self.stream, self.request = response.stream, response.request
+
+    def __iter__(self):
+        received, chunks = b"", iter(self.stream)
+        while not (first := re.search(rb"^id: (\S+)\n.*?\n\n", received, re.M | re.S)):
+            received += next(chunks)
+        self.stream.close()
+        yield received[:first.end()]
+        with httpx2.stream("POST", self.request.url, content=self.request.content, timeout=TIMEOUT,
+                           headers={**self.request.headers, "Last-Event-ID": first[1]}) as rest:
+            yield from rest.iter_raw()
+
+
 class KeepAlive(AgentCase):
-    variables = {"SSE_KEEP_ALIVE_INTERVAL": "20ms"}
+    variables = {"SSE_KEEP_ALIVE_INTERVAL": "20ms", "RATE_LIMIT_PER_INTERVAL": "1000000"}
 
     def setUp(self):
         super().setUp()
-        self.pause = self.gate()
-        http = httpx2.Client(event_hooks={"response": [self.tap]})
+        self.pause, self.reconnects = self.gate(), False
+        self.http = http = httpx2.Client(event_hooks={"response": [self.tap]})
         self.addCleanup(http.close)
         self.client = self.connect(openai.OpenAI, http_client=http)
         self.anthropic = anthropic.Anthropic(
@@ -50,7 +71,8 @@ class KeepAlive(AgentCase):
             timeout=TIMEOUT, http_client=http)
 
     def tap(self, response):
-        response.stream = self.body = Tap(response.stream, self.pause)
+        stream = Reconnecting(response) if self.reconnects else response.stream
+        response.stream = self.body = Tap(stream, self.pause)
 
     def insert(self, steps):
         """Scripts the usual stream, with its sixth event replaced by `steps(event)`."""
@@ -65,34 +87,48 @@ class KeepAlive(AgentCase):
 
     # Each reader returns the text of one streamed response.
 
-    def chat(self, **headers):
+    def chat(self, headers):
         with self.create(stream=True, extra_headers=headers) as stream:
             return "".join(chunk.choices[0].delta.content or "" for chunk in stream)
 
-    def chat_without_ids(self):
-        return self.chat(**{"Cortex-Resumable": "false"})
+    def chat_helper(self, headers):
+        with self.client.chat.completions.stream(model="gpt-4.1", messages=PROMPT,
+                                                 extra_headers=headers) as stream:
+            return stream.get_final_completion().choices[0].message.content
 
-    def agent_chat(self):
-        return self.chat(**{"Cortex-Mode": "true"})
-
-    def responses(self):
-        with self.client.responses.stream(model="gpt-4.1", input="Begin.") as stream:
-            events = list(stream)
+    def responses(self, headers):
+        events = list(self.client.responses.create(model="gpt-4.1", input="Begin.", stream=True,
+                                                   extra_headers=headers))
         self.assertEqual({event.type.split(".")[0] for event in events}, {"response"})
         return "".join(event.delta for event in events if event.type.endswith(".delta"))
 
-    def messages(self):
-        with self.anthropic.messages.stream(model="gpt-4.1", max_tokens=99,
-                                            messages=PROMPT) as stream:
+    def responses_helper(self, headers):
+        with self.client.responses.stream(model="gpt-4.1", input="Begin.",
+                                          extra_headers=headers) as stream:
+            return stream.get_final_response().output_text
+
+    def messages(self, headers):
+        events = self.anthropic.messages.create(model="gpt-4.1", max_tokens=99, messages=PROMPT,
+                                                stream=True, extra_headers=headers)
+        return "".join(event.delta.text for event in events if event.type == "content_block_delta")
+
+    def messages_helper(self, headers):
+        with self.anthropic.messages.stream(model="gpt-4.1", max_tokens=99, messages=PROMPT,
+                                            extra_headers=headers) as stream:
             return stream.get_final_text()
 
-    def check_all_streams(self, steps):
-        for read in (self.chat, self.chat_without_ids, self.agent_chat, self.responses,
-                     self.messages):
-            with self.subTest(read.__name__):
-                self.pause = self.gate()
-                self.insert(steps)
-                self.assertEqual(read(), TEXT)
+    @property
+    def readers(self):
+        return (self.chat, self.chat_helper, self.responses, self.responses_helper, self.messages,
+                self.messages_helper)
+
+    def check_all_streams(self, steps, variants=({}, {"Cortex-Resumable": "false"}, AGENT)):
+        for read in self.readers:
+            for headers in variants:
+                with self.subTest(read.__name__, headers=headers):
+                    self.pause = self.gate()
+                    self.insert(steps)
+                    self.assertEqual(read(headers), TEXT)
 
     def test_a_pause_between_events(self):
         self.check_all_streams(lambda event: [self.pause, event])
@@ -104,22 +140,30 @@ class KeepAlive(AgentCase):
         self.check_all_streams(lambda event: [*HEARTBEATS, event])
 
     def test_a_pause_in_a_resumed_stream(self):
+        self.reconnects = True
+        self.check_all_streams(lambda event: [self.pause, event], variants=({}, AGENT))
+        self.assertIn(b"\n: resumed\n", self.body.received)
+
+    def test_coding_clients_get_events_that_reset_their_idle_timers(self):
         self.insert(lambda event: [self.pause, event])
-        wire = self.wire().post(
-            "/v1/chat/completions", {"model": "gpt-4.1", "messages": PROMPT, "stream": True})
-        self.assertEqual(wire.head(), 200)
-        first = next(wire.events())
-        wire.close()
-        self.assertEqual(self.chat(**{"Last-Event-ID": first.id}), TEXT)
+        self.messages({})
+        self.assertIn(b'event: ping\ndata: {"type":"ping"}\n\n', self.body.received)
+        self.pause = self.gate()
+        self.insert(lambda event: [self.pause, event])
+        response = self.http.post(f"{self.gateway.url}/responses", headers={"originator": "codex_exec"},
+                                  json={"model": "gpt-4.1", "input": "Begin.", "stream": True})
+        self.assertIn('event: keepalive\ndata: {"type":"keepalive"}\n\n', response.text)
 
     def test_progress_of_an_agent_after_its_first_words(self):
         def speak_and_call(request):
-            call = ("open_url", f'{{"url": "{self.site.url}"}}')
+            call = ("open_url", json.dumps({"url": self.site.url}))
             chunks = [shapes.chunk(request.json, {"role": "assistant", "content": "Reading. "}),
                       *shapes.chunks(request.json, None, [call])]
             return shapes.stream(*map(shapes.event, chunks))
 
         self.site.pages["/"] = "text/plain", "Nine."
-        self.provider.enqueue(speak_and_call, shapes.chat("At nine."))
-        self.assertRegex(self.agent_chat(), r"^Reading\.\s+At nine\.$")
-        self.assertIn(b"\n: reading 127.0.0.1", self.body.received)
+        for read in self.readers:
+            with self.subTest(read.__name__):
+                self.provider.enqueue(speak_and_call, shapes.chat("At nine."))
+                self.assertRegex(read(AGENT), r"^Reading\.\s+At nine\.$")
+                self.assertIn(b"\n: reading 127.0.0.1", self.body.received)

@@ -11,6 +11,8 @@ import WebTools
 /// `Cortex-Mode: true`.
 struct AgentFactory: Sendable {
   let remoteTools: RemoteTools
+  /// Nil unless a search server is configured.
+  let search: SearchTool?
   /// The agent with the tools that all requests share.
   private let agent: Agent
   private let browserEndpoint: BrowserEndpoint?
@@ -26,8 +28,9 @@ struct AgentFactory: Sendable {
     eventLoopGroup: any EventLoopGroup, logger: Logger
   ) throws(FatalError) {
     let metrics = AgentMetrics()
+    search = try Self.search(configuration, proxies, eventLoopGroup)
     agent = Agent(
-      tools: ToolRegistry(try Self.search(configuration, proxies, eventLoopGroup)),
+      tools: ToolRegistry(search.map { [$0] } ?? []),
       instructions: configuration.instructions, limits: configuration.limits,
       store: EncryptedAgentStore(blobs: blobs), logger: logger, report: { metrics.count($0) })
     browserEndpoint = configuration.browserURL.map {
@@ -63,14 +66,14 @@ struct AgentFactory: Sendable {
 
   private static func search(
     _ configuration: AgentConfiguration, _ proxies: ProxyRules?, _ group: any EventLoopGroup
-  ) throws(FatalError) -> [any AgentTool] {
-    guard let (origin, path) = configuration.search else { return [] }
+  ) throws(FatalError) -> SearchTool? {
+    guard let (origin, path) = configuration.search else { return nil }
     var settings = HTTPUpstreamConfiguration(
       origin: origin, caFile: configuration.caFile)
     settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
     do throws(HTTPUpstreamError) {
       let upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: group)
-      return [SearchTool(upstream, path: path)]
+      return SearchTool(upstream, path: path)
     } catch {
       throw FatalError("search-url: \(error)", cause: error)
     }
