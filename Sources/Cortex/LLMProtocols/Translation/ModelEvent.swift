@@ -20,6 +20,10 @@ enum PartKind: Sendable, Equatable {
   /// `name` is the name that the provider knows. `id.value` is empty if the provider sent none;
   /// encoders always receive one.
   case toolCall(id: ToolCallID, name: String)
+
+  var isToolCall: Bool {
+    if case .toolCall = self { true } else { false }
+  }
 }
 
 /// Why a model stopped generating.
@@ -45,4 +49,19 @@ struct ModelResponse: Sendable {
   var stopReason = StopReason.endTurn
   /// Nil if the provider reported none. Encoders always receive one.
   var usage: TokenUsage?
+}
+
+extension ModelResponse {
+  /// Assembles the events of a complete response.
+  init(_ events: [ModelEvent]) {
+    for event in events {
+      switch event {
+      case .partStart(let kind): parts.append(Part(kind: kind))
+      case .delta(let text): parts[parts.count - 1].text.append(text)
+      case .partEnd(let signature): parts[parts.count - 1].signature = signature
+      case .usage(let total): usage = total
+      case .stop(let reason): stopReason = reason
+      }
+    }
+  }
 }

@@ -104,6 +104,10 @@ struct ModelMessage: Sendable {
     var text: String? {
       if case .text(let text) = self { text } else { nil }
     }
+
+    var isToolResult: Bool {
+      if case .toolResult = self { true } else { false }
+    }
   }
 }
 
@@ -148,6 +152,11 @@ struct Attachment: Sendable {
   let source: Source
   /// The path in the client's request.
   let field: String
+}
+
+extension [ModelMessage.Part] {
+  /// One text part, or none if the text is empty.
+  static func text(_ text: String) -> Self { text.isEmpty ? [] : [.text(text)] }
 }
 
 extension [ModelMessage] {

@@ -35,7 +35,7 @@ struct ReasoningSignature: Sendable, Equatable {
       self.init(native, text)
       return
     }
-    let pieces = text.split(separator: ":", maxSplits: 2)
+    let pieces = text.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
     guard pieces.count == 3, let kind = Kind(rawValue: String(pieces[1])) else { return nil }
     self.init(kind, String(pieces[2]))
   }

@@ -16,6 +16,11 @@ struct RequestField {
     }
   }
 
+  /// Returns the member `name`, or else the one with its older name.
+  func field(_ name: String, or olderName: String) throws(APIError) -> RequestField? {
+    if let field = try field(name) { field } else { try field(olderName) }
+  }
+
   func required(_ name: String) throws(APIError) -> RequestField {
     guard let field = try field(name) else {
       let full = path.isEmpty ? name : "\(path).\(name)"
@@ -27,6 +32,10 @@ struct RequestField {
   func string() throws(APIError) -> String {
     guard let string = node.string else { throw typeMismatch("a string") }
     return string
+  }
+
+  func strings() throws(APIError) -> [String] {
+    try elements(atMost: 8192).map { element throws(APIError) in try element.string() }
   }
 
   func bool() throws(APIError) -> Bool {

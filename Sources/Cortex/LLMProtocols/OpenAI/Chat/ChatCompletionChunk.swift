@@ -34,7 +34,8 @@ package struct ChatCompletionChunk: Sendable {
       Choice(
         index: node.member("index")?.integer ?? position,
         delta: node.member("delta").flatMap { $0.isObject ? $0 : nil },
-        finishReason: node.member("finish_reason")?.string,
+        // Some servers send an empty string instead of null.
+        finishReason: node.member("finish_reason")?.string.flatMap { $0.isEmpty ? nil : $0 },
         node: node)
     }
   }

@@ -54,41 +54,4 @@ package struct ChatCompletionRequest: Sendable {
   package var estimatedPromptTokens: Int {
     TokenEstimate.prompt(messages: messages, tools: tools)
   }
-
-  /// The changes that the gateway makes before it forwards a request.
-  package struct Changes: Sendable {
-    /// The provider's name for the model.
-    package var model: String?
-    /// Overrides the requested service tier.
-    package var serviceTier: String?
-    /// Whether to request a stream's usage even if the client did not. A ``ChunkRewriter`` must
-    /// then hide it from the client.
-    package var requestsUsage: Bool
-
-    package init(model: String? = nil, serviceTier: String? = nil, requestsUsage: Bool = true) {
-      self.model = model
-      self.serviceTier = serviceTier
-      self.requestsUsage = requestsUsage
-    }
-  }
-
-  /// Returns the body for the provider. Unchanged fields keep their original bytes.
-  package func upstreamBody(_ changes: Changes) throws(APIError) -> [UInt8] {
-    var edits = JSONObjectEdits(root)
-    if let model = changes.model, model != self.model { edits.set("model", to: model) }
-    if let tier = changes.serviceTier, tier != serviceTier { edits.set("service_tier", to: tier) }
-    if changes.requestsUsage, isStreaming, !includesUsage {
-      edits.set("stream_options", to: try streamOptionsWithUsage())
-    }
-    return try edits.applied(toBody: bytes)
-  }
-
-  private func streamOptionsWithUsage() throws(APIError) -> [UInt8] {
-    guard let options = root.nonNullMember("stream_options") else {
-      return Array(#"{"include_usage":true}"#.utf8)
-    }
-    var edits = JSONObjectEdits(options)
-    edits.set("include_usage", to: "true".utf8)
-    do { return try edits.applied() } catch { throw .invalidJSON(error) }
-  }
 }

@@ -20,8 +20,15 @@ package struct ChunkRewriter: Sendable {
 
   /// Returns the event data for the client, or nil to drop the chunk.
   package mutating func rewrite(_ chunk: ChatCompletionChunk, data: [UInt8]) -> [UInt8]? {
-    if hidesUsage, chunk.usage != nil, chunk.choices.isEmpty { return nil }
     var edits = JSONObjectEdits(chunk.root)
+    if hidesUsage, chunk.usage != nil, chunk.choices.isEmpty {
+      // llama-server's `timings` move to this chunk when usage is requested. They are kept, with a
+      // choice, because clients that request no usage expect one in every chunk.
+      guard chunk.root.members.contains(where: { $0.key != "usage" && $0.value.isObject }) else {
+        return nil
+      }
+      edits.set("choices", to: #"[{"index":0,"delta":{},"finish_reason":null}]"#.utf8)
+    }
     if hidesUsage, chunk.hasUsageMember { edits.remove("usage") }
     keepIdentity(of: chunk, in: &edits)
     if let model, chunk.model != model { edits.set("model", to: model) }

@@ -8,6 +8,13 @@ extension JSONValue {
   /// `number` must be finite.
   init(_ number: Double) { self = .number(String(number)) }
 
+  /// The value that `write` writes.
+  init(writing write: (inout JSONWriter) -> Void) {
+    var writer = JSONWriter()
+    write(&writer)
+    self = (try? JSONValue(parsing: writer.bytes, limits: .init(bytes: 64 << 20))) ?? .null
+  }
+
   /// An object of the members that are not nil.
   static func compact(_ members: KeyValuePairs<String, JSONValue?>) -> JSONValue {
     var object = JSONObject()

@@ -15,6 +15,12 @@ package struct RawText: Sendable, Hashable {
     bytes = Array(writer.bytes.dropFirst().dropLast())
   }
 
+  /// The contents of a string node. Other nodes are empty.
+  init(_ string: JSONNode) { bytes = Array(string.rawContents) }
+
+  /// The JSON text of any node.
+  init(json value: JSONNode) { self.init(String(decoding: value.rawBytes, as: UTF8.self)) }
+
   package var isEmpty: Bool { bytes.isEmpty }
 
   /// Appends the contents of a string node. Other nodes are ignored.
@@ -44,4 +50,9 @@ extension JSONNode {
 
 extension JSONWriter {
   package mutating func rawText(_ text: RawText) { ascii(text.bytes) }
+
+  mutating func field(_ name: String, _ text: RawText) {
+    key(name)
+    rawText(text)
+  }
 }

@@ -18,6 +18,9 @@ package struct UsageMeter: Sendable {
 
   /// The latest report. Providers that report in every chunk send running totals.
   package private(set) var reported: TokenUsage?
+  /// Whether the report may predate some of the output.
+  private var isReportPartial = false
+  private var messagesUsage = MessagesUsage()
   private var deltas = 0
   private var generatedBytes = 0
 
@@ -34,6 +37,22 @@ package struct UsageMeter: Sendable {
   package mutating func observe(_ event: ResponsesEvent) {
     if let usage = event.usage { reported = usage }
     if let text = event.delta { count(text.rawContents.count) }
+  }
+
+  package mutating func observe(_ event: MessagesEvent) {
+    if let usage = messagesUsage.add(event) {
+      (reported, isReportPartial) = (usage, event.type == "message_start")
+    }
+    if let text = event.delta { count(text.rawContents.count) }
+  }
+
+  mutating func observe(_ event: ModelEvent) {
+    switch event {
+    case .usage(let usage): (reported, isReportPartial) = (usage, true)
+    case .delta(let text): count(text.bytes.count)
+    case .stop: isReportPartial = false
+    case .partStart, .partEnd: break
+    }
   }
 
   private mutating func observe(delta: JSONNode) {
@@ -55,10 +74,10 @@ package struct UsageMeter: Sendable {
 
   /// Returns the usage so far. `promptTokens` is the estimate to use if none was reported.
   package func reading(promptTokens: Int) -> Reading {
-    if let reported { return Reading(usage: reported, isEstimate: false) }
+    if let reported, !isReportPartial { return Reading(usage: reported, isEstimate: false) }
     // Most providers send one token per chunk, but some send several.
     let output = max(deltas, TokenEstimate.tokens(utf8Bytes: generatedBytes))
-    return Reading(
-      usage: TokenUsage(input: promptTokens, output: output), isEstimate: true)
+    let known = reported ?? TokenUsage(input: promptTokens)
+    return Reading(usage: known + TokenUsage(output: max(0, output - known.output)), isEstimate: true)
   }
 }

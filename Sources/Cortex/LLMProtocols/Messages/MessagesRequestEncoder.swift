@@ -1,0 +1,189 @@
+import JSON
+
+/// Encodes a request for a provider's Messages API.
+enum MessagesRequestEncoder {
+  /// The API requires a limit. This one leaves room for a long response besides the thinking.
+  private static let defaultOutputTokens = 8192
+
+  static func encode(_ request: inout ModelRequest) throws(APIError) -> JSONValue {
+    let budget = try thinkingBudget(&request)
+    if budget != nil { removeSampling(from: &request) }
+    if let tier = request.serviceTier, tier != "default", tier != "auto" {
+      request.ignoredFields.append("service_tier")
+    }
+    // The API has one system prompt, and the roles of its messages alternate.
+    var system: [JSONValue] = []
+    var turns: [(role: ModelMessage.Role, blocks: [JSONValue])] = []
+    for message in request.messages {
+      let blocks = try blocks(message.parts)
+      if message.role == .system {
+        system += blocks
+      } else if turns.last?.role == message.role {
+        turns[turns.count - 1].blocks += blocks
+      } else if !blocks.isEmpty {
+        turns.append((message.role, blocks))
+      }
+    }
+    let tools = request.tools.map(tool) + (request.webSearch.map { [tool($0)] } ?? [])
+    return .compact([
+      "model": request.model.map(JSONValue.string),
+      "max_tokens": JSONValue(request.maximumOutputTokens ?? defaultOutputTokens + (budget ?? 0)),
+      "system": system.isEmpty ? nil : .array(system),
+      "messages": .array(turns.map(message)),
+      "stop_sequences": request.stopSequences.isEmpty
+        ? nil : .array(request.stopSequences.map { .string($0) }),
+      "temperature": request.temperature.map { JSONValue($0) },
+      "top_p": request.topP.map { JSONValue($0) },
+      "top_k": request.topK.map { JSONValue($0) },
+      "stream": request.isStreaming ? true : nil,
+      "tools": tools.isEmpty ? nil : .array(tools),
+      "tool_choice": tools.isEmpty ? nil : toolChoice(request),
+      "thinking": budget.map { ["type": "enabled", "budget_tokens": JSONValue($0)] },
+      "output_config": try outputConfiguration(request.outputFormat),
+      "service_tier": request.serviceTier == "default" ? "standard_only" : nil,
+      "metadata": request.user.map { ["user_id": .string($0)] },
+    ])
+  }
+
+  // MARK: Thinking
+
+  /// Returns the budget for the request's effort, or nil if the API allows no thinking here
+  /// (https://platform.claude.com/docs/en/build-with-claude/extended-thinking).
+  private static func thinkingBudget(_ request: inout ModelRequest) throws(APIError) -> Int? {
+    guard let effort = request.effort, effort != "none" else { return nil }
+    let field = request.api == .chat ? "reasoning_effort" : "reasoning.effort"
+    guard let wanted = ThinkingBudget.tokens(forEffort: effort) else {
+      throw .invalidRequest(
+        "\(field): Input should be none, minimal, low, medium, high, xhigh or max", param: field)
+    }
+    let limit = request.maximumOutputTokens ?? .max
+    let budget = max(min(wanted, limit / 2), ThinkingBudget.minimum)
+    let forcesTool = request.toolChoice.map { $0 != .auto && $0 != .none } ?? false
+    guard budget < limit, !forcesTool, canThink(after: request.messages) else {
+      request.ignoredFields.append(field)
+      return nil
+    }
+    return budget
+  }
+
+  /// A turn that has already begun can continue with thinking only if the client has returned the
+  /// signed thinking that it began with.
+  private static func canThink(after messages: [ModelMessage]) -> Bool {
+    let prompt = messages.lastIndex { $0.role == .user && !$0.parts.contains(where: \.isToolResult) }
+    let turn = messages[(prompt ?? 0)...].filter { $0.role == .assistant }
+    return turn.isEmpty
+      || turn.flatMap(\.parts).contains { part in
+        guard case .reasoning(_, let signature?) = part else { return false }
+        return signature.kind == .thinking || signature.kind == .redacted
+      }
+  }
+
+  /// The API rejects sampling options together with thinking.
+  private static func removeSampling(from request: inout ModelRequest) {
+    if request.temperature.take() != nil { request.ignoredFields.append("temperature") }
+    if request.topP.take() != nil { request.ignoredFields.append("top_p") }
+    if request.topK.take() != nil { request.ignoredFields.append("top_k") }
+  }
+
+  // MARK: Content
+
+  /// Tool results must come first in their message.
+  private static func message(role: ModelMessage.Role, blocks: [JSONValue]) -> JSONValue {
+    let results = blocks.filter { $0["type"] == "tool_result" }
+    let others = blocks.filter { $0["type"] != "tool_result" }
+    return ["role": .string(role.rawValue), "content": .array(results + others)]
+  }
+
+  private static func blocks(_ parts: [ModelMessage.Part]) throws(APIError) -> [JSONValue] {
+    var blocks: [JSONValue] = []
+    for part in parts {
+      if let block = try block(part) { blocks.append(block) }
+    }
+    return blocks
+  }
+
+  /// Returns nil for what the API rejects: blank text, and the reasoning of other APIs.
+  private static func block(_ part: ModelMessage.Part) throws(APIError) -> JSONValue? {
+    switch part {
+    case .text(let text):
+      return text.allSatisfy(\.isWhitespace) ? nil : ["type": "text", "text": .string(text)]
+    case .attachment(let attachment): return block(attachment)
+    case .reasoning(let text, let signature?) where signature.kind == .thinking:
+      return ["type": "thinking", "thinking": .string(text), "signature": .string(signature.value)]
+    case .reasoning(_, let signature?) where signature.kind == .redacted:
+      return ["type": "redacted_thinking", "data": .string(signature.value)]
+    case .reasoning: return nil
+    case .toolCall(let id, let name, let arguments):
+      return MessagesCodec.toolUse(id: toolUseID(id), name: name, arguments: arguments)
+    case .toolResult(let id, let content, let isError):
+      let content = try blocks(content)
+      return .compact([
+        "type": "tool_result", "tool_use_id": .string(toolUseID(id)),
+        "content": content.isEmpty ? nil : .array(content), "is_error": isError ? true : nil,
+      ])
+    }
+  }
+
+  private static func block(_ attachment: Attachment) -> JSONValue {
+    let source: JSONValue =
+      switch attachment.source {
+      case .base64(let type, let data):
+        ["type": "base64", "media_type": .string(type), "data": .string(data)]
+      case .url(let url): ["type": "url", "url": .string(url)]
+      case .fileID(let id): ["type": "file", "file_id": .string(id)]
+      }
+    guard case .document(let name) = attachment.kind else {
+      return ["type": "image", "source": source]
+    }
+    return ["type": "document", "source": source, "title": .string(name)]
+  }
+
+  /// The API allows only letters, digits, `_` and `-`. Other providers use IDs such as `f.get:0`.
+  private static func toolUseID(_ id: ToolCallID) -> String {
+    String(id.value.map { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") ? $0 : "_" })
+  }
+
+  // MARK: Options
+
+  private static func tool(_ tool: ModelRequest.Tool) -> JSONValue {
+    var schema = tool.parameters
+    if schema["type"] == nil { schema["type"] = "object" }
+    return .compact([
+      "name": .string(tool.name), "description": tool.description.map(JSONValue.string),
+      "input_schema": schema, "strict": tool.isStrict == true ? true : nil,
+    ])
+  }
+
+  private static func tool(_ search: ModelRequest.WebSearch) -> JSONValue {
+    let domains = search.allowedDomains.map(JSONValue.string)
+    return .compact([
+      "type": "web_search_20250305", "name": "web_search",
+      "allowed_domains": domains.isEmpty ? nil : .array(domains),
+    ])
+  }
+
+  private static func toolChoice(_ request: ModelRequest) -> JSONValue? {
+    let isSerial = request.allowsParallelToolCalls == false
+    guard request.toolChoice != nil || isSerial else { return nil }
+    var choice: JSONValue
+    switch request.toolChoice ?? .auto {
+    case .none: return ["type": "none"]
+    case .auto: choice = ["type": "auto"]
+    case .required: choice = ["type": "any"]
+    case .tool(let name): choice = ["type": "tool", "name": .string(name)]
+    }
+    if isSerial { choice["disable_parallel_tool_use"] = true }
+    return choice
+  }
+
+  private static func outputConfiguration(
+    _ format: ModelRequest.OutputFormat?
+  ) throws(APIError) -> JSONValue? {
+    switch format {
+    case nil: nil
+    case .jsonSchema(_, let schema, _): ["format": ["type": "json_schema", "schema": schema]]
+    case .jsonObject(let field):
+      throw .untranslatable("JSON output without a schema", field: field, to: .messages)
+    }
+  }
+}

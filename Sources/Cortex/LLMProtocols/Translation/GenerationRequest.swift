@@ -1,0 +1,140 @@
+package import JSON
+
+/// A client's request for a model response, in any of the three APIs.
+///
+/// Only the fields that the gateway needs are parsed here. The rest is validated only if the
+/// request has to be translated; otherwise that is up to the provider.
+package struct GenerationRequest: Sendable {
+  package let api: ModelAPI
+  package let root: JSONNode
+  /// Nil if the request leaves the choice to the server or to a stored prompt.
+  package let model: String?
+  package let isStreaming: Bool
+  /// Whether the client expects the usage at the end of a stream.
+  package private(set) var includesUsage = true
+  /// OpenAI's `service_tier`, such as `flex`.
+  package private(set) var serviceTier: String?
+  package private(set) var reasoningEffort: String?
+  /// Whether the response runs in the background at the provider and is polled.
+  package private(set) var isBackground = false
+
+  private let bytes: [UInt8]
+  private let limits: RequestLimits
+
+  /// - Throws: Status 413 if the body is too large, and otherwise 400 with the field in `param`.
+  package init(
+    parsing bytes: [UInt8], as api: ModelAPI, limits: RequestLimits = RequestLimits()
+  ) throws(APIError) {
+    self.api = api
+    self.bytes = bytes
+    self.limits = limits
+    if api == .chat {
+      let chat = try ChatCompletionRequest(parsing: bytes, limits: limits)
+      (root, model, isStreaming) = (chat.root, chat.model, chat.isStreaming)
+      (serviceTier, reasoningEffort) = (chat.serviceTier, chat.reasoningEffort)
+      includesUsage = chat.includesUsage
+      return
+    }
+    let body = try RequestBody(parsing: bytes, limits: limits)
+    root = body.root
+    model = try body.model()
+    isStreaming = try body.bool("stream") ?? false
+    _ = try body.array("tools", atMost: limits.tools)
+    if api == .messages {
+      let fields = RequestField(node: root, path: "")
+      _ = try fields.required("model")
+      _ = try fields.required("messages").elements(atMost: limits.messages)
+      return
+    }
+    isBackground = try body.bool("background") ?? false
+    serviceTier = try body.string("service_tier")
+    if let reasoning = try body.object("reasoning") {
+      reasoningEffort = try body.string("effort", in: reasoning)
+    }
+    _ = try body.integer("max_output_tokens", in: 0...Int.max)
+  }
+
+  /// The estimated prompt size. It excludes any stored response that the request continues.
+  package var estimatedPromptTokens: Int {
+    let conversation = root.member(api == .responses ? "input" : "messages")
+    let system = root.member(api == .responses ? "instructions" : "system")
+    let texts = [conversation, system] + (system?.elements ?? []).map { $0.member("text") }
+    return TokenEstimate.prompt(messages: conversation, tools: root.member("tools"))
+      + TokenEstimate.tokens(utf8Bytes: texts.reduce(0) { $0 + ($1?.rawContents.count ?? 0) })
+  }
+
+  /// Returns the body for a provider that speaks the client's API. Unchanged fields keep their bytes.
+  ///
+  /// A Chat Completions stream always requests usage. A ``ChunkRewriter`` hides it again.
+  ///
+  /// - Parameters:
+  ///   - model: The provider's name for the model. Nil keeps the client's.
+  ///   - serviceTier: Replaces the client's tier.
+  package func forwardedBody(model: String? = nil, serviceTier: String? = nil) throws(APIError)
+    -> [UInt8]
+  {
+    var edits = JSONObjectEdits(root)
+    if let model, model != self.model { edits.set("model", to: model) }
+    if let serviceTier, serviceTier != self.serviceTier {
+      edits.set("service_tier", to: serviceTier)
+    }
+    if isStreaming, !includesUsage { edits.set("stream_options", to: try streamOptionsWithUsage()) }
+    return try edits.applied(toBody: bytes)
+  }
+
+  /// Returns the body for a provider that speaks another API, and the translation of its response.
+  ///
+  /// - Parameters:
+  ///   - model: The provider's name for the model. Nil keeps the client's.
+  ///   - serviceTier: Replaces the client's tier.
+  ///   - identity: What the client will see in the response.
+  /// - Throws: Status 400 with the path of the invalid or untranslatable field in `param`.
+  package func translatedBody(
+    to provider: ModelAPI, model: String? = nil, serviceTier: String? = nil,
+    identity: ResponseIdentity
+  ) throws(APIError) -> (body: [UInt8], translation: Translation) {
+    var request = try api.codec.decodeRequest(RequestField(node: root, path: ""), limits: limits)
+    guard request.messages.contains(where: { $0.role != .system || api != .messages }) else {
+      let field = api == .responses ? "input" : "messages"
+      throw .invalidRequest("\(field): at least one message is required", param: field)
+    }
+    request.model = identity.model
+    request.serviceTier = serviceTier ?? request.serviceTier
+    // OpenAI allows 64 characters. Clients that send more put the user's identity first.
+    request.user = request.user.flatMap { $0.isEmpty ? nil : String($0.prefix(64)) }
+    var sent = request
+    sent.model = model ?? self.model
+    let body = try provider.codec.encode(&sent).encoded
+    request.ignoredFields = sent.ignoredFields
+    request.messages = []
+    let context = ResponseContext(
+      id: identity.id, created: identity.created, promptTokens: estimatedPromptTokens,
+      request: request)
+    return (body, Translation(provider: provider, context: context))
+  }
+
+  private func streamOptionsWithUsage() throws(APIError) -> [UInt8] {
+    guard let options = root.nonNullMember("stream_options") else {
+      return Array(#"{"include_usage":true}"#.utf8)
+    }
+    var edits = JSONObjectEdits(options)
+    edits.set("include_usage", to: "true".utf8)
+    do { return try edits.applied() } catch { throw .invalidJSON(error) }
+  }
+}
+
+/// The fields that identify a translated response to the client.
+package struct ResponseIdentity: Sendable {
+  /// Unique for the request, without a prefix such as `msg_`.
+  package let id: String
+  /// The client's name for the model.
+  package let model: String?
+  /// Seconds since 1970.
+  package let created: Int
+
+  package init(id: String, model: String?, created: Int) {
+    self.id = id
+    self.model = model
+    self.created = created
+  }
+}

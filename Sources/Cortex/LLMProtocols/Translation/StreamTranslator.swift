@@ -1,0 +1,102 @@
+/// Translates a provider's stream into the client's API, and counts its tokens.
+///
+/// Whatever the provider sends, the client gets a valid stream or one that ends with an error event.
+package struct StreamTranslator: Sendable {
+  /// Encoders keep the generated text, for example to repeat it in their last event.
+  private static let maximumOutputBytes = 32 << 20
+  /// What a part counts towards that limit besides its text.
+  private static let partBytes = 1024
+
+  /// Whether the last event has been produced. Further input is ignored.
+  package private(set) var isFinished = false
+  /// The error that ended the stream, if the provider reported it or exceeded a limit.
+  package private(set) var failure: ErrorObject?
+  package private(set) var meter = UsageMeter()
+
+  private var decoder: any StreamDecoder
+  private var encoder: any StreamEncoder
+  private let promptTokens: Int
+  private var hasStarted = false
+  private var outputBytes = 0
+  /// Whether the open part is a tool call that has no arguments so far.
+  private var lacksArguments = false
+
+  init(_ decoder: any StreamDecoder, for context: ResponseContext) {
+    self.decoder = decoder
+    encoder = context.request.api.codec.makeStreamEncoder(for: context)
+    promptTokens = context.promptTokens
+  }
+
+  /// Appends any number of client events for one provider event.
+  ///
+  /// - Returns: `false` if the event is malformed. The caller then calls ``fail(_:into:)``.
+  package mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent])
+    -> Bool
+  {
+    guard !isFinished else { return true }
+    var events: [ModelEvent] = []
+    do throws(StreamDecodingError) {
+      try decoder.decode(event, into: &events)
+      encode(events, into: &output)
+      guard outputBytes <= Self.maximumOutputBytes else {
+        throw .overflow("it is longer than \(Self.maximumOutputBytes) bytes")
+      }
+    } catch {
+      switch error {
+      case .malformed: return false
+      case .provider(let error): failure = error
+      case .overflow(let reason):
+        failure = APIError.badGateway("The provider's response cannot be translated: \(reason).").error
+      }
+      if let failure { fail(failure, into: &output) }
+    }
+    return true
+  }
+
+  /// Handles the end of the provider's body.
+  ///
+  /// - Returns: Whether the response is complete. If not, the caller calls ``fail(_:into:)``.
+  package mutating func finish(into output: inout [ServerSentEvent]) -> Bool {
+    guard !isFinished else { return true }
+    var events: [ModelEvent] = []
+    decoder.finish(into: &events)
+    encode(events, into: &output)
+    return isFinished
+  }
+
+  /// Appends the error event that ends the stream, unless it has already ended.
+  package mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
+    guard !isFinished else { return }
+    isFinished = true
+    encoder.fail(error, into: &output)
+  }
+
+  private mutating func encode(_ events: [ModelEvent], into output: inout [ServerSentEvent]) {
+    for event in events where !isFinished {
+      meter.observe(event)
+      if case .usage = event { continue }
+      // Until the first part, a failure can still become the HTTP status.
+      if !hasStarted { encoder.start(into: &output) }
+      hasStarted = true
+      switch event {
+      case .partStart(var kind):
+        kind.ensureID()
+        lacksArguments = kind.isToolCall
+        outputBytes += Self.partBytes
+        encoder.encode(.partStart(kind), into: &output)
+      case .delta(let text):
+        lacksArguments = false
+        outputBytes += text.bytes.count
+        encoder.encode(event, into: &output)
+      case .partEnd(let signature):
+        if lacksArguments { encoder.encode(.delta(.emptyObject), into: &output) }
+        outputBytes += signature?.value.utf8.count ?? 0
+        encoder.encode(event, into: &output)
+      case .stop(let reason):
+        isFinished = true
+        encoder.finish(reason, usage: meter.reading(promptTokens: promptTokens).usage, into: &output)
+      case .usage: break
+      }
+    }
+  }
+}
