@@ -3,31 +3,27 @@ import HTTPClient
 import JSON
 import LLMProtocols
 import NIOCore
-import NIOHTTP1
 
 /// Lets an agent call the model that the client named, through the provider pool.
 struct ProviderModel: AgentModel {
-  let providers: ProviderPool
-  let call: ProviderCall
-  let headers: HTTPHeaders
-  /// The service tier that replaces the client's, if any.
-  let tier: String?
+  let exchange: GenerationExchange
+
+  var call: ProviderCall { exchange.call }
 
   func send(_ body: [UInt8]) async throws -> ProviderChunkStream {
-    let request = try ChatCompletionRequest(
-      parsing: body, limits: RequestLimits(json: .init(bytes: 256 << 20, values: 1 << 22)))
+    let request = try GenerationRequest(
+      parsing: body, as: .chat, limits: RequestLimits(json: .init(bytes: 256 << 20, values: 1 << 22)))
     let reply: ProviderReply
     do {
-      reply = try await providers.sendJSON(call, headers: headers, byteCount: body.count) {
-        model throws(APIError) in try request.upstreamBody(.init(model: model, serviceTier: tier))
-      }
+      reply = try await exchange.send(request)
     } catch let error as HTTPUpstreamError {
       if error.kind == .cancelled { throw CancellationError() }
       throw APIError(error)
     }
     let response = reply.response
     guard response.status < 300 else {
-      let content = try? await response.collect(upTo: 1 << 20)
+      var content = reply.errorBody
+      if content == nil { content = try? await response.collect(upTo: 1 << 20) }
       var error = APIError(providerStatus: response.status, body: content ?? ByteBuffer())
       if response.status != 401 { error.retryAfter = response.retryAfter }
       throw error
@@ -35,21 +31,26 @@ struct ProviderModel: AgentModel {
     guard reply.isEventStream else {
       throw APIError.badGateway("The provider does not stream, which an agent needs.")
     }
-    return ProviderChunkStream(response)
+    return ProviderChunkStream(response, translator: reply.translation?.makeStreamTranslator())
   }
 }
 
-/// The chunks of a provider's streamed chat completion.
+/// A provider's streamed response, as the chunks of a chat completion.
 struct ProviderChunkStream: AgentModelResponse {
   private var reader: EventReader
+  private var translator: StreamTranslator?
   private var pending: ArraySlice<ServerSentEvent> = []
   private var sawFinishReason = false
 
-  init(_ response: HTTPUpstreamResponse) { reader = EventReader(response) }
+  /// - Parameter translator: `nil` if the provider speaks Chat Completions.
+  init(_ response: HTTPUpstreamResponse, translator: StreamTranslator?) {
+    reader = EventReader(response)
+    self.translator = translator
+  }
 
   mutating func next() async throws -> ChatCompletionChunk? {
     while pending.isEmpty {
-      guard let events = try await reader.next() else {
+      guard let events = try await nextEvents() else {
         // Some servers omit `[DONE]`.
         guard sawFinishReason else { throw APIError(.truncatedStream) }
         return nil
@@ -68,5 +69,16 @@ struct ProviderChunkStream: AgentModelResponse {
       reader.response.finish()
       return nil
     }
+  }
+
+  private mutating func nextEvents() async throws -> [ServerSentEvent]? {
+    let events = try await reader.next()
+    guard translator != nil else { return events }
+    var chunks: [ServerSentEvent] = []
+    guard let events else { return translator?.finish(into: &chunks) == true ? chunks : nil }
+    for event in events {
+      guard translator?.translate(event, into: &chunks) == true else { throw APIError(.malformedStream) }
+    }
+    return chunks
   }
 }

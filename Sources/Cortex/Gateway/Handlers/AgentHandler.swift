@@ -24,7 +24,11 @@ struct AgentHandler: APIHandler {
   }
 
   func parse(_ context: RequestContext) async throws -> (ChatCompletionRequest, RequestCost) {
-    let (request, cost) = try await context.parseChatRequest(defaultModel: defaultModel)
+    let (request, cost) = try await context.parseBody { bytes, limits throws(APIError) in
+      let request = try ChatCompletionRequest(parsing: bytes, limits: limits)
+      let model = request.model ?? defaultModel
+      return (request, RequestCost.metered(model: model, promptTokens: request.estimatedPromptTokens))
+    }
     guard request.choiceCount == 1 else {
       throw APIError.invalidRequest("n must be 1 with Cortex-Mode: true.", param: "n")
     }
@@ -45,10 +49,10 @@ struct AgentHandler: APIHandler {
     let kind = CallKind(
       model: context.call.model ?? "", effort: request.reasoningEffort ?? "",
       isStreamed: request.isStreaming, runsTools: true)
+    let tier = await client.tierOverride(for: request.serviceTier, kind: kind, usage: context.usage)
     let model = ProviderModel(
-      providers: client.providers, call: context.call,
-      headers: client.providers.headers(forwarding: context.headers),
-      tier: await client.tierOverride(for: request.serviceTier, kind: kind, usage: context.usage))
+      exchange: GenerationExchange(
+        context.call, tier: tier, providers: client.providers, context: context))
     var (agent, browser) = await agents.makeAgent()
     agent.limits.tokenBudget = min(agent.limits.tokenBudget, context.availableTokens ?? .max)
     let run = AgentRun(

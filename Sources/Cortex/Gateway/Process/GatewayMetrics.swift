@@ -119,6 +119,11 @@ final class GatewayMetrics: Sendable {
     }
     counter.increment()
   }
+  func countAdaptation(_ provider: String) {
+    Counter(label: "cortex_provider_adaptations_total", dimensions: [("provider", provider)])
+      .increment()
+  }
+
   func countRetry() { retries.increment() }
   func streamBegan() { streams.increment() }
   func streamEnded() { streams.decrement() }

@@ -49,6 +49,8 @@ package struct GatewayTelemetry: Sendable {
     "cortex_unattended_streams": "Streams that continue after their client disconnected.",
     "cortex_provider_failovers_total":
       "Failovers to the next provider, by the provider that failed.",
+    "cortex_provider_adaptations_total":
+      "Requests that succeeded after they were adapted to a provider's refusal.",
     "cortex_retries_total": "Requests that were retried after a delay.",
     "cortex_limited_requests_total": "Requests rejected because the token budget was exhausted.",
     "cortex_unlimited_requests_total": "Requests admitted while the budget store was unavailable.",

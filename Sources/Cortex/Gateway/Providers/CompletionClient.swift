@@ -7,23 +7,16 @@ struct CompletionClient: Sendable {
   let breaker: CircuitBreaker
   let fallbackTier: String
 
-  /// - Parameter body: Encodes the request, given the provider's name for the model and the tier
-  ///   that replaces the client's, if any.
-  func send(
-    _ context: RequestContext, tier: String?, effort: String?, isStreamed: Bool,
-    body: (_ model: String?, _ tier: String?) throws(APIError) -> [UInt8]
-  ) async throws -> ProviderReply {
+  /// Returns once a provider has sent its response head.
+  func send(_ request: GenerationRequest, context: RequestContext) async throws -> ProviderReply {
     var call = context.call
-    let kind = CallKind(model: call.model ?? "", effort: effort ?? "", isStreamed: isStreamed)
-    let override = await tierOverride(for: tier, kind: kind, usage: context.usage)
+    let kind = CallKind(
+      model: call.model ?? "", effort: request.reasoningEffort ?? "", isStreamed: request.isStreaming)
+    let tier = await tierOverride(for: request.serviceTier, kind: kind, usage: context.usage)
     // The breaker has to see every failure of a flex call, and its fallback is better than a retry.
     call.allowsRetries = context.usage.record?.flex == nil
-    let headers = providers.headers(forwarding: context.headers)
-    return try await context.usage.withProbeLease {
-      try await providers.sendJSON(call, headers: headers, byteCount: context.body.count) {
-        model throws(APIError) in try body(model, override)
-      }
-    }
+    let exchange = GenerationExchange(call, tier: tier, providers: providers, context: context)
+    return try await context.usage.withProbeLease { try await exchange.send(request) }
   }
 
   /// Returns the tier to use instead of the requested one, or `nil` to keep it.

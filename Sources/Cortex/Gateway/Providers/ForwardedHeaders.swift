@@ -39,6 +39,11 @@ enum ForwardedHeaders {
     return forwarded
   }
 
+  /// Returns the request headers that select the version and features of the Messages API.
+  static func anthropicOptions(in headers: HTTPHeaders) -> HTTPHeaders {
+    HTTPHeaders(headers.filter { ["anthropic-version", "anthropic-beta"].contains($0.0.lowercased()) })
+  }
+
   /// Returns the response headers to send to the client. The provider's rate limit headers are
   /// dropped, because they describe the gateway's own API key.
   static func toClient(_ headers: HTTPHeaders) -> [(name: String, value: String)] {

@@ -41,6 +41,17 @@ final class ProviderMonitor: Sendable {
     }
   }
 
+  /// Reports what a provider's refusals have taught about one of its models.
+  func recordAdaptations(_ adaptations: [String], of provider: String, model: String?) {
+    metrics.countAdaptation(provider)
+    logger.notice(
+      "Adapted requests to a provider",
+      metadata: [
+        "provider": "\(provider)", "model": "\((model ?? "").prefix(128))",
+        "adaptations": "\(adaptations.joined(separator: "; "))",
+      ])
+  }
+
   func recordRetry() { metrics.countRetry() }
 
   func recordFailover(from provider: String, reason: String, error: HTTPUpstreamError? = nil) {

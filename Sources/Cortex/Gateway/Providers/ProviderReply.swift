@@ -8,6 +8,12 @@ struct ProviderReply: Sendable {
   let response: HTTPUpstreamResponse
   /// The client's name for the model, if the provider uses a different one.
   let modelAlias: String?
+  /// Set if the request was translated, and so the response must be too.
+  var translation: Translation?
+  /// The body of an error response, if it has already been read.
+  var errorBody: ByteBuffer?
+  /// Whether the events of a forwarded Responses stream may lack required fields.
+  var repairsResponsesEvents = false
 
   init(_ response: HTTPUpstreamResponse, from provider: Provider, model: String?) {
     self.provider = provider

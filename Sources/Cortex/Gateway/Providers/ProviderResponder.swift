@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import HTTPServer
 import JSON
@@ -43,19 +44,51 @@ struct ProviderResponder: Sendable {
     }
   }
 
+  /// Translates a response from the provider's API into the client's.
+  func translated(
+    _ reply: ProviderReply, _ translation: Translation, context: RequestContext
+  ) async throws -> Response {
+    if let names = Self.headerValue(listing: translation.ignoredFields) {
+      context.writer.addHeaders([("cortex-ignored-fields", names)])
+    }
+    if reply.isEventStream {
+      return streamed(reply, translation.makeStreamTranslator(), context: context)
+    }
+    return try await buffered(reply, context: context) { body throws(APIError) in
+      do throws(APIError) {
+        guard let root = try ProviderJSON.parse(Array(body.readableBytesView)) else {
+          throw .badGateway("The provider's response is too large.")
+        }
+        let (bytes, usage) = try translation.translate(root)
+        return .json(bytes, status: reply.response.status, usage: usage)
+      } catch {
+        context.usage.update { $0.providerFailed = true }
+        throw error
+      }
+    }
+  }
+
+  /// The names come from the client, so they are encoded and limited. Returns `nil` for none.
+  private static func headerValue(listing names: [String]) -> String? {
+    let names = names.prefix(32).map { PercentEncoding.encode(String($0.unicodeScalars.prefix(64))) }
+    return names.isEmpty ? nil : names.joined(separator: ", ")
+  }
+
   /// Reads a response in full and converts it with `transform`, unless it is an error.
-  func buffered(
+  private func buffered(
     _ reply: ProviderReply, context: RequestContext,
     transform: (ByteBuffer) throws(APIError) -> Response
   ) async throws -> Response {
     log(reply, context)
     let upstream = reply.response
+    func failure(_ body: ByteBuffer) -> Response {
+      .providerError(
+        status: upstream.status, headers: upstream.headers, body: body, context: context)
+    }
+    if let body = reply.errorBody { return failure(body) }
     return try await context.usage.withProbeLease {
       try await reader.read(upstream) { body in
-        guard upstream.status < 400 else {
-          return .providerError(
-            status: upstream.status, headers: upstream.headers, body: body, context: context)
-        }
+        guard upstream.status < 400 else { return failure(body) }
         return try await CPUOffload.run(byteCount: body.readableBytes) { () throws(APIError) in
           try transform(body)
         }

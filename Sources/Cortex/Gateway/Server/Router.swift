@@ -5,9 +5,10 @@ import WebSocket
 /// Selects the handler for an authenticated request under `/v1/`.
 struct Router: Sendable {
   private let budget: BudgetMiddleware
-  private let chat: ChatHandler
-  private let responses: ResponsesHandler
-  private let messages: MessagesHandler
+  private let chat: GenerationHandler
+  private let responses: GenerationHandler
+  private let messages: GenerationHandler
+  private let tokenCount: TokenCountHandler
   private let agent: AgentHandler
   private let realtime: RealtimeHandler
   private let passthrough: PassthroughHandler
@@ -25,10 +26,13 @@ struct Router: Sendable {
       reader: BufferedResponseReader(totalBytes: configuration.maximumBodyBytesInFlight),
       streamer: streamer)
     budget = BudgetMiddleware(limiter: limiter)
-    chat = ChatHandler(client: client, responder: responder, defaultModel: model)
-    responses = ResponsesHandler(
-      client: client, responder: responder, defaultModel: model, allowsUncounted: allowsUncounted)
-    messages = MessagesHandler(providers: providers, responder: responder)
+    func generation(_ api: ModelAPI) -> GenerationHandler {
+      GenerationHandler(
+        api: api, client: client, responder: responder, defaultModel: model,
+        allowsUncounted: allowsUncounted)
+    }
+    (chat, responses, messages) = (generation(.chat), generation(.responses), generation(.messages))
+    tokenCount = TokenCountHandler(providers: providers)
     agent = AgentHandler(agents: agents, client: client, streamer: streamer, defaultModel: model)
     realtime = RealtimeHandler(providers: providers, metrics: metrics)
     passthrough = PassthroughHandler(
@@ -46,7 +50,7 @@ struct Router: Sendable {
     case (.chat, .POST): return try await run(chat, context)
     case (.responses, .POST): return try await run(responses, context)
     case (.messages, .POST) where call.path == "messages": return try await run(messages, context)
-    case (.messages, .POST): return try await messages.countTokens(context)
+    case (.messages, .POST): return try await run(tokenCount, context)
     case (.chat, _), (.responses, _), (.messages, _):
       throw APIError.methodNotAllowed("/v1/\(call.path) takes POST, not \(call.method.rawValue).")
     case (.models, .GET) where context.usesAnthropicFormat:

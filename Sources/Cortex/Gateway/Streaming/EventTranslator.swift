@@ -1,3 +1,4 @@
+import JSON
 import LLMProtocols
 
 /// Converts a provider's events into the client's, and counts their tokens.
@@ -26,7 +27,7 @@ protocol EventTranslator: Sendable {
 }
 
 /// Forwards chat completion chunks, restoring the model name and hiding unrequested usage.
-struct ChatEventTranslator: EventTranslator {
+struct ChatEventForwarder: EventTranslator {
   private var rewriter: ChunkRewriter
   private var meter = UsageMeter()
   private var unfinishedChoices: Set<Int> = []
@@ -88,26 +89,36 @@ struct ChatEventTranslator: EventTranslator {
   func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
 }
 
-/// Forwards the events of `/v1/responses` unchanged.
-struct ResponsesEventTranslator: EventTranslator {
+/// Forwards the events of `/v1/responses`, restoring the model name.
+struct ResponsesEventForwarder: EventTranslator {
+  private let model: String?
+  private var repair: ResponsesStreamRepair?
   private(set) var failure: ErrorObject?
   private var meter = UsageMeter()
   private var lastSequenceNumber = -1
   private(set) var isFinished = false
 
+  /// - Parameter repairs: Whether to add required fields that the provider omits.
+  init(model: String? = nil, repairs: Bool = false) {
+    self.model = model
+    repair = repairs ? ResponsesStreamRepair() : nil
+  }
+
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
-    guard !isFinished else { return true }
-    // Some servers end these streams like chat completions.
-    if event.data.starts(with: "[DONE]".utf8) {
-      isFinished = true
-    } else {
-      guard let parsed = try? ResponsesEvent(parsing: event.data) else { return false }
-      meter.observe(parsed)
-      lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
-      if parsed.isLast { isFinished = true }
-      failure = failure ?? parsed.error
+    for event in repair?.repair(event) ?? [event] where !isFinished {
+      var data = event.data
+      // Some servers end these streams like chat completions.
+      if data.starts(with: "[DONE]".utf8) {
+        isFinished = true
+      } else {
+        guard let parsed = try? ResponsesEvent(parsing: data) else { return false }
+        meter.observe(parsed)
+        lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
+        (isFinished, failure) = (parsed.isLast, parsed.error)
+        data = parsed.root.replacingModel(in: "response", with: model) ?? data
+      }
+      output.append(ServerSentEvent(name: event.name, data: data))
     }
-    output.append(ServerSentEvent(name: event.name, data: event.data))
     return true
   }
 
@@ -125,8 +136,44 @@ struct ResponsesEventTranslator: EventTranslator {
   func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
 }
 
+/// Forwards the events of `/v1/messages`, restoring the model name.
+struct MessagesEventForwarder: EventTranslator {
+  private let model: String?
+  private var meter = UsageMeter()
+  private(set) var failure: ErrorObject?
+  private(set) var isFinished = false
+
+  init(model: String?) { self.model = model }
+
+  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
+    guard !isFinished else { return true }
+    guard let parsed = MessagesEvent(parsing: event.data) else { return false }
+    meter.observe(parsed)
+    failure = parsed.error
+    isFinished = parsed.type == "message_stop" || failure != nil
+    // Anthropic's SDK skips events without a name, and so would miss such an error.
+    if let failure, event.name != "error" {
+      output.append(ServerSentEvent(name: "error", data: MessagesError(failure).encoded()))
+    } else {
+      let data = parsed.root.replacingModel(in: "message", with: model) ?? event.data
+      output.append(ServerSentEvent(name: event.name, data: data))
+    }
+    return true
+  }
+
+  mutating func finish(into output: inout [ServerSentEvent]) -> Bool { isFinished }
+
+  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
+    guard !isFinished else { return }
+    isFinished = true
+    output.append(ServerSentEvent(name: "error", data: MessagesError(error).encoded()))
+  }
+
+  func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
+}
+
 /// Forwards the events of any other endpoint unchanged, looking only for usage.
-struct PassthroughEventTranslator: EventTranslator {
+struct PassthroughEventForwarder: EventTranslator {
   let failure: ErrorObject? = nil
   /// The estimated output as soon as any event has arrived.
   private let minimumOutputTokens: Int
@@ -162,44 +209,17 @@ struct PassthroughEventTranslator: EventTranslator {
   }
 }
 
-/// Translates chat completion chunks into the events of Anthropic's Messages API.
-struct MessagesEventTranslator: EventTranslator {
-  private var translator: MessagesStreamTranslator
+extension StreamTranslator: EventTranslator {
+  func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
+}
 
-  init(_ responseContext: MessagesResponse.Context) {
-    translator = MessagesStreamTranslator(for: responseContext)
-  }
-
-  private(set) var failure: ErrorObject?
-
-  var isFinished: Bool { translator.hasEnded }
-
-  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
-    guard let payload = try? ChatStreamPayload(parsing: event.data) else { return false }
-    if case .error(let error) = payload, !isFinished { failure = error }
-    add(translator.translate(payload), to: &output)
-    return true
-  }
-
-  mutating func finish(into output: inout [ServerSentEvent]) -> Bool {
-    // Before the first event, the failure can still become the HTTP status.
-    guard translator.hasStarted else { return false }
-    add(translator.finish(), to: &output)
-    return failure == nil
-  }
-
-  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
-    add(translator.fail(APIError(status: 502, error)), to: &output)
-  }
-
-  func usage(promptTokens: Int) -> UsageMeter.Reading {
-    translator.meter.reading(promptTokens: promptTokens)
-  }
-
-  private mutating func add(_ events: [MessagesStreamEvent], to output: inout [ServerSentEvent]) {
-    for event in events {
-      if event.kind == .error { failure = failure ?? .providerError }
-      output.append(ServerSentEvent(name: event.kind.rawValue, data: event.data))
-    }
+extension JSONNode {
+  /// Returns this event with another model name in its member `parent`, or `nil` to keep it.
+  fileprivate func replacingModel(in parent: String, with model: String?) -> [UInt8]? {
+    guard let model, let inner = ProviderJSON.replacingModel(in: member(parent), with: model)
+    else { return nil }
+    var edits = JSONObjectEdits(self)
+    edits.set(parent, to: inner)
+    return try? edits.applied()
   }
 }

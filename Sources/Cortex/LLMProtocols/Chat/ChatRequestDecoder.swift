@@ -129,7 +129,7 @@ struct ChatRequestDecoder {
 
   private func image(_ part: RequestField) throws(APIError) -> Attachment {
     let image = try part.required("image_url")
-    let url = try image.node.string ?? image.object().required("url").string()
+    let url = try (image.node.isString ? image : image.object().required("url")).string()
     return Attachment(
       kind: .image(detail: try image.field("detail")?.string()), source: .init(url: url),
       field: part.path)

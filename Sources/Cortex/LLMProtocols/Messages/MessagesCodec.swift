@@ -38,7 +38,7 @@ struct MessagesCodec: Codec {
   /// Decodes a content block, or the start of one. Returns nil for those of the provider's own
   /// tools, which other APIs cannot represent.
   static func part(_ block: JSONNode) -> ModelResponse.Part? {
-    func text(_ name: String) -> RawText { block.member(name).map(RawText.init) ?? RawText() }
+    func text(_ name: String) -> RawText { block.member(name).map { RawText($0) } ?? RawText() }
     switch block.member("type")?.string {
     case "text": return .init(kind: .text, text: text("text"))
     case "thinking":

@@ -60,7 +60,7 @@ struct MessagesStreamDecoder: StreamDecoder {
   private mutating func add(_ event: MessagesEvent, into events: inout [ModelEvent])
     throws(StreamDecodingError)
   {
-    if let fragment = event.delta.map(RawText.init), !fragment.isEmpty {
+    if let fragment = event.delta.map({ RawText($0) }), !fragment.isEmpty {
       open?.part.text = RawText()
       events.append(.delta(fragment))
     }

@@ -7,6 +7,8 @@ package import JSON
 package struct GenerationRequest: Sendable {
   package let api: ModelAPI
   package let root: JSONNode
+  /// The original body.
+  package let bytes: [UInt8]
   /// Nil if the request leaves the choice to the server or to a stored prompt.
   package let model: String?
   package let isStreaming: Bool
@@ -18,7 +20,6 @@ package struct GenerationRequest: Sendable {
   /// Whether the response runs in the background at the provider and is polled.
   package private(set) var isBackground = false
 
-  private let bytes: [UInt8]
   private let limits: RequestLimits
 
   /// - Throws: Status 413 if the body is too large, and otherwise 400 with the field in `param`.

@@ -25,23 +25,23 @@ import Testing
 
   @Test func countsUsageAndHidesItUnlessRequested() {
     let sent = [Self.chunk("a"), Self.chunk("b"), Self.usage, "[DONE]"]
-    let (hidden, events) = run(ChatEventTranslator(hidesUsage: true, model: nil), sent)
+    let (hidden, events) = run(ChatEventForwarder(hidesUsage: true, model: nil), sent)
     #expect(hidden == [sent[0], sent[1], sent[3]])
     let reading = events.usage(promptTokens: 100)
     #expect(reading.usage.input == 3 && reading.usage.output == 2 && !reading.isEstimate)
     #expect(events.isFinished)
-    let (shown, _) = run(ChatEventTranslator(hidesUsage: false, model: nil), sent)
+    let (shown, _) = run(ChatEventForwarder(hidesUsage: false, model: nil), sent)
     #expect(shown == sent)
   }
 
   @Test func restoresTheClientsModelName() {
-    let (texts, _) = run(ChatEventTranslator(hidesUsage: true, model: "mine"), [Self.chunk("a")])
+    let (texts, _) = run(ChatEventForwarder(hidesUsage: true, model: "mine"), [Self.chunk("a")])
     #expect(texts == [Self.chunk("a").replacing(#""model":"m""#, with: #""model":"mine""#)])
   }
 
   @Test func estimatesMissingUsage() {
     let (_, events) = run(
-      ChatEventTranslator(hidesUsage: true, model: nil), [Self.chunk("a"), Self.chunk("b")])
+      ChatEventForwarder(hidesUsage: true, model: nil), [Self.chunk("a"), Self.chunk("b")])
     let reading = events.usage(promptTokens: 7)
     #expect(reading.isEstimate && reading.usage.input == 7 && reading.usage.output == 2)
   }
@@ -49,7 +49,7 @@ import Testing
   @Test func partialImageCountsAsAnImage() {
     let partialImage = #"{"type":"image_generation.partial_image","b64_json":"AAAA"}"#
     func output(_ endpoint: Endpoint, _ data: [String]) -> Int {
-      run(PassthroughEventTranslator(for: endpoint), data).events.usage(promptTokens: 7).usage
+      run(PassthroughEventForwarder(for: endpoint), data).events.usage(promptTokens: 7).usage
         .output
     }
     #expect(output(.images, []) == 0)
@@ -61,8 +61,8 @@ import Testing
 
   @Test func rejectsMalformedEvents() {
     var output: [ServerSentEvent] = []
-    var chat = ChatEventTranslator(hidesUsage: true, model: nil)
-    var responses = ResponsesEventTranslator()
+    var chat = ChatEventForwarder(hidesUsage: true, model: nil)
+    var responses = ResponsesEventForwarder()
     for data in ["garbage", "[]", "{", "1"] {
       let isChunk = chat.translate(ServerSentEvent(data: data), into: &output)
       #expect(!isChunk)
@@ -74,20 +74,20 @@ import Testing
 
   @Test func detectsAMissingFinalEvent() {
     var output: [ServerSentEvent] = []
-    var chat = ChatEventTranslator(hidesUsage: true, model: nil)
+    var chat = ChatEventForwarder(hidesUsage: true, model: nil)
     let isComplete = chat.finish(into: &output)
     #expect(!isComplete)
     chat.fail(.truncatedStream, into: &output)
     #expect(chat.isFinished)
     #expect(output.count == 1)
     #expect(String(decoding: output[0].data, as: UTF8.self).hasPrefix(#"{"error":{"message":"#))
-    var other = PassthroughEventTranslator(for: .other)
+    var other = PassthroughEventForwarder(for: .other)
     let isOtherComplete = other.finish(into: &output)
     #expect(isOtherComplete)
   }
 
   @Test func responsesErrorHasTheNextSequenceNumber() {
-    var events = ResponsesEventTranslator()
+    var events = ResponsesEventForwarder()
     var output: [ServerSentEvent] = []
     let first = #"{"type":"response.created","sequence_number":4}"#
     let isEvent = events.translate(
@@ -98,10 +98,6 @@ import Testing
     #expect(String(decoding: output[1].data, as: UTF8.self).contains(#""sequence_number":5"#))
   }
 
-  private static let message = MessagesResponse.Context(
-    id: "msg_1", model: "m", showsThinking: false, stopSequences: [], estimatedPromptTokens: 9,
-    toolNames: ToolNames())
-
   @Test(arguments: [
     (#""type":"invalid_request_error""#, true), (#""code":"context_length_exceeded""#, true),
     (#""code":"invalid_prompt""#, true), (#""type":"BadRequestError","code":400"#, true),
@@ -111,8 +107,8 @@ import Testing
   func everyTranslatorDetectsClientErrors(fields: String, isRequest: Bool) {
     let event = ServerSentEvent(data: Array(#"{"type":"error","error":{\#(fields)}}"#.utf8))
     let all: [any EventTranslator] = [
-      ChatEventTranslator(hidesUsage: false, model: nil), ResponsesEventTranslator(),
-      MessagesEventTranslator(Self.message),
+      ChatEventForwarder(hidesUsage: false, model: nil), ResponsesEventForwarder(),
+      MessagesEventForwarder(model: nil),
     ]
     for var events in all {
       var output: [ServerSentEvent] = []
@@ -121,33 +117,24 @@ import Testing
     }
   }
 
-  @Test func truncatedMessageFails() {
-    var events = MessagesEventTranslator(Self.message)
+  @Test func aTruncatedMessageIsChargedForWhatArrived() {
+    let start =
+      #"{"type":"message_start","message":{"model":"m","usage":{"input_tokens":3,"#
+      + #""cache_read_input_tokens":20,"output_tokens":1}}}"#
+    let delta = #"{"type":"content_block_delta","delta":{"text":"a"}}"#
+    var (texts, events) = run(MessagesEventForwarder(model: "mine"), [start, delta, delta])
+    #expect(texts == [start.replacing(#""m""#, with: #""mine""#), delta, delta])
+    let reading = events.usage(promptTokens: 9)
+    #expect(reading.usage.input == 23 && reading.usage.output == 2 && reading.isEstimate)
     var output: [ServerSentEvent] = []
-    let isPart = events.translate(ServerSentEvent(data: Self.chunk("a")), into: &output)
-    #expect(isPart && events.failure == nil)
     let isComplete = events.finish(into: &output)
-    #expect(!isComplete && events.failure != nil && events.isFinished)
+    #expect(!isComplete)
     // The client gets only one error event.
-    events.fail(.truncatedStream, into: &output)
-    #expect(output.count { $0.name == "error" } == 1)
-  }
-
-  @Test func chunksBecomeAMessage() {
-    var events = MessagesEventTranslator(Self.message)
-    var output: [ServerSentEvent] = []
-    let isMessage = events.finish(into: &output)
-    #expect(!isMessage)
-    let stop = #"{"id":"c","choices":[{"index":0,"delta":{},"finish_reason":"stop"}]}"#
-    for data in [Self.chunk("a"), stop, Self.usage, "[DONE]"] {
-      let isPart = events.translate(ServerSentEvent(data: data), into: &output)
-      #expect(isPart)
-    }
-    #expect(
-      output.map(\.name) == [
-        "message_start", "content_block_start", "content_block_delta", "content_block_stop",
-        "message_delta", "message_stop",
-      ])
-    #expect(events.isFinished)
+    for _ in 1...2 { events.fail(.truncatedStream, into: &output) }
+    #expect(output.map(\.name) == ["error"])
+    let end = #"{"type":"message_delta","usage":{"output_tokens":5}}"#
+    (texts, events) = run(MessagesEventForwarder(model: nil), [start, delta, end])
+    let final = events.usage(promptTokens: 9)
+    #expect(final.usage.input == 23 && final.usage.output == 5 && !final.isEstimate)
   }
 }

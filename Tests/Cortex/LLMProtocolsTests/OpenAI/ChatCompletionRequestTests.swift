@@ -11,10 +11,8 @@ import Testing
   @Test(arguments: recorded)
   func forwardsUnchangedExceptForUsage(name: String) throws {
     let sent = try Fixture.bytes(name)
-    let request = try ChatCompletionRequest(parsing: sent)
-    let unasked = try request.upstreamBody(.init(requestsUsage: false))
-    #expect(unasked == sent)
-    let body = try request.upstreamBody(.init())
+    let request = try GenerationRequest(parsing: sent, as: .chat)
+    let body = try request.forwardedBody()
     switch name {
     case "stream":
       #expect(text(body) == text(sent.dropLast()) + #","stream_options":{"include_usage":true}}"#)
@@ -46,16 +44,16 @@ import Testing
 
   @Test func changesModelAndTierInTheirPlaces() throws {
     let sent = #"{ "model" : "a", "x": 1e2, "service_tier":"flex" , "messages":[] }"#
-    let request = try ChatCompletionRequest(parsing: bytes(sent))
-    let body = try request.upstreamBody(.init(model: "b\"", serviceTier: "auto"))
+    let request = try GenerationRequest(parsing: bytes(sent), as: .chat)
+    let body = try request.forwardedBody(model: "b\"", serviceTier: "auto")
     #expect(
       text(body) == #"{ "model" : "b\"", "x": 1e2, "service_tier":"auto" , "messages":[] }"#)
   }
 
   @Test func addsAModelWhereTheClientLeftItOut() throws {
-    let request = try ChatCompletionRequest(parsing: bytes(#"{"messages":[]}"#))
+    let request = try GenerationRequest(parsing: bytes(#"{"messages":[]}"#), as: .chat)
     #expect(request.model == nil)
-    #expect(try text(request.upstreamBody(.init(model: "m"))) == #"{"messages":[],"model":"m"}"#)
+    #expect(try text(request.forwardedBody(model: "m")) == #"{"messages":[],"model":"m"}"#)
   }
 
   @Test func nullCountsAsNotGiven() throws {
@@ -65,10 +63,10 @@ import Testing
     #expect(!request.isStreaming)
     #expect(request.choiceCount == 1)
     #expect(request.tools == nil)
-    let streaming = try ChatCompletionRequest(
-      parsing: bytes(#"{"messages":[],"stream":true,"stream_options":null}"#))
+    let streaming = try GenerationRequest(
+      parsing: bytes(#"{"messages":[],"stream":true,"stream_options":null}"#), as: .chat)
     #expect(
-      try text(streaming.upstreamBody(.init()))
+      try text(streaming.forwardedBody())
         == #"{"messages":[],"stream":true,"stream_options":{"include_usage":true}}"#)
   }
 
@@ -138,15 +136,14 @@ import Testing
 @Suite struct ResponsesRequestTests {
   @Test func forwardsUnchanged() throws {
     let sent = try Fixture.bytes("responses")
-    let request = try ResponsesRequest(parsing: sent)
-    #expect(try request.upstreamBody() == sent)
+    let request = try GenerationRequest(parsing: sent, as: .responses)
+    #expect(try request.forwardedBody() == sent)
     #expect(request.model == "gpt-5")
     #expect(request.isStreaming)
     #expect(!request.isBackground)
     #expect(request.serviceTier == "flex")
     #expect(request.reasoningEffort == "low")
-    #expect(request.maximumOutputTokens == 100)
-    let changed = try request.upstreamBody(model: "other", serviceTier: "auto")
+    let changed = try request.forwardedBody(model: "other", serviceTier: "auto")
     #expect(
       text(changed)
         == text(sent).replacing("gpt-5", with: "other").replacing("flex", with: "auto"))

@@ -79,7 +79,7 @@ struct PassthroughHandler: APIHandler {
   func makeResponse(from reply: ProviderReply, context: RequestContext) async throws -> Response {
     if reply.isEventStream {
       return responder.streamed(
-        reply, PassthroughEventTranslator(for: context.endpoint), context: context)
+        reply, PassthroughEventForwarder(for: context.endpoint), context: context)
     }
     let response = reply.response
     let isEmpty =

@@ -5,8 +5,8 @@ extension JSONValue {
 
   init(_ number: Int) { self = .number(String(number)) }
 
-  /// `number` must be finite.
-  init(_ number: Double) { self = .number(String(number)) }
+  /// `number` must be finite. A whole number is written without a fraction.
+  init(_ number: Double) { self = .number(Int(exactly: number).map(String.init) ?? String(number)) }
 
   /// The value that `write` writes.
   init(writing write: (inout JSONWriter) -> Void) {

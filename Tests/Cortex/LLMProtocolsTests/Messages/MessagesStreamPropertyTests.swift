@@ -44,9 +44,7 @@ import Testing
         }
         try accumulator.add(chunk)
       }
-      let response = try MessagesResponse(
-        ChatCompletion(parsing: accumulator.encoded), for: Self.expectations)
-      let message = try JSONValue(parsing: response.encoded)
+      let message = try Self.translation.response(to: accumulator.encoded)
       let content = try #require(message["content"]?.array)
       for type in ["text", "thinking"] {
         let streamed = checker.blocks.filter { $0.type == type }.map(\.text).joined()
@@ -82,8 +80,7 @@ import Testing
     }
   }
 
-  private static let expectations = MessagesResponse.Context(
-    id: "msg_1", model: "claude", showsThinking: true, estimatedPromptTokens: 50)
+  private static let translation = Translation.messagesFromChat(thinking: true)
 
   /// Empty arguments become an empty object, and white space around an object may get lost.
   private func normalized(
@@ -104,27 +101,18 @@ import Testing
     _ stream: [UInt8], using random: inout SeededRandom
   ) throws -> MessagesStreamChecker {
     var parser = ServerSentEventParser()
-    var translator = MessagesStreamTranslator(for: Self.expectations)
+    var translator = Self.translation.makeStreamTranslator()
     var output: [UInt8] = []
     var rest = stream[...]
     while !rest.isEmpty {
       let piece = rest.prefix(Int.random(in: 1...200, using: &random))
       rest = rest.dropFirst(piece.count)
       for case .event(let event) in try parser.parse(piece) {
-        if Int.random(in: 0..<10, using: &random) == 0, !translator.hasEnded {
-          append(.ping, to: &output)
-        }
-        let events: [MessagesStreamEvent]
-        do throws(JSONError) {
-          events = translator.translate(try ChatStreamPayload(parsing: event.data))
-        } catch {
-          events = translator.fail(.badGateway("The provider sent something unreadable."))
-        }
-        for event in events { append(event, to: &output) }
+        append(translator.events(for: event.data), to: &output)
       }
     }
-    for event in translator.finish() { append(event, to: &output) }
-    #expect(translator.hasEnded)
+    append(translator.lastEvents(), to: &output)
+    #expect(translator.isFinished)
     var checker = MessagesStreamChecker()
     var reader = ServerSentEventParser()
     for case .event(let event) in try reader.parse(output) {
@@ -133,7 +121,7 @@ import Testing
     return checker
   }
 
-  private func append(_ event: MessagesStreamEvent, to output: inout [UInt8]) {
-    ServerSentEventEncoder.append(name: event.kind.rawValue, data: event.data, to: &output)
+  private func append(_ events: [ServerSentEvent], to output: inout [UInt8]) {
+    for event in events { ServerSentEventEncoder.append(event, to: &output) }
   }
 }

@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct MessagesRequestTests {
   private func translated(_ body: String, model: String? = nil) throws -> JSONValue {
-    try JSONValue(parsing: MessagesRequest(parsing: bytes(body)).chatCompletionsBody(model: model))
+    try translate(bytes(body), model: model).body
   }
 
   /// Returns the translation of `messages`.
@@ -18,22 +18,15 @@ import Testing
   // Requests recorded from the SDK.
 
   @Test func plain() throws {
-    let request = try MessagesRequest(parsing: AnthropicFixture.bytes("plain"))
-    #expect(request.model == "claude-sonnet-4-5")
-    #expect(request.maximumOutputTokens == 100)
-    #expect(request.stopSequences == ["END"])
-    #expect(!request.isStreaming)
-    #expect(!request.showsThinking)
     #expect(
-      try text(request.chatCompletionsBody(model: "gpt-5"))
+      try text(translate(AnthropicFixture.bytes("plain"), model: "gpt-5").body.encoded)
         == #"{"model":"gpt-5","messages":[{"role":"system","content":"Be brief."},"#
-        + #"{"role":"user","content":"Grüße 😀"}],"max_completion_tokens":100,"#
+        + #"{"role":"user","content":"Grüße 😀"}],"max_tokens":100,"#
         + #""stop":["END"],"user":"u-1"}"#)
   }
 
   @Test func images() throws {
-    let body = try JSONValue(
-      parsing: MessagesRequest(parsing: AnthropicFixture.bytes("image")).chatCompletionsBody())
+    let body = try translate(AnthropicFixture.bytes("image")).body
     let parts = try #require(body["messages"]?.array?.first?["content"]?.array)
     #expect(parts.count == 3)
     #expect(
@@ -43,17 +36,13 @@ import Testing
   }
 
   @Test func toolsTheirCallsAndTheirResults() throws {
-    let request = try MessagesRequest(parsing: AnthropicFixture.bytes("tools"))
-    #expect(request.isStreaming)
-    #expect(request.showsThinking)
-    let body = try JSONValue(parsing: request.chatCompletionsBody())
+    let body = try translate(AnthropicFixture.bytes("tools")).body
     let messages = try #require(body["messages"]?.array)
     #expect(
       messages.map { $0["role"]?.string } == [
         "system", "user", "assistant", "tool", "tool", "user",
       ])
-    #expect(
-      messages[0]["content"] == [["type": "text", "text": "A"], ["type": "text", "text": "B"]])
+    #expect(messages[0]["content"] == "A\n\nB")
     #expect(
       try messages[2]
         == value(
@@ -85,8 +74,7 @@ import Testing
   }
 
   @Test func documentsAndStructuredOutput() throws {
-    let body = try JSONValue(
-      parsing: MessagesRequest(parsing: AnthropicFixture.bytes("documents")).chatCompletionsBody())
+    let body = try translate(AnthropicFixture.bytes("documents")).body
     #expect(
       try body["messages"]?.array?.first?["content"]
         == value(
@@ -121,7 +109,7 @@ import Testing
           """#))
   }
 
-  @Test func thinkingIsDropped() throws {
+  @Test func thinkingGoesBackWithItsMessage() throws {
     let messages = try conversation(
       #"""
       [{"role":"user","content":"a"},
@@ -135,18 +123,11 @@ import Testing
       try messages
         == value(
           #"""
-          [{"role":"user","content":"a"},{"role":"assistant","content":""},
-           {"role":"assistant","content":null,"tool_calls":[
+          [{"role":"user","content":"a"},
+           {"role":"assistant","content":null,"reasoning_content":"t","tool_calls":[
              {"id":"i","type":"function","function":{"name":"f","arguments":"{ }"}}]},
            {"role":"system","content":"now"},{"role":"user","content":""}]
           """#))
-  }
-
-  @Test func textsKeepTheirEscapes() throws {
-    let body =
-      #"{"model":"m","max_tokens":1,"messages":[{"role":"user","content":"\u00e9\/\ud83d"}]}"#
-    let translated = try MessagesRequest(parsing: bytes(body)).chatCompletionsBody()
-    #expect(text(translated).contains(#""content":"\u00e9\/\ud83d""#))
   }
 
   @Test(arguments: [
@@ -183,8 +164,8 @@ import Testing
       try body
         == value(
           #"""
-          {"model":"m","messages":[{"role":"user","content":"a"}],"max_completion_tokens":5,
-           "temperature":0.50,"top_p":1,"service_tier":"default",
+          {"model":"m","messages":[{"role":"user","content":"a"}],"max_tokens":5,
+           "temperature":0.5,"top_p":1,"top_k":3,"service_tier":"default",
            "user":"\#(String(repeating: "u", count: 64))"}
           """#))
   }
@@ -228,7 +209,7 @@ import Testing
   ])
   func errorsNameTheFieldPath(body: String, path: String, part: String) {
     let error = #expect(throws: APIError.self) {
-      try MessagesRequest(parsing: bytes(body)).chatCompletionsBody()
+      try translate(bytes(body))
     }
     #expect(error?.status == 400)
     #expect(error?.error.param == path)
@@ -236,15 +217,10 @@ import Testing
   }
 
   @Test func tokensAreEstimatedInAdvance() throws {
-    let counted = try JSONValue(
-      parsing: MessagesRequest.countTokens(AnthropicFixture.bytes("image")))
-    let tokens = try #require(counted["input_tokens"]?.integer)
-    #expect((2000...2100).contains(tokens))
-    #expect(
-      try MessagesRequest(parsing: AnthropicFixture.bytes("image")).estimatedPromptTokens == tokens)
+    let image = try GenerationRequest(parsing: AnthropicFixture.bytes("image"), as: .messages)
+    #expect((2000...2100).contains(image.estimatedPromptTokens))
     let body = #"{"model":"m","system":"12345678","messages":[{"role":"user","content":"1234"}]}"#
-    #expect(text(try MessagesRequest.countTokens(bytes(body))) == #"{"input_tokens":7}"#)
-    #expect(throws: APIError.self) { try MessagesRequest.countTokens(bytes("{}")) }
+    #expect(try GenerationRequest(parsing: bytes(body), as: .messages).estimatedPromptTokens == 7)
   }
 
   @Test func countsAreBounded() {
@@ -255,7 +231,7 @@ import Testing
       #"{"model":"m","max_tokens":1,"messages":[{"role":"user","content":"a"}],"tools":[1,2]}"#,
     ] {
       let error = #expect(throws: APIError.self) {
-        try MessagesRequest(parsing: bytes(body), limits: limits).chatCompletionsBody()
+        try translate(bytes(body), limits: limits)
       }
       #expect(error?.error.message.contains("more than") == true)
     }
@@ -275,9 +251,7 @@ import Testing
         default: body.insert(body[Int.random(in: 0..<body.count, using: &random)], at: index)
         }
       }
-      guard let request = try? MessagesRequest(parsing: body),
-        let translated = try? request.chatCompletionsBody()
-      else { continue }
+      guard let translated = try? translate(body).body.encoded else { continue }
       read += 1
       #expect((try? ChatCompletionRequest(parsing: translated)) != nil)
     }

@@ -1,13 +1,11 @@
 import JSON
-import LLMProtocols
 import Testing
 
+@testable import LLMProtocols
+
 @Suite struct MessagesStreamTests {
-  private func translator(
-    limits: MessagesStreamTranslator.Limits = .init(), stopSequences: [String] = []
-  ) -> MessagesStreamTranslator {
-    MessagesStreamTranslator(
-      for: .init(id: "msg_1", model: "claude", stopSequences: stopSequences), limits: limits)
+  private func translator(limits: PartQueue.Limits = .init()) -> StreamTranslator {
+    StreamTranslator(ChatStreamDecoder(limits: limits), for: Translation.messagesFromChat().context)
   }
 
   private func chunk(_ delta: String, finish: String = "null", extra: String = "") -> String {
@@ -24,21 +22,21 @@ import Testing
 
   /// Summarizes the events that each payload produces.
   private func words(
-    _ payloads: [String], _ translator: inout MessagesStreamTranslator
+    _ payloads: [String], _ translator: inout StreamTranslator
   ) throws -> [[String]] {
     try payloads.map { payload in
-      let events = translator.translate(try ChatStreamPayload(parsing: bytes(payload)))
+      let events = translator.events(for: bytes(payload))
       return try events.map { event in
         let value = try JSONValue(parsing: event.data)
         let index = value["index"]?.integer.map { "\($0)" } ?? ""
-        switch event.kind {
-        case .contentBlockStart: return "start" + index
-        case .contentBlockStop: return "stop" + index
-        case .contentBlockDelta:
+        switch event.name {
+        case "content_block_start": return "start" + index
+        case "content_block_stop": return "stop" + index
+        case "content_block_delta":
           let delta = value["delta"]
           return index + (delta?["text"]?.string ?? delta?["partial_json"]?.string ?? "?")
-        case .messageDelta: return value["delta"]?["stop_reason"]?.string ?? "?"
-        default: return event.kind.rawValue
+        case "message_delta": return value["delta"]?["stop_reason"]?.string ?? "?"
+        default: return event.name
         }
       }
     }
@@ -46,7 +44,6 @@ import Testing
 
   @Test func deltasAreForwardedImmediately() throws {
     var translator = translator()
-    #expect(!translator.hasStarted)
     let words = try words(
       [
         chunk(#"{"role":"assistant","content":""}"#), chunk(#"{"content":"a"}"#),
@@ -57,10 +54,10 @@ import Testing
     #expect(
       words == [
         ["message_start"], ["start0", "0a"], ["0b"], ["stop0", "start1"], ["1{"], ["1}"],
-        ["stop1", "start2"], ["2{}"], ["stop2"], ["tool_use", "message_stop"], [],
+        ["stop1", "start2"], ["2{}"], [], ["stop2", "tool_use", "message_stop"], [],
       ])
-    #expect(translator.hasEnded)
-    #expect(translator.finish().isEmpty)
+    #expect(translator.isFinished)
+    #expect(translator.lastEvents().isEmpty)
   }
 
   @Test func interleavedCallIsQueued() throws {
@@ -74,18 +71,18 @@ import Testing
     #expect(
       words == [
         ["message_start", "start0", "0{"], [], [], [],
-        ["0}", "stop0", "start1", "1{}", "stop1", "start2", "2t"], [], ["2u"], ["stop2"],
-        ["tool_use", "message_stop"],
+        ["0}", "stop0", "start1", "1{}", "stop1", "start2", "2t"], [], ["2u"], [],
+        ["stop2", "tool_use", "message_stop"],
       ])
   }
 
   @Test func aCallOpensWhenItsNameIsKnown() throws {
     var translator = translator()
     let words = try words(
-      [call(0, "{"), call(0, "}", name: "f"), call(1, "{}"), chunk("{}", finish: #""stop""#)],
+      [call(0, "{"), call(0, "}", name: "f"), call(1, "{}"), "[DONE]"],
       &translator)
     // The second one never gets a name.
-    #expect(words == [["message_start"], ["start0", "0{}"], [], ["stop0"]])
+    #expect(words == [[], ["message_start", "start0", "0{}"], [], ["stop0", "tool_use", "message_stop"]])
   }
 
   @Test func callsWithoutIndexAreToldApartByID() throws {
@@ -123,20 +120,28 @@ import Testing
   }
 
   @Test func reportsTheMatchedStopSequence() throws {
-    var translator = translator(stopSequences: ["END"])
+    var translator = translator()
     let words = try words(
       [chunk("{}", finish: #""stop""#, extra: #","stop_reason":"END""#), "[DONE]"], &translator)
-    #expect(words == [["message_start"], ["stop_sequence", "message_stop"]])
+    #expect(words == [[], ["message_start", "stop_sequence", "message_stop"]])
   }
 
-  @Test func anErrorBeforeTheFirstChunkCanBeAnHTTPStatus() throws {
+  @Test(arguments: [#"{"error":{"message":"no"}}"#, "[DONE]", "garbage"])
+  func aStreamThatBeginsBadlyHasOnlyAnError(first: String) throws {
     var translator = translator()
-    let payload = try ChatStreamPayload(parsing: bytes(#"{"error":{"message":"no"}}"#))
-    #expect(translator.translate(payload).map(\.kind) == [.error])
-    var empty = self.translator()
-    #expect(empty.translate(.done).map(\.kind) == [.error])
-    var cut = self.translator()
-    #expect(cut.finish().map(\.kind) == [.error])
+    #expect(try words([first, chunk(#"{"content":"a"}"#)], &translator) == [["error"], []])
+  }
+
+  @Test(arguments: [#""""#, #""tool_calls""#])
+  func anEarlyFinishReasonLosesNothing(reason: String) throws {
+    var translator = translator()
+    let words = try words(
+      [chunk(#"{"content":"a"}"#, finish: reason), call(0, "{}", name: "f"), "[DONE]"], &translator)
+    #expect(
+      words == [
+        ["message_start", "start0", "0a"], ["stop0", "start1", "1{}"],
+        ["stop1", "tool_use", "message_stop"],
+      ])
   }
 
   @Test func bufferSizeAndBlockCountAreBounded() throws {
@@ -145,7 +150,7 @@ import Testing
     #expect(
       try words([call(0, "{", name: "f"), call(1, long, name: "g"), "[DONE]"], &waiting)
         == [["message_start", "start0", "0{"], ["error"], []])
-    var blocks = translator(limits: .init(blocks: 2))
+    var blocks = translator(limits: .init(parts: 2))
     #expect(
       try words(
         [call(0, "{}", name: "f"), call(1, "{}", name: "g"), call(2, "", name: "h")], &blocks
@@ -158,6 +163,6 @@ import Testing
     let words = try words(
       [chunk(#"{"refusal":"I can't."}"#), chunk("{}", finish: #""stop""#), "[DONE]"], &translator)
     #expect(
-      words == [["message_start", "start0", "0I can't."], ["stop0"], ["refusal", "message_stop"]])
+      words == [["message_start", "start0", "0I can't."], [], ["stop0", "refusal", "message_stop"]])
   }
 }

@@ -11,10 +11,7 @@ import Testing
       + #""finish_reason":"\#(finish)"\#(extra)}],"usage":{"prompt_tokens":10,"#
       + #""completion_tokens":5,"total_tokens":15,"prompt_tokens_details":{"cached_tokens":4},"#
       + #""completion_tokens_details":{"reasoning_tokens":2}}}"#
-    let response = try MessagesResponse(
-      ChatCompletion(parsing: bytes(body)),
-      for: .init(id: "msg_1", model: "claude", showsThinking: thinking, stopSequences: ["END"]))
-    return try JSONValue(parsing: response.encoded)
+    return try Translation.messagesFromChat(thinking: thinking).response(to: bytes(body))
   }
 
   @Test func translatesACompleteMessage() throws {
@@ -51,7 +48,7 @@ import Testing
       #"""
       {"content":null,"tool_calls":[
         {"id":"call_1","type":"function","function":{"name":"f","arguments":"{\"a\": [1.0]}"}},
-        {"id":"","function":{"name":"g","arguments":""}},
+        {"id":"call_2","function":{"name":"g","arguments":""}},
         {"id":"call_3","function":{"name":"h","arguments":"{\"a\":"}},
         {"id":"call_4","function":{"name":"i","arguments":"7"}},
         {"id":"call_5","function":{"name":""}}]}
@@ -61,12 +58,18 @@ import Testing
         == JSONValue(
           parsing: #"""
             [{"type":"tool_use","id":"call_1","name":"f","input":{"a":[1.0]}},
-             {"type":"tool_use","id":"toolu_1_1","name":"g","input":{}},
+             {"type":"tool_use","id":"call_2","name":"g","input":{}},
              {"type":"tool_use","id":"call_3","name":"h","input":{"invalid_json":"{\"a\":"}},
              {"type":"tool_use","id":"call_4","name":"i","input":{"invalid_json":"7"}}]
             """#))
     // Some servers finish calls with "stop".
     #expect(translated["stop_reason"] == "tool_use")
+  }
+
+  @Test func callsWithoutAnIDGetDistinctOnes() throws {
+    let call = #"{"function":{"name":"f"}}"#
+    let blocks = try message(#"{"tool_calls":[\#(call),\#(call)]}"#)["content"]?.array ?? []
+    #expect(Set(blocks.compactMap { $0["id"]?.string }.filter { $0.hasPrefix("call_") }).count == 2)
   }
 
   @Test func refusalsAreTextWithTheirReason() throws {
@@ -87,9 +90,8 @@ import Testing
   }
 
   @Test func responseWithoutAMessageIsAnError() throws {
-    let empty = try ChatCompletion(parsing: bytes(#"{"choices":[]}"#))
     let error = #expect(throws: APIError.self) {
-      try MessagesResponse(empty, for: .init(id: "m", model: "m"))
+      try Translation.messagesFromChat().response(to: bytes(#"{"choices":[]}"#))
     }
     #expect(error?.status == 502)
   }

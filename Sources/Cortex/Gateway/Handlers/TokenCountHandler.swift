@@ -1,0 +1,47 @@
+import HTTPClient
+import JSON
+import LLMProtocols
+import NIOCore
+import NIOHTTP1
+
+/// Serves `POST /v1/messages/count_tokens` from a provider that speaks the Messages API, or else
+/// with a local estimate.
+struct TokenCountHandler: APIHandler {
+  let providers: ProviderPool
+
+  func parse(_ context: RequestContext) async throws -> (GenerationRequest, RequestCost) {
+    try await context.parseBody { bytes, limits throws(APIError) in
+      let request = try GenerationRequest(parsing: bytes, as: .messages, limits: limits)
+      return (request, .free(model: request.model))
+    }
+  }
+
+  func execute(_ request: GenerationRequest, context: RequestContext) async throws -> Response {
+    if let count = try? await providerCount(request, context) { return .json(count) }
+    try Task.checkCancellation()
+    let estimate: JSONValue = ["input_tokens": .number("\(request.estimatedPromptTokens)")]
+    return .json(estimate.encoded)
+  }
+
+  /// Returns `nil` or throws if no provider has counted the tokens.
+  private func providerCount(
+    _ request: GenerationRequest, _ context: RequestContext
+  ) async throws -> [UInt8]? {
+    var call = context.call
+    call.allowsRetries = false
+    var headers = providers.headers(forwarding: context.headers)
+    headers.add(contentsOf: ForwardedHeaders.anthropicOptions(in: context.headers))
+    headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+    let reply = try await providers.send(call) { sender in
+      let model = sender.provider.upstreamName(of: call.model)
+      let quirks = sender.provider.learned.quirks(for: model)
+      guard quirks.api(for: .messages, request: request.root) == .messages else {
+        throw APIError.badGateway("The provider cannot count tokens.")
+      }
+      let body = ByteBuffer(bytes: try request.forwardedBody(model: model))
+      return try await sender.send(call, headers: headers, body: body)
+    }
+    let body = try await reply.response.collect(upTo: 64 << 10)
+    return reply.response.status == 200 && reply.isJSON ? Array(body.readableBytesView) : nil
+  }
+}

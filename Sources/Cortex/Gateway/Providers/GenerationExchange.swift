@@ -1,0 +1,133 @@
+import Core
+import HTTPClient
+import JSON
+import LLMProtocols
+import NIOCore
+import NIOHTTP1
+
+/// Sends a generation request to a provider in the form that the provider accepts.
+///
+/// The request is forwarded if the provider speaks the client's API, and translated otherwise. If
+/// the provider refuses it for a recognised reason, it is adapted and sent again. A refusal has no
+/// output and no usage, so nothing is repeated or charged twice.
+struct GenerationExchange: Sendable {
+  /// The statuses with which providers refuse the form of a request. llama-server reports errors
+  /// of its chat template as 500.
+  private static let refusalStatuses: Set<Int> = [400, 404, 405, 422, 500, 501]
+  private static let maximumAdaptations = 5
+  private static let maximumErrorBytes = 1 << 20
+  private static let limits = JSONDocument.Limits(bytes: .max, depth: 256, values: 1 << 22)
+
+  /// A request as it goes to one provider.
+  private struct Prepared {
+    let api: ModelAPI
+    let root: JSONNode
+    let body: [UInt8]
+    let translation: Translation?
+  }
+
+  let call: ProviderCall
+  /// The client's name for the model, and the ID of a translated response.
+  private let identity: ResponseIdentity
+  private let headers: HTTPHeaders
+  /// The headers that only a forwarded Messages request gets.
+  private let anthropicOptions: HTTPHeaders
+  /// The service tier that replaces the client's, if any.
+  private let tier: String?
+  private let providers: ProviderPool
+
+  init(_ call: ProviderCall, tier: String?, providers: ProviderPool, context: RequestContext) {
+    var headers = providers.headers(forwarding: context.headers)
+    headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+    self.call = call
+    self.headers = headers
+    self.tier = tier
+    self.providers = providers
+    anthropicOptions = ForwardedHeaders.anthropicOptions(in: context.headers)
+    identity = ResponseIdentity(
+      id: String(hexadecimal: RandomID().bits, prefix: ""), model: call.model,
+      created: Int(HTTPDate.now))
+  }
+
+  /// Returns once a provider has sent a response head that ends the failover.
+  ///
+  /// - Throws: Status 400 if the request cannot be translated for any provider of its model, and
+  ///   what `ProviderPool.send(_:exchange:)` throws.
+  func send(_ request: GenerationRequest) async throws -> ProviderReply {
+    try await providers.send(call) { try await send(request, with: $0) }
+  }
+
+  private func send(
+    _ request: GenerationRequest, with sender: ProviderSender
+  ) async throws -> ProviderReply {
+    let provider = sender.provider
+    let model = provider.upstreamName(of: call.model)
+    let known = provider.learned.quirks(for: model)
+    var quirks = known
+    var prepared = try await prepare(request, model: model, quirks)
+    var reply = try await send(prepared, with: sender)
+    for _ in 0..<Self.maximumAdaptations {
+      guard let body = reply.errorBody else { break }
+      let error = APIError(providerStatus: reply.response.status, body: body)
+      guard let adapted = quirks.adapted(to: error, request: prepared.root, api: prepared.api)
+      else { break }
+      let next = try await prepare(request, model: model, adapted)
+      guard next.api != prepared.api || next.body != prepared.body else { break }
+      (quirks, prepared) = (adapted, next)
+      reply = try await send(prepared, with: sender)
+    }
+    if quirks != known, reply.response.status < 300 {
+      provider.learned.remember(quirks, for: model)
+      sender.monitor.recordAdaptations(
+        quirks.adaptations(since: known), of: provider.name, model: model)
+    }
+    reply.repairsResponsesEvents = quirks.repairsResponsesEvents
+    return reply
+  }
+
+  private func prepare(
+    _ request: GenerationRequest, model: String?, _ quirks: ProviderQuirks
+  ) async throws(APIError) -> Prepared {
+    try await CPUOffload.run(byteCount: request.root.rawBytes.count) { () throws(APIError) in
+      let api = quirks.api(for: request.api, request: request.root)
+      var body: [UInt8]
+      var translation: Translation?
+      if api == request.api {
+        body = try request.forwardedBody(model: model, serviceTier: tier)
+      } else {
+        (body, translation) = try request.translatedBody(
+          to: api, model: model, serviceTier: tier, identity: identity)
+      }
+      let root = body == request.bytes ? request.root : try Self.parse(body)
+      let repaired = try quirks.repair(body, root: root, api: api, isTranslated: translation != nil)
+      return Prepared(
+        api: api, root: repaired == body ? root : try Self.parse(repaired), body: repaired,
+        translation: translation)
+    }
+  }
+
+  private static func parse(_ body: [UInt8]) throws(APIError) -> JSONNode {
+    do { return try JSONDocument(parsing: body, limits: limits).root } catch {
+      throw .invalidJSON(error)
+    }
+  }
+
+  /// Sends the request, and reads the body of a response that may be a refusal.
+  private func send(_ request: Prepared, with sender: ProviderSender) async throws -> ProviderReply {
+    var call = call
+    var headers = headers
+    call.path = request.api.path
+    if request.translation != nil {
+      call.query = nil
+    } else if request.api == .messages {
+      headers.add(contentsOf: anthropicOptions)
+    }
+    var reply = try await sender.send(call, headers: headers, body: ByteBuffer(bytes: request.body))
+    reply.translation = request.translation
+    if Self.refusalStatuses.contains(reply.response.status) {
+      // The status alone still tells the client what happened.
+      reply.errorBody = (try? await reply.response.collect(upTo: Self.maximumErrorBytes)) ?? .init()
+    }
+    return reply
+  }
+}
