@@ -29,15 +29,19 @@ struct RealtimeHandler: APIHandler {
     _ request: (WebSocketUpgradeRequest, RealtimeQuery), context: RequestContext
   ) async throws -> Response {
     let (handshake, query) = request
-    let provider = try providers.candidates(for: query.model)[0]
-    context.log.provider = provider.name
+    let sender = try providers.preferredSender(for: context.call)
+    context.log.provider = sender.provider.name
     let channel: WebSocketChannel
     do throws(WebSocketError) {
-      channel = try await provider.openRealtime(
-        query, subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols),
+      channel = try await sender.provider.openRealtime(
+        query, key: sender.route.quota.key,
+        subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols),
         headers: providers.headers(forwarding: context.headers),
         on: context.exchange.channel.eventLoop)
     } catch {
+      if let rejection = error.response {
+        providers.updateCooldown(of: sender, status: rejection.status, headers: rejection.headers)
+      }
       return try response(for: error, context)
     }
     var headers: HeaderList = [

@@ -14,6 +14,8 @@ package struct GatewayConfiguration: Sendable {
   var keepAliveInterval = Duration.seconds(15)
   /// In failover order.
   var providers: [ProviderConfiguration] = []
+  /// The file that `providers` came from, if any.
+  var providersFile: ProvidersFile?
   /// The proxy for HTTPS providers; `nil` connects directly.
   var proxies: ProxyRules?
   /// The model for requests that name none.

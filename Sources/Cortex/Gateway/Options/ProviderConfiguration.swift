@@ -9,11 +9,22 @@ struct ProviderConfiguration: Sendable {
     case azure
   }
 
+  struct Key: Sendable, Equatable {
+    let secret: Secret
+    /// The file or variable that holds it. Affinity depends on this, so it survives a rotation.
+    var source = ""
+    /// Its share of the provider's requests; 0 makes it a standby.
+    var weight = 1.0
+  }
+
   /// The name in metrics and logs.
   var name: String
   /// Such as `https://api.openai.com/v1`.
   var baseURL: String
-  var key: Secret?
+  /// Empty if the provider needs no API key.
+  var keys: [Key] = []
+  /// Its share of requests; 0 makes it a standby. Without any weights, providers are tried in order.
+  var weight: Double?
   var style = Style.openai
   /// Azure's `api-version` parameter.
   var apiVersion: String?

@@ -36,7 +36,7 @@ package struct ProviderOptions: ParsableArguments {
       """)
   package var upstreamApis: String?
 
-  @Option(help: "A JSON file of providers in failover order, instead of a single provider.")
+  @Option(help: "A JSON file of providers, instead of a single one. Changes apply without a restart.")
   package var upstreams: String?
 
   @Option(help: "The model for requests that name none.")
@@ -69,7 +69,9 @@ package struct ProviderOptions: ParsableArguments {
       allowed: "http://host:port/path or https://…, without user, query and fragment"
     ) { HTTPOrigin.parse($0) == nil ? nil : $0 }
     var provider = ProviderConfiguration(name: "default", baseURL: baseURL)
-    provider.key = reader.secret("openai-api-key", file: openaiAPIKeyFile)
+    if let key = reader.secret("openai-api-key", file: openaiAPIKeyFile) {
+      provider.keys = [.init(secret: key)]
+    }
     provider.style = reader.choice("openai-api-type", flag: openaiAPIType, default: .openai)
     provider.apiVersion = reader.string("openai-api-version", flag: openaiAPIVersion)
     provider.profile = reader.value(
@@ -91,10 +93,11 @@ package struct ProviderOptions: ParsableArguments {
     configuration.agents.caFile = provider.caFile
     configuration.proxies = proxies(&reader)
     if let path = reader.string("upstreams", flag: upstreams) {
+      var file = ProvidersFile(
+        path: path, defaults: provider, environment: ProcessEnvironment.current)
       do {
-        configuration.providers = try ProvidersFile.read(
-          try SmallFile.read(path, limit: ProvidersFile.maximumBytes), defaults: provider,
-          environment: ProcessEnvironment.current)
+        configuration.providers = try file.load()
+        configuration.providersFile = file
       } catch {
         reader.reject("upstreams", value: path, allowed: "a valid providers file (\(error))")
       }

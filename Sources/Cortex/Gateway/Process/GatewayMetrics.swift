@@ -51,7 +51,8 @@ final class GatewayMetrics: Sendable {
   private let streams = Meter(label: "cortex_open_streams")
   private let connections = Meter(label: "cortex_connections")
   private let failedStreams: [StreamFailureCause: Counter]
-  private let failovers: [String: Counter]
+  private let providerEvents = Mutex<[String: (failovers: Counter, cooldowns: Counter)]>([:])
+  private let reloadFailures = Counter(label: "cortex_upstreams_reload_failures_total")
   private let retries = Counter(label: "cortex_retries_total")
   private let table = Mutex(SeriesTable())
   private let responses = Mutex<[ResponseKey: Counter]>([:])
@@ -73,9 +74,18 @@ final class GatewayMetrics: Sendable {
         let labels = [("cause", cause.rawValue)]
         return (cause, Counter(label: "cortex_broken_streams_total", dimensions: labels))
       })
-    failovers = providers.reduce(into: [:]) { counters, name in
-      counters[name] = Counter(
-        label: "cortex_provider_failovers_total", dimensions: [("provider", name)])
+    register(providers: providers)
+  }
+
+  /// Creates the series of providers that have none yet.
+  func register(providers: [String]) {
+    providerEvents.withLock { events in
+      for name in providers where events[name] == nil {
+        events[name] = (
+          Counter(label: "cortex_provider_failovers_total", dimensions: [("provider", name)]),
+          Counter(label: "cortex_provider_cooldowns_total", dimensions: [("provider", name)])
+        )
+      }
     }
   }
 
@@ -105,7 +115,13 @@ final class GatewayMetrics: Sendable {
 
   /// Counts a request that the HTTP server rejected before it reached the gateway.
   func countInvalidRequest() { invalidRequests.increment() }
-  func countFailover(_ provider: String) { failovers[provider]?.increment() }
+  func countFailover(_ provider: String) {
+    providerEvents.withLock { $0[provider] }?.failovers.increment()
+  }
+  func countCooldown(_ provider: String) {
+    providerEvents.withLock { $0[provider] }?.cooldowns.increment()
+  }
+  func countReloadFailure() { reloadFailures.increment() }
   /// - Parameter outcome: The response status, or the kind of transport error.
   func countProviderResponse(_ provider: String, _ outcome: String) {
     let counter = responses.withLock { responses in

@@ -26,9 +26,8 @@ package struct GatewayProcess: Sendable {
   ) throws(FatalError) {
     let logger = telemetry.logger
     let metrics = GatewayMetrics(providers: configuration.providers.map(\.name))
-    let providers = try configuration.providers.map { settings throws(FatalError) in
-      try Provider(settings, proxies: configuration.proxies, eventLoopGroup: eventLoopGroup)
-    }
+    let providers = try ProviderSet(
+      configuration.providers, proxies: configuration.proxies, eventLoopGroup: eventLoopGroup)
     let keys = try configuration.keysFile.map { path throws(FatalError) in
       try ReloadingFile(
         "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
@@ -102,6 +101,11 @@ package struct GatewayProcess: Sendable {
     services += stores.clients.map { .init($0, name: "redis") }
     services += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
     services.append(.init(agents.remoteTools, name: "MCP servers"))
+    if let file = configuration.providersFile {
+      let reloader = ProvidersReloader(
+        file: file, providers: providers, metrics: metrics, logger: logger)
+      services.append(.init(reloader, name: "upstreams file"))
+    }
     if let keys { services.append(.init(keys)) }
     services += [.init(monitor), .init(drainingServer, name: "server")]
     self.services = services

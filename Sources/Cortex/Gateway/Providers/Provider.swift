@@ -12,15 +12,20 @@ final class Provider: Sendable {
   /// The configured profile, or else the detected one.
   let profile: ProviderProfile
   let learned: LearnedQuirks
-  private let upstream: HTTPUpstream
+  let upstream: HTTPUpstream
+  /// The contents of the CA file, to detect a change.
+  private let authorities: [UInt8]?
   /// The path of the base URL, without a trailing slash.
   private let basePath: String
 
   var name: String { configuration.name }
 
+  /// Its connections and learned quirks are taken from `previous`, as far as they still apply.
+  ///
   /// - Throws: If the base URL or the CA file is invalid.
   init(
-    _ configuration: ProviderConfiguration, proxies: ProxyRules? = nil,
+    _ configuration: ProviderConfiguration, replacing previous: Provider? = nil,
+    proxies: ProxyRules? = nil,
     eventLoopGroup: any EventLoopGroup
   ) throws(FatalError) {
     guard let (origin, path) = HTTPOrigin.parse(configuration.baseURL) else {
@@ -36,7 +41,21 @@ final class Provider: Sendable {
       ?? .detect(host: origin.host)
     var quirks = profile.quirks
     if let apis = configuration.apis { quirks.useOnly(apis) }
-    learned = LearnedQuirks(base: quirks)
+    let previous = previous?.configuration.baseURL == configuration.baseURL ? previous : nil
+    if let previous, previous.profile == profile, previous.configuration.apis == configuration.apis,
+      previous.configuration.modelNames == configuration.modelNames
+    {
+      learned = previous.learned
+    } else {
+      learned = LearnedQuirks(base: quirks)
+    }
+    authorities = configuration.caFile.flatMap { try? SmallFile.read($0, limit: 16 << 20) }
+    if let previous, previous.configuration.caFile == configuration.caFile,
+      previous.authorities == authorities
+    {
+      upstream = previous.upstream
+      return
+    }
     var settings = HTTPUpstreamConfiguration(
       origin: origin, caFile: configuration.caFile)
     settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
@@ -56,12 +75,13 @@ final class Provider: Sendable {
 
   /// Sends a request and returns once the response head has arrived.
   func send(
-    _ call: ProviderCall, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
+    _ call: ProviderCall, key: Secret?, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
     from source: (any HTTPBodySource)? = nil
   ) async throws(HTTPUpstreamError) -> HTTPUpstreamResponse {
     var headers = headers
     let isMessages = call.path == "messages" || call.path.hasPrefix("messages/")
-    authorize(&headers, isMessages: isMessages)
+      || headers.contains(name: "anthropic-version") || configuration.apis == [.messages]
+    authorize(&headers, key: key, isMessages: isMessages)
     return try await upstream.send(
       HTTPUpstreamRequest(
         call.method, target(of: call), headers: headers, body: body), from: source)
@@ -70,12 +90,12 @@ final class Provider: Sendable {
   /// Adds the gateway's API key for this provider.
   ///
   /// Servers that imitate the Messages API differ in which header they read, so they get both.
-  private func authorize(_ headers: inout HTTPHeaders, isMessages: Bool = false) {
+  private func authorize(_ headers: inout HTTPHeaders, key: Secret?, isMessages: Bool = false) {
     let isAnthropic = profile.name == "anthropic"
     if isAnthropic || isMessages, !headers.contains(name: "anthropic-version") {
       headers.add(name: "anthropic-version", value: Self.anthropicVersion)
     }
-    guard let key = configuration.key else { return }
+    guard let key else { return }
     if isAnthropic || isMessages { headers.replaceOrAdd(name: "x-api-key", value: key.reveal) }
     if isAnthropic { return }
     switch configuration.style {
@@ -94,8 +114,13 @@ final class Provider: Sendable {
     guard configuration.style == .azure else {
       return "\(basePath)/\(call.path)" + (call.query.map { "?\($0)" } ?? "")
     }
-    var query = call.query.map { "\($0)&" } ?? ""
-    query += "api-version=\(configuration.apiVersion ?? Self.azureVersion)"
+    let version = configuration.apiVersion ?? Self.azureVersion
+    // Dated versions have Responses only from 2025-03-01-preview on. The v1 API needs no version
+    // (https://learn.microsoft.com/azure/ai-foundry/openai/api-version-lifecycle).
+    if call.path.hasPrefix("responses"), !("2025-03"..<"3").contains(version) {
+      return "\(basePath)/openai/v1/\(call.path)" + (call.query.map { "?\($0)" } ?? "")
+    }
+    let query = (call.query.map { "\($0)&" } ?? "") + "api-version=\(version)"
     guard Self.deploymentPaths.contains(call.path), let model = upstreamName(of: call.model) else {
       return "\(basePath)/openai/\(call.path)?\(query)"
     }
@@ -111,10 +136,7 @@ final class Provider: Sendable {
   ]
 
   private static let azureVersion = "2024-10-21"
-  private static let anthropicVersion = "2023-06-01"
-
-  /// Fails all current and future requests.
-  func abort() { upstream.abort() }
+  static let anthropicVersion = "2023-06-01"
 
   private static let handshakeTimeout = Duration.seconds(15)
   /// Large enough for a complete JSON error body.
@@ -123,17 +145,18 @@ final class Provider: Sendable {
   /// Completes the WebSocket handshake of a realtime session.
   ///
   /// - Parameters:
+  ///   - key: The API key.
   ///   - subprotocols: The subprotocols to offer.
   ///   - headers: The client's headers, already filtered for providers.
   func openRealtime(
-    _ query: RealtimeQuery, subprotocols: [String], headers: HTTPHeaders,
+    _ query: RealtimeQuery, key: Secret?, subprotocols: [String], headers: HTTPHeaders,
     on eventLoop: any EventLoop
   ) async throws(WebSocketError) -> WebSocketChannel {
     var settings = WebSocketConfiguration()
     for (name, value) in headers where !Self.isHandshakeHeader(name) {
       settings.headers.add(name: name, value: value)
     }
-    authorize(&settings.headers)
+    authorize(&settings.headers, key: key)
     settings.subprotocols = subprotocols
     settings.tls = upstream.tls
     settings.proxy = upstream.configuration.proxy

@@ -11,6 +11,8 @@ struct ProviderCall: Sendable {
   var model: String?
   /// Whether to retry after a delay when all providers have failed. Failover happens either way.
   var allowsRetries = true
-  /// Calls with the same value prefer the same provider and API key. `nil` chooses at random.
-  var affinityKey: UInt64?
+  var affinity = Affinity()
+
+  /// Whether the call creates or refers to something that only one provider and API key can see.
+  var usesStoredState: Bool { affinity.usesStoredState || (endpoint == .other && model == nil) }
 }

@@ -24,7 +24,7 @@ final class ProviderMonitor: Sendable {
 
   func record(_ response: HTTPUpstreamResponse, of provider: String) {
     metrics.countProviderResponse(provider, "\(response.status)")
-    guard response.status == 429 || response.status >= 500 else { return }
+    guard response.status == 401 || response.status == 429 || response.status >= 500 else { return }
     var details: Logger.Metadata = ["status": "\(response.status)"]
     if let name = response.header("x-request-id") {
       details["provider_request"] = "\(name.prefix(128))"
@@ -41,12 +41,13 @@ final class ProviderMonitor: Sendable {
     }
   }
 
+  func recordCooldown(of provider: String) { metrics.countCooldown(provider) }
+
   func recordRetry() { metrics.countRetry() }
 
-  func recordFailover(from provider: String, reason: String, error: HTTPUpstreamError? = nil) {
+  func recordFailover(from provider: String, reason: String) {
     metrics.countFailover(provider)
-    var metadata: Logger.Metadata = ["provider": "\(provider)", "reason": "\(reason)"]
-    if let error { metadata["error"] = "\(error)" }
+    let metadata: Logger.Metadata = ["provider": "\(provider)", "reason": "\(reason)"]
     logger.debug("Failing over to the next provider", metadata: metadata)
   }
 

@@ -1,18 +1,20 @@
 import HTTPClient
+import JSON
 import LLMProtocols
 import NIOCore
 import NIOHTTP1
 import OTLP
 import Synchronization
 
-/// Sends requests to the upstream LLM providers in configured order, with failover and retries.
+/// Sends requests to the upstream LLM providers, with load balancing, failover and retries.
 final class ProviderPool: Sendable {
-  private let providers: [Provider]
+  private let providers: ProviderSet
   private let monitor: ProviderMonitor
   private let tracing: RequestTracing
   private let retryBudget = Mutex(RetryBudget(now: monotonicTime()))
+  private let balancer = Mutex(LoadBalancer())
 
-  init(_ providers: [Provider], monitor: ProviderMonitor, tracing: RequestTracing) {
+  init(_ providers: ProviderSet, monitor: ProviderMonitor, tracing: RequestTracing) {
     self.providers = providers
     self.monitor = monitor
     self.tracing = tracing
@@ -20,7 +22,8 @@ final class ProviderPool: Sendable {
 
   /// Whether the model affects where a request goes or how it is written.
   var routesByModel: Bool {
-    providers.count > 1
+    let providers = providers.all
+    return providers.count > 1
       || providers.contains {
         !$0.configuration.modelNames.isEmpty || $0.configuration.style == .azure
       }
@@ -28,7 +31,7 @@ final class ProviderPool: Sendable {
 
   /// Returns the providers that serve a model, or throws a 404 if there are none.
   func candidates(for model: String?) throws(APIError) -> [Provider] {
-    let candidates = providers.filter { $0.configuration.serves(model) }
+    let candidates = providers.all.filter { $0.configuration.serves(model) }
     guard !candidates.isEmpty else { throw .modelNotFound(model ?? "") }
     return candidates
   }
@@ -40,36 +43,57 @@ final class ProviderPool: Sendable {
     return headers
   }
 
-  /// Tries each candidate until one gives a final response. If all fail, waits and starts over, as
-  /// far as the retry budget allows.
+  /// Returns the request's call with the affinity of its body, if there is a choice of routes.
+  func call(for request: JSONNode, context: RequestContext) async -> ProviderCall {
+    var call = context.call
+    let providers = providers.all
+    guard providers.count > 1 || providers.contains(where: { $0.configuration.keys.count > 1 })
+    else { return call }
+    let (headers, caller) = (context.headers, context.caller.budgetKey)
+    call.affinity = await CPUOffload.run(byteCount: request.rawBytes.count) {
+      Affinity(request: request, headers: headers, caller: caller)
+    }
+    return call
+  }
+
+  /// Tries each provider and API key until one gives a final response. If all fail, waits and starts
+  /// over, as far as the retry budget allows.
   ///
-  /// A request is repeated only before any output has reached the client: when a provider is
-  /// unreachable, closes the connection without a response, or is overloaded.
+  /// A request is repeated only before any output has reached the client, and never at a provider
+  /// that may have begun to generate.
   ///
-  /// - Parameter exchange: Sends the request, once for each provider and API key that is tried. If
-  ///   it throws an `APIError`, the next provider is tried, and the error is thrown only if no
-  ///   provider responds.
+  /// - Parameters:
+  ///   - call: The request.
+  ///   - provider: The only provider to try, instead of all that serve the model.
+  ///   - exchange: Sends the request, once for each provider and API key that is tried. If it
+  ///     throws an `APIError`, the next provider is tried, and the error is thrown only if no
+  ///     provider responds.
   func send(
-    _ call: ProviderCall, exchange: (ProviderSender) async throws -> ProviderReply
+    _ call: ProviderCall, to provider: Provider? = nil,
+    exchange: (ProviderSender) async throws -> ProviderReply
   ) async throws -> ProviderReply {
-    let candidates = try candidates(for: call.model)
+    let candidates = try provider.map { [$0] } ?? candidates(for: call.model)
     retryBudget.withLock { $0.callBegan(at: monotonicTime()) }
+    var spent: Set<Int> = []
     var attemptNumber = 1
     while true {
-      let attempt = try await attempt(call, candidates, exchange)
-      guard call.allowsRetries, let retryAfter = attempt.minimumRetryDelay(call.endpoint),
+      let routes = routes(for: call, among: candidates).filter { !spent.contains($0.index) }
+      let failover = try await attempt(call, routes, candidates, exchange)
+      spent.formUnion(failover.spentProviders)
+      guard call.allowsRetries, spent.count < candidates.count,
+        let retryAfter = failover.minimumRetryDelay,
         let delay = retryBudget.withLock({
           $0.delay(afterAttempt: attemptNumber, retryAfter: retryAfter, at: monotonicTime())
         })
-      else { return try attempt.result() }
+      else { return try failover.result() }
       monitor.recordRetry()
-      attempt.close()
+      failover.close()
       try await Task.sleep(for: delay)
       attemptNumber += 1
     }
   }
 
-  /// Like `send(_:exchange:)`, with one request for each provider.
+  /// Like `send(_:to:exchange:)`, with one request for each provider and API key.
   ///
   /// - Parameter body: Returns the body, given a provider's name for the model.
   func send(
@@ -96,110 +120,79 @@ final class ProviderPool: Sendable {
     }
   }
 
-  /// Streams a body to the first candidate. There is no failover, because it can be read only once.
+  /// Streams a body to the preferred route. There is no failover, because it can be read only once.
   func send(
     _ call: ProviderCall, headers: HTTPHeaders, length: Int?, from source: any HTTPBodySource
   ) async throws -> ProviderReply {
-    try await ProviderSender(provider: candidates(for: call.model)[0], monitor: monitor)
-      .send(call, headers: headers, body: .stream(length: length), from: source)
+    let sender = try preferredSender(for: call)
+    let reply = try await sender.send(
+      call, headers: headers, body: .stream(length: length), from: source)
+    updateCooldown(of: sender, status: reply.response.status, headers: reply.response.headers)
+    return reply
+  }
+
+  /// Returns the provider and API key for a request that cannot fail over.
+  func preferredSender(for call: ProviderCall) throws(APIError) -> ProviderSender {
+    let candidates = try candidates(for: call.model)
+    let route = routes(for: call, among: candidates)[0]
+    return ProviderSender(provider: candidates[route.index], route: route, monitor: monitor)
+  }
+
+  /// Starts a cooldown after a 429, and ends one if the route was tried anyway and succeeded.
+  func updateCooldown(of sender: ProviderSender, status: Int, headers: HTTPHeaders) {
+    let quota = sender.route.quota
+    if status == 429 {
+      let delay = RetryAfter.duration(in: headers)
+      if balancer.withLock({ $0.coolDown(quota, retryAfter: delay, at: monotonicTime()) }) {
+        monitor.recordCooldown(of: sender.provider.name)
+      }
+    } else if status < 400, sender.route.isCoolingDown {
+      balancer.withLock { $0.endCooldown(quota) }
+    }
   }
 
   /// Fails all current and future requests.
-  func abort() {
-    for provider in providers { provider.abort() }
+  func abort() { providers.abort() }
+
+  private func routes(for call: ProviderCall, among candidates: [Provider]) -> [LoadBalancer.Route]
+  {
+    // Stored state is created at the first route, and found there unless a session leads elsewhere.
+    let seed = call.affinity.key ?? (call.usesStoredState ? nil : .random(in: 0...UInt64.max))
+    let routes = LoadBalancer.routes(
+      among: candidates.map(\.configuration), model: call.model, seed: seed)
+    if call.usesStoredState { return routes }
+    return balancer.withLock { $0.applyingCooldowns(to: routes, at: monotonicTime()) }
   }
 
   private func attempt(
-    _ call: ProviderCall, _ candidates: [Provider],
+    _ call: ProviderCall, _ routes: [LoadBalancer.Route], _ candidates: [Provider],
     _ exchange: (ProviderSender) async throws -> ProviderReply
-  ) async throws -> Attempt {
-    var attempt = Attempt()
-    for provider in candidates {
-      let isLast = provider === candidates.last
+  ) async throws -> Failover {
+    var failover = Failover(call)
+    var remaining = routes[...]
+    while let route = remaining.popFirst() {
+      let sender = ProviderSender(provider: candidates[route.index], route: route, monitor: monitor)
+      let step: Failover.Step
+      let reason: String
       do {
-        let reply = try await exchange(ProviderSender(provider: provider, monitor: monitor))
-        let isFinal = !Self.allowsFailover(reply.response.status, call.endpoint)
-        attempt.record(reply, isFinal: isFinal)
-        if isLast || isFinal { break }
-        monitor.recordFailover(from: provider.name, reason: "\(reply.response.status)")
+        let reply = try await exchange(sender)
+        // A flex call gets a 429 when that tier is full, which says nothing about the API key.
+        if call.allowsRetries {
+          updateCooldown(of: sender, status: reply.response.status, headers: reply.response.headers)
+        }
+        (step, reason) = (failover.record(reply, from: route), "\(reply.response.status)")
       } catch let error as HTTPUpstreamError {
-        attempt.record(error)
-        let isSafeToRepeat = !error.mayHaveBeenProcessed || call.endpoint.isRepeatable
-        if isLast || error.kind == .cancelled || !isSafeToRepeat { break }
-        monitor.recordFailover(from: provider.name, reason: "\(error.kind)", error: error)
+        (step, reason) = (failover.record(error, from: route), "\(error)")
       } catch let error as APIError {
-        attempt.record(error)
+        (step, reason) = (failover.record(error), error.logLabel)
       } catch {
-        attempt.close()
+        failover.close()
         throw error
       }
+      if step == .nextProvider { remaining.removeAll { $0.index == route.index } }
+      if step == .stop || remaining.isEmpty { break }
+      monitor.recordFailover(from: sender.provider.name, reason: reason)
     }
-    return attempt
-  }
-
-  private static func allowsFailover(_ status: Int, _ endpoint: Endpoint) -> Bool {
-    switch status {
-    // The provider did nothing: it rejected the gateway's key, or it is overloaded.
-    case 401, 429, 503, 529: true
-    case 500, 502, 504: endpoint.isRepeatable
-    default: false
-    }
-  }
-}
-
-/// The outcome of one pass over the candidates.
-private struct Attempt {
-  /// The outcome at the last provider tried, which decides whether to retry.
-  private var last: Result<HTTPUpstreamResponse, HTTPUpstreamError>?
-  /// The response that is most useful to the client so far. All others are closed.
-  private var best: ProviderReply?
-  /// Why the request could not be written for the first provider that was skipped.
-  private var refusal: APIError?
-
-  /// - Parameter isFinal: Whether the response ends the failover, and so replaces all earlier ones.
-  mutating func record(_ reply: ProviderReply, isFinal: Bool) {
-    last = .success(reply.response)
-    if let best, !isFinal, Self.rank(best) > Self.rank(reply) {
-      reply.response.close()
-    } else {
-      close()
-      best = reply
-    }
-  }
-
-  mutating func record(_ error: HTTPUpstreamError) { last = .failure(error) }
-
-  mutating func record(_ error: APIError) { refusal = refusal ?? error }
-
-  /// The delay that the provider asks for, or `nil` if the outcome does not allow a retry.
-  func minimumRetryDelay(_ endpoint: Endpoint) -> Duration? {
-    switch last {
-    case .success(let response)
-    where endpoint.isRepeatable && [502, 503, 529].contains(response.status):
-      response.retryAfter ?? .zero
-    case .failure(let error) where !error.mayHaveBeenProcessed && error.kind == .notConnected:
-      Duration.zero
-    default: nil
-    }
-  }
-
-  func result() throws -> ProviderReply {
-    if case .failure(let error) = last, best == nil || error.kind == .cancelled {
-      close()
-      throw error
-    }
-    guard let best else { throw refusal ?? APIError.internal() }
-    return best
-  }
-
-  func close() { best?.response.close() }
-
-  /// How much an error status tells the client about what to do next.
-  private static func rank(_ reply: ProviderReply) -> Int {
-    switch reply.response.status {
-    case 429: 2
-    case 503, 529: 1
-    default: 0
-    }
+    return failover
   }
 }

@@ -5,6 +5,7 @@ import NIOHTTP1
 /// Sends requests to one provider with one of its API keys, and counts their outcomes.
 struct ProviderSender: Sendable {
   let provider: Provider
+  let route: LoadBalancer.Route
   let monitor: ProviderMonitor
 
   /// Returns once the response head has arrived.
@@ -20,7 +21,8 @@ struct ProviderSender: Sendable {
     from source: (any HTTPBodySource)?
   ) async throws(HTTPUpstreamError) -> ProviderReply {
     do throws(HTTPUpstreamError) {
-      let response = try await provider.send(call, headers: headers, body: body, from: source)
+      let response = try await provider.send(
+        call, key: route.quota.key, headers: headers, body: body, from: source)
       monitor.record(response, of: provider.name)
       return ProviderReply(response, from: provider, model: call.model)
     } catch {

@@ -3,50 +3,70 @@ import JSON
 import LLMProtocols
 import ServiceKit
 
-/// Parses the `--upstreams` file: the LLM providers that the gateway calls, in failover order.
+/// Reads the `--upstreams` file: the LLM providers that the gateway calls.
 ///
-/// The file is a JSON object with an array `upstreams`. Each entry has these fields:
-/// - `name`: A unique name for metrics and logs.
-/// - `base_url`: For example, `https://api.openai.com/v1`.
-/// - `key_file` or `key_env` (optional): Where to read the API key at startup.
-/// - `type` (optional): `openai` (the default), or `azure` together with `api_version`.
-/// - `models` (optional): The models it serves. A trailing `*` matches any suffix.
-/// - `names` (optional): Model aliases, from the name that clients send to the provider's name.
-/// - `ca_file` (optional): The PEM file of the CAs to trust.
-struct ProvidersFile {
-  static let maximumBytes = 1 << 20
+/// The file is a JSON object with an array `upstreams`. The fields of an entry are described in
+/// `cluster/applications/cortex-api/routing.md`.
+struct ProvidersFile: Sendable {
+  private static let maximumBytes = 1 << 20
+  private static let maximumWeight = 1_000_000
   private static let fields = [
-    "name", "base_url", "key_file", "key_env", "type", "api_version", "models", "names", "ca_file",
-    "profile", "apis",
+    "name", "base_url", "key_file", "key_env", "keys", "weight", "type", "api_version", "profile",
+    "apis", "models", "names", "ca_file",
   ]
 
-  /// Lists every problem in the file.
+  /// Lists every problem in the file. It never contains an API key.
   struct ParseError: Error, CustomStringConvertible {
     let description: String
   }
 
+  let path: String
+  private let defaults: ProviderConfiguration
   private let environment: [String: String]
   private var problems: [String] = []
+  /// The versions of the files that the last `load()` depended on; `nil` for a missing one.
+  private var stamps: [(path: String, stamp: FileStamp?)] = []
 
-  /// - Parameter defaults: The values for settings that an entry omits.
-  static func read(
-    _ bytes: [UInt8], defaults: ProviderConfiguration, environment: [String: String]
-  ) throws(ParseError) -> [ProviderConfiguration] {
-    var file = ProvidersFile(environment: environment)
-    let providers = file.entries(bytes).enumerated().map { index, node in
-      file.read(node, index + 1, defaults)
+  /// - Parameters:
+  ///   - path: The file to read.
+  ///   - defaults: The values for settings that an entry omits.
+  ///   - environment: The variables that `key_env` can name.
+  init(path: String, defaults: ProviderConfiguration, environment: [String: String]) {
+    self.path = path
+    self.defaults = defaults
+    self.environment = environment
+  }
+
+  /// Whether the file, or a key or CA file that it names, has changed since the last `load()`.
+  var hasChanged: Bool { stamps.contains { FileStamp($0.path) != $0.stamp } }
+
+  mutating func load() throws(ParseError) -> [ProviderConfiguration] {
+    stamps = []
+    let bytes: [UInt8]
+    do {
+      bytes = try contents(of: path, limit: Self.maximumBytes)
+    } catch {
+      throw ParseError(description: error.reason)
     }
+    return try parse(bytes)
+  }
+
+  mutating func parse(_ bytes: [UInt8]) throws(ParseError) -> [ProviderConfiguration] {
+    problems = []
+    let providers = entries(bytes).enumerated().map { index, node in read(node, index + 1) }
     for (index, provider) in providers.enumerated()
     where providers[..<index].contains(where: { $0.name == provider.name }) {
-      file.problems.append("entry \(index + 1): \"name\" duplicates another entry")
+      report(index + 1, "name", "duplicates another entry")
     }
-    guard file.problems.isEmpty else {
-      throw ParseError(description: file.problems.joined(separator: "; "))
-    }
+    guard problems.isEmpty else { throw ParseError(description: problems.joined(separator: "; ")) }
     return providers
   }
 
-  private init(environment: [String: String]) { self.environment = environment }
+  private mutating func contents(of path: String, limit: Int) throws(SmallFile.Failure) -> [UInt8] {
+    // Taken before reading, so that a concurrent change is detected next time.
+    stamps.append((path, FileStamp(path)))
+    return try SmallFile.read(path, limit: limit)
+  }
 
   private mutating func entries(_ bytes: [UInt8]) -> [JSONNode] {
     do throws(JSONError) {
@@ -63,11 +83,9 @@ struct ProvidersFile {
     return []
   }
 
-  private mutating func read(
-    _ node: JSONNode, _ entryNumber: Int, _ defaults: ProviderConfiguration
-  ) -> ProviderConfiguration {
+  private mutating func read(_ node: JSONNode, _ entryNumber: Int) -> ProviderConfiguration {
     var provider = defaults
-    provider.key = nil
+    provider.keys = []
     provider.profile = nil
     provider.apis = nil
     provider.name = ""
@@ -80,10 +98,13 @@ struct ProvidersFile {
         if HTTPOrigin.parse(provider.baseURL) == nil {
           report(entryNumber, name, "must be http://host:port/path or https://…")
         }
-      case "key_file": provider.key = key(inFile: text, entryNumber)
-      case "key_env":
-        provider.key = text.flatMap { environment[$0] }.flatMap { $0.isEmpty ? nil : Secret($0) }
-        if provider.key == nil { report(entryNumber, name, "must name a variable that is set") }
+      case "key_file", "key_env": provider.keys = key(name, value, entryNumber).map { [$0] } ?? []
+      case "keys":
+        provider.keys = keys(value, entryNumber)
+        if node.member("key_file") != nil || node.member("key_env") != nil {
+          report(entryNumber, name, #"cannot be combined with "key_file" or "key_env""#)
+        }
+      case "weight": provider.weight = weight(value, entryNumber)
       case "type":
         guard let style = text.flatMap(ProviderConfiguration.Style.init) else {
           report(entryNumber, name, "must be openai or azure")
@@ -102,7 +123,11 @@ struct ProvidersFile {
           report(entryNumber, name, "must be a list of any of \(ProviderConfiguration.apiNames)")
         }
       case "api_version": provider.apiVersion = text
-      case "ca_file": provider.caFile = text
+      case "ca_file":
+        provider.caFile = text
+        if let text, (try? contents(of: text, limit: 16 << 20)) == nil {
+          report(entryNumber, name, "must name a file that can be read")
+        }
       case "models":
         provider.models = value.elements.compactMap { $0.string.flatMap(ModelPattern.init) }
         if provider.models.isEmpty || provider.models.count != value.elements.count {
@@ -125,14 +150,55 @@ struct ProvidersFile {
     return provider
   }
 
-  private mutating func key(inFile path: String?, _ entryNumber: Int) -> Secret? {
-    guard let path, let bytes = try? SmallFile.read(path, limit: 64 << 10) else {
-      report(entryNumber, "key_file", "must name a file that can be read")
+  private mutating func keys(_ list: JSONNode, _ entryNumber: Int) -> [ProviderConfiguration.Key] {
+    let shape = #"must be a list of objects, each with "key_file" or "key_env" and optionally "weight""#
+    if list.elements.isEmpty { report(entryNumber, "keys", shape) }
+    var keys: [ProviderConfiguration.Key] = []
+    for node in list.elements {
+      let sources = node.members.filter { $0.key != "weight" }
+      guard sources.count == 1, ["key_file", "key_env"].contains(sources[0].key) else {
+        report(entryNumber, "keys", shape)
+        continue
+      }
+      guard var key = key(sources[0].key, sources[0].value, entryNumber) else { continue }
+      if let value = node.member("weight") { key.weight = weight(value, entryNumber) }
+      if keys.contains(where: { $0.source == key.source }) {
+        report(entryNumber, "keys", "names a file or variable twice")
+      }
+      keys.append(key)
+    }
+    return keys
+  }
+
+  /// - Parameter field: `key_file` or `key_env`.
+  private mutating func key(
+    _ field: String, _ value: JSONNode, _ entryNumber: Int
+  ) -> ProviderConfiguration.Key? {
+    let source = value.string ?? ""
+    if field == "key_env" {
+      if let key = environment[source], !key.isEmpty {
+        return .init(secret: Secret(key), source: source)
+      }
+      report(entryNumber, field, "must name a variable that is set")
+      return nil
+    }
+    guard let bytes = try? contents(of: source, limit: 64 << 10) else {
+      report(entryNumber, field, "must name a file that can be read")
       return nil
     }
     let key = String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline }
-    if key.isEmpty { report(entryNumber, "key_file", "names an empty file") }
-    return Secret(String(key))
+    if key.isEmpty { report(entryNumber, field, "names an empty file") }
+    return .init(secret: Secret(String(key)), source: source)
+  }
+
+  private mutating func weight(_ value: JSONNode, _ entryNumber: Int) -> Double {
+    if let weight = value.number.flatMap(Double.init),
+      (0...Double(Self.maximumWeight)).contains(weight)
+    {
+      return weight
+    }
+    report(entryNumber, "weight", "must be a number from 0 to \(Self.maximumWeight)")
+    return 0
   }
 
   private mutating func report(_ entryNumber: Int, _ field: String, _ message: String) {

@@ -1,5 +1,6 @@
 import Core
 import HTTPClient
+import NIOHTTP1
 
 /// Parses the headers in which a provider says when to retry.
 enum RetryAfter {
@@ -24,6 +25,12 @@ enum RetryAfter {
     return seconds.map { .seconds(min(max($0, 0), maximumSeconds)) }
   }
 
+  static func duration(in headers: HTTPHeaders) -> Duration? {
+    duration(
+      header: headers.first(name: "retry-after"),
+      milliseconds: headers.first(name: "retry-after-ms"))
+  }
+
   /// Accepts only digits and a decimal point, unlike `Double.init`.
   private static func number(_ text: String) -> Double? {
     let text = trimmed(text)
@@ -37,7 +44,5 @@ enum RetryAfter {
 }
 
 extension HTTPUpstreamResponse {
-  var retryAfter: Duration? {
-    RetryAfter.duration(header: header("retry-after"), milliseconds: header("retry-after-ms"))
-  }
+  var retryAfter: Duration? { RetryAfter.duration(in: headers) }
 }

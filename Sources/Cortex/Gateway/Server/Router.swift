@@ -49,8 +49,7 @@ struct Router: Sendable {
     case (.messages, .POST): return try await messages.countTokens(context)
     case (.chat, _), (.responses, _), (.messages, _):
       throw APIError.methodNotAllowed("/v1/\(call.path) takes POST, not \(call.method.rawValue).")
-    case (.models, .GET) where context.usesAnthropicFormat:
-      return try await models.respond(to: context)
+    case (.models, .GET): return try await models.respond(to: context)
     case (.realtime, _) where WebSocketUpgradeRequest.isRequested(context.headers):
       return try await run(realtime, context)
     default: return try await run(passthrough, context)

@@ -1,6 +1,7 @@
+import FoundationEssentials
 package import JSON
 
-/// The response of `/v1/models`.
+/// The response of `/v1/models`, in OpenAI's or Anthropic's format.
 package struct ModelList: Sendable {
   /// A model entry. Provider-specific fields are preserved.
   package struct Model: Sendable {
@@ -19,7 +20,11 @@ package struct ModelList: Sendable {
     /// Returns nil if the entry has no ID.
     package init?(_ entry: JSONNode) {
       guard let id = entry.member("id")?.string else { return nil }
-      self.init(id: id, created: entry.member("created")?.integer, raw: Array(entry.rawBytes))
+      let date = entry.member("created_at")?.string.flatMap { try? Date($0, strategy: .iso8601) }
+      self.init(
+        id: id,
+        created: entry.member("created")?.integer ?? date.map { Int($0.timeIntervalSince1970) },
+        raw: Array(entry.rawBytes))
     }
 
     /// `created` is in seconds since 1970.
@@ -33,15 +38,57 @@ package struct ModelList: Sendable {
       }
       self.init(id: id, created: created, raw: writer.bytes)
     }
+
+    /// Returns the entry under another ID, which also replaces its display name.
+    package func renamed(to name: String) -> Model {
+      guard name != id else { return self }
+      let raw = edited { entry, edits in
+        edits.set("id", to: name)
+        if entry.member("display_name") != nil { edits.set("display_name", to: name) }
+      }
+      return Model(id: name, created: created, raw: raw)
+    }
+
+    /// The entry as JSON, with all fields that OpenAI's format requires.
+    package var openAIEntry: [UInt8] {
+      edited { entry, edits in
+        if entry.member("object")?.string == nil { edits.set("object", to: "model") }
+        if entry.member("created")?.integer == nil {
+          edits.set("created", to: String(created ?? 0).utf8)
+        }
+        if entry.member("owned_by")?.string == nil { edits.set("owned_by", to: "system") }
+      }
+    }
+
+    /// The entry as JSON, if the provider sent it in Anthropic's format.
+    package var anthropicEntry: [UInt8]? {
+      guard let entry = try? JSONDocument(parsing: raw).root,
+        ["type", "display_name", "created_at"].allSatisfy({ entry.member($0)?.isString == true })
+      else { return nil }
+      return raw
+    }
+
+    private func edited(_ edit: (JSONNode, inout JSONObjectEdits) -> Void) -> [UInt8] {
+      guard let entry = try? JSONDocument(parsing: raw).root else { return raw }
+      var edits = JSONObjectEdits(entry)
+      edit(entry, &edits)
+      return (try? edits.applied()) ?? raw
+    }
   }
 
   package let models: [Model]
+  /// The `after_id` of the next page, if there is one.
+  package let nextPageAfter: String?
 
   /// Parses a provider's list and skips entries without an ID. Throws if the body is not JSON.
   package init(
     parsing bytes: [UInt8], limits: JSONDocument.Limits = .init()
   ) throws(JSONError) {
     let root = try JSONDocument(parsing: bytes, limits: limits).root
-    models = (root.member("data")?.elements ?? []).compactMap { Model($0) }
+    // Some providers send a bare array.
+    models = (root.member("data") ?? root).elements.compactMap { Model($0) }
+    nextPageAfter =
+      root.member("has_more")?.bool == true
+      ? root.member("last_id")?.string ?? models.last?.id : nil
   }
 }

@@ -56,6 +56,7 @@ struct ModelsPage {
   }
 
   private static func write(_ model: ModelList.Model, to writer: inout JSONWriter) {
+    if let entry = model.anthropicEntry { return writer.raw(entry) }
     // Anthropic uses the epoch for an unknown release date. The upper bound is the year 9999.
     let created = min(max(model.created ?? 0, 0), 253_402_300_799)
     let date = Date(timeIntervalSince1970: Double(created))

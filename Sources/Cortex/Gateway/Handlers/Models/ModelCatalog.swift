@@ -1,0 +1,33 @@
+import JSON
+import LLMProtocols
+
+/// The models that clients can request from all providers together, under the clients' names.
+struct ModelCatalog {
+  /// In the order of the providers. The first provider of a name describes it.
+  private(set) var models: [ModelList.Model] = []
+  private var names: Set<String> = []
+
+  /// Adds the models that a provider lists, and those that its configuration names.
+  mutating func add(_ listed: [ModelList.Model], of provider: ProviderConfiguration) {
+    let exactNames = provider.models.map(\.text).filter { !$0.hasSuffix("*") }
+    let entries = Dictionary(listed.map { ($0.id, $0) }) { first, _ in first }
+    for name in listed.map(\.id) + provider.modelNames.keys.sorted() + exactNames
+    where provider.serves(name) && names.insert(name).inserted {
+      let entry = entries[provider.modelNames[name] ?? name]
+      models.append(
+        entry?.renamed(to: name) ?? ModelList.Model(id: name, created: 0, owner: provider.name))
+    }
+  }
+
+  /// Encodes a list in OpenAI's format.
+  static func encoded(_ models: [ModelList.Model]) -> [UInt8] {
+    var writer = JSONWriter(reserving: 32 + models.count * 128)
+    writer.object { list in
+      list.field("object", "list")
+      list.array("data") { data in
+        for model in models { data.raw(model.openAIEntry) }
+      }
+    }
+    return writer.bytes
+  }
+}

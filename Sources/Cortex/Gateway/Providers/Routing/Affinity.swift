@@ -1,0 +1,96 @@
+import JSON
+import NIOHTTP1
+
+/// What ties a Chat Completions, Responses or Messages request to one provider and API key.
+struct Affinity: Equatable, Sendable {
+  /// The same for all requests of a conversation; `nil` if the request does not identify one.
+  var key: UInt64?
+  /// Whether the request refers to something that a provider stores, such as a file.
+  var usesStoredState = false
+
+  /// The headers in which Claude Code, Codex CLI and similar clients name their session.
+  private static let sessionHeaders = [
+    "x-claude-code-session-id", "session-id", "session_id", "x-session-id", "x-session-affinity",
+  ]
+  private static let stateFields = ["previous_response_id", "conversation", "prompt", "container"]
+  private static let referenceFields: Set<String> = ["file_id", "file_ids", "vector_store_ids"]
+  /// Fields whose content the client defines, so that their members are not references.
+  private static let opaqueFields: Set<String> = ["parameters", "input_schema", "input"]
+}
+
+extension Affinity {
+  /// - Parameter caller: Identifies the user, so that equal prompts of different users are spread.
+  init(request root: JSONNode, headers: HTTPHeaders, caller: String) {
+    let input = root.member("messages") ?? root.member("input")
+    let items = input?.elements ?? []
+    usesStoredState =
+      Self.stateFields.contains { root.nonNullMember($0) != nil }
+      || items.contains { Self.isItemReference($0) || Self.refersToFile($0) }
+      || root.member("tools").map(Self.refersToFile) == true
+
+    var hash = StableHash()
+    hash.add(field: caller)
+    if let session = Self.session(root, headers) {
+      hash.add(session)
+    } else if usesStoredState {
+      // Files are uploaded to the first provider, and a stored conversation lacks its beginning.
+      return
+    } else if let text = input?.string {
+      hash.add(text)
+    } else if let content = items.first(where: { $0.member("role")?.string == "user" })?
+      .member("content")
+    {
+      // The system prompt is left out, because clients put the time and other variable text there.
+      Self.add(content: content, to: &hash)
+    } else {
+      return
+    }
+    key = hash.value
+  }
+
+  private static func session(_ root: JSONNode, _ headers: HTTPHeaders) -> String? {
+    var names = [root.member("prompt_cache_key")?.string]
+    names += sessionHeaders.map { headers.first(name: $0) }
+    // Claude Code puts its session into the user ID. Other clients put only a user there.
+    if let user = root.member("metadata")?.member("user_id")?.string, user.contains("session") {
+      names.append(user)
+    }
+    return names.compactMap { $0 }.first { !$0.isEmpty }
+  }
+
+  /// A string and a list of text blocks with the same text give the same hash.
+  private static func add(content: JSONNode, to hash: inout StableHash) {
+    for block in content.isArray ? content.elements : [content] {
+      if let text = block.string ?? block.member("text")?.string {
+        hash.add(text)
+      } else {
+        addStrings(in: block, to: &hash)
+      }
+    }
+  }
+
+  private static func addStrings(in node: JSONNode, to hash: inout StableHash) {
+    if let text = node.string { hash.add(field: text) }
+    for element in node.elements { addStrings(in: element, to: &hash) }
+    for (name, value) in node.members.sorted(by: { $0.key < $1.key }) where name != "cache_control"
+    {
+      addStrings(in: value, to: &hash)
+    }
+  }
+
+  /// The `type` of an item reference is optional.
+  private static func isItemReference(_ item: JSONNode) -> Bool {
+    guard let type = item.member("type")?.string else {
+      return item.member("id") != nil && item.member("role") == nil
+    }
+    return type == "item_reference"
+  }
+
+  private static func refersToFile(_ node: JSONNode) -> Bool {
+    node.elements.contains(where: refersToFile)
+      || node.members.contains { name, value in
+        referenceFields.contains(name)
+          ? !value.isNull : !opaqueFields.contains(name) && refersToFile(value)
+      }
+  }
+}

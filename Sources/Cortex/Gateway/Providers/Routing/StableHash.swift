@@ -1,0 +1,28 @@
+/// A 64-bit hash that is the same in every process, unlike `Hasher`. It is not cryptographic.
+///
+/// It is FNV-1a (http://www.isthe.com/chongo/tech/comp/fnv/) with the finalizer of SplitMix64,
+/// which spreads similar inputs over all bits. Changing it moves every conversation.
+struct StableHash {
+  private var state: UInt64
+
+  init(seed: UInt64 = 0) { state = 0xCBF2_9CE4_8422_2325 ^ seed }
+
+  /// Adds text. Adding it in several parts gives the same hash.
+  mutating func add(_ text: String) {
+    for byte in text.utf8 { add(byte) }
+  }
+
+  /// Adds text and a terminator that does not occur in UTF-8.
+  mutating func add(field text: String) {
+    add(text)
+    add(0xFF)
+  }
+
+  var value: UInt64 {
+    var value = (state ^ (state >> 30)) &* 0xBF58_476D_1CE4_E5B9
+    value = (value ^ (value >> 27)) &* 0x94D0_49BB_1331_11EB
+    return value ^ (value >> 31)
+  }
+
+  private mutating func add(_ byte: UInt8) { state = (state ^ UInt64(byte)) &* 0x100_0000_01B3 }
+}
