@@ -36,7 +36,8 @@ package struct ProviderOptions: ParsableArguments {
       """)
   package var upstreamApis: String?
 
-  @Option(help: "A JSON file of providers, instead of a single one. Changes apply without a restart.")
+  @Option(
+    help: "A JSON file of providers, instead of a single one. Changes apply without a restart.")
   package var upstreams: String?
 
   @Option(help: "The model for requests that name none.")

@@ -79,7 +79,8 @@ final class Provider: Sendable {
     from source: (any HTTPBodySource)? = nil
   ) async throws(HTTPUpstreamError) -> HTTPUpstreamResponse {
     var headers = headers
-    let isMessages = call.path == "messages" || call.path.hasPrefix("messages/")
+    let isMessages =
+      call.path == "messages" || call.path.hasPrefix("messages/")
       || headers.contains(name: "anthropic-version") || configuration.apis == [.messages]
     authorize(&headers, key: key, isMessages: isMessages)
     return try await upstream.send(

@@ -151,7 +151,8 @@ struct ProvidersFile: Sendable {
   }
 
   private mutating func keys(_ list: JSONNode, _ entryNumber: Int) -> [ProviderConfiguration.Key] {
-    let shape = #"must be a list of objects, each with "key_file" or "key_env" and optionally "weight""#
+    let shape =
+      #"must be a list of objects, each with "key_file" or "key_env" and optionally "weight""#
     if list.elements.isEmpty { report(entryNumber, "keys", shape) }
     var keys: [ProviderConfiguration.Key] = []
     for node in list.elements {

@@ -8,10 +8,10 @@ import Testing
     _ text: String, environment: [String: String] = [:]
   ) throws -> [ProviderConfiguration] {
     var defaults = ProviderConfiguration(name: "default", baseURL: "http://unused")
-    defaults.key = Secret("of the options")
+    defaults.keys = [.init(secret: Secret("of the options"))]
     defaults.idleTimeout = .seconds(7)
-    return try ProvidersFile.read(
-      Array(text.utf8), defaults: defaults, environment: environment)
+    var file = ProvidersFile(path: "unused", defaults: defaults, environment: environment)
+    return try file.parse(Array(text.utf8))
   }
 
   @Test func providersAreReadInOrder() throws {
@@ -20,17 +20,17 @@ import Testing
       {"upstreams": [
         {"name": "a", "base_url": "https://a/v1", "key_env": "A_KEY", "models": ["gpt-4o*", "o3"]},
         {"name": "b", "base_url": "http://b:8000", "type": "azure", "api_version": "2024-06-01",
-         "names": {"gpt-4o": "mine"}, "ca_file": "/ca.pem"}
+         "names": {"gpt-4o": "mine"}, "ca_file": "/dev/null"}
       ]}
       """#, environment: ["A_KEY": "secret"])
     #expect(providers.map(\.name) == ["a", "b"])
-    #expect(providers[0].key == Secret("secret"))
+    #expect(providers[0].keys.map(\.secret) == [Secret("secret")])
     #expect(providers[0].serves("gpt-4o-mini") && !providers[0].serves("gpt-4"))
     #expect(providers[0].idleTimeout == .seconds(7))
-    #expect(providers[1].key == nil)
+    #expect(providers[1].keys.isEmpty)
     #expect(providers[1].style == .azure && providers[1].apiVersion == "2024-06-01")
     #expect(providers[1].modelNames == ["gpt-4o": "mine"])
-    #expect(providers[1].caFile == "/ca.pem")
+    #expect(providers[1].caFile == "/dev/null")
   }
 
   @Test(arguments: [
@@ -44,6 +44,12 @@ import Testing
     (#"{"upstreams":[{"name":"a","base_url":"http://x","models":"b"}]}"#, "a list of names"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","models":["*b"]}]}"#, "a list of names"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","names":{"b":1}}]}"#, "object of strings"),
+    (#"{"upstreams":[{"name":"a","base_url":"http://x","weight":-1}]}"#, "a number from 0"),
+    (#"{"upstreams":[{"name":"a","base_url":"http://x","keys":["secret"]}]}"#, "list of objects"),
+    (#"{"upstreams":[{"name":"a","base_url":"http://x","keys":[],"key_env":""}]}"#, "be combined"),
+    (#"{"upstreams":[{"name":"a","base_url":"http://x","ca_file":"/no"}]}"#, "can be read"),
+    (#"{"upstreams":[{"name":"a","base_url":"http://x","profile":"b"}]}"#, "one of openai"),
+    (#"{"upstreams":[{"name":"a","base_url":"http://x","apis":["b"]}]}"#, "any of chat"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","url":1}]}"#, "allowed: name, base_url"),
     (
       #"{"upstreams":[{"name":"a","base_url":"http://x"},{"name":"a","base_url":"http://y"}]}"#,

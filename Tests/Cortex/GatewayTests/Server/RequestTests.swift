@@ -43,7 +43,8 @@ import Testing
     let headers: HTTPHeaders = [
       "Content-Type": "application/json", "Transfer-Encoding": "chunked", "Set-Cookie": "c",
       "x-ratelimit-limit-tokens": "1", "openai-processing-ms": "5", "Retry-After": "2",
-      "x-request-id": "theirs", "Connection": "keep-alive",
+      "x-request-id": "theirs", "Connection": "keep-alive", "request-id": "theirs",
+      "anthropic-ratelimit-tokens-limit": "1", "anthropic-organization-id": "o",
     ]
     #expect(
       ForwardedHeaders.toClient(headers).map(\.name) == [
@@ -76,7 +77,7 @@ import Testing
       "/base/openai/deployments/my%20model/chat/completions?api-version=2024-10-21"
     ),
     (.azure, "models", "a=b", "/base/openai/models?a=b&api-version=2024-10-21"),
-    (.azure, "responses", nil, "/base/openai/responses?api-version=2024-10-21"),
+    (.azure, "responses", nil, "/base/openai/v1/responses"),
     (
       .azure, "audio/transcriptions", nil,
       "/base/openai/deployments/my%20model/audio/transcriptions?api-version=2024-10-21"
@@ -89,7 +90,6 @@ import Testing
     configuration.style = style
     let provider = try Provider(
       configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
-    defer { provider.abort() }
     let call = ProviderCall(
       method: .POST, endpoint: Endpoint(path: path[...]), path: path, query: query,
       model: "my model")

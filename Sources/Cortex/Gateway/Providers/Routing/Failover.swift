@@ -89,9 +89,7 @@ struct Failover {
     switch reply.response.status {
     case 404: return call.endpoint != .other || call.path.contains("/")
     case 400:
-      guard let body = reply.errorBody else { return call.path.hasPrefix("responses/") }
-      let text = String(decoding: body.readableBytesView.prefix(4096), as: UTF8.self).lowercased()
-      return ["not found", "not_found", "previous_response"].contains { text.contains($0) }
+      return call.path.hasPrefix("responses/")
     default: return false
     }
   }
