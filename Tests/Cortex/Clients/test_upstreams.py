@@ -1,9 +1,12 @@
-"""Routing by model and failover between several providers."""
+"""Routing, failover, load balancing and reloading with several providers."""
 
+import hashlib
 import json
 import pathlib
 import tempfile
 
+import anthropic
+import openai
 import shapes
 from provider import Provider
 from raw import text
@@ -14,9 +17,11 @@ from testbed import eventually, free_port, size
 
 KEYS = {"FIRST_KEY": "sk-of-the-first", "SECOND_KEY": "sk-of-the-second"}
 BUSY = shapes.error(503, "No room.", "server_error")
+BUSY_FOR_LONG = shapes.error(429, Retry_After="300")
+BOTH_KEYS = [{"key_env": name} for name in KEYS]
 
 
-class Upstreams(Case):
+class UpstreamsCase(Case):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -31,15 +36,28 @@ class Upstreams(Case):
         super().tearDown()
         self.assertEqual(self.second.errors, [])
 
-    def behind(self, *entries):
+    def behind(self, *entries, **variables):
         """Starts a gateway with an `--upstreams` file."""
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
-        path = pathlib.Path(directory.name) / "upstreams.json"
-        path.write_text(json.dumps({"upstreams": entries}))
-        gateway = Gateway(self.provider, "--upstreams", path, **KEYS)
+        self.mount = pathlib.Path(directory.name)
+        self.publish(*entries)
+        path = self.mount / "upstreams.json"
+        path.symlink_to("..data/upstreams.json")
+        gateway = Gateway(self.provider, "--upstreams", path, **KEYS, **variables)
         self.addCleanup(gateway.stop)
         return gateway
+
+    def publish(self, *entries):
+        """Replaces the upstreams file as the kubelet updates a ConfigMap."""
+        version = pathlib.Path(tempfile.mkdtemp(dir=self.mount))
+        (version / "upstreams.json").write_text(json.dumps({"upstreams": entries}))
+        (self.mount / "..new").symlink_to(version)
+        (self.mount / "..new").replace(self.mount / "..data")
+
+    def entries(self, **more):
+        return ({"name": "first", "base_url": self.provider.url, **more},
+                {"name": "second", "base_url": self.second.url, **more})
 
     def both(self, **more):
         return self.behind(
@@ -50,6 +68,8 @@ class Upstreams(Case):
         wire = self.wire(gateway).post(CHAT, body, Authorization=f"Bearer {CLIENT_KEY}")
         return wire.response()
 
+
+class Upstreams(UpstreamsCase):
     def test_each_gets_its_own_key(self):
         self.provider.enqueue(BUSY)
         self.assertEqual(self.call_api(self.both())[0], 200)
@@ -65,7 +85,7 @@ class Upstreams(Case):
             for body in (PROMPT, STREAM):
                 with self.subTest(status=status, stream=body is STREAM):
                     self.second.reset()
-                    self.provider.enqueue(shapes.error(status))
+                    self.provider.enqueue(shapes.error(status, Retry_After="0"))
                     self.assertEqual(self.call_api(gateway, body)[0], 200)
                     self.assertEqual(self.second.request().path, CHAT)
 
@@ -159,3 +179,201 @@ class Upstreams(Case):
         wire = self.wire(self.both()).post(CHAT, STREAM)
         wire.head()
         self.assertEqual(text(wire.events()), shapes.TEXT)
+
+    def test_upstream_that_may_have_generated_is_not_tried_again(self):
+        first, second = self.entries()
+        gateway = self.behind({**first, "keys": BOTH_KEYS}, second)
+        self.provider.enqueue([RESET])
+        self.second.enqueue(BUSY)
+        self.assertEqual(self.call_api(gateway)[0], 200)
+        self.assertEqual((len(self.provider.requests), len(self.second.requests)), (1, 2))
+        tokens = [value for name, value in gateway.metrics().items()
+                  if name.startswith("processed_tokens_total") and '"input"' in name]
+        self.assertEqual(tokens, [shapes.USAGE["prompt_tokens"]])
+
+
+class Balancing(UpstreamsCase):
+    def route(self, gateway, path, body, **headers):
+        """Returns the provider and the key that got a request."""
+        self.provider.reset()
+        self.second.reset()
+        self.assertEqual(self.wire(gateway).post(path, body, **headers).response()[0], 200)
+        [request] = self.provider.requests + self.second.requests
+        return request.value("host"), request.value("authorization")
+
+    def test_replicas_keep_a_conversation_on_one_upstream_and_key(self):
+        one, other = (self.behind(*self.entries(weight=1, keys=BOTH_KEYS)) for _ in range(2))
+        routes = set()
+        for number in range(24):
+            first = [{"role": "user", "content": f"Topic {number}"}]
+            later = [*first, {"role": "assistant", "content": "Yes."},
+                     {"role": "user", "content": "Go on."}]
+            route = self.route(one, CHAT, {**PROMPT, "messages": first})
+            routes.add(route)
+            for path, body, headers in (
+                    (CHAT, {"messages": later}, {"Cortex_Mode": "true"}),
+                    ("/v1/messages", {"messages": later, "max_tokens": 9}, {}),
+                    ("/v1/responses", {"input": later}, {})):
+                self.assertEqual(
+                    self.route(other, path, {"model": "gpt-4.1", **body}, **headers), route, path)
+        self.assertEqual(len(routes), 4)
+
+    def test_cooldown(self):
+        gateway = self.both()
+        self.provider.enqueue(shapes.error(429, Retry_After="200"))
+        for model in ("gpt-4.1", "gpt-4.1", "o3"):
+            self.assertEqual(self.call_api(gateway, {**PROMPT, "model": model})[0], 200)
+        self.assertEqual([one.json["model"] for one in self.provider.requests], ["gpt-4.1", "o3"])
+        self.assertEqual(gateway.metrics()['cortex_provider_cooldowns_total{provider="first"}'], 1)
+        # As the last resort, the first is tried in spite of its cooldown.
+        self.second.enqueue(shapes.error(429, Retry_After="300"))
+        self.assertEqual(self.call_api(gateway)[0], 200)
+        self.assertEqual(len(self.provider.requests), 3)
+
+    def test_one_attempt_while_all_are_cooling_down(self):
+        gateway = self.both()
+        self.provider.script_model("gpt-4.1", shapes.error(429, Retry_After="100"))
+        self.second.script_model("gpt-4.1", shapes.error(429, Retry_After="300"))
+        for _ in range(3):
+            wire = self.wire(gateway).post(CHAT, PROMPT)
+            self.assert_error(wire, 429)
+            self.assertEqual(wire.headers["retry-after"], "100")
+        self.assertEqual((len(self.provider.requests), len(self.second.requests)), (3, 1))
+
+    def test_failover_to_the_next_key(self):
+        gateway = self.behind(self.entries(keys=BOTH_KEYS)[0])
+        for status in (401, 429):
+            self.provider.reset()
+            self.provider.enqueue(shapes.error(status, Retry_After="300"))
+            self.assertEqual(self.call_api(gateway)[0], 200)
+            self.assertEqual(len({one.value("authorization") for one in self.provider.requests}), 2)
+        working = self.provider.requests[1].value("authorization")
+        self.assertEqual(self.route(gateway, CHAT, PROMPT)[1], working)
+
+    def test_stored_state_is_found(self):
+        first, second = self.entries()
+        gateway = self.behind({**first, "weight": 0}, second)
+        self.provider.enqueue(shapes.buffered({"id": "file-1"}))
+        upload = self.route(gateway, "/v1/files", {"purpose": "user_data"})
+        content = [{"type": "input_file", "file_id": "file-1"}]
+        body = {"model": "gpt-4.1", "input": [{"role": "user", "content": content}]}
+        self.assertEqual(self.route(gateway, "/v1/responses", body), upload)
+
+        body = {"model": "gpt-4.1", "input": "Go on.", "previous_response_id": "resp_1"}
+        unknown = shapes.error(400, "Previous response with id 'resp_1' not found.",
+                               param="previous_response_id", code="previous_response_not_found")
+        self.provider.enqueue(unknown, unknown)
+        self.second.enqueue(shapes.response, BUSY_FOR_LONG, shapes.buffered({"id": "resp_1"}))
+        for status in (200, 429):
+            self.assertEqual(self.wire(gateway).post("/v1/responses", body).response()[0], status)
+        for status in (200, 404):
+            wire = self.wire(gateway).request("GET", "/v1/responses/resp_1")
+            self.assertEqual(wire.response()[0], status)
+
+
+class Reloading(UpstreamsCase):
+    def reloaded(self, gateway, count):
+        eventually(lambda: gateway.text.count("File reloaded") == count, "the file is reloaded")
+
+    def test_stream_outlives_its_upstream(self):
+        first, second = self.entries()
+        gateway = self.behind(first)
+        gate = self.gate()
+
+        def paused(request):
+            steps = shapes.chat()(request)
+            return [*steps[:2], gate, *steps[2:]]
+
+        self.provider.enqueue(paused)
+        wire = self.wire(gateway).post(CHAT, STREAM)
+        wire.head()
+        self.publish(second)
+        self.reloaded(gateway, 1)
+        self.assertEqual(self.call_api(gateway)[0], 200)
+        self.assertEqual(len(self.second.requests), 1)
+        gate.open()
+        self.assertEqual(text(wire.events()), shapes.TEXT)
+        self.provider.wait_until_closed(self.provider.request())
+
+    def test_unchanged_upstreams_keep_connections_and_cooldowns(self):
+        first, second = self.entries()
+        gateway = self.behind(first, second)
+        self.provider.enqueue(BUSY_FOR_LONG)
+        wire = self.wire(gateway)
+        self.assertEqual(wire.post(CHAT, PROMPT).response()[0], 200)
+        self.publish(first, {**second, "weight": 0})
+        self.reloaded(gateway, 1)
+        self.assertEqual(wire.post(CHAT, PROMPT).response()[0], 200)
+        self.assertEqual(len(self.provider.requests), 1)
+        self.assertEqual(self.second.request(0).connection, self.second.request(1).connection)
+
+    def test_invalid_versions_change_nothing(self):
+        first, second = self.entries()
+        gateway = self.behind(first)
+        key = self.mount / "key"
+        not_pem = {"base_url": "https://localhost/v1", "ca_file": __file__}
+        versions = ({"weight": "1"}, {"ca_file": "/no"}, not_pem, {"key_file": str(key)})
+        for count, more in enumerate(versions, 1):
+            self.publish({**second, **more})
+            eventually(lambda: gateway.text.count("File is invalid") == count, "it is logged")
+            self.assertEqual(gateway.metrics()["cortex_upstreams_reload_failures_total"], count)
+            self.assertEqual(self.call_api(gateway)[0], 200)
+        self.assertEqual(self.second.requests, [])
+        # The key file appears, and is then rotated.
+        for count, secret in enumerate(("sk-one", "sk-two"), 1):
+            (self.mount / "new").write_text(secret)
+            (self.mount / "new").replace(key)
+            self.reloaded(gateway, count)
+            self.assertEqual(self.call_api(gateway)[0], 200)
+            self.assertEqual(self.second.requests[-1].value("authorization"), f"Bearer {secret}")
+
+
+class Models(UpstreamsCase):
+    def clients(self, gateway):
+        options = {"api_key": CLIENT_KEY, "max_retries": 0}
+        return (self.enterContext(openai.OpenAI(base_url=gateway.url, **options)),
+                self.enterContext(anthropic.Anthropic(base_url=gateway.url[:-3], **options)))
+
+    @staticmethod
+    def anthropic_models(request):
+        """Anthropic's list, with one model on each page."""
+        if not (request.value("x-api-key") and request.value("anthropic-version")):
+            return shapes.error(401)
+        if request.path != "/v1/models":
+            return shapes.error(404)
+        name = "claude-b" if "after_id=claude-a" in request.query else "claude-a"
+        return shapes.buffered({"has_more": name == "claude-a", "last_id": name, "data": [
+            {"type": "model", "id": name, "display_name": "Claude",
+             "created_at": "2025-02-19T00:00:00Z"}]})
+
+    def test_all_upstreams_by_the_clients_names(self):
+        first, second = self.entries(key_env="FIRST_KEY")
+        gateway = self.behind(
+            {**first, "models": ["gpt-*", "fast"], "names": {"fast": "o3", "unserved": "o3"}},
+            {**second, "models": ["claude-*", "smart"], "names": {"smart": "claude-b"}})
+        self.second.script_model(None, self.anthropic_models)
+        names = {"gpt-4.1", "fast", "claude-a", "claude-b", "smart"}
+        chat, messages = self.clients(gateway)
+        for client in (chat, messages):
+            self.assertCountEqual([model.id for model in client.models.list()], names)
+            self.assertEqual({client.models.retrieve(name).id for name in names}, names)
+            with self.assertRaises((openai.NotFoundError, anthropic.NotFoundError)):
+                client.models.retrieve("o3")
+        model = chat.models.retrieve("smart")
+        self.assertEqual((model.object, model.created), ("model", 1739923200))
+        self.assertEqual(messages.models.retrieve("claude-a").display_name, "Claude")
+
+    def test_failing_and_slow_upstreams_and_the_callers_rights(self):
+        keys = self.gateway.directory / "keys.json"
+        keys.write_text(json.dumps({"keys": [{
+            "owner": "ada", "sha256": hashlib.sha256(CLIENT_KEY.encode()).hexdigest(),
+            "models": ["gpt-*", "slow"]}]}))
+        first, second = self.entries()
+        gateway = self.behind(
+            {"name": "unreachable", "base_url": f"http://127.0.0.1:{free_port()}/v1"},
+            {**second, "models": ["slow"]}, first, API_KEYS_FILE=str(keys))
+        self.second.enqueue([self.gate()])
+        client = self.clients(gateway)[0]
+        self.assertEqual([model.id for model in client.models.list()], ["slow", "gpt-4.1"])
+        with self.assertRaises(openai.NotFoundError):
+            client.models.retrieve("o3")

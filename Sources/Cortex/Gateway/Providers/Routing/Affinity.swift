@@ -1,4 +1,5 @@
 import JSON
+import LLMProtocols
 import NIOHTTP1
 
 /// What ties a Chat Completions, Responses or Messages request to one provider and API key.
