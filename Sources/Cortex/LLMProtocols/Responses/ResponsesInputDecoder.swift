@@ -104,6 +104,8 @@ struct ResponsesInputDecoder {
       case "input_text", "output_text", "text":
         parts += Self.text(try part.required("text").string())
       case "refusal": parts += Self.text(try part.required("refusal").string())
+      // Codex expects the provider to have encrypted an agent's message. No other API does.
+      case "encrypted_content": parts += Self.text(try part.required("encrypted_content").string())
       case "input_image" where role == .user: parts.append(.attachment(try Self.image(part)))
       case "input_file" where role == .user: parts.append(.attachment(try Self.file(part)))
       case let type:

@@ -73,7 +73,7 @@ struct ResponsesStreamDecoder: StreamDecoder {
   private mutating func itemAdded(_ event: JSONNode) throws(StreamDecodingError) {
     guard let item = event.member("item").flatMap(ResponsesProviderItem.init) else { return }
     let outputIndex = event.member("output_index")?.integer
-    // Some servers give all calls the same ID, so only a call that content announced is reused.
+    // Some servers give all calls the same ID, so an item that was added is never reused.
     let known = find(item.kind, ids: item.ids).flatMap { items[$0].isAdded ? nil : $0 }
     let index = if let known { known } else { try addItem(item.kind) }
     items[index].ids = item.ids.map(\.hashValue)

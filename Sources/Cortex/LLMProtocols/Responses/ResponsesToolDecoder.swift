@@ -2,6 +2,14 @@ import JSON
 
 /// Collects the tools of a Responses request. Every tool that the client runs becomes a function.
 struct ResponsesToolDecoder {
+  private struct Namespace {
+    let name: String
+    /// The start of the description, which is repeated for each member.
+    let description: String
+  }
+
+  private static let maximumNameBytes = 1024
+
   private let limit: Int
   private var tools: [ModelRequest.Tool] = []
   /// Indexes into `tools`, by the name for the provider.
@@ -21,8 +29,12 @@ struct ResponsesToolDecoder {
     for tool in try list.elements(atMost: limit) {
       switch try tool.object().required("type").string() {
       case "namespace":
+        let description = try tool.field("description")?.string() ?? ""
+        let namespace = Namespace(
+          name: try Self.name(of: tool),
+          description: String(description.unicodeScalars.prefix(1024)))
         for member in try tool.required("tools").elements(atMost: limit) {
-          names.append(try add(Self.function(member.object(), in: tool), from: member))
+          names.append(try add(Self.function(member.object(), in: namespace), from: member))
         }
       case "tool_search" where try tool.field("execution")?.string() == "client":
         let search = try ModelRequest.Tool(
@@ -130,24 +142,30 @@ struct ResponsesToolDecoder {
   }
 
   private static func function(
-    _ tool: RequestField, in namespace: RequestField?
+    _ tool: RequestField, in namespace: Namespace?
   ) throws(APIError) -> ModelRequest.Tool {
     let type = try tool.required("type").string()
     guard type == "function" || type == "custom" else {
       throw tool.unsupported("A tool of type \"\(type.prefix(64))\"")
     }
-    let name = try ToolName(
-      tool.required("name").string(), namespace: namespace?.required("name").string(),
-      isCustom: type == "custom")
-    // The namespace's description is repeated for each member, so only its start is kept.
-    let shared = try namespace?.field("description")?.string().unicodeScalars.prefix(1024)
-    var paragraphs = [shared.map { String($0) }, try tool.field("description")?.string()]
+    let name = ToolName(
+      try Self.name(of: tool), namespace: namespace?.name, isCustom: type == "custom")
+    var paragraphs = [namespace?.description, try tool.field("description")?.string()]
     if name.isCustom { paragraphs.append(try inputDescription(tool.field("format")?.object())) }
     let description = paragraphs.compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: "\n\n")
     return try ModelRequest.Tool(
       clientName: name, description: description.isEmpty ? nil : description,
       parameters: name.isCustom ? customParameters : parameters(of: tool),
       isStrict: tool.field("strict")?.bool())
+  }
+
+  private static func name(of tool: RequestField) throws(APIError) -> String {
+    let field = try tool.required("name")
+    let name = try field.string()
+    guard (1...maximumNameBytes).contains(name.utf8.count) else {
+      throw field.typeMismatch("a name of 1 to \(maximumNameBytes) bytes")
+    }
+    return name
   }
 
   private static let customParameters: JSONValue = [

@@ -22,7 +22,8 @@ struct ToolName: Sendable, Hashable {
   /// OpenAI allows 64 bytes and Anthropic 128, and MCP tool names often exceed 64. A shortened name
   /// ends in a hash of the original.
   var upstream: String {
-    let name = namespace.map { "\($0)__\(self.name)" } ?? name
+    // `functions` is the default namespace, which calls may leave out.
+    let name = namespace.flatMap { $0 == "functions" ? nil : "\($0)__\(self.name)" } ?? name
     guard name.utf8.count > Self.maximumBytes else { return name }
     // FNV-1a suffices: it only has to distinguish the names in one request.
     var hash: UInt64 = 0xCBF2_9CE4_8422_2325
