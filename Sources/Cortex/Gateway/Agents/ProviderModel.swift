@@ -14,7 +14,8 @@ struct ProviderModel: AgentModel {
 
   func send(_ body: [UInt8]) async throws -> ProviderChunkStream {
     let request = try GenerationRequest(
-      parsing: body, as: .chat, limits: RequestLimits(json: .init(bytes: 256 << 20, values: 1 << 22)))
+      parsing: body, as: .chat,
+      limits: RequestLimits(json: .init(bytes: 256 << 20, values: 1 << 22)))
     let reply: ProviderReply
     do {
       reply = try await exchange.send(request)
@@ -80,7 +81,9 @@ struct ProviderChunkStream: AgentModelResponse {
     var chunks: [ServerSentEvent] = []
     guard let events else { return translator?.finish(into: &chunks) == true ? chunks : nil }
     for event in events {
-      guard translator?.translate(event, into: &chunks) == true else { throw APIError(.malformedStream) }
+      guard translator?.translate(event, into: &chunks) == true else {
+        throw APIError(.malformedStream)
+      }
     }
     return chunks
   }

@@ -27,7 +27,9 @@ struct AgentHandler: APIHandler {
     let (request, cost) = try await context.parseBody { bytes, limits throws(APIError) in
       let request = try ChatCompletionRequest(parsing: bytes, limits: limits)
       let model = request.model ?? defaultModel
-      return (request, RequestCost.metered(model: model, promptTokens: request.estimatedPromptTokens))
+      return (
+        request, RequestCost.metered(model: model, promptTokens: request.estimatedPromptTokens)
+      )
     }
     guard request.choiceCount == 1 else {
       throw APIError.invalidRequest("n must be 1 with Cortex-Mode: true.", param: "n")

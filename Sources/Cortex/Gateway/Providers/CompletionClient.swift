@@ -11,7 +11,8 @@ struct CompletionClient: Sendable {
   func send(_ request: GenerationRequest, context: RequestContext) async throws -> ProviderReply {
     var call = context.call
     let kind = CallKind(
-      model: call.model ?? "", effort: request.reasoningEffort ?? "", isStreamed: request.isStreaming)
+      model: call.model ?? "", effort: request.reasoningEffort ?? "",
+      isStreamed: request.isStreaming)
     let tier = await tierOverride(for: request.serviceTier, kind: kind, usage: context.usage)
     // The breaker has to see every failure of a flex call, and its fallback is better than a retry.
     call.allowsRetries = context.usage.record?.flex == nil

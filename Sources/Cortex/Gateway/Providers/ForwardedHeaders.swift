@@ -41,7 +41,8 @@ enum ForwardedHeaders {
 
   /// Returns the request headers that select the version and features of the Messages API.
   static func anthropicOptions(in headers: HTTPHeaders) -> HTTPHeaders {
-    HTTPHeaders(headers.filter { ["anthropic-version", "anthropic-beta"].contains($0.0.lowercased()) })
+    HTTPHeaders(
+      headers.filter { ["anthropic-version", "anthropic-beta"].contains($0.0.lowercased()) })
   }
 
   /// Returns the response headers to send to the client. The provider's rate limit headers are

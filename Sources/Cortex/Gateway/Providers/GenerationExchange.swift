@@ -113,7 +113,8 @@ struct GenerationExchange: Sendable {
   }
 
   /// Sends the request, and reads the body of a response that may be a refusal.
-  private func send(_ request: Prepared, with sender: ProviderSender) async throws -> ProviderReply {
+  private func send(_ request: Prepared, with sender: ProviderSender) async throws -> ProviderReply
+  {
     var call = call
     var headers = headers
     call.path = request.api.path

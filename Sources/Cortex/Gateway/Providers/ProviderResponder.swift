@@ -70,7 +70,9 @@ struct ProviderResponder: Sendable {
 
   /// The names come from the client, so they are encoded and limited. Returns `nil` for none.
   private static func headerValue(listing names: [String]) -> String? {
-    let names = names.prefix(32).map { PercentEncoding.encode(String($0.unicodeScalars.prefix(64))) }
+    let names = names.prefix(32).map {
+      PercentEncoding.encode(String($0.unicodeScalars.prefix(64)))
+    }
     return names.isEmpty ? nil : names.joined(separator: ", ")
   }
 

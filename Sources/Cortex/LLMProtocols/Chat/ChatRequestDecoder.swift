@@ -143,7 +143,8 @@ struct ChatRequestDecoder {
     } else {
       let data = try file.required("file_data").string()
       source =
-        data.hasPrefix("data:") ? .init(url: data) : .base64(mediaType: "application/pdf", data: data)
+        data.hasPrefix("data:")
+        ? .init(url: data) : .base64(mediaType: "application/pdf", data: data)
     }
     let name = try file.field("filename")?.string() ?? "document.pdf"
     return Attachment(kind: .document(filename: name), source: source, field: part.path)

@@ -24,7 +24,8 @@ enum ChatRequestEncoder {
       "model": request.model.map(JSONValue.string),
       "messages": .array(messages),
       "max_tokens": request.maximumOutputTokens.map { JSONValue($0) },
-      "stop": request.stopSequences.isEmpty ? nil : .array(request.stopSequences.map { .string($0) }),
+      "stop": request.stopSequences.isEmpty
+        ? nil : .array(request.stopSequences.map { .string($0) }),
       "temperature": request.temperature.map { JSONValue($0) },
       "top_p": request.topP.map { JSONValue($0) },
       "top_k": request.topK.map { JSONValue($0) },

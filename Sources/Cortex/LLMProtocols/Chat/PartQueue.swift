@@ -127,7 +127,9 @@ struct PartQueue: Sendable {
   }
 
   private mutating func append(_ part: Part) throws(StreamDecodingError) {
-    guard partCount < limits.parts else { throw .overflow("it has more than \(limits.parts) parts") }
+    guard partCount < limits.parts else {
+      throw .overflow("it has more than \(limits.parts) parts")
+    }
     partCount += 1
     queued.append(part)
   }

@@ -44,7 +44,9 @@ struct MessagesRequestDecoder {
 
   private func conversation() throws(APIError) -> [ModelMessage] {
     var messages: [ModelMessage] = []
-    if let system = try body.field("system") { messages.append(try systemParts(system), as: .system) }
+    if let system = try body.field("system") {
+      messages.append(try systemParts(system), as: .system)
+    }
     for message in try body.required("messages").elements(atMost: limits.messages) {
       let role = try message.object().required("role")
       let content = try message.required("content")
@@ -84,7 +86,8 @@ struct MessagesRequestDecoder {
     }
   }
 
-  private func userParts(_ block: RequestField, type: String) throws(APIError) -> [ModelMessage.Part]
+  private func userParts(_ block: RequestField, type: String) throws(APIError) -> [ModelMessage
+    .Part]
   {
     guard type == "tool_result" else { return try contentParts(block, type: type) }
     return [
@@ -175,7 +178,9 @@ struct MessagesRequestDecoder {
   private func mediaType(_ source: RequestField) throws(APIError) -> String {
     let field = try source.required("media_type")
     let type = try field.string()
-    let isPlain = type.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/-+.".contains($0)) }
+    let isPlain = type.allSatisfy {
+      $0.isASCII && ($0.isLetter || $0.isNumber || "/-+.".contains($0))
+    }
     guard isPlain, !type.isEmpty else { throw field.typeMismatch("a media type") }
     return type
   }
@@ -231,7 +236,8 @@ struct MessagesRequestDecoder {
     guard let thinking = try body.field("thinking")?.object() else { return }
     let type = try thinking.required("type").string()
     guard type != "disabled" else { return }
-    request.reasoningDisplay = try thinking.field("display")?.string() == "omitted" ? .omitted : .shown
+    request.reasoningDisplay =
+      try thinking.field("display")?.string() == "omitted" ? .omitted : .shown
     guard type == "enabled", request.effort == nil else { return }
     request.effort = ThinkingBudget.effort(
       forTokens: try thinking.required("budget_tokens").integer(atLeast: 0))

@@ -69,7 +69,9 @@ enum MessagesRequestEncoder {
   /// A turn that has already begun can continue with thinking only if the client has returned the
   /// signed thinking that it began with.
   private static func canThink(after messages: [ModelMessage]) -> Bool {
-    let prompt = messages.lastIndex { $0.role == .user && !$0.parts.contains(where: \.isToolResult) }
+    let prompt = messages.lastIndex {
+      $0.role == .user && !$0.parts.contains(where: \.isToolResult)
+    }
     let turn = messages[(prompt ?? 0)...].filter { $0.role == .assistant }
     return turn.isEmpty
       || turn.flatMap(\.parts).contains { part in

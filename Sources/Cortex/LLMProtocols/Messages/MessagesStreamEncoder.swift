@@ -33,7 +33,9 @@ struct MessagesStreamEncoder: StreamEncoder {
     case .delta(let text) where part.kind != .reasoning: output.append(delta(text))
     case .delta(let text) where context.request.reasoningDisplay != .shown: part.text.append(text)
     case .delta(let text):
-      if !isBlockOpen { open(["type": "thinking", "thinking": "", "signature": ""], into: &output) }
+      if !isBlockOpen {
+        open(["type": "thinking", "thinking": "", "signature": ""], into: &output)
+      }
       output.append(delta(text))
     case .partEnd(let signature): endPart(signature, into: &output)
     case .usage, .stop: break

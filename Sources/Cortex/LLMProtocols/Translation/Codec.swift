@@ -72,7 +72,8 @@ protocol StreamEncoder: Sendable {
   /// Encodes `partStart`, `delta` or `partEnd`, and ignores other events.
   mutating func encode(_ event: ModelEvent, into output: inout [ServerSentEvent])
 
-  mutating func finish(_ reason: StopReason, usage: TokenUsage, into output: inout [ServerSentEvent])
+  mutating func finish(
+    _ reason: StopReason, usage: TokenUsage, into output: inout [ServerSentEvent])
 
   mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent])
 }

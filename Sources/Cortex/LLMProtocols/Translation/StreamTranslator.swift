@@ -46,7 +46,8 @@ package struct StreamTranslator: Sendable {
       case .malformed: return false
       case .provider(let error): failure = error
       case .overflow(let reason):
-        failure = APIError.badGateway("The provider's response cannot be translated: \(reason).").error
+        failure =
+          APIError.badGateway("The provider's response cannot be translated: \(reason).").error
       }
       if let failure { fail(failure, into: &output) }
     }
@@ -94,7 +95,8 @@ package struct StreamTranslator: Sendable {
         encoder.encode(event, into: &output)
       case .stop(let reason):
         isFinished = true
-        encoder.finish(reason, usage: meter.reading(promptTokens: promptTokens).usage, into: &output)
+        encoder.finish(
+          reason, usage: meter.reading(promptTokens: promptTokens).usage, into: &output)
       case .usage: break
       }
     }

@@ -82,7 +82,10 @@ import Testing
       [call(0, "{"), call(0, "}", name: "f"), call(1, "{}"), "[DONE]"],
       &translator)
     // The second one never gets a name.
-    #expect(words == [[], ["message_start", "start0", "0{}"], [], ["stop0", "tool_use", "message_stop"]])
+    #expect(
+      words == [
+        [], ["message_start", "start0", "0{}"], [], ["stop0", "tool_use", "message_stop"],
+      ])
   }
 
   @Test func callsWithoutIndexAreToldApartByID() throws {
@@ -163,6 +166,8 @@ import Testing
     let words = try words(
       [chunk(#"{"refusal":"I can't."}"#), chunk("{}", finish: #""stop""#), "[DONE]"], &translator)
     #expect(
-      words == [["message_start", "start0", "0I can't."], [], ["stop0", "refusal", "message_stop"]])
+      words == [
+        ["message_start", "start0", "0I can't."], [], ["stop0", "refusal", "message_stop"],
+      ])
   }
 }

@@ -78,6 +78,7 @@ package struct UsageMeter: Sendable {
     // Most providers send one token per chunk, but some send several.
     let output = max(deltas, TokenEstimate.tokens(utf8Bytes: generatedBytes))
     let known = reported ?? TokenUsage(input: promptTokens)
-    return Reading(usage: known + TokenUsage(output: max(0, output - known.output)), isEstimate: true)
+    return Reading(
+      usage: known + TokenUsage(output: max(0, output - known.output)), isEstimate: true)
   }
 }

@@ -10,7 +10,8 @@ func translate(
 ) throws -> (body: JSONValue, translation: Translation) {
   let request = try GenerationRequest(parsing: body, as: client, limits: limits)
   let (translated, translation) = try request.translatedBody(
-    to: provider, model: model, identity: ResponseIdentity(id: "1", model: request.model, created: 7))
+    to: provider, model: model,
+    identity: ResponseIdentity(id: "1", model: request.model, created: 7))
   return (try JSONValue(parsing: translated), translation)
 }
 
