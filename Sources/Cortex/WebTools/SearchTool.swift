@@ -59,7 +59,8 @@ package struct SearchTool: AgentTool {
         "\(index + 1). \(hit.title)\(hit.date.isEmpty ? "" : " (\(hit.date))")\n\(hit.url)\n\(hit.snippet)"
       }
     var result = ToolResult(
-      parts.isEmpty ? "Nothing was found: try different search terms." : parts.joined(separator: "\n\n"),
+      parts.isEmpty
+        ? "Nothing was found: try different search terms." : parts.joined(separator: "\n\n"),
       source: "results of a search for \(query)")
     // An empty result may only mean that the search engines were rate limited.
     result.isCacheable = !parts.isEmpty
@@ -92,7 +93,9 @@ package struct SearchTool: AgentTool {
     }
     // Newer versions return objects instead of strings.
     let answers = ((try? root.field("answers"))?.elements ?? []).prefix(3).compactMap {
-      ($0.string ?? (try? $0.field("answer"))?.string).map { String($0.prefix(Self.maximumFieldLength)) }
+      ($0.string ?? (try? $0.field("answer"))?.string).map {
+        String($0.prefix(Self.maximumFieldLength))
+      }
     }
     let hits = ((try? root.field("results"))?.elements ?? []).map { result in
       func field(_ name: String, length: Int = Self.maximumFieldLength) -> String {

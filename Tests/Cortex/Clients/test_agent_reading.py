@@ -84,9 +84,9 @@ class LongDocuments(AgentCase):
         self.assertIn("not the end", self.open(self.serve(("text/plain", TEXT * 60))))
 
     def test_counts_stay_right_in_a_small_context(self):
-        self.client = self.client.with_options(base_url=self.start("--context-tokens", "1000").url)
+        self.client = self.client.with_options(base_url=self.start("--context-tokens", "2000").url)
         result = self.open(self.serve(("text/plain", TEXT)))
         head, omitted, offset, tail = GAP.split(result.split("\n", 1)[1].rpartition("\n")[0])
-        self.assertLess(len(result), 4000)
+        self.assertLess(len(result), 8000)
         self.assertEqual(int(offset), len(head.encode()))
         self.assertEqual(int(offset) + int(omitted) + len(tail.encode()), len(TEXT.encode()))

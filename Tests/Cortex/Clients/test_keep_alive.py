@@ -144,11 +144,7 @@ class KeepAlive(AgentCase):
         self.check_all_streams(lambda event: [self.pause, event], variants=({}, AGENT))
         self.assertIn(b"\n: resumed\n", self.body.received)
 
-    def test_coding_clients_get_events_that_reset_their_idle_timers(self):
-        self.insert(lambda event: [self.pause, event])
-        self.messages({})
-        self.assertIn(b'event: ping\ndata: {"type":"ping"}\n\n', self.body.received)
-        self.pause = self.gate()
+    def test_codex_gets_events_that_reset_its_idle_timer(self):
         self.insert(lambda event: [self.pause, event])
         response = self.http.post(f"{self.gateway.url}/responses", headers={"originator": "codex_exec"},
                                   json={"model": "gpt-4.1", "input": "Begin.", "stream": True})

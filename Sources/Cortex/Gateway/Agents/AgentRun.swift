@@ -1,5 +1,6 @@
 import Agent
 import Core
+import JSON
 import LLMProtocols
 import WebTools
 
@@ -8,6 +9,8 @@ struct AgentRun: EventSource {
   let agent: Agent
   let browser: AgentBrowser?
   let request: ChatCompletionRequest
+  /// Nil if the client speaks Chat Completions, as the agent does.
+  let translation: Translation?
   /// Counts the request body against the memory limit, because every model call sends it again.
   let bodyReservation: ByteBudget.Reservation?
   let owner: String
@@ -19,25 +22,29 @@ struct AgentRun: EventSource {
   mutating func run(
     to sink: inout some EventSink, willFinish: (UsageMeter.Reading) async -> Void
   ) async throws -> APIError? {
-    var output = StreamedOutput(sink: sink)
+    var output = StreamedOutput(sink: sink, translator: translation?.makeStreamTranslator())
     defer { sink = output.sink }
     do {
       try await generate(to: &output)
     } catch let error as APIError where !output.sink.isUnsent {
       await willFinish(usage)
-      try await output.sink.send(failure: [ServerSentEvent(data: error.error.encoded)])
+      try await output.fail(error.error)
       return error
     }
     await willFinish(usage)
-    try await output.sink.send([ServerSentEvent(data: ChunkEncoder.done)])
+    try await output.finish()
     return nil
   }
 
-  /// Runs the agent to its end and returns the encoded chat completion.
+  /// Runs the agent to its end and returns the body for the client.
   func collect() async throws -> [UInt8] {
     var output = CollectedOutput()
     try await generate(to: &output)
-    return output.completion.encoded
+    let completion = output.completion.encoded
+    guard let translation else { return completion }
+    return try translation.translate(
+      JSONDocument(parsing: completion, limits: .init(bytes: .max)).root
+    ).0
   }
 
   private func generate(to output: inout some AgentOutput) async throws {
@@ -51,13 +58,37 @@ struct AgentRun: EventSource {
   }
 }
 
-/// Forwards chunks as events, except `[DONE]`, which must wait until the tokens are charged.
+/// Forwards chunks as events of the client's API. The last events wait until the tokens are charged.
 private struct StreamedOutput<Sink: EventSink>: AgentOutput {
   var sink: Sink
+  private var translator: StreamTranslator?
+  private var pending: [ServerSentEvent] = []
+
+  init(sink: Sink, translator: StreamTranslator?) {
+    self.sink = sink
+    self.translator = translator
+  }
 
   mutating func send(_ data: [UInt8]) async throws {
-    if data == ChunkEncoder.done { return }
-    try await sink.send([ServerSentEvent(data: data)])
+    let event = ServerSentEvent(data: data)
+    switch translator?.translate(event, into: &pending) {
+    case nil: pending.append(event)
+    case false?: throw APIError(.malformedStream)
+    case true?: break
+    }
+    if let failure = translator?.failure { throw APIError(failure) }
+    guard !pending.isEmpty, data != ChunkEncoder.done, translator?.isFinished != true else {
+      return
+    }
+    try await sink.send(exchange(&pending, with: []))
+  }
+
+  mutating func finish() async throws { try await sink.send(pending) }
+
+  mutating func fail(_ error: ErrorObject) async throws {
+    if translator == nil { pending = [ServerSentEvent(data: error.encoded)] }
+    translator?.fail(error, into: &pending)
+    try await sink.send(failure: pending)
   }
 
   mutating func report(progress: String) async throws { try await sink.send(comment: progress) }

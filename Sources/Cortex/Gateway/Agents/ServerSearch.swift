@@ -51,7 +51,10 @@ struct ServerSearch {
     }
     let text = hits.map { "\($0.title)\n\($0.url)\n\($0.snippet)" }.joined(separator: "\n\n")
     let content: JSONValue = [
-      ["type": "server_tool_use", "id": callID, "name": "web_search", "input": ["query": .string(query)]],
+      [
+        "type": "server_tool_use", "id": callID, "name": "web_search",
+        "input": ["query": .string(query)],
+      ],
       ["type": "web_search_tool_result", "tool_use_id": callID, "content": .array(results)],
       ["type": "text", "text": .string(hits.isEmpty ? "Nothing was found." : text)],
     ]

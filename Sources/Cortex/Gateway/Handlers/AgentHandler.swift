@@ -3,8 +3,11 @@ import JSON
 import LLMProtocols
 import NIOHTTP1
 
-/// Serves `POST /v1/chat/completions` with `Cortex-Mode: true`, by running an agent with tools.
+/// Serves a generation request with `Cortex-Mode: true`, by running an agent with tools.
 struct AgentHandler: APIHandler {
+  /// The agent speaks Chat Completions. `translation` is nil if the client does too.
+  typealias Request = (chat: ChatCompletionRequest, translation: Translation?)
+
   let agents: AgentFactory
   let client: CompletionClient
   let streamer: EventStreamer
@@ -16,20 +19,29 @@ struct AgentHandler: APIHandler {
   ///   a plain model response for one that an agent has researched.
   static func isRequested(_ context: RequestContext) throws(APIError) -> Bool {
     guard context.headers.first(name: "cortex-mode")?.lowercased() == "true" else { return false }
-    guard context.endpoint == .chat else {
+    guard api(of: context) != nil else {
       throw .invalidRequest(
-        "Cortex-Mode: true is for POST /v1/chat/completions only.", code: "cortex_mode")
+        "Cortex-Mode: true is for POST /v1/chat/completions, /v1/responses and /v1/messages only.",
+        code: "cortex_mode")
     }
     return true
   }
 
-  func parse(_ context: RequestContext) async throws -> (ChatCompletionRequest, RequestCost) {
-    let (request, cost) = try await context.parseBody { bytes, limits throws(APIError) in
-      let request = try ChatCompletionRequest(parsing: bytes, limits: limits)
-      let model = request.model ?? defaultModel
-      return (
-        request, RequestCost.metered(model: model, promptTokens: request.estimatedPromptTokens)
-      )
+  private static func api(of context: RequestContext) -> ModelAPI? {
+    ModelAPI.allCases.first { $0.path == context.call.path }
+  }
+
+  func parse(_ context: RequestContext) async throws -> (Request, RequestCost) {
+    let api = Self.api(of: context) ?? .chat
+    let (request, translation) = try await context.parseBody {
+      bytes, limits throws(APIError) -> Request in
+      guard api != .chat else {
+        return (try ChatCompletionRequest(parsing: bytes, limits: limits), nil)
+      }
+      let original = try GenerationRequest(parsing: bytes, as: api, limits: limits)
+      let (body, translation) = try original.translatedBody(
+        to: .chat, identity: ResponseIdentity(model: original.model ?? defaultModel))
+      return (try ChatCompletionRequest(parsing: body, limits: limits), translation)
     }
     guard request.choiceCount == 1 else {
       throw APIError.invalidRequest("n must be 1 with Cortex-Mode: true.", param: "n")
@@ -44,10 +56,15 @@ struct AgentHandler: APIHandler {
       throw APIError.invalidRequest(
         "tools must be of type function with Cortex-Mode: true.", param: "tools")
     }
-    return (request, cost)
+    let model = request.model ?? defaultModel
+    return (
+      (request, translation), .metered(model: model, promptTokens: request.estimatedPromptTokens)
+    )
   }
 
-  func execute(_ request: ChatCompletionRequest, context: RequestContext) async throws -> Response {
+  func execute(_ parsed: Request, context: RequestContext) async throws -> Response {
+    let (request, translation) = parsed
+    if let translation { ProviderResponder.reportIgnoredFields(of: translation, context: context) }
     let kind = CallKind(
       model: context.call.model ?? "", effort: request.reasoningEffort ?? "",
       isStreamed: request.isStreaming, runsTools: true)
@@ -60,7 +77,8 @@ struct AgentHandler: APIHandler {
     var (agent, browser) = await agents.makeAgent()
     agent.limits.tokenBudget = min(agent.limits.tokenBudget, context.availableTokens ?? .max)
     let run = AgentRun(
-      agent: agent, browser: browser, request: request, bodyReservation: context.body.reservation,
+      agent: agent, browser: browser, request: request, translation: translation,
+      bodyReservation: context.body.reservation,
       owner: context.caller.budgetKey, model: model, tokens: tokens)
     if request.isStreaming { return streamer.response(from: run, context: context) }
     do {

@@ -44,9 +44,7 @@ struct GenerationExchange: Sendable {
     self.tier = tier
     self.providers = providers
     anthropicOptions = ForwardedHeaders.anthropicOptions(in: context.headers)
-    identity = ResponseIdentity(
-      id: String(hexadecimal: RandomID().bits, prefix: ""), model: call.model,
-      created: Int(HTTPDate.now))
+    identity = ResponseIdentity(model: call.model)
   }
 
   /// Returns once a provider has sent a response head that ends the failover.
@@ -130,5 +128,14 @@ struct GenerationExchange: Sendable {
       reply.errorBody = (try? await reply.response.collect(upTo: Self.maximumErrorBytes)) ?? .init()
     }
     return reply
+  }
+}
+
+extension ResponseIdentity {
+  /// Creates an identity with a random ID and the current time.
+  init(model: String?) {
+    self.init(
+      id: String(hexadecimal: RandomID().bits, prefix: ""), model: model, created: Int(HTTPDate.now)
+    )
   }
 }

@@ -44,13 +44,17 @@ struct ProviderResponder: Sendable {
     }
   }
 
+  /// Names the client's fields that the translation left out, in a response header.
+  static func reportIgnoredFields(of translation: Translation, context: RequestContext) {
+    guard let names = headerValue(listing: translation.ignoredFields) else { return }
+    context.writer.addHeaders([("cortex-ignored-fields", names)])
+  }
+
   /// Translates a response from the provider's API into the client's.
   func translated(
     _ reply: ProviderReply, _ translation: Translation, context: RequestContext
   ) async throws -> Response {
-    if let names = Self.headerValue(listing: translation.ignoredFields) {
-      context.writer.addHeaders([("cortex-ignored-fields", names)])
-    }
+    Self.reportIgnoredFields(of: translation, context: context)
     if reply.isEventStream {
       return streamed(reply, translation.makeStreamTranslator(), context: context)
     }

@@ -57,14 +57,14 @@ enum OpenAPIDocument {
       "operationId": "createResponse",
       "summary": "OpenAI's Responses API",
       "description": "A translated request is stateless: it must contain the whole conversation.",
-      "parameters": [\#(streamParameters)],
+      "parameters": [\#(streamParameters), \#(ref("CortexMode", in: "parameters"))],
       "requestBody": \#(jsonBody(ref("ResponsesRequest"))),
       "responses": {\#(generated("Response")), \#(errors("OpenAIError"))}
     }},
     "/v1/messages": {"post": {
       "operationId": "createMessage",
       "summary": "Anthropic's Messages API",
-      "parameters": [\#(streamParameters), \#(ref("AnthropicVersion", in: "parameters"))],
+      "parameters": [\#(streamParameters), \#(ref("CortexMode", in: "parameters")), \#(ref("AnthropicVersion", in: "parameters"))],
       "requestBody": \#(jsonBody(ref("MessagesRequest"))),
       "responses": {\#(generated("Message")), \#(errors("AnthropicError"))}
     }},

@@ -7,7 +7,7 @@ struct Router: Sendable {
   private let budget: BudgetMiddleware
   private let chat: GenerationHandler
   private let responses: GenerationHandler
-  private let messages: GenerationHandler
+  private let messages: SearchFallbackHandler
   private let tokenCount: TokenCountHandler
   private let agent: AgentHandler
   private let realtime: RealtimeHandler
@@ -34,7 +34,8 @@ struct Router: Sendable {
         api: api, client: client, responder: responder, defaultModel: model,
         allowsUncounted: allowsUncounted)
     }
-    (chat, responses, messages) = (generation(.chat), generation(.responses), generation(.messages))
+    (chat, responses) = (generation(.chat), generation(.responses))
+    messages = SearchFallbackHandler(generation: generation(.messages), tool: agents.search)
     tokenCount = TokenCountHandler(providers: providers)
     agent = AgentHandler(agents: agents, client: client, streamer: streamer, defaultModel: model)
     realtime = RealtimeHandler(providers: providers, metrics: metrics)
@@ -49,7 +50,7 @@ struct Router: Sendable {
     let call = context.call
     let wantsAgent = try AgentHandler.isRequested(context)
     switch (call.endpoint, call.method) {
-    case (.chat, .POST) where wantsAgent: return try await run(agent, context)
+    case (_, .POST) where wantsAgent: return try await run(agent, context)
     case (.chat, .POST): return try await run(chat, context)
     case (.responses, .POST): return try await run(responses, context)
     case (.messages, .POST) where call.path == "messages": return try await run(messages, context)

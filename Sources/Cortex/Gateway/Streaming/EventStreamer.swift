@@ -63,21 +63,15 @@ struct EventStreamer: Sendable {
   /// Every write to the stream must consist of whole events, so that no keep-alive lands inside one.
   private func startKeepAlive(_ context: RequestContext) {
     var bytes = ServerSentEventEncoder.comment("keep-alive")
-    if let name = Self.keepAliveEvent(for: context) {
-      ServerSentEventEncoder.append(name: name, data: #"{"type":"\#(name)"}"#.utf8, to: &bytes)
-    }
-    context.exchange.keepAlive(with: ByteBuffer(bytes: bytes), every: TimeAmount(keepAliveInterval))
-  }
-
-  /// Returns the type of the event that resets the client's idle timer, which a comment may not.
-  ///
-  /// Only Codex gets one in the Responses API, because OpenAI's SDKs would pass it to their caller.
-  private static func keepAliveEvent(for context: RequestContext) -> String? {
-    if context.endpoint == .messages { return "ping" }
+    // Only an event resets Codex's idle timer. OpenAI's SDKs would pass it on to their caller.
     let isCodex = ["originator", "user-agent"].contains {
       context.headers.first(name: $0)?.lowercased().hasPrefix("codex") == true
     }
-    return context.endpoint == .responses && isCodex ? "keepalive" : nil
+    if isCodex, context.endpoint == .responses {
+      ServerSentEventEncoder.append(
+        name: "keepalive", data: #"{"type":"keepalive"}"#.utf8, to: &bytes)
+    }
+    context.exchange.keepAlive(with: ByteBuffer(bytes: bytes), every: TimeAmount(keepAliveInterval))
   }
 
   /// Runs the source in the request's task, so it ends when the client disconnects.

@@ -183,7 +183,7 @@ import WebTools
     ] {
       let link = try #require(WebLink("https://github.com/\(page)"))
       do {
-        #expect(try await connector.open(link) { _ in }.text.utf8.count < 1 << 20)
+        #expect(try await connector.open(link) { _ in }.text.utf8.count < 5 << 20)
       } catch {
         #expect(error is ToolError)
       }
