@@ -53,9 +53,9 @@ struct AgentHandler: APIHandler {
       isStreamed: request.isStreaming, runsTools: true)
     let (tokens, tracker) = (TokenCounter(), context.usage)
     let tier = await client.tierOverride(for: request.serviceTier, kind: kind, usage: context.usage)
+    let call = await client.providers.call(for: request.root, context: context)
     let model = ProviderModel(
-      exchange: GenerationExchange(
-        context.call, tier: tier, providers: client.providers, context: context),
+      exchange: GenerationExchange(call, tier: tier, providers: client.providers, context: context),
       onRound: { name in tracker.update { $0.beginRound(at: name, after: tokens.reading.usage) } })
     var (agent, browser) = await agents.makeAgent()
     agent.limits.tokenBudget = min(agent.limits.tokenBudget, context.availableTokens ?? .max)

@@ -9,7 +9,7 @@ struct CompletionClient: Sendable {
 
   /// Returns once a provider has sent its response head.
   func send(_ request: GenerationRequest, context: RequestContext) async throws -> ProviderReply {
-    var call = context.call
+    var call = await providers.call(for: request.root, context: context)
     let kind = CallKind(
       model: call.model ?? "", effort: request.reasoningEffort ?? "",
       isStreamed: request.isStreaming)

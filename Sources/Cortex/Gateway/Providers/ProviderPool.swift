@@ -176,7 +176,7 @@ final class ProviderPool: Sendable {
       let reason: String
       do {
         let reply = try await exchange(sender)
-        // A flex call gets a 429 when that tier is full, which says nothing about the API key.
+        // The calls without retries, for the flex tier and token counts, have limits of their own.
         if call.allowsRetries {
           updateCooldown(of: sender, status: reply.response.status, headers: reply.response.headers)
         }

@@ -1,5 +1,6 @@
 import HTTPClient
 import LLMProtocols
+import NIOCore
 
 /// Collects the outcomes of one pass over a request's routes, and decides how far to go on.
 struct Failover {
@@ -89,7 +90,11 @@ struct Failover {
     switch reply.response.status {
     case 404: return call.endpoint != .other || call.path.contains("/")
     case 400:
-      return call.path.hasPrefix("responses/")
+      guard let body = reply.errorBody else { return call.path.hasPrefix("responses/") }
+      let text = String(decoding: body.readableBytesView.prefix(4096), as: UTF8.self).lowercased()
+      return ["not found", "not_found", "does not exist", "previous_response"].contains {
+        text.contains($0)
+      }
     default: return false
     }
   }
