@@ -36,7 +36,7 @@ final class LearnedQuirks: Sendable {
   /// expires first is removed.
   func remember(_ quirks: ProviderQuirks, for model: String?) {
     guard model?.utf8.count ?? 0 <= Self.maximumNameBytes else { return }
-    let now = now()
+    let (quirks, now) = (quirks.lasting, now())
     entries.withLock { entries in
       // An entry keeps its expiry, or each new quirk would prolong the older ones.
       if let entry = entries[model], entry.expiry > now {

@@ -7,7 +7,7 @@ package struct MessagesError: Sendable, Hashable {
   package let message: String
 
   package init(_ error: APIError) {
-    message = error.error.message
+    message = Self.message(of: error.error)
     type =
       switch error.status {
       case 401: "authentication_error"
@@ -26,7 +26,7 @@ package struct MessagesError: Sendable, Hashable {
 
   /// Converts an error from within a stream, which has no HTTP status.
   package init(_ error: ErrorObject) {
-    message = error.message
+    message = Self.message(of: error)
     let labels = [error.code ?? "", error.type]
     type =
       if labels.contains(where: { $0.hasPrefix("rate_limit") || $0 == "tokens" || $0 == "429" }) {
@@ -44,6 +44,16 @@ package struct MessagesError: Sendable, Hashable {
       } else {
         "api_error"
       }
+  }
+
+  /// Words a context overflow as Anthropic does. Claude Code compacts its history only then.
+  private static func message(of error: ErrorObject) -> String {
+    let phrase = "prompt is too long"
+    guard error.isContextOverflow, !error.message.contains(phrase) else { return error.message }
+    guard let tokens = error.extensions["n_prompt_tokens"]?.integer,
+      let window = error.extensions["n_ctx"]?.integer
+    else { return "\(phrase): \(error.message)" }
+    return "\(phrase): \(tokens) tokens > \(window) maximum (\(error.message))"
   }
 
   /// Encodes a response body or the data of an `error` event. `requestID` matches the response

@@ -1,17 +1,87 @@
-/// How a known provider deviates from the API that it implements.
+/// How a known provider deviates from the APIs that it implements.
+///
+/// A profile lists what holds for all of a provider's models, above all what it gets wrong without
+/// an error. The rest is learned from refusals; see ``ProviderQuirks``.
 package struct ProviderProfile: Sendable, Hashable {
+  /// How a profile was checked.
+  package enum Evidence: String, Sendable {
+    /// Against the real server.
+    case run
+    /// Against a scripted provider that behaves as the source describes.
+    case replayed
+  }
+
   package let name: String
+  /// The server's version, or for a hosted API the month of the latest report.
+  package let version: String
+  package let evidence: Evidence
+  package let source: String
+  /// The domains that select this profile, with their subdomains.
+  let domains: [String]
   package let quirks: ProviderQuirks
 
+  package static let all: [Self] = [
+    Self(
+      name: "openai", version: "2026-09", evidence: .replayed,
+      source: "https://platform.openai.com/docs/api-reference", domains: ["api.openai.com"],
+      quirks: ProviderQuirks(apis: [.chat, .responses], openAI)),
+    Self(
+      name: "azure", version: "2026-09", evidence: .replayed,
+      source: "https://learn.microsoft.com/azure/ai-foundry/openai/how-to/reasoning",
+      domains: ["openai.azure.com"],
+      // Versions of the API before 2024-09 refuse `max_completion_tokens`, so the field is learned.
+      quirks: ProviderQuirks(apis: [.chat, .responses], Array(openAI.dropFirst()))),
+    Self(
+      name: "anthropic", version: "2023-06-01", evidence: .replayed,
+      source: "https://platform.claude.com/docs/en/build-with-claude/extended-thinking",
+      domains: ["api.anthropic.com"],
+      quirks: ProviderQuirks(apis: [.messages], [.signedReasoningOnly])),
+    Self(
+      name: "gemini", version: "v1beta, 2026-08", evidence: .replayed,
+      source: "https://ai.google.dev/gemini-api/docs/thought-signatures",
+      domains: ["generativelanguage.googleapis.com"],
+      quirks: ProviderQuirks(
+        apis: [.chat],
+        [.unsupported("top_k", .chat), .unsupported("store", .chat), .thoughtSignatureRequired])),
+    Self(
+      name: "deepseek", version: "V4, 2026-08", evidence: .replayed,
+      source: "https://api-docs.deepseek.com/guides/thinking_mode", domains: ["api.deepseek.com"],
+      quirks: ProviderQuirks(apis: [.chat], [.maxTokensOnly, .noDeveloperRole, .reasoningRequired])),
+    Self(
+      name: "ollama", version: "0.24.0", evidence: .run,
+      source: "https://docs.ollama.com/api/openai-compatibility", domains: [],
+      quirks: ProviderQuirks(
+        apis: [.chat, .responses],
+        [.maxTokensOnly, .noDeveloperRole, .reasoningField, .basicResponsesOnly])),
+    Self(
+      name: "llama.cpp", version: "9222", evidence: .run,
+      source: "https://github.com/ggml-org/llama.cpp/tree/master/tools/server", domains: [],
+      quirks: ProviderQuirks(
+        apis: [.chat, .responses], [.basicResponsesOnly, .incompleteResponsesEvents])),
+    Self(
+      name: "vllm", version: "0.19 to 0.25", evidence: .replayed,
+      source: "https://github.com/vllm-project/vllm/issues/38488", domains: [],
+      quirks: ProviderQuirks(apis: [.chat, .responses], [.reasoningField, .basicResponsesOnly])),
+    generic,
+  ]
+
+  /// The profile of an unknown provider.
   package static let generic = Self(
-    name: "generic", quirks: ProviderQuirks(apis: [.chat, .responses]))
+    name: "generic", version: "any", evidence: .run,
+    source: "https://platform.openai.com/docs/api-reference", domains: [],
+    quirks: ProviderQuirks(
+      apis: [.chat, .responses], probesOtherAPIs: true, [.incompleteResponsesEvents]))
 
-  package static let all: [Self] =
-    ["openai", "azure", "anthropic", "gemini", "deepseek", "ollama", "llama.cpp", "vllm"].map {
-      Self(name: $0, quirks: $0 == "anthropic" ? ProviderQuirks(apis: [.messages]) : generic.quirks)
-    } + [generic]
+  private static let openAI: [Quirk] = [
+    .maxCompletionTokensOnly, .minimumLimit(16, .responses), .unsupported("top_k", .chat),
+    .unsupported("top_k", .responses), .signedReasoningOnly,
+  ]
 
-  package static func detect(host: String) -> Self { generic }
+  /// Returns the profile of a hosted provider, or ``generic``.
+  package static func detect(host: String) -> Self {
+    let host = "." + host.lowercased()
+    return all.first { $0.domains.contains { host.hasSuffix("." + $0) } } ?? generic
+  }
 }
 
 extension ProviderProfile {

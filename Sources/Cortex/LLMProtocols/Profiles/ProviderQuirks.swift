@@ -1,25 +1,103 @@
 package import JSON
 
 /// The APIs that a provider serves for a model, and the repairs that its requests need.
+///
+/// ```swift
+/// let api = quirks.api(for: .messages, request: clientRequest)
+/// let body = try quirks.repair(translated, root: root, api: api, isTranslated: true)
+/// // If the provider refuses the request, repeat it with:
+/// quirks.adapted(to: error, request: sent, api: api, isTranslated: true)
+/// ```
 package struct ProviderQuirks: Sendable, Hashable {
-  package var apis: [ModelAPI]
-  package var repairsResponsesEvents = true
+  /// The provider's APIs. The first serves clients whose own API is not listed.
+  package private(set) var apis: [ModelAPI]
+  private var probesOtherAPIs: Bool
+  /// In the order in which they are repaired.
+  private var quirks: [Quirk]
+  /// Those of `quirks` that say nothing about other requests.
+  private var temporary: Set<Quirk> = []
 
-  package mutating func useOnly(_ apis: [ModelAPI]) { self.apis = apis }
-
-  package func api(for client: ModelAPI, request: JSONNode) -> ModelAPI {
-    apis.contains(client) ? client : apis.first ?? client
+  init(apis: [ModelAPI], probesOtherAPIs: Bool = false, _ quirks: [Quirk]) {
+    self.apis = apis
+    self.probesOtherAPIs = probesOtherAPIs
+    self.quirks = quirks
   }
 
+  /// Whether forwarded Responses streams need ``ResponsesStreamRepair``.
+  package var repairsResponsesEvents: Bool { quirks.contains(.incompleteResponsesEvents) }
+
+  /// The quirks that also hold for the model's other requests.
+  package var lasting: Self {
+    Self(apis: apis, probesOtherAPIs: probesOtherAPIs, quirks.filter { !temporary.contains($0) })
+  }
+
+  /// Replaces the APIs with the operator's list. No other API is tried.
+  package mutating func useOnly(_ apis: [ModelAPI]) {
+    self.apis = apis
+    probesOtherAPIs = false
+  }
+
+  /// Returns the provider's API for a client's request: the client's own if possible.
+  package func api(for client: ModelAPI, request: JSONNode) -> ModelAPI {
+    let request = RequestDraft(request, api: client, isTranslated: false)
+    let candidates = candidates(for: client)
+    return candidates.first { allows($0, for: request) } ?? candidates.first ?? client
+  }
+
+  /// Returns the body for the provider. Top-level members that need no repair keep their bytes.
+  ///
+  /// - Parameters:
+  ///   - root: The parsed `body`.
+  ///   - isTranslated: Whether the gateway wrote the body, which allows more repairs.
+  /// - Throws: Status 400 if a member that needs a repair is duplicated.
   package func repair(_ body: [UInt8], root: JSONNode, api: ModelAPI, isTranslated: Bool)
     throws(APIError) -> [UInt8]
-  { body }
+  {
+    var request = RequestDraft(root, api: api, isTranslated: isTranslated)
+    if isTranslated {
+      ConversationRepair.mergeLeadingSystemMessages(in: &request)
+    } else {
+      ReasoningRepair.removeCarriedValues(in: &request)
+    }
+    for quirk in quirks { quirk.repair(&request) }
+    return try request.edits.applied(toBody: body)
+  }
 
-  /// `isTranslated` says whether the gateway wrote `request`, as in `repair`.
+  /// Returns the quirks with which a refused request may succeed, or nil if the error reveals none.
+  ///
+  /// - Parameter request: The body that the provider received, after repairs.
   package func adapted(
     to error: APIError, request: JSONNode, api: ModelAPI, isTranslated: Bool = false
-  ) -> ProviderQuirks? { nil }
+  )
+    -> ProviderQuirks?
+  {
+    let request = RequestDraft(request, api: api, isTranslated: isTranslated)
+    guard let diagnosis = Refusal(error, of: request).diagnosis else { return nil }
+    var adapted = self
+    for quirk in diagnosis.quirks where !quirks.contains(quirk) {
+      adapted.quirks.removeAll { $0 == quirk.opposite }
+      adapted.quirks.append(quirk)
+      if !diagnosis.isLasting { adapted.temporary.insert(quirk) }
+    }
+    guard adapted != self else { return nil }
+    if adapted.allows(api, for: request) {
+      return diagnosis.quirks.contains(where: request.isChanged) ? adapted : nil
+    }
+    return candidates(for: api).contains { adapted.allows($0, for: request) } ? adapted : nil
+  }
 
-  /// Names what was added since `earlier`, for logs and metric labels. The names are a closed set.
-  package func adaptations(since earlier: ProviderQuirks) -> [String] { [] }
+  /// Names the quirks that `earlier` lacks, for logs and metric labels. The names are a closed set.
+  package func adaptations(since earlier: ProviderQuirks) -> [String] {
+    quirks.filter { !earlier.quirks.contains($0) }.map(\.name)
+  }
+
+  /// The APIs to try, in order.
+  private func candidates(for client: ModelAPI) -> [ModelAPI] {
+    let own = apis.contains(client) ? [client] : []
+    return own + (probesOtherAPIs ? apis.prefix(1) + [client] + ModelAPI.allCases : apis)
+  }
+
+  private func allows(_ api: ModelAPI, for request: RequestDraft) -> Bool {
+    !quirks.contains { $0.rulesOut(api, for: request) }
+  }
 }

@@ -57,7 +57,7 @@ package enum ChatStreamPayload: Sendable {
   /// `[DONE]`, the end of the stream.
   case done
 
-  /// Throws if the data is neither `[DONE]` nor a JSON object.
+  /// Throws if the data is not `[DONE]`, an error or a JSON object.
   package init(
     parsing data: [UInt8], limits: JSONDocument.Limits = .init(bytes: 16 << 20)
   ) throws(JSONError) {
@@ -66,11 +66,11 @@ package enum ChatStreamPayload: Sendable {
       return
     }
     let root = try JSONDocument(parsing: data, limits: limits).root
-    guard root.isObject else { throw JSONError(.unexpectedByte(data.first ?? 0), at: root.offset) }
     if let error = ErrorObject(root) {
       self = .error(error)
-    } else {
-      self = .chunk(ChatCompletionChunk(root))
+      return
     }
+    guard root.isObject else { throw JSONError(.unexpectedByte(data.first ?? 0), at: root.offset) }
+    self = .chunk(ChatCompletionChunk(root))
   }
 }

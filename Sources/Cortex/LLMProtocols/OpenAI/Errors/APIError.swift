@@ -113,12 +113,12 @@ extension APIError {
     Self(status: 504, ErrorObject(message, type: "server_error", code: "upstream_timeout"))
   }
 
-  /// Converts a provider's error response. A body that is not a JSON error, such as a load
-  /// balancer's HTML page, is replaced by a generic message.
+  /// Converts a provider's error response. A body in no known format, such as a load balancer's
+  /// HTML page, is replaced by a generic message.
   package static func upstream(status: Int, body: [UInt8]) -> Self {
-    let document = try? JSONDocument(parsing: body, limits: .init(bytes: 1 << 20, values: 1 << 14))
-    if let error = document.flatMap({ ErrorObject($0.root) }) {
-      return Self(status: status, error)
+    if let error = ErrorObject(status: status, body: body) {
+      // SDKs retry a 500, which cannot help with an overflow.
+      return Self(status: status == 500 && error.isContextOverflow ? 400 : status, error)
     }
     return Self(
       status: status,

@@ -1,0 +1,138 @@
+import JSON
+
+/// One way in which a provider or model deviates from an API, and the repair for it.
+///
+/// ``Refusal`` recognizes the errors that reveal each quirk.
+enum Quirk: Sendable, Hashable {
+  // MARK: APIs
+
+  /// The path does not exist, or does not serve this model.
+  case missingAPI(ModelAPI)
+  /// Chat Completions refuses tools with an effort. A model that reasons by default also refuses
+  /// them without one.
+  case toolsNeedResponses(evenWithoutEffort: Bool)
+  /// The Responses API knows only function tools and their items, which is too little for Codex.
+  case basicResponsesOnly
+  /// See ``ResponsesStreamRepair``.
+  case incompleteResponsesEvents
+
+  // MARK: The output token limit
+
+  /// `max_completion_tokens` is refused or ignored.
+  case maxTokensOnly
+  /// `max_tokens` is refused.
+  case maxCompletionTokensOnly
+  case maximumLimit(Int)
+  case minimumLimit(Int, ModelAPI)
+  /// A limit of this size or more does not fit into the context. Without a limit, the provider
+  /// stops at the end of the context, which is earlier.
+  case limitBeyondContext(Int)
+
+  // MARK: Messages
+
+  case noDeveloperRole
+  /// Only the first message may be a system message.
+  case oneSystemMessage
+  case noSystemMessage
+  /// Two user or assistant messages may not follow each other.
+  case alternatingRoles
+  /// Text must be a string, not a list of parts.
+  case stringContent
+
+  // MARK: Parameters
+
+  /// The ``OptionalParameter`` with this path is refused.
+  case unsupported(String, ModelAPI)
+  /// `temperature` and `top_p` are refused together.
+  case temperatureOrTopP
+  /// The model refuses every request to think.
+  case noThinking
+  /// One effort is refused. Without a replacement, the model uses its default.
+  case effort(String, replacement: String?)
+  /// Anthropic's `budget_tokens` is refused.
+  case adaptiveThinkingOnly
+  /// Anthropic's adaptive thinking is refused.
+  case budgetThinkingOnly
+
+  // MARK: Reasoning in the history
+
+  /// The provider reads `reasoning` and ignores `reasoning_content`.
+  case reasoningField
+  /// A message with tool calls must have `reasoning_content`.
+  case reasoningRequired
+  /// The first tool call of a message must have Gemini's signature.
+  case thoughtSignatureRequired
+  /// Reasoning without a signature is refused.
+  case signedReasoningOnly
+  /// The reasoning was signed by another provider or account.
+  case unverifiableReasoning
+
+  /// The name of the case without its values, for logs and metric labels.
+  var name: String { String("\(self)".prefix { $0 != "(" }) }
+
+  /// The quirk that this one contradicts, and so replaces.
+  var opposite: Quirk? {
+    switch self {
+    case .maxTokensOnly: .maxCompletionTokensOnly
+    case .maxCompletionTokensOnly: .maxTokensOnly
+    case .adaptiveThinkingOnly: .budgetThinkingOnly
+    case .budgetThinkingOnly: .adaptiveThinkingOnly
+    case .unsupported("messages.*.reasoning", .chat): .reasoningField
+    case .unsupported("messages.*.reasoning_content", .chat): .reasoningRequired
+    default: nil
+    }
+  }
+
+  /// Whether a client's request must not be sent to `api`.
+  func rulesOut(_ api: ModelAPI, for request: RequestDraft) -> Bool {
+    switch self {
+    case .missingAPI(let missing): return api == missing
+    case .toolsNeedResponses(let evenWithoutEffort):
+      guard api == .chat, !request.nodes("tools").isEmpty else { return false }
+      if let effort = request.effort { return effort != "none" }
+      return evenWithoutEffort || (request["thinking"]?["type"] ?? "disabled") != "disabled"
+    case .basicResponsesOnly:
+      return api == .responses && request.api == .responses && !request.isBasicResponsesRequest
+    default: return false
+    }
+  }
+
+  func repair(_ request: inout RequestDraft) {
+    switch self {
+    case .missingAPI, .toolsNeedResponses, .basicResponsesOnly, .incompleteResponsesEvents: break
+    case .maxTokensOnly: request.moveLimit(from: "max_completion_tokens", to: "max_tokens")
+    case .maxCompletionTokensOnly:
+      request.moveLimit(from: "max_tokens", to: "max_completion_tokens")
+    case .maximumLimit(let maximum):
+      if let limit = request.limit, limit > maximum { request.limit = maximum }
+    case .minimumLimit(let minimum, let api):
+      // A client of this API gets the provider's error rather than more tokens than it allowed.
+      guard request.isTranslated, request.api == api else { return }
+      if let limit = request.limit, limit < minimum { request.limit = minimum }
+    case .limitBeyondContext(let size):
+      if request.api != .messages, let limit = request.limit, limit >= size { request.limit = nil }
+    case .noDeveloperRole: ConversationRepair.renameDeveloperRole(in: &request)
+    case .oneSystemMessage: ConversationRepair.keepOneSystemMessage(in: &request)
+    case .noSystemMessage: ConversationRepair.removeSystemRole(in: &request)
+    case .alternatingRoles: ConversationRepair.alternateRoles(in: &request)
+    case .stringContent: ConversationRepair.joinTextParts(in: &request)
+    case .unsupported(let path, let api):
+      if request.api == api { OptionalParameter(path: path)?.remove(from: &request) }
+    case .temperatureOrTopP:
+      if request.isTranslated, request["temperature"] != nil { request["top_p"] = nil }
+    case .noThinking:
+      request.effort = nil
+      request["reasoning"] = nil
+      request["thinking"] = nil
+    case .effort(let refused, let replacement):
+      if request.effort == refused { request.effort = replacement }
+    case .adaptiveThinkingOnly: ReasoningRepair.useAdaptiveThinking(in: &request)
+    case .budgetThinkingOnly: ReasoningRepair.useThinkingBudget(in: &request)
+    case .reasoningField: ReasoningRepair.copyToReasoningField(in: &request)
+    case .reasoningRequired: ReasoningRepair.addMissingReasoning(in: &request)
+    case .thoughtSignatureRequired: ReasoningRepair.addMissingThoughtSignatures(in: &request)
+    case .signedReasoningOnly: ReasoningRepair.removeReasoning(in: &request) { $0.isEmpty }
+    case .unverifiableReasoning: ReasoningRepair.removeReasoning(in: &request) { _ in true }
+    }
+  }
+}
