@@ -14,6 +14,8 @@ package struct GatewayConfiguration: Sendable {
   var keepAliveInterval = Duration.seconds(15)
   /// In failover order.
   var providers: [ProviderConfiguration] = []
+  /// The file that `providers` came from, if any.
+  var providersFile: ProvidersFile?
   /// The proxy for HTTPS providers; `nil` connects directly.
   var proxies: ProxyRules?
   /// The model for requests that name none.
@@ -28,9 +30,14 @@ package struct GatewayConfiguration: Sendable {
   var rejectsBrowserOrigins = false
   /// Whether to allow requests whose usage cannot be counted; see `UncountedOperation`.
   var allowsUncounted = false
-  /// The default token budget per user.
-  var tokensPerInterval = 100_000
+  /// The default token budget per user. Coding clients send their whole context with each request,
+  /// so it allows 200,000 tokens every three seconds.
+  var tokensPerInterval = 250_000_000
   var interval = Duration.seconds(3600)
+  var pricesFile: String?
+  /// The default budget in money per user and `budgetPeriod`; `nil` means no limit.
+  var budget: Money?
+  var budgetPeriod = Period.Length.month
   /// The limits of the buffer for resumable streams.
   var buffer = BufferLimits()
   /// Limits on streamed responses that continue after their client disconnects.
