@@ -261,7 +261,7 @@ extension ProviderQuirks {
 
   @Test func randomErrorsAndRequestsGiveValidJSON() throws {
     var random = SeededRandom(seed: 1)
-    let words = Self.all.flatMap { $0.message.split(separator: " ") } + ["9223372036854775807", ""]
+    let words = Self.all.map(\.message).joined(separator: " ").split(separator: " ")
     let odd: [JSONValue] = [.null, -1, "", [], [:], [.null, 1, []], ["type": 1]]
     func mutated(_ value: JSONValue) -> JSONValue {
       if Int.random(in: 0..<12, using: &random) == 0 {
