@@ -69,7 +69,10 @@ struct GenerationExchange: Sendable {
     for _ in 0..<Self.maximumAdaptations {
       guard let body = reply.errorBody else { break }
       let error = APIError(providerStatus: reply.response.status, body: body)
-      guard let adapted = quirks.adapted(to: error, request: prepared.root, api: prepared.api)
+      guard
+        let adapted = quirks.adapted(
+          to: error, request: prepared.root, api: prepared.api,
+          isTranslated: prepared.translation != nil)
       else { break }
       let next = try await prepare(request, model: model, adapted)
       guard next.api != prepared.api || next.body != prepared.body else { break }

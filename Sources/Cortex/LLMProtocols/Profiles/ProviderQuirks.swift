@@ -67,7 +67,7 @@ package struct ProviderQuirks: Sendable, Hashable {
   ///
   /// - Parameter request: The body that the provider received, after repairs.
   package func adapted(
-    to error: APIError, request: JSONNode, api: ModelAPI, isTranslated: Bool = false
+    to error: APIError, request: JSONNode, api: ModelAPI, isTranslated: Bool
   )
     -> ProviderQuirks?
   {

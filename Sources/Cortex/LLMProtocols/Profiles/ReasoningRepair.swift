@@ -5,9 +5,6 @@ enum ReasoningRepair {
   /// The efforts that the APIs define, from least to most.
   static let efforts = ["none", "minimal", "low", "medium", "high", "xhigh", "max"]
 
-  /// Anthropic's efforts, and the thinking budget in tokens that stands for each.
-  private static let budgets = [("low", 2048), ("medium", 8192), ("high", 16384)]
-
   /// Gemini's documented value for a call that it did not make
   /// (https://ai.google.dev/gemini-api/docs/thought-signatures#faqs).
   private static let placeholderSignature: JSONValue = "skip_thought_signature_validator"
@@ -19,12 +16,15 @@ enum ReasoningRepair {
       let budget = thinking["budget_tokens"]?.integer
     else { return }
     request["thinking"] = ["type": "adaptive", "display": thinking["display"] ?? "summarized"]
-    request.effort = request.effort ?? budgets.first { budget <= $0.1 }?.0 ?? "high"
+    // Anthropic has no `minimal` effort, which lies below its smallest budget.
+    request.effort =
+      request.effort ?? ThinkingBudget.effort(forTokens: max(budget, ThinkingBudget.minimum))
   }
 
   static func useThinkingBudget(in request: inout RequestDraft) {
     guard request.api == .messages, request["thinking"]?["type"] == "adaptive" else { return }
-    let budget = budgets.first { $0.0 == request.effort }?.1 ?? 16384
+    let budget =
+      ThinkingBudget.tokens(forEffort: request.effort ?? "high") ?? ThinkingBudget.minimum
     request["thinking"] = ["type": "enabled", "budget_tokens": JSONValue(budget)]
     // Setting the limit fits the budget into it.
     let limit = request.limit

@@ -4,9 +4,6 @@ import JSON
 ///
 /// A member is copied only when it is read, so a repair first inspects `nodes` to see if it applies.
 struct RequestDraft {
-  /// Anthropic's smallest `budget_tokens`.
-  static let minimumThinkingBudget = 1024
-
   let root: JSONNode
   let api: ModelAPI
   let isTranslated: Bool
@@ -84,8 +81,8 @@ struct RequestDraft {
       guard let newValue, let budget = self["thinking"]?["budget_tokens"]?.integer,
         budget >= newValue
       else { return }
-      self["thinking"]?["budget_tokens"] = JSONValue(max(newValue / 2, Self.minimumThinkingBudget))
-      if newValue <= Self.minimumThinkingBudget { self["thinking"] = nil }
+      self["thinking"]?["budget_tokens"] = JSONValue(max(newValue / 2, ThinkingBudget.minimum))
+      if newValue <= ThinkingBudget.minimum { self["thinking"] = nil }
     }
   }
 
