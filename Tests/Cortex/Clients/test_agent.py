@@ -570,6 +570,13 @@ class Connectors(AgentCase):
             ("application/vnd.github.raw", pdf("Total: 42 euros")))
         self.assertIn("Total: 42 euros", self.open(f"{self.services.url}/o/r/blob/main/a.pdf"))
 
+    def test_a_long_file_in_a_repository(self):
+        words = "word\n" * 100_000
+        self.services.pages["/repos/o/r/contents/a.md"] = lambda handler: handler.respond(
+            ("application/vnd.github.raw", f"{words}## Usage\n{words}End."))
+        self.assertRegex(self.open(f"{self.services.url}/o/r/blob/main/a.md#usage"),
+                         r"(?s)…\]\n## Usage\n.* 45\d{4} bytes left out: .*\nEnd\.\n\[end ")
+
     def test_the_token_follows_no_redirect_to_another_server(self):
         self.site.pages["/moved"] = "text/plain", "elsewhere"
         self.services.pages["/repos/o/r/contents/moved"] = lambda handler: handler.respond(

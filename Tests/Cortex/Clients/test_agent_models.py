@@ -144,3 +144,28 @@ class Reasoning(AgentCase):
         call = self.signed_call("note")
         self.provider.enqueue(deltas({"tool_calls": [{"index": 0, **call}]}))
         self.assertEqual(self.agent(tools=[NOTE]).choices[0].message.to_dict()["tool_calls"], [call])
+
+    def test_signed_thinking_goes_back_to_a_messages_provider(self):
+        thinking = {"type": "thinking", "thinking": "Let me look.", "signature": "c2ln"}
+
+        def reply(reason, *blocks):
+            events = [{"type": "message_start", "message": {"usage": {"input_tokens": 1}}}]
+            for index, (block, *changes) in enumerate(blocks):
+                events += [
+                    {"type": "content_block_start", "index": index, "content_block": block},
+                    *({"type": "content_block_delta", "index": index, "delta": delta}
+                      for delta in changes),
+                    {"type": "content_block_stop", "index": index}]
+            events += [{"type": "message_delta", "delta": {"stop_reason": reason}},
+                       {"type": "message_stop"}]
+            return shapes.stream(*(shapes.event(each, each["type"]) for each in events), done=False)
+
+        self.provider.enqueue(
+            reply("tool_use",
+                  [{"type": "thinking"}, {"type": "thinking_delta", "thinking": thinking["thinking"]},
+                   {"type": "signature_delta", "signature": thinking["signature"]}],
+                  [{"type": "tool_use", "id": "toolu_1", "name": "open_url", "input": {}}]),
+            reply("end_turn", [{"type": "text"}, {"type": "text_delta", "text": "Nine."}]))
+        self.client = self.client.with_options(base_url=self.start("--upstream-apis", "messages").url)
+        self.assertEqual(self.agent().choices[0].message.content, "Nine.")
+        self.assertEqual(self.provider.request(1).json["messages"][1]["content"][0], thinking)
