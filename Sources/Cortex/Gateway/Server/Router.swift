@@ -5,9 +5,10 @@ import WebSocket
 /// Selects the handler for an authenticated request under `/v1/`.
 struct Router: Sendable {
   private let budget: BudgetMiddleware
-  private let chat: ChatHandler
-  private let responses: ResponsesHandler
-  private let messages: MessagesHandler
+  private let chat: GenerationHandler
+  private let responses: GenerationHandler
+  private let messages: GenerationHandler
+  private let tokenCount: TokenCountHandler
   private let agent: AgentHandler
   private let realtime: RealtimeHandler
   private let passthrough: PassthroughHandler
@@ -28,10 +29,13 @@ struct Router: Sendable {
       streamer: streamer)
     budget = BudgetMiddleware(limiter: limiter, spend: spend.limiter)
     self.spend = spend
-    chat = ChatHandler(client: client, responder: responder, defaultModel: model)
-    responses = ResponsesHandler(
-      client: client, responder: responder, defaultModel: model, allowsUncounted: allowsUncounted)
-    messages = MessagesHandler(providers: providers, responder: responder)
+    func generation(_ api: ModelAPI) -> GenerationHandler {
+      GenerationHandler(
+        api: api, client: client, responder: responder, defaultModel: model,
+        allowsUncounted: allowsUncounted)
+    }
+    (chat, responses, messages) = (generation(.chat), generation(.responses), generation(.messages))
+    tokenCount = TokenCountHandler(providers: providers)
     agent = AgentHandler(agents: agents, client: client, streamer: streamer, defaultModel: model)
     realtime = RealtimeHandler(providers: providers, metrics: metrics)
     passthrough = PassthroughHandler(
@@ -49,11 +53,10 @@ struct Router: Sendable {
     case (.chat, .POST): return try await run(chat, context)
     case (.responses, .POST): return try await run(responses, context)
     case (.messages, .POST) where call.path == "messages": return try await run(messages, context)
-    case (.messages, .POST): return try await messages.countTokens(context)
+    case (.messages, .POST): return try await run(tokenCount, context)
     case (.chat, _), (.responses, _), (.messages, _):
       throw APIError.methodNotAllowed("/v1/\(call.path) takes POST, not \(call.method.rawValue).")
-    case (.models, .GET) where context.usesAnthropicFormat:
-      return try await models.respond(to: context)
+    case (.models, .GET): return try await models.respond(to: context)
     case (.other, _) where call.path == "spend": return try await spend.respond(to: context)
     case (.realtime, _) where WebSocketUpgradeRequest.isRequested(context.headers):
       return try await run(realtime, context)
