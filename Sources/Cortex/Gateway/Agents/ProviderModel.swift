@@ -13,6 +13,19 @@ struct ProviderModel: AgentModel {
   var call: ProviderCall { exchange.call }
 
   func send(_ body: [UInt8]) async throws -> ProviderChunkStream {
+    var exchange = exchange
+    exchange.call.span = call.span?.startModelCall(model: call.model)
+    do {
+      return try await send(body, through: exchange)
+    } catch {
+      exchange.call.span?.end(throwing: error)
+      throw error
+    }
+  }
+
+  private func send(_ body: [UInt8], through exchange: GenerationExchange) async throws
+    -> ProviderChunkStream
+  {
     let request = try GenerationRequest(
       parsing: body, as: .chat,
       limits: RequestLimits(json: .init(bytes: 256 << 20, values: 1 << 22)))
@@ -21,6 +34,7 @@ struct ProviderModel: AgentModel {
       reply = try await exchange.send(request)
     } catch let error as HTTPUpstreamError {
       if error.kind == .cancelled { throw CancellationError() }
+      exchange.call.span?.recordFailure(error)
       throw APIError(error)
     }
     let response = reply.response
@@ -35,24 +49,37 @@ struct ProviderModel: AgentModel {
       throw APIError.badGateway("The provider does not stream, which an agent needs.")
     }
     onRound(reply.provider.name)
-    return ProviderChunkStream(response, translator: reply.translation?.makeStreamTranslator())
+    return ProviderChunkStream(reply)
   }
 }
 
 /// A provider's streamed response, as the chunks of a chat completion.
 struct ProviderChunkStream: AgentModelResponse {
   private var reader: EventReader
+  /// `nil` if the provider speaks Chat Completions.
   private var translator: StreamTranslator?
   private var pending: ArraySlice<ServerSentEvent> = []
   private var sawFinishReason = false
+  private var usage: TokenUsage?
 
-  /// - Parameter translator: `nil` if the provider speaks Chat Completions.
-  init(_ response: HTTPUpstreamResponse, translator: StreamTranslator?) {
-    reader = EventReader(response)
-    self.translator = translator
+  init(_ reply: ProviderReply) {
+    reader = EventReader(reply)
+    translator = reply.translation?.makeStreamTranslator()
   }
 
   mutating func next() async throws -> ChatCompletionChunk? {
+    do {
+      let chunk = try await nextChunk()
+      usage = chunk?.usage ?? usage
+      if chunk == nil { reader.span?.end(usage: usage) }
+      return chunk
+    } catch {
+      reader.span?.end(throwing: error)
+      throw error
+    }
+  }
+
+  private mutating func nextChunk() async throws -> ChatCompletionChunk? {
     while pending.isEmpty {
       guard let events = try await nextEvents() else {
         // Some servers omit `[DONE]`.

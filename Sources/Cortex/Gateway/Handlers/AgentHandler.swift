@@ -59,6 +59,12 @@ struct AgentHandler: APIHandler {
       onRound: { name in tracker.update { $0.beginRound(at: name, after: tokens.reading.usage) } })
     var (agent, browser) = await agents.makeAgent()
     agent.limits.tokenBudget = min(agent.limits.tokenBudget, context.availableTokens ?? .max)
+    if let span = context.call.span {
+      agent.report = { [count = agent.report] report in
+        count(report)
+        span.recordToolCall(report)
+      }
+    }
     let run = AgentRun(
       agent: agent, browser: browser, request: request, bodyReservation: context.body.reservation,
       owner: context.caller.budgetKey, model: model, tokens: tokens)

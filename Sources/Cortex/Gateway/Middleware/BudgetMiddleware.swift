@@ -56,10 +56,11 @@ struct BudgetMiddleware: Sendable {
     }
     context.availableTokens = [admission.availableTokens, hold?.availableTokens].compactMap { $0 }
       .min()
+    context.call.span = GenAISpan.start(for: context)
     context.usage.begin(
       UsageRecord(
         endpoint: context.endpoint, model: context.call.model ?? "", user: context.caller.name,
-        start: context.start, promptTokens: promptTokens),
+        start: context.start, span: context.call.span, promptTokens: promptTokens),
       reservation: admission.reservation, hold: hold)
   }
 }

@@ -87,7 +87,8 @@ package struct GatewayProcess: Sendable {
       bufferLimits: configuration.buffer, keepAliveInterval: configuration.keepAliveInterval,
       metrics: metrics)
     let service = GatewayService(
-      tracing: TracingMiddleware(tracing: tracing),
+      tracing: TracingMiddleware(
+        tracing: tracing, tracer: telemetry.exporter == nil ? nil : telemetry.tracer),
       accessLog: AccessLogMiddleware(metrics: metrics),
       errors: ErrorMiddleware(),
       publicRoutes: PublicRoutesMiddleware(readiness: readiness),

@@ -26,7 +26,7 @@ struct GenerationExchange: Sendable {
     let translation: Translation?
   }
 
-  let call: ProviderCall
+  var call: ProviderCall
   /// The client's name for the model, and the ID of a translated response.
   private let identity: ResponseIdentity
   private let headers: HTTPHeaders

@@ -19,6 +19,7 @@ final class Provider: Sendable {
   private let basePath: String
 
   var name: String { configuration.name }
+  var origin: HTTPOrigin { upstream.configuration.origin }
 
   /// Its connections and learned quirks are taken from `previous`, as far as they still apply.
   ///
@@ -163,7 +164,6 @@ final class Provider: Sendable {
     settings.proxy = upstream.configuration.proxy
     settings.connectTimeout = min(Self.handshakeTimeout, configuration.responseTimeout)
     settings.maximumErrorBodyBytes = Self.maximumErrorBytes
-    let origin = upstream.configuration.origin
     let url = WebSocketURL(
       usesTLS: origin.usesTLS, host: origin.host, port: origin.port, target: target(of: query))
     return try await WebSocketChannel.open(to: url, configuration: settings, on: eventLoop)

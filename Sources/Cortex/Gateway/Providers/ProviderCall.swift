@@ -15,4 +15,6 @@ struct ProviderCall: Sendable {
 
   /// Whether the call creates or refers to something that only one provider and API key can see.
   var usesStoredState: Bool { affinity.usesStoredState || (endpoint == .other && model == nil) }
+  /// `nil` unless the request's trace is exported.
+  var span: GenAISpan?
 }

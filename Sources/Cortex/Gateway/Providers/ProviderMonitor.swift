@@ -81,7 +81,8 @@ final class ProviderMonitor: Sendable {
     logger.warning("A provider is failing", metadata: metadata)
   }
 
-  private static func label(_ kind: HTTPUpstreamError.Kind) -> String {
+  /// Names a transport failure in metrics and spans.
+  static func label(_ kind: HTTPUpstreamError.Kind) -> String {
     switch kind {
     case .configuration: "configuration"
     case .notConnected: "not_connected"

@@ -8,6 +8,7 @@ struct ProviderReply: Sendable {
   let response: HTTPUpstreamResponse
   /// The client's name for the model, if the provider uses a different one.
   let modelAlias: String?
+  let span: GenAISpan?
   /// Set if the request was translated, and so the response must be too.
   var translation: Translation?
   /// The body of an error response, if it has already been read.
@@ -15,10 +16,11 @@ struct ProviderReply: Sendable {
   /// Whether the events of a forwarded Responses stream may lack required fields.
   var repairsResponsesEvents = false
 
-  init(_ response: HTTPUpstreamResponse, from provider: Provider, model: String?) {
+  init(_ response: HTTPUpstreamResponse, from provider: Provider, to call: ProviderCall) {
     self.provider = provider
     self.response = response
-    modelAlias = provider.upstreamName(of: model) == model ? nil : model
+    modelAlias = provider.upstreamName(of: call.model) == call.model ? nil : call.model
+    span = call.span
   }
 
   var contentLength: Int? { response.header("content-length").flatMap { Int($0) } }

@@ -19,7 +19,7 @@ struct ProviderResponder: Sendable {
     var headers = ForwardedHeaders.toClient(upstream.headers)
     headers.append(("x-accel-buffering", "no"))
     if upstream.header("cache-control") == nil { headers.append(("cache-control", "no-cache")) }
-    let source = EventRelay(upstream, translator, promptTokens: context.usage.promptTokens)
+    let source = EventRelay(reply, translator, promptTokens: context.usage.promptTokens)
     return streamer.response(
       from: source, status: upstream.status, headers: headers, context: context)
   }
@@ -92,7 +92,8 @@ struct ProviderResponder: Sendable {
       try await reader.read(upstream) { body in
         guard upstream.status < 400 else { return failure(body) }
         return try await CPUOffload.run(byteCount: body.readableBytes) { () throws(APIError) in
-          try transform(body)
+          reply.span?.recordResponse(body.readableBytesView)
+          return try transform(body)
         }
       }
     }

@@ -20,11 +20,14 @@ struct ProviderSender: Sendable {
     _ call: ProviderCall, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
     from source: (any HTTPBodySource)?
   ) async throws(HTTPUpstreamError) -> ProviderReply {
+    var headers = headers
+    await call.span?.willSend(call, to: provider, headers: &headers, body: body)
     do throws(HTTPUpstreamError) {
       let response = try await provider.send(
         call, key: route.quota.key, headers: headers, body: body, from: source)
       monitor.record(response, of: provider.name)
-      return ProviderReply(response, from: provider, model: call.model)
+      call.span?.recordStatus(response.status)
+      return ProviderReply(response, from: provider, to: call)
     } catch {
       monitor.record(error, of: provider.name)
       throw error

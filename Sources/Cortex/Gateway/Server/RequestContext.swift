@@ -3,6 +3,7 @@ import JSON
 import LLMProtocols
 import Logging
 import NIOHTTP1
+import OTLP
 
 /// One request, as middleware and handlers see it. Confined to the request's task.
 ///
@@ -23,6 +24,8 @@ struct RequestContext {
 
   /// What to request from a provider. `BudgetMiddleware` sets the model.
   var call: ProviderCall
+  /// Set by `TracingMiddleware` if spans are exported.
+  var tracer: OTLPTracer?
   /// Set by `AuthenticationMiddleware`.
   var caller = Caller.anonymous
   /// The tokens that this request may use in total, or `nil` if unknown. Set by `BudgetMiddleware`.

@@ -6,10 +6,14 @@ import NIOCore
 /// Reads the server-sent events of a provider's response.
 struct EventReader: Sendable {
   let response: HTTPUpstreamResponse
+  let span: GenAISpan?
   private var parser = ServerSentEventParser(
     limits: .init(lineBytes: 16 << 20, eventBytes: 16 << 20))
 
-  init(_ response: HTTPUpstreamResponse) { self.response = response }
+  init(_ reply: ProviderReply) {
+    response = reply.response
+    span = reply.span
+  }
 
   /// Returns the events that the next chunk completes, without comments and heartbeats, or `nil` at
   /// the end of the body.
@@ -19,7 +23,9 @@ struct EventReader: Sendable {
     do {
       guard let bytes = try await response.next() else { return nil }
       return try parser.parse(bytes.readableBytesView).compactMap { element in
-        if case .event(let event) = element, !event.isHeartbeat { event } else { nil }
+        guard case .event(let event) = element, !event.isHeartbeat else { return nil }
+        span?.recordResponse(event.data)
+        return event
       }
     } catch let error as HTTPUpstreamError {
       switch error.kind {

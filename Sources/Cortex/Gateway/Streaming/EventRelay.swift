@@ -8,8 +8,8 @@ struct EventRelay<Translator: EventTranslator>: EventSource {
   private let promptTokens: Int
 
   /// - Parameter promptTokens: The estimate to use if the provider reports no usage.
-  init(_ response: HTTPUpstreamResponse, _ translator: Translator, promptTokens: Int) {
-    reader = EventReader(response)
+  init(_ reply: ProviderReply, _ translator: Translator, promptTokens: Int) {
+    reader = EventReader(reply)
     self.translator = translator
     self.promptTokens = promptTokens
   }

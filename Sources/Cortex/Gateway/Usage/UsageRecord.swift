@@ -9,6 +9,8 @@ struct UsageRecord: Sendable {
   let model: String
   let user: String
   let start: ContinuousClock.Instant
+  /// Ends with the record, which for a resumable stream can be after the request.
+  var span: GenAISpan?
   /// The estimated size of the prompt.
   var promptTokens: Int
   /// `nil` if nothing was generated.

@@ -74,8 +74,15 @@ final class UsageTracker: Sendable {
     var source = source
     var sink = FirstEventObserver(sink: sink) { await self.recordFirstEvent() }
     defer { update { $0.usage = source.usage } }
-    return try await withProbeLease {
-      try await source.run(to: &sink) { await settle($0) }
+    do {
+      let failure = try await withProbeLease {
+        try await source.run(to: &sink) { await settle($0) }
+      }
+      if let failure { record?.span?.recordFailure(failure) }
+      return failure
+    } catch {
+      record?.span?.recordFailure(error)
+      throw error
     }
   }
 
@@ -122,14 +129,18 @@ final class UsageTracker: Sendable {
   /// Closes the tracker unless it is detached.
   func requestEnded(throwing error: (any Error)?) async {
     guard !state.withLock({ $0.isDetached }) else { return }
-    if let error { update { $0.recordThrown(error) } }
+    if let error {
+      update { $0.recordThrown(error) }
+      record?.span?.recordFailure(error)
+    }
     await close()
   }
 
-  /// Records the metrics, settles if that is still due, and reports to the circuit breaker.
+  /// Records metrics and the span, settles if that is due, and reports to the circuit breaker.
   func close() async {
     guard let record = state.withLock({ $0.record.take() }) else { return }
     metrics.record(record)
+    record.span?.end(usage: record.usage.flatMap { $0.isEstimate ? nil : $0.usage })
     await settle(record.usage, closing: record)
     if let flex = record.flex { await breaker.report(flex.ticket, record.outcome(as: flex.kind)) }
   }
