@@ -26,7 +26,7 @@ struct GenerationExchange: Sendable {
     let translation: Translation?
   }
 
-  let call: ProviderCall
+  var call: ProviderCall
   /// The client's name for the model, and the ID of a translated response.
   private let identity: ResponseIdentity
   private let headers: HTTPHeaders
@@ -44,9 +44,7 @@ struct GenerationExchange: Sendable {
     self.tier = tier
     self.providers = providers
     anthropicOptions = ForwardedHeaders.anthropicOptions(in: context.headers)
-    identity = ResponseIdentity(
-      id: String(hexadecimal: RandomID().bits, prefix: ""), model: call.model,
-      created: Int(HTTPDate.now))
+    identity = ResponseIdentity(model: call.model)
   }
 
   /// Returns once a provider has sent a response head that ends the failover.
@@ -69,7 +67,10 @@ struct GenerationExchange: Sendable {
     for _ in 0..<Self.maximumAdaptations {
       guard let body = reply.errorBody else { break }
       let error = APIError(providerStatus: reply.response.status, body: body)
-      guard let adapted = quirks.adapted(to: error, request: prepared.root, api: prepared.api)
+      guard
+        let adapted = quirks.adapted(
+          to: error, request: prepared.root, api: prepared.api,
+          isTranslated: prepared.translation != nil)
       else { break }
       let next = try await prepare(request, model: model, adapted)
       guard next.api != prepared.api || next.body != prepared.body else { break }
@@ -130,5 +131,14 @@ struct GenerationExchange: Sendable {
       reply.errorBody = (try? await reply.response.collect(upTo: Self.maximumErrorBytes)) ?? .init()
     }
     return reply
+  }
+}
+
+extension ResponseIdentity {
+  /// Creates an identity with a random ID and the current time.
+  init(model: String?) {
+    self.init(
+      id: String(hexadecimal: RandomID().bits, prefix: ""), model: model, created: Int(HTTPDate.now)
+    )
   }
 }
