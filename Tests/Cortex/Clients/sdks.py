@@ -78,7 +78,7 @@ class Client:
 class Chat(Client):
     api, response_type, event_type = hosted.CHAT, chat.ChatCompletion, chat.ChatCompletionChunk
     extensions = {f"{kind}.{name}" for kind in ("ChatCompletionMessage", "ChoiceDelta")
-                  for name in ("reasoning_content", "reasoning_signature")}
+                  for name in ("reasoning_content", "reasoning_details")}
     resource = property(lambda self: self.sdk.chat.completions)
 
     def history(self, parts):
