@@ -108,7 +108,7 @@ struct PartQueue: Sendable {
   }
 
   /// Some servers send an object instead of a string.
-  private static func arguments(of call: JSONNode) -> RawText {
+  static func arguments(of call: JSONNode) -> RawText {
     guard let arguments = call.member("function")?.member("arguments") else { return RawText() }
     return arguments.isObject ? RawText(json: arguments) : RawText(arguments)
   }

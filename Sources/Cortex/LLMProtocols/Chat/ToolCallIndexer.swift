@@ -3,11 +3,14 @@ import JSON
 /// Determines which tool call a delta (a fragment in a chat completions stream) belongs to.
 ///
 /// OpenAI numbers calls with `index`, and sends the ID and name only in the first delta. Compatible
-/// servers may omit the index, use one index for all calls, or send a new ID in every delta.
+/// servers may omit the index, use one index for all calls, send a new ID in every delta, or send
+/// no ID at all.
 struct ToolCallIndexer: Sendable {
   private struct Call: Sendable {
     let index: Int?
     var id: String
+    /// Tracked only while there is no ID.
+    var arguments = JSONObjectScanner()
   }
 
   private var calls: [Call] = []
@@ -23,19 +26,25 @@ struct ToolCallIndexer: Sendable {
       calls.append(Call(index: delta.nonNullMember("index")?.integer, id: id))
     }
     let number = position ?? calls.count - 1
+    if calls[number].id.isEmpty {
+      calls[number].arguments.add(PartQueue.arguments(of: delta).decoded.utf8)
+    }
     last = number
     return number
   }
 
   /// Returns nil if the delta starts a new call.
   private func position(of delta: JSONNode, id: String) -> Int? {
-    guard let index = delta.nonNullMember("index")?.integer else {
-      return id.isEmpty ? last : calls.firstIndex { $0.id == id }
+    let index = delta.nonNullMember("index")?.integer
+    if index == nil, !id.isEmpty { return calls.firstIndex { $0.id == id } }
+    guard let position = index == nil ? last : calls.lastIndex(where: { $0.index == index })
+    else { return nil }
+    guard delta.member("function")?.member("name")?.rawContents.isEmpty == false else {
+      return position
     }
-    guard let position = calls.lastIndex(where: { $0.index == index }) else { return nil }
-    let currentID = calls[position].id
-    let hasName = delta.member("function")?.member("name")?.rawContents.isEmpty == false
-    let startsNewCall = hasName && !id.isEmpty && !currentID.isEmpty && currentID != id
+    let current = calls[position]
+    let startsNewCall =
+      current.id.isEmpty ? current.arguments.isComplete : !id.isEmpty && current.id != id
     return startsNewCall ? nil : position
   }
 }

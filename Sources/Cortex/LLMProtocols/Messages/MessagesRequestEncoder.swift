@@ -14,8 +14,9 @@ enum MessagesRequestEncoder {
     // The API has one system prompt, and the roles of its messages alternate.
     var system: [JSONValue] = []
     var turns: [(role: ModelMessage.Role, blocks: [JSONValue])] = []
+    var ids = ToolUseIDs()
     for message in request.messages {
-      let blocks = try blocks(message.parts)
+      let blocks = try blocks(message.parts.map { ids.rename($0) })
       if message.role == .system {
         system += blocks
       } else if turns.last?.role == message.role {
@@ -23,6 +24,12 @@ enum MessagesRequestEncoder {
       } else if !blocks.isEmpty {
         turns.append((message.role, blocks))
       }
+    }
+    // The API refuses to continue text that ends with whitespace.
+    if let last = turns.last, last.role == .assistant, var text = last.blocks.last?["text"]?.string
+    {
+      while text.last?.isWhitespace == true { text.removeLast() }
+      turns[turns.count - 1].blocks[last.blocks.count - 1]["text"] = .string(text)
     }
     let tools = request.tools.map(tool) + (request.webSearch.map { [tool($0)] } ?? [])
     return .compact([
@@ -116,11 +123,11 @@ enum MessagesRequestEncoder {
       return ["type": "redacted_thinking", "data": .string(signature.value)]
     case .reasoning: return nil
     case .toolCall(let id, let name, let arguments):
-      return MessagesCodec.toolUse(id: toolUseID(id), name: name, arguments: arguments)
+      return MessagesCodec.toolUse(id: id.value, name: name, arguments: arguments)
     case .toolResult(let id, let content, let isError):
       let content = try blocks(content)
       return .compact([
-        "type": "tool_result", "tool_use_id": .string(toolUseID(id)),
+        "type": "tool_result", "tool_use_id": .string(id.value),
         "content": content.isEmpty ? nil : .array(content), "is_error": isError ? true : nil,
       ])
     }
@@ -138,11 +145,6 @@ enum MessagesRequestEncoder {
       return ["type": "image", "source": source]
     }
     return ["type": "document", "source": source, "title": .string(name)]
-  }
-
-  /// The API allows only letters, digits, `_` and `-`. Other providers use IDs such as `f.get:0`.
-  private static func toolUseID(_ id: ToolCallID) -> String {
-    String(id.value.map { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") ? $0 : "_" })
   }
 
   // MARK: Options
@@ -186,6 +188,29 @@ enum MessagesRequestEncoder {
     case .jsonSchema(_, let schema, _): ["format": ["type": "json_schema", "schema": schema]]
     case .jsonObject(let field):
       throw .untranslatable("JSON output without a schema", field: field, to: .messages)
+    }
+  }
+}
+
+/// Turns the IDs of tool calls into ones that the Messages API accepts: unique in the conversation,
+/// and only letters, digits, `_` and `-`. Other providers use IDs such as `f.get:0` in every round.
+private struct ToolUseIDs {
+  private var used: Set<String> = []
+  /// For each original ID, the new ID of its latest call.
+  private var latest: [String: String] = [:]
+
+  mutating func rename(_ part: ModelMessage.Part) -> ModelMessage.Part {
+    switch part {
+    case .toolCall(let id, let name, let arguments):
+      var new = String(
+        id.value.map { $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") ? $0 : "_" })
+      while new.isEmpty || !used.insert(new).inserted { new += "_\(used.count)" }
+      latest[id.value] = new
+      return .toolCall(id: ToolCallID(new), name: name, arguments: arguments)
+    case .toolResult(let id, let content, let isError):
+      return .toolResult(
+        id: latest[id.value].map { ToolCallID($0) } ?? id, content: content, isError: isError)
+    default: return part
     }
   }
 }

@@ -59,6 +59,22 @@ enum ConversationRepair {
     }
   }
 
+  /// Replaces tool call IDs, which another provider has issued, with nine digits of their hash.
+  static func replaceCallIDs(in request: inout RequestDraft, where isRefused: (String) -> Bool) {
+    guard request.api == .chat else { return }
+    func replacing(_ field: String, in object: JSONValue) -> JSONValue {
+      guard let id = object[field]?.string, isRefused(id) else { return object }
+      var object = object
+      object[field] = .string(id.shortHash(length: 9))
+      return object
+    }
+    request.editEachMessage { message in
+      message = replacing("tool_call_id", in: message)
+      guard let calls = message["tool_calls"]?.array else { return }
+      message["tool_calls"] = .array(calls.map { replacing("id", in: $0) })
+    }
+  }
+
   private static func mergeLeading(_ messages: inout [JSONValue]) {
     let leading = Array(messages.prefix { isSystem($0) && text(of: $0) != nil })
     guard !leading.isEmpty else { return }

@@ -70,7 +70,8 @@ package struct ProviderProfile: Sendable, Hashable {
     name: "generic", version: "any", evidence: .run,
     source: "https://platform.openai.com/docs/api-reference", domains: [],
     quirks: ProviderQuirks(
-      apis: [.chat, .responses], probesOtherAPIs: true, [.incompleteResponsesEvents]))
+      apis: [.chat, .responses], probesOtherAPIs: true,
+      [.incompleteResponsesEvents, .unknownReasoningField]))
 
   private static let openAI: [Quirk] = [
     .maxCompletionTokensOnly, .minimumLimit(16, .responses), .unsupported("top_k", .chat),

@@ -38,6 +38,10 @@ enum Quirk: Sendable, Hashable {
   case alternatingRoles
   /// Text must be a string, not a list of parts.
   case stringContent
+  /// The ID of a tool call may have at most 40 characters, as at OpenAI.
+  case shortCallIDs
+  /// The ID of a tool call must be nine letters or digits, as at Mistral.
+  case nineCharacterCallIDs
 
   // MARK: Parameters
 
@@ -58,6 +62,8 @@ enum Quirk: Sendable, Hashable {
 
   /// The provider reads `reasoning` and ignores `reasoning_content`.
   case reasoningField
+  /// The provider may read either field without saying so, so a translated request has both.
+  case unknownReasoningField
   /// A message with tool calls must have `reasoning_content`.
   case reasoningRequired
   /// The first tool call of a message must have Gemini's signature.
@@ -116,6 +122,11 @@ enum Quirk: Sendable, Hashable {
     case .noSystemMessage: ConversationRepair.removeSystemRole(in: &request)
     case .alternatingRoles: ConversationRepair.alternateRoles(in: &request)
     case .stringContent: ConversationRepair.joinTextParts(in: &request)
+    case .shortCallIDs: ConversationRepair.replaceCallIDs(in: &request) { $0.utf8.count > 40 }
+    case .nineCharacterCallIDs:
+      ConversationRepair.replaceCallIDs(in: &request) { id in
+        id.utf8.count != 9 || !id.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber) }
+      }
     case .unsupported(let path, let api):
       if request.api == api { OptionalParameter(path: path)?.remove(from: &request) }
     case .temperatureOrTopP:
@@ -129,6 +140,8 @@ enum Quirk: Sendable, Hashable {
     case .adaptiveThinkingOnly: ReasoningRepair.useAdaptiveThinking(in: &request)
     case .budgetThinkingOnly: ReasoningRepair.useThinkingBudget(in: &request)
     case .reasoningField: ReasoningRepair.copyToReasoningField(in: &request)
+    case .unknownReasoningField:
+      if request.isTranslated { ReasoningRepair.copyToReasoningField(in: &request) }
     case .reasoningRequired: ReasoningRepair.addMissingReasoning(in: &request)
     case .thoughtSignatureRequired: ReasoningRepair.addMissingThoughtSignatures(in: &request)
     case .signedReasoningOnly: ReasoningRepair.removeReasoning(in: &request) { $0.isEmpty }

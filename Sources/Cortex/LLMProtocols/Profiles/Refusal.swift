@@ -39,7 +39,7 @@ struct Refusal {
   /// teach one quirk and then be cured by another.
   var diagnosis: Diagnosis? {
     let kinds = [
-      contextOverflow, wrongAPI, reasoningInHistory, tokenLimit, thinking, effort, roles,
+      contextOverflow, wrongAPI, reasoningInHistory, tokenLimit, thinking, effort, callIDs, roles,
       unsupportedParameters, stringContent, incompleteAPI,
     ]
     for kind in kinds {
@@ -254,6 +254,13 @@ struct Refusal {
     // A conversation that starts with the assistant also fails to alternate.
     let startsWithUser = request.roles.first { $0 == "user" || $0 == "assistant" } == "user"
     return Diagnosis(quirks: [quirk], isLasting: quirk != .noSystemMessage || startsWithUser)
+  }
+
+  private func callIDs() -> Diagnosis? {
+    guard request.api == .chat, text.has("tool_call*", "tool call"), text.has("id", "tool_call_id")
+    else { return nil }
+    if text.has("length of 9") { return Diagnosis(quirks: [.nineCharacterCallIDs]) }
+    return text.has("too long") ? Diagnosis(quirks: [.shortCallIDs]) : nil
   }
 
   private func stringContent() -> Diagnosis? {

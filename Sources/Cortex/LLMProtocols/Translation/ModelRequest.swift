@@ -161,9 +161,15 @@ extension [ModelMessage.Part] {
 
 extension [ModelMessage] {
   /// Adds parts to the last message if it has the same role, and otherwise starts a message.
+  ///
+  /// Tool results go before a final system message, because they must directly follow their calls.
   mutating func append(_ parts: [ModelMessage.Part], as role: ModelMessage.Role) {
     if last?.role == role {
       self[count - 1].parts += parts
+    } else if parts.contains(where: \.isToolResult), let system = last, system.role == .system {
+      removeLast()
+      append(parts, as: role)
+      append(system)
     } else {
       append(ModelMessage(role: role, parts: parts))
     }

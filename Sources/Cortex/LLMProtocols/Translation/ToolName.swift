@@ -25,14 +25,20 @@ struct ToolName: Sendable, Hashable {
     // `functions` is the default namespace, which calls may leave out.
     let name = namespace.flatMap { $0 == "functions" ? nil : "\($0)__\(self.name)" } ?? name
     guard name.utf8.count > Self.maximumBytes else { return name }
-    // FNV-1a suffices: it only has to distinguish the names in one request.
-    var hash: UInt64 = 0xCBF2_9CE4_8422_2325
-    for byte in name.utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
-    let digits = String(hash, radix: 16)
-    let suffix = "_" + String(repeating: "0", count: 16 - digits.utf8.count) + digits
+    let suffix = "_" + name.shortHash(length: 16)
     // Cut at a scalar boundary, because a grapheme cluster can be arbitrarily long.
     var end = name.utf8.index(name.startIndex, offsetBy: Self.maximumBytes - suffix.utf8.count)
     while end.samePosition(in: name.unicodeScalars) == nil { end = name.utf8.index(before: end) }
     return name[..<end] + suffix
+  }
+}
+
+extension String {
+  /// Returns `length` hexadecimal digits, at most 16. FNV-1a suffices, because the hash only has to
+  /// distinguish the names or IDs in one request.
+  func shortHash(length: Int) -> String {
+    var hash: UInt64 = 0xCBF2_9CE4_8422_2325
+    for byte in utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
+    return String((String(repeating: "0", count: 16) + String(hash, radix: 16)).suffix(length))
   }
 }

@@ -176,6 +176,11 @@ extension ProviderQuirks {
       messages("system", "user", "user"), messages("system", "user:bc")),
     .init("Unexpected message role.", messages("system", "wizard"), nil),
     .init(
+      "Tool call id was call_a but must be a-z, A-Z, 0-9, with a length of 9.",
+      "'messages':[{'tool_calls':[{'id':'call_a'},{'id':'abcDEF123'}]},{'tool_call_id':'call_a'}]",
+      "'messages':[{'tool_calls':[{'id':'95ec03239'},{'id':'abcDEF123'}]},{'tool_call_id':'95ec03239'}]"
+    ),
+    .init(
       "Invalid parameter: messages with role 'tool' must be a response to a preceeding message with 'tool_calls'.",
       messages("system", "tool"), nil),
     .init(
