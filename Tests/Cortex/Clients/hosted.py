@@ -59,9 +59,9 @@ def present(**values):
     return {name: value for name, value in values.items() if value is not None}
 
 
-def check_tool_results(parts, pattern):
-    """Each call needs a valid ID and exactly one result, before anything else follows."""
-    waiting, seen, answering = set(), set(), False
+def check_tool_results(parts):
+    """Each call needs exactly one result, before anything else follows."""
+    waiting, answering = set(), False
     for kind, value, *rest in parts:
         if kind == "result":
             require(value in waiting, f"unexpected tool result {value}")
@@ -69,11 +69,8 @@ def check_tool_results(parts, pattern):
         elif kind in ("user", "system") or answering and kind != "image":
             require(not waiting, f"no tool result immediately after the calls {waiting}")
         if kind == "call":
-            require(re.fullmatch(pattern, value), f"the call ID {value} should match {pattern}")
             require(re.fullmatch(r"[\w-]{1,64}", rest[0], re.ASCII), f"invalid name {rest[0]}")
-            require(value not in seen, "call IDs must be unique")
             waiting.add(value)
-            seen.add(value)
         answering = kind in ("result", "image")
     require(not waiting, f"no tool result for the calls {waiting}")
 
@@ -93,12 +90,13 @@ class API:
                 require(request.values("content-type") == ["application/json"], "not JSON")
                 self.check_headers(request)
                 parts, options = self.read(params)
-                check_tool_results(parts, self.call_id)
+                check_tool_results(parts)
+                self.check_call_ids([part[1] for part in parts if part[0] == "call"])
                 for name in options.get("tools", ()):
                     require(re.fullmatch(r"[\w-]{1,64}", name, re.ASCII), f"invalid name {name}")
                 require("tools" in options or "choice" not in options, "tool_choice needs tools")
             except Invalid as error:
-                return self.error(400, f"The provider refuses: {error}")
+                return self.error(400, f"Refused: {error}")
             request.seen = {"parts": parts, **options}
             body, events = self.write(params, reply)
             if not params.get("stream"):
@@ -121,14 +119,17 @@ class API:
 class Chat(API):
     """OpenAI's rules, and `reasoning_content` as DeepSeek, llama.cpp and vLLM have it."""
 
-    name, path, call_id = "chat", "/v1/chat/completions", r".{1,40}"
+    name, path = "chat", "/v1/chat/completions"
     stops = {"end": "stop", "tools": "tool_calls", "length": "length", "filter": "content_filter"}
 
+    def check_call_ids(self, ids):
+        require(all(len(one) <= 40 for one in ids), "Invalid 'tool_calls[0].id': string too long.")
+
     def read(self, params):
-        # The last three are response fields, which OpenAI accepts in the history.
+        # Most of these are response fields, which OpenAI accepts in the history.
         check({**params, "stream": True}, completion_create_params.CompletionCreateParamsStreaming,
               {"ChatCompletionAssistantMessageParam.reasoning_content",
-               "ChatCompletionAssistantMessageParam.annotations",
+               "ChatCompletionAssistantMessageParam.reasoning",
                "ChatCompletionAssistantMessageParam.parsed",
                "ChatCompletionMessageFunctionToolCallParam.index", "Function.parsed_arguments"})
         require(params.get("stream") or "stream_options" not in params, "stream_options: no stream")
@@ -203,7 +204,10 @@ class Chat(API):
 class Responses(API):
     """OpenAI's rules for an organisation that stores nothing."""
 
-    name, path, call_id = "responses", "/v1/responses", r".{1,64}"
+    name, path = "responses", "/v1/responses"
+
+    def check_call_ids(self, ids):
+        require(all(len(one) <= 64 for one in ids), "Invalid 'call_id': string too long.")
 
     def read(self, params):
         # The API accepts output items without their IDs, as Codex CLI sends them.
@@ -324,7 +328,7 @@ class Responses(API):
 class Messages(API):
     """Anthropic's rules for a model with a thinking budget, such as Claude Sonnet 4.5."""
 
-    name, path, call_id = "messages", "/v1/messages", r"[a-zA-Z0-9_-]+"
+    name, path = "messages", "/v1/messages"
     stops = {"end": "end_turn", "tools": "tool_use", "length": "max_tokens", "filter": "refusal"}
 
     def check_headers(self, request):
@@ -334,6 +338,10 @@ class Messages(API):
         require(version in (["2023-06-01"], ["2026-10-21"]), "anthropic-version: invalid")
         require(version == ["2023-06-01"] or not SAMPLING & set(request.json),
                 "this API version has no sampling fields")
+
+    def check_call_ids(self, ids):
+        require(all(re.fullmatch("[a-zA-Z0-9_-]+", one) for one in ids), "tool_use.id: no match")
+        require(len(set(ids)) == len(ids), "`tool_use` ids must be unique")
 
     def block(self, role, block):
         kind = block["type"]
@@ -346,7 +354,8 @@ class Messages(API):
             return [("image" if kind == "image" else "file",
                      source.get("url") or f"data:{source['media_type']};base64,{source['data']}")]
         if kind == "thinking":
-            require(block["signature"] == sign(block["thinking"]), "invalid signature")
+            require(block["signature"] == sign(block["thinking"]),
+                    "Invalid `signature` in `thinking` block")
             return [("reasoning", block["thinking"])]
         if kind == "redacted_thinking":
             require(block["data"] == sign("redacted"), "invalid data in redacted_thinking block")
@@ -393,7 +402,7 @@ class Messages(API):
                 first = listed(message["content"])[0]["type"]
                 turn = [*turn, first] if message["role"] == "assistant" or "result" in first else []
             require(not turn or "thinking" in turn[0],
-                    "a final assistant message must start with a thinking block")
+                    "a final `assistant` message must start with a thinking block")
         return parts, present(
             limit=params["max_tokens"], tools=tools or None,
             choice="required" if mode == "any" else choice.get("name", mode),

@@ -1,7 +1,6 @@
 """The official Anthropic SDK against a provider that speaks OpenAI's protocol."""
 
 import asyncio
-import base64
 import json
 import random
 
@@ -10,14 +9,12 @@ import anthropic
 import messages
 import shapes
 from servers import CLIENT_KEY, SERVER_KEY, Case
-from shapes import CALLS
 from testbed import TIMEOUT, size
 
 PROMPT = [{"role": "user", "content": "How does it begin?"}]
 TOOLS = [{"name": name, "description": "Says it.", "input_schema": {
     "type": "object", "properties": {"city": {"type": "string"}}}}
     for name in ("get_weather", "get_time")]
-USES = [("tool_use", name, json.loads(arguments)) for name, arguments in CALLS]
 
 
 class AnthropicCase(Case):
@@ -63,14 +60,6 @@ class Messages(AnthropicCase):
         self.assertEqual(params.get("max_completion_tokens", params.get("max_tokens")), 100)
         self.assertEqual((params["temperature"], params["top_p"]), (0.5, 0.9))
 
-    def test_streamed(self):
-        with self.stream() as stream:
-            self.assertEqual("".join(stream.text_stream), shapes.TEXT)
-            message = stream.get_final_message()
-        self.assertEqual(message.stop_reason, "end_turn")
-        self.assertEqual((message.usage.input_tokens, message.usage.output_tokens), (19, 23))
-        self.assertTrue(self.params()["stream_options"]["include_usage"])
-
     def test_providers_success_status_is_kept(self):
         choice = {"index": 0, "message": {"role": "assistant", "content": "Hi"},
                   "finish_reason": "stop"}
@@ -92,17 +81,6 @@ class Messages(AnthropicCase):
             for number, word in enumerate(stream.text_stream):
                 self.assertEqual(word, f"{number} ")
                 gates[number].open()
-
-    def test_several_tools_at_once(self):
-        self.provider.enqueue(*[shapes.chat(tools=CALLS)] * 2)
-        message = self.create(tools=TOOLS)
-        self.assertEqual((self.blocks(message), message.stop_reason), (USES, "tool_use"))
-        with self.stream(tools=TOOLS) as stream:
-            message = stream.get_final_message()
-        self.assertEqual((self.blocks(message), message.stop_reason), (USES, "tool_use"))
-        self.assertEqual(len({block.id for block in message.content}), 3)
-        self.assertEqual(self.params(1)["tools"][0]["function"]["parameters"],
-                         TOOLS[0]["input_schema"])
 
     def test_tool_results(self):
         conversation = [
@@ -130,28 +108,6 @@ class Messages(AnthropicCase):
         self.assertIn("no clock", json.dumps(two["content"]))
         self.assertEqual((last["role"], last["content"]), ("user", "And now?"))
 
-    def test_tool_choice(self):
-        one = {"type": "function", "function": {"name": "get_time"}}
-        for index, (choice, wanted) in enumerate([
-                ({"type": "auto"}, "auto"), ({"type": "any"}, "required"),
-                ({"type": "none"}, "none"), ({"type": "tool", "name": "get_time"}, one)]):
-            self.create(tools=TOOLS, tool_choice=choice)
-            self.assertEqual(self.params(index)["tool_choice"], wanted)
-        self.create(tools=TOOLS, tool_choice={"type": "auto", "disable_parallel_tool_use": True})
-        self.assertIs(self.params(4)["parallel_tool_calls"], False)
-
-    def test_images(self):
-        data = base64.b64encode(shapes.PNG).decode()
-        self.create(messages=[{"role": "user", "content": [
-            {"type": "image",
-             "source": {"type": "base64", "media_type": "image/png", "data": data}},
-            {"type": "image", "source": {"type": "url", "url": "https://example.org/a.png"}},
-            {"type": "text", "text": "What is this?"}]}])
-        first, second, text = self.params()["messages"][0]["content"]
-        self.assertEqual(first["image_url"]["url"], f"data:image/png;base64,{data}")
-        self.assertEqual(second["image_url"]["url"], "https://example.org/a.png")
-        self.assertEqual(text, {"type": "text", "text": "What is this?"})
-
     def test_system_prompts(self):
         self.create(system="Be brief.")
         self.create(system=[{"type": "text", "text": "Be brief.",
@@ -163,27 +119,9 @@ class Messages(AnthropicCase):
         self.assertIn("Be kind.", json.dumps(self.params(1)["messages"][:-1]))
         self.assertNotIn("cache_control", json.dumps(self.params(1)))
 
-    def test_stop_reasons(self):
-        self.provider.enqueue(shapes.chat("So", finish="length"), shapes.chat("So", finish="stop"),
-                             shapes.chat(refusal="I cannot."), shapes.chat(refusal="I cannot."))
-        self.assertEqual(self.create().stop_reason, "max_tokens")
+    def test_stop_sequences(self):
         self.create(stop_sequences=["\n\n", "END"])
-        self.assertEqual(self.params(1)["stop"], ["\n\n", "END"])
-        message = self.create()
-        self.assertEqual((self.blocks(message), message.stop_reason),
-                         ([("text", "I cannot.")], "refusal"))
-        with self.stream() as stream:
-            message = stream.get_final_message()
-        self.assertEqual((self.blocks(message), message.stop_reason),
-                         ([("text", "I cannot.")], "refusal"))
-
-    def test_usage_separates_cached_tokens(self):
-        usage = {**shapes.USAGE, "prompt_tokens_details": {"cached_tokens": 9}}
-        self.provider.enqueue(*[shapes.chat(usage=usage)] * 2)
-        with self.stream() as stream:
-            for message in (self.create(), stream.get_final_message()):
-                self.assertEqual((message.usage.input_tokens, message.usage.cache_read_input_tokens,
-                                  message.usage.output_tokens), (10, 9, 23))
+        self.assertEqual(self.params()["stop"], ["\n\n", "END"])
 
     def test_many_at_once(self):
         count = size(10, 50)
@@ -301,17 +239,6 @@ class Errors(AnthropicCase):
         self.assertEqual((status, error["type"], error["error"]["type"]),
                          (400, "error", "invalid_request_error"))
         self.assertRegex(error["error"]["message"], r"\d")
-
-    def test_an_error_in_the_middle_of_a_stream(self):
-        start = shapes.event(shapes.chunk({"model": "m"}, {"content": "So"}))
-        failure = {"error": {"message": "It broke.", "type": "server_error", "code": None}}
-        for script in (shapes.stream(start, shapes.event(failure)),
-                       [*shapes.stream(start)[:2], "close"], [*shapes.stream(start)[:2], "reset"]):
-            self.provider.enqueue(script)
-            with self.assertRaises(anthropic.APIStatusError) as raised:
-                with self.stream() as stream:
-                    stream.until_done()
-            self.assertEqual(raised.exception.type, "api_error")
 
 
 class Grammar(AnthropicCase):

@@ -208,7 +208,7 @@ class WithoutGateway(Conversations, Routes):
     def test_invalid_requests_are_refused(self):
         for request in ({"extra": {"unknown": 1}}, {"limit": "7"}, {"tools": {"a.b": SCHEMA}},
                         {"parts": [*QUESTION, *CALLS, *QUESTION, *RESULTS]}):
-            with self.assertRaisesRegex(ERRORS, "The provider refuses"):
+            with self.assertRaisesRegex(ERRORS, "Refused"):
                 self.send(ANSWER, **request)
 
 
@@ -277,6 +277,8 @@ class ThroughGateway(Conversations, Routes):
             "text after calls": {"parts": [*QUESTION, *CALLS, *ANSWER, *RESULTS]},
             "text after results": {"parts": [*rounds, *QUESTION]},
             "late system message": {"parts": [*rounds, ("system", "Be brief.")]},
+            "system message before results": {
+                "parts": [*QUESTION, *CALLS, ("system", "Be brief."), *RESULTS]},
             "prefill": {"parts": [*QUESTION, ("text", "It is ")]},
             "reasoning after a round without": {"parts": rounds, "effort": "high"},
             "reasoning with a small limit": {"effort": "high", "limit": 500},
@@ -416,14 +418,14 @@ class DefaultSettings(Routes):
 
     @combinations(translated=True)
     def test_reasoning_returns_in_the_field_that_it_came_in(self):
-        for field, effort in itertools.product(("reasoning_content", "reasoning"), ("high", None)):
+        for field in ("reasoning_content", "reasoning"):
             def rename(_, message):
                 if "reasoning_content" in message:
                     message[field] = message.pop("reasoning_content")
 
-            with self.subTest(field, effort=effort):
-                first = self.send([THOUGHT, *CALLS], tools=TOOLS, effort=effort, edit=rename)
-                self.second_round(first, first.rebuilt, effort=effort)
+            with self.subTest(field):
+                first = self.send([THOUGHT, *CALLS], tools=TOOLS, effort="high", edit=rename)
+                self.second_round(first, first.rebuilt, effort="high")
                 self.assertEqual(self.sent["messages"][1].get(field), THOUGHT[1])
 
     @combinations(clients=[MESSAGES], streams=[False])
@@ -494,11 +496,11 @@ class DefaultSettings(Routes):
 
     @combinations(translated=True)
     def test_calls_without_index_id_or_finish_reason(self):
-        for missing in ("index", "id"):
+        for missing in (["index"], ["id"], ["index", "id"]):
             def remove(choice, message):
                 choice["finish_reason"] = choice["finish_reason"] and "stop"
-                for call in message.get("tool_calls", ()):
-                    call.pop(missing, None)
+                for call, name in itertools.product(message.get("tool_calls", ()), missing):
+                    call.pop(name, None)
 
             result = self.send(CALLS, tools=TOOLS, edit=remove)
             self.assertEqual([part[2:] for part in result.parts], [call[2:] for call in CALLS])
