@@ -254,10 +254,11 @@ class Balancing(UpstreamsCase):
         first, second = self.entries()
         gateway = self.behind({**first, "weight": 0}, second)
         self.provider.enqueue(shapes.buffered({"id": "file-1"}))
-        upload = self.route(gateway, "/v1/files", {"purpose": "user_data"})
+        self.assertEqual(self.wire(gateway).post("/v1/files", {}).response()[0], 200)
         content = [{"type": "input_file", "file_id": "file-1"}]
         body = {"model": "gpt-4.1", "input": [{"role": "user", "content": content}]}
-        self.assertEqual(self.route(gateway, "/v1/responses", body), upload)
+        self.assertEqual(self.wire(gateway).post("/v1/responses", body).response()[0], 200)
+        self.assertEqual(self.second.requests, [])
 
         body = {"model": "gpt-4.1", "input": "Go on.", "previous_response_id": "resp_1"}
         unknown = shapes.error(400, "Previous response with id 'resp_1' not found.",
