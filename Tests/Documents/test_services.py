@@ -64,11 +64,13 @@ class Services(unittest.TestCase):
     def test_cortex_api(self):
         run_pages(self, "cluster/applications/cortex-api/README.md", PROVIDER + 'cd "$SCRATCH"', substitutions={
             "scripts/install ": '"$OLDPWD"/scripts/install ',
-            # As the page describes, the user has already exhausted the budget.
-            "curl -si ": "curl -so spent http://127.0.0.1:8080/v1/chat/completions -d @ask.json"
-                         " -H 'Authorization: Bearer sk-cortex-ci'; curl -si ",
             "curl -sN --max-time 1 ": "interrupted_curl -sN ",
-        }, placeholders={r"id: [\w-]{60,}": "id: <id>", r'"msg_[^"]*"': '"<id>"', r"(Reset|After): .*": r"\1: <time>"})
+        }, placeholders={r"id: [\w-]{60,}": "id: <id>", r'"msg_[^"]*"': '"<id>"'})
+
+    def test_cortex_cost(self):
+        run_pages(self, "cluster/applications/cortex-api/cost.md", PROVIDER + 'cd "$SCRATCH"', substitutions={
+            "cortex-api --prices": "serve cortex-api --prices",
+        }, placeholders={r'"20[\d-]+"': '"<date>"', r'(resets_at":|resets on )[^}"]*': r"\1<time>"})
 
     def test_cortex_agent(self):
         run_pages(self, "cluster/applications/cortex-api/agent.md", PROVIDER + AGENT)

@@ -78,3 +78,9 @@ rows:
         unit: bytes
         queries:
           "{{pod}}": sum by (pod) (cortex_buffer_bytes{namespace=~"$namespace"})
+      - title: Spend per hour
+        about: In the currency of the prices file. Empty without --prices.
+        unit: short
+        stack: true
+        queries:
+          "{{model}}": 3600 * sum by (model) (rate(cortex_spend_total{namespace=~"$namespace"}[$__rate_interval]))
