@@ -88,6 +88,26 @@ class Cost(Case):
         self.assertEqual(self.spend(gateway, query="?period=2027-02-30"), {"status": 400})
         self.assertEqual(self.spend(self.gateway), {"status": 404})
 
+    def test_anthropic_cache_tokens_are_priced_for_any_client(self):
+        gateway = self.priced("--upstream-profile", "anthropic", prices=[
+            {**PRICE, "cached_input": 100, "cache_write": 1250, "cache_write_1h": 2000}])
+        message = {
+            "id": "msg_1", "type": "message", "role": "assistant", "model": "gpt-4.1", "content": [],
+            "usage": {"input_tokens": 1, "cache_read_input_tokens": 100, "output_tokens": 1,
+                      "cache_creation_input_tokens": 6,
+                      "cache_creation": {"ephemeral_1h_input_tokens": 2}}}
+        events = [{"type": "message_start", "message": message},
+                  {"type": "message_delta", "delta": {"stop_reason": "end_turn"},
+                   "usage": {"output_tokens": 8}},
+                  {"type": "message_stop"}]
+        script = shapes.stream(*(shapes.event(one, one["type"]) for one in events), done=False)
+        self.provider.enqueue(script, script)
+        list(self.chat(gateway, stream=True))
+        self.assertEqual(self.spend(gateway)["cost"], 0.1)
+        list(self.anthropic(gateway).messages.create(
+            model="gpt-4.1", max_tokens=9, messages=MESSAGES, stream=True))
+        self.assertEqual(self.spend(gateway)["cost"], 0.2)
+
     def test_uploads_are_priced_by_the_model_in_their_form(self):
         gateway = self.priced("--budget", "5")
         self.openai(gateway).audio.transcriptions.create(

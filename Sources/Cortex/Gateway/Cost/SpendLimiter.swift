@@ -12,9 +12,6 @@ import Synchronization
 /// holds, settlements and behaviour during an outage. Each calendar period has a key of its own,
 /// with a sliding window that is at least as long: nothing leaves the window within the period.
 final class SpendLimiter: Sendable {
-  /// The output to reserve for a request that sets no limit.
-  static let defaultOutputTokens = 4096
-
   /// What one request has reserved, and the prices that apply to it.
   struct Hold: Sendable {
     fileprivate let caller: Caller

@@ -1,3 +1,6 @@
+import JSON
+import LLMProtocols
+
 /// Serves one of the gateway's APIs whose requests count against the user's LLM token budget.
 ///
 /// A request takes three steps. `BudgetMiddleware` runs between the first two. The parsed request
@@ -26,7 +29,20 @@ enum RequestCost {
   case unchecked
   /// Only access to the model: the request uses no tokens.
   case free(model: String?)
-  /// Access to the model, and the budgets for an estimated prompt size and the request's limit on
-  /// output tokens, if it has one.
-  case metered(model: String?, promptTokens: Int, outputLimit: Int? = nil)
+  /// Access to the model, and the budgets for an estimated prompt size and the output tokens
+  /// that the request may generate.
+  case metered(model: String?, promptTokens: Int, outputTokens: Int = defaultOutputTokens)
+
+  /// The output to expect of a request that sets no limit.
+  static let defaultOutputTokens = 4096
+
+  /// The cost of a Chat Completions, Responses or Messages request.
+  static func generation(_ root: JSONNode, model: String?, promptTokens: Int) -> RequestCost {
+    let limits = ["max_tokens", "max_completion_tokens", "max_output_tokens"]
+      .compactMap { root.member($0)?.integer }.filter { $0 > 0 }
+    let choices = min(max(root.member("n")?.integer ?? 1, 1), 1024)
+    return .metered(
+      model: model, promptTokens: promptTokens,
+      outputTokens: choices * Tokens.clamped(limits.max() ?? defaultOutputTokens))
+  }
 }

@@ -58,7 +58,8 @@ struct AgentHandler: APIHandler {
     }
     let model = request.model ?? defaultModel
     return (
-      (request, translation), .metered(model: model, promptTokens: request.estimatedPromptTokens)
+      (request, translation),
+      .generation(request.root, model: model, promptTokens: request.estimatedPromptTokens)
     )
   }
 

@@ -20,7 +20,10 @@ struct GenerationHandler: APIHandler {
       // A stored prompt can name its own model.
       let hasStoredPrompt = api == .responses && request.root.member("prompt") != nil
       let model = request.model ?? (hasStoredPrompt ? nil : defaultModel)
-      return (request, .metered(model: model, promptTokens: request.estimatedPromptTokens))
+      return (
+        request,
+        .generation(request.root, model: model, promptTokens: request.estimatedPromptTokens)
+      )
     }
   }
 

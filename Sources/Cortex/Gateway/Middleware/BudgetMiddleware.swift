@@ -18,9 +18,9 @@ struct BudgetMiddleware: Sendable {
     switch cost {
     case .unchecked: break
     case .free(let model): try authorize(model, &context)
-    case .metered(let model, let promptTokens, let outputLimit):
+    case .metered(let model, let promptTokens, let outputTokens):
       try authorize(model, &context)
-      try await reserve(promptTokens, outputLimit, &context)
+      try await reserve(TokenUsage(input: promptTokens, output: outputTokens), &context)
     }
     return try await handler.execute(request, context: context)
   }
@@ -35,16 +35,11 @@ struct BudgetMiddleware: Sendable {
     }
   }
 
-  private func reserve(_ promptTokens: Int, _ outputLimit: Int?, _ context: inout RequestContext)
-    async throws
-  {
-    let output = Tokens.clamped(outputLimit ?? SpendLimiter.defaultOutputTokens)
-    let hold = try await spend.admit(
-      context.caller, model: context.call.model,
-      expected: TokenUsage(input: promptTokens, output: output))
+  private func reserve(_ expected: TokenUsage, _ context: inout RequestContext) async throws {
+    let hold = try await spend.admit(context.caller, model: context.call.model, expected: expected)
     let admission: TokenLimiter.Admission
     do {
-      admission = try await limiter.admit(context.caller, estimate: promptTokens)
+      admission = try await limiter.admit(context.caller, estimate: expected.input)
       context.writer.addHeaders(admission.headers)
       guard !admission.isRefused else {
         throw APIError.rateLimited(
@@ -54,13 +49,13 @@ struct BudgetMiddleware: Sendable {
       if let hold { await spend.release(hold) }
       throw error
     }
-    context.availableTokens = [admission.availableTokens, hold?.availableTokens].compactMap { $0 }
-      .min()
+    let limits = [admission.availableTokens, hold?.availableTokens]
+    context.availableTokens = limits.compactMap { $0 }.min()
     context.call.span = GenAISpan.start(for: context)
     context.usage.begin(
       UsageRecord(
         endpoint: context.endpoint, model: context.call.model ?? "", user: context.caller.name,
-        start: context.start, span: context.call.span, promptTokens: promptTokens),
+        start: context.start, span: context.call.span, promptTokens: expected.input),
       reservation: admission.reservation, hold: hold)
   }
 }
