@@ -19,7 +19,7 @@ struct ProviderResponder: Sendable {
     var headers = ForwardedHeaders.toClient(upstream.headers)
     headers.append(("x-accel-buffering", "no"))
     if upstream.header("cache-control") == nil { headers.append(("cache-control", "no-cache")) }
-    let source = EventRelay(upstream, translator, promptTokens: context.usage.promptTokens)
+    let source = EventRelay(reply, translator, promptTokens: context.usage.promptTokens)
     return streamer.response(
       from: source, status: upstream.status, headers: headers, context: context)
   }
@@ -44,13 +44,17 @@ struct ProviderResponder: Sendable {
     }
   }
 
+  /// Names the client's fields that the translation left out, in a response header.
+  static func reportIgnoredFields(of translation: Translation, context: RequestContext) {
+    guard let names = headerValue(listing: translation.ignoredFields) else { return }
+    context.writer.addHeaders([("cortex-ignored-fields", names)])
+  }
+
   /// Translates a response from the provider's API into the client's.
   func translated(
     _ reply: ProviderReply, _ translation: Translation, context: RequestContext
   ) async throws -> Response {
-    if let names = Self.headerValue(listing: translation.ignoredFields) {
-      context.writer.addHeaders([("cortex-ignored-fields", names)])
-    }
+    Self.reportIgnoredFields(of: translation, context: context)
     if reply.isEventStream {
       return streamed(reply, translation.makeStreamTranslator(), context: context)
     }
@@ -92,7 +96,8 @@ struct ProviderResponder: Sendable {
       try await reader.read(upstream) { body in
         guard upstream.status < 400 else { return failure(body) }
         return try await CPUOffload.run(byteCount: body.readableBytes) { () throws(APIError) in
-          try transform(body)
+          reply.span?.recordResponse(body.readableBytesView)
+          return try transform(body)
         }
       }
     }
