@@ -23,7 +23,7 @@ struct ProviderConfiguration: Sendable {
   var baseURL: String
   /// Empty if the provider needs no API key.
   var keys: [Key] = []
-  /// Its share of requests; 0 makes it a standby. Without any weights, providers are tried in order.
+  /// Its share of requests; 0 makes it a standby. Without any weights, the order decides.
   var weight: Double?
   var style = Style.openai
   /// Azure's `api-version` parameter.

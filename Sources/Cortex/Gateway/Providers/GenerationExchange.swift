@@ -50,7 +50,7 @@ struct GenerationExchange: Sendable {
   /// Returns once a provider has sent a response head that ends the failover.
   ///
   /// - Throws: Status 400 if the request cannot be translated for any provider of its model, and
-  ///   what `ProviderPool.send(_:exchange:)` throws.
+  ///   what `ProviderPool.send(_:to:exchange:)` throws.
   func send(_ request: GenerationRequest) async throws -> ProviderReply {
     try await providers.send(call) { try await send(request, with: $0) }
   }

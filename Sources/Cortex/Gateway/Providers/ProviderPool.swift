@@ -56,8 +56,8 @@ final class ProviderPool: Sendable {
     return call
   }
 
-  /// Tries each provider and API key until one gives a final response. If all fail, waits and starts
-  /// over, as far as the retry budget allows.
+  /// Tries each provider and API key until one gives a final response. If all fail, waits and
+  /// starts over, as far as the retry budget allows.
   ///
   /// A request is repeated only before any output has reached the client, and never at a provider
   /// that may have begun to generate.
