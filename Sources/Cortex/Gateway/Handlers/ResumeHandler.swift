@@ -7,8 +7,7 @@ struct ResumeHandler: Sendable {
 
   /// Returns `nil` unless the request resumes a stream.
   func respond(to context: RequestContext) async throws -> Response? {
-    guard let id = context.headers.first(name: "last-event-id"), context.endpoint.isResumable
-    else { return nil }
+    guard let id = context.lastEventID else { return nil }
     if context.call.method == .POST {
       let isStreaming = try await context.parseBody { bytes, limits throws(APIError) in
         try PassthroughRequest(parsing: bytes, limits: limits).isStreaming

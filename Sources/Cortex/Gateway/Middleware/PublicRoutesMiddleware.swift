@@ -32,10 +32,7 @@ struct PublicRoutesMiddleware: Middleware {
     let (method, allowed) = (context.call.method, context.path.allowedMethods)
     if allowed.contains(method) || context.path == .unknown { return }
     // A browser's `EventSource` resumes a stream with GET.
-    if method == .GET, context.endpoint.isResumable, context.headers.contains(name: "last-event-id")
-    {
-      return
-    }
+    if method == .GET, context.lastEventID != nil { return }
     let names = allowed.map(\.rawValue).joined(separator: ", ")
     throw .methodNotAllowed("This path takes \(names), not \(method.rawValue).")
   }

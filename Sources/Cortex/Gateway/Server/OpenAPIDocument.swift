@@ -56,7 +56,7 @@ enum OpenAPIDocument {
     "/v1/responses": {"post": {
       "operationId": "createResponse",
       "summary": "OpenAI's Responses API",
-      "description": "A translated request is stateless: it must contain the whole conversation.",
+      "description": "A translated request is stateless: input must be the whole conversation.",
       "parameters": [\#(streamParameters), \#(ref("CortexMode", in: "parameters"))],
       "requestBody": \#(jsonBody(ref("ResponsesRequest"))),
       "responses": {\#(generated("Response")), \#(errors("OpenAIError"))}
@@ -64,16 +64,18 @@ enum OpenAPIDocument {
     "/v1/messages": {"post": {
       "operationId": "createMessage",
       "summary": "Anthropic's Messages API",
+      "description": "Translation requires max_tokens, as Anthropic does.",
       "parameters": [\#(streamParameters), \#(ref("CortexMode", in: "parameters")), \#(ref("AnthropicVersion", in: "parameters"))],
       "requestBody": \#(jsonBody(ref("MessagesRequest"))),
       "responses": {\#(generated("Message")), \#(errors("AnthropicError"))}
     }},
     "/v1/messages/count_tokens": {"post": {
       "operationId": "countTokens",
-      "summary": "Estimate the size of a Messages request, without calling a provider",
+      "summary": "Count the input tokens of a Messages request",
       "requestBody": \#(jsonBody(ref("TokenCountRequest"))),
       "responses": {
-        \#(success("The estimate.", ref("TokenCount"))), \#(errors("AnthropicError"))
+        \#(success("The provider's count, or else an estimate.", ref("TokenCount"))),
+        \#(errors("AnthropicError"))
       }
     }}
     """#
@@ -165,9 +167,9 @@ enum OpenAPIDocument {
 
   private static let headers = #"""
     "RequestID": {"required": true, "schema": {"type": "string"},
-      "description": "The client's x-request-id if it is 1 to 128 visible characters, or a new one."},
+      "description": "The client's x-request-id (1 to 128 visible characters), or a new one."},
     "IgnoredFields": {"schema": {"type": "string"},
-      "description": "The request fields that translation left out, separated by commas."},
+      "description": "Up to 32 fields that translation left out: percent-encoded, comma-separated."},
     "TokenLimit": {"schema": {"type": "integer", "minimum": 0},
       "description": "The caller's token budget per interval."},
     "RemainingTokens": {"schema": {"type": "integer", "minimum": 0},
@@ -262,15 +264,16 @@ enum OpenAPIDocument {
 
   private static let messagesSchemas = #"""
     "MessagesRequest": {
-      "type": "object", "required": ["model", "max_tokens", "messages"],
+      "type": "object", "required": ["model", "messages"],
       "properties": {
         "model": {"type": "string"},
-        "max_tokens": {"type": "integer", "format": "int64", "minimum": 1},
+        "max_tokens": \#(translated(#"{"type": "integer", "format": "int64", "minimum": 1}"#)),
         "stream": {"type": ["boolean", "null"]},
         "messages": {"type": "array", "maxItems": 32768,
           "items": \#(translated(ref("MessagesTurn")))},
         "system": \#(translated(#"{"type": ["string", "array"], "items": \#(ref("Text"))}"#)),
-        "tools": \#(translated(#"{"type": "array", "items": \#(ref("MessagesTool"))}"#)),
+        "tools": {"type": ["array", "null"], "maxItems": 1024,
+          "items": \#(translated(ref("MessagesTool")))},
         "stop_sequences": \#(translated(#"{"type": "array", "items": \#(string)}"#)),
         \#(samplingProperties)
       },
@@ -302,7 +305,8 @@ enum OpenAPIDocument {
       "content": {"type": "array", "items": \#(object(["type": string]))},
       "stop_reason": {"type": ["string", "null"]},
       "usage": \#(ref("Usage"))}},
-    "TokenCountRequest": \#(object(["messages": #"{"type": "array", "maxItems": 32768}"#])),
+    "TokenCountRequest": {"type": "object", "required": ["model", "messages"], "properties": {
+      "model": \#(string), "messages": {"type": "array", "maxItems": 32768}}},
     "TokenCount": \#(object(["input_tokens": count]))
     """#
 
@@ -329,8 +333,8 @@ enum OpenAPIDocument {
           "resets_at": {"type": "integer", "description": "Unix time in seconds."}}}}},
     "ForwardedRequest": {"type": "object", "properties": {
       "model": {"type": ["string", "null"]}, "stream": {"type": ["boolean", "null"]}}},
-    "ForwardedForm": {"type": "object",
-      "description": "The provider's form. The gateway reads only the field model."},
+    "ForwardedForm": {"description": "The provider's form, of which the gateway reads the model.",
+      "properties": {"model": {"examples": ["whisper-1"]}}},
     "OpenAIError": {"type": "object", "required": ["error"], "properties": {
       "error": {"type": "object", "required": ["message", "type", "param", "code"], "properties": {
         "message": \#(string), "type": \#(string),

@@ -61,6 +61,13 @@ struct RequestContext {
   var headers: HTTPHeaders { exchange.request.headers }
   var endpoint: Endpoint { call.endpoint }
 
+  /// The event after which the client wants a stream to resume. As in `EventSource`, an empty ID
+  /// means that there is none.
+  var lastEventID: String? {
+    guard endpoint.isResumable, let id = headers.first(name: "last-event-id") else { return nil }
+    return id.isEmpty ? nil : id
+  }
+
   /// Reads the whole body and parses it, off the event loop if it is large.
   func parseBody<Value>(
     _ parse: (_ bytes: [UInt8], _ limits: RequestLimits) throws(APIError) -> Value

@@ -28,10 +28,10 @@ struct ModelsHandler: Sendable {
       let model = try await find(name, call, headers)
       return .json(context.usesAnthropicFormat ? ModelsPage.encoded(model) : model.openAIEntry)
     }
-    let query = context.usesAnthropicFormat ? try ModelsQuery(context.call.query) : nil
+    let query = try ModelsQuery(context.call.query)
     let models = try await catalog(of: providers.candidates(for: nil), call, headers)
       .filter { context.caller.mayUse($0.id) }
-    guard let query else { return .json(ModelCatalog.encoded(models)) }
+    guard context.usesAnthropicFormat else { return .json(ModelCatalog.encoded(models)) }
     return .json(try ModelsPage(models, query).encoded)
   }
 
