@@ -38,11 +38,13 @@ struct ResponsesCodec: Codec {
     guard calls.allSatisfy({ !$0.name.isEmpty }) else {
       throw .badGateway("The provider's response has a tool call without a name.")
     }
-    guard let reason = StopReason(response: root, hasCalls: !calls.isEmpty) else {
+    let parts = items.flatMap(\.parts)
+    let hasRefusal = parts.contains { $0.kind == .refusal }
+    guard let reason = StopReason(response: root, hasCalls: !calls.isEmpty, hasRefusal: hasRefusal)
+    else {
       throw .badGateway("The provider did not complete its response.")
     }
-    return ModelResponse(
-      parts: items.flatMap(\.parts), stopReason: reason, usage: TokenUsage.find(in: root))
+    return ModelResponse(parts: parts, stopReason: reason, usage: TokenUsage.find(in: root))
   }
 
   func makeStreamDecoder() -> any StreamDecoder { ResponsesStreamDecoder() }
@@ -50,9 +52,9 @@ struct ResponsesCodec: Codec {
 
 extension StopReason {
   /// Reads a response object of the Responses API. Returns nil if it failed or has not ended.
-  init?(response: JSONNode?, status: String? = nil, hasCalls: Bool) {
+  init?(response: JSONNode?, status: String? = nil, hasCalls: Bool, hasRefusal: Bool) {
     switch status ?? response?.member("status")?.string ?? "completed" {
-    case "completed": self = hasCalls ? .toolUse : .endTurn
+    case "completed": self = hasCalls ? .toolUse : hasRefusal ? .refusal : .endTurn
     case "incomplete":
       let reason = response?.member("incomplete_details")?.member("reason")?.string
       self = reason == "content_filter" ? .refusal : .maximumTokens

@@ -61,8 +61,9 @@ enum ResponsesRequestEncoder {
           "type": "function_call", "call_id": callID(id), "name": .string(name),
           "arguments": .string(arguments.isEmpty ? "{}" : arguments),
         ]
-      case .toolResult(let id, let result, _):
-        item = ["type": "function_call_output", "call_id": callID(id), "output": encode(result)]
+      case .toolResult(let id, let result, let isError):
+        let output = encode(isError ? [.text("Error:")] + result : result)
+        item = ["type": "function_call_output", "call_id": callID(id), "output": output]
       }
       guard let item else { continue }
       endMessage()

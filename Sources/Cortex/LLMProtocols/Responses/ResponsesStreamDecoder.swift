@@ -38,6 +38,7 @@ struct ResponsesStreamDecoder: StreamDecoder {
 
   private var items: [Item] = []
   private var queue = ResponsesPartQueue()
+  private var hasRefusal = false
 
   mutating func decode(
     _ event: ServerSentEvent, into events: inout [ModelEvent]
@@ -112,6 +113,7 @@ struct ResponsesStreamDecoder: StreamDecoder {
       items[index].summaryIndex = summaryIndex
     }
     if let kind = content.part {
+      if kind == .refusal { hasRefusal = true }
       queue.append(.init(kind: kind, text: text), item: index)
     } else {
       queue.appendArguments(text, item: index)
@@ -124,7 +126,10 @@ struct ResponsesStreamDecoder: StreamDecoder {
     if let usage = response.flatMap({ TokenUsage.find(in: $0) }) { events.append(.usage(usage)) }
     let output = response?.member("output")?.elements.compactMap(ResponsesProviderItem.init) ?? []
     let hasCalls = items.contains { $0.kind == .call } || output.contains { $0.kind == .call }
-    guard let reason = StopReason(response: response, status: status, hasCalls: hasCalls) else {
+    if output.flatMap(\.parts).contains(where: { $0.kind == .refusal }) { hasRefusal = true }
+    let reason = StopReason(
+      response: response, status: status, hasCalls: hasCalls, hasRefusal: hasRefusal)
+    guard let reason else {
       throw .provider(APIError.badGateway("The provider did not complete its response.").error)
     }
     guard output.count <= Self.maximumItems else { throw Self.tooManyItems }
@@ -212,6 +217,7 @@ struct ResponsesStreamDecoder: StreamDecoder {
       if items[index].isSigned { part.signature = nil }
       if !part.text.isEmpty { items[index].source = "item" }
       if part.signature != nil { items[index].isSigned = true }
+      if part.kind == .refusal { hasRefusal = true }
       if item.kind == .call {
         queue.appendArguments(part.text, item: index)
       } else if !part.text.isEmpty || part.signature != nil {

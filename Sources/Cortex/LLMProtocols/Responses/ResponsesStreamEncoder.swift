@@ -3,25 +3,16 @@ import JSON
 /// Encodes the event stream for a client of the Responses API
 /// (https://platform.openai.com/docs/api-reference/responses-streaming).
 ///
-/// The last event repeats the whole output, so the encoder keeps it. An item is closed only when the
-/// next one starts or the response ends, because its status depends on the stop reason.
+/// The last event repeats the whole output, so the encoder keeps it; ``StreamTranslator`` limits
+/// its size. An item is closed only when the next one starts or the response ends, because its
+/// status depends on the stop reason.
 struct ResponsesStreamEncoder: StreamEncoder {
-  /// What an item counts towards the limit, in addition to its text.
-  private static let itemBytes = 256
-
-  private let maximumBytes: Int
   private var response: ResponsesOutput
   /// Whether the last item still needs its closing events.
   private var isItemOpen = false
-  private var keptBytes = 0
   private var sequenceNumber = 0
-  private var hasEnded = false
 
-  /// - Parameter maximumBytes: The size of the output at which the stream fails.
-  init(context: ResponseContext, maximumBytes: Int = 16 << 20) {
-    response = ResponsesOutput(context: context)
-    self.maximumBytes = maximumBytes
-  }
+  init(context: ResponseContext) { response = ResponsesOutput(context: context) }
 
   mutating func start(into output: inout [ServerSentEvent]) {
     let started = response.responseInProgress
@@ -30,7 +21,6 @@ struct ResponsesStreamEncoder: StreamEncoder {
   }
 
   mutating func encode(_ event: ModelEvent, into output: inout [ServerSentEvent]) {
-    guard !hasEnded else { return }
     switch event {
     case .partStart(let kind):
       closeItem(status: "completed", into: &output)
@@ -38,20 +28,13 @@ struct ResponsesStreamEncoder: StreamEncoder {
     case .delta(let text) where isItemOpen: append(text, into: &output)
     case .partEnd(let signature) where isItemOpen:
       response.items[index].signature = signature
-      keptBytes += signature?.value.utf8.count ?? 0
     default: break
-    }
-    if keptBytes > maximumBytes {
-      let error = APIError.badGateway("The response is longer than \(maximumBytes) bytes.")
-      fail(error.error, into: &output)
     }
   }
 
   mutating func finish(
     _ reason: StopReason, usage: TokenUsage, into output: inout [ServerSentEvent]
   ) {
-    guard !hasEnded else { return }
-    hasEnded = true
     let status = response.incompleteReason(reason) == nil ? "completed" : "incomplete"
     closeItem(status: status, into: &output)
     let final = response.response(stoppedBy: reason, usage: usage)
@@ -61,8 +44,6 @@ struct ResponsesStreamEncoder: StreamEncoder {
   /// Sends the error twice. OpenAI's SDKs raise it only from an event with an `error` member, and
   /// Codex reads it only from `response.failed`.
   mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
-    guard !hasEnded else { return }
-    hasEnded = true
     if sequenceNumber == 0 { start(into: &output) }
     if isItemOpen { response.items.removeLast() }
     let message = JSONValue.string(error.message)
@@ -89,7 +70,6 @@ struct ResponsesStreamEncoder: StreamEncoder {
       "response.output_item.added",
       ["output_index": JSONValue(index), "item": item.encoded(status: "in_progress")])
     output.append(added)
-    keptBytes += Self.itemBytes + added.data.count
     if kind == .text || kind == .refusal {
       output.append(itemEvent("response.content_part.added", "part", item.part))
     }
@@ -110,7 +90,6 @@ struct ResponsesStreamEncoder: StreamEncoder {
     case .call: output.append(delta("response.function_call_arguments.delta", text))
     }
     response.items[index].text.append(text)
-    keptBytes += text.bytes.count
   }
 
   private mutating func closeItem(status: String, into output: inout [ServerSentEvent]) {

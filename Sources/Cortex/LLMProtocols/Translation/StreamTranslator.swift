@@ -15,16 +15,16 @@ package struct StreamTranslator: Sendable {
 
   private var decoder: any StreamDecoder
   private var encoder: any StreamEncoder
-  private let promptTokens: Int
+  private let translation: Translation
   private var hasStarted = false
   private var outputBytes = 0
   /// Whether the open part is a tool call that has no arguments so far.
   private var lacksArguments = false
 
-  init(_ decoder: any StreamDecoder, for context: ResponseContext) {
+  init(_ decoder: any StreamDecoder, for translation: Translation) {
+    self.translation = translation
     self.decoder = decoder
-    encoder = context.request.api.codec.makeStreamEncoder(for: context)
-    promptTokens = context.promptTokens
+    encoder = translation.context.request.api.codec.makeStreamEncoder(for: translation.context)
   }
 
   /// Appends any number of client events for one provider event.
@@ -84,6 +84,9 @@ package struct StreamTranslator: Sendable {
         kind.ensureID()
         lacksArguments = kind.isToolCall
         outputBytes += Self.partBytes
+        if case .toolCall(let id, let name) = kind {
+          outputBytes += id.carried.utf8.count + name.utf8.count
+        }
         encoder.encode(.partStart(kind), into: &output)
       case .delta(let text):
         lacksArguments = false
@@ -95,8 +98,9 @@ package struct StreamTranslator: Sendable {
         encoder.encode(event, into: &output)
       case .stop(let reason):
         isFinished = true
+        let reading = meter.reading(promptTokens: translation.context.promptTokens)
         encoder.finish(
-          reason, usage: meter.reading(promptTokens: promptTokens).usage, into: &output)
+          translation.corrected(reason, given: reading), usage: reading.usage, into: &output)
       case .usage: break
       }
     }

@@ -26,12 +26,20 @@ package struct Translation: Sendable {
       response.usage.map { UsageMeter.Reading(usage: $0, isEstimate: false) }
       ?? meter.reading(promptTokens: context.promptTokens)
     response.usage = reading.usage
+    response.stopReason = corrected(response.stopReason, given: reading)
     return (context.request.api.codec.encode(response, for: context).encoded, reading)
   }
 
   /// Returns a translator for a streamed response.
   package func makeStreamTranslator() -> StreamTranslator {
-    StreamTranslator(provider.codec.makeStreamDecoder(), for: context)
+    StreamTranslator(provider.codec.makeStreamDecoder(), for: self)
+  }
+
+  /// llama-server and Ollama report a response as completed when `max_output_tokens` cut it off.
+  func corrected(_ reason: StopReason, given reading: UsageMeter.Reading) -> StopReason {
+    let isAtLimit =
+      !reading.isEstimate && reading.usage.output == context.request.maximumOutputTokens
+    return provider == .responses && isAtLimit ? .maximumTokens : reason
   }
 }
 

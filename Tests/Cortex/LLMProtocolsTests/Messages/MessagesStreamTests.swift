@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct MessagesStreamTests {
   private func translator(limits: PartQueue.Limits = .init()) -> StreamTranslator {
-    StreamTranslator(ChatStreamDecoder(limits: limits), for: Translation.messagesFromChat().context)
+    StreamTranslator(ChatStreamDecoder(limits: limits), for: .messagesFromChat())
   }
 
   private func chunk(_ delta: String, finish: String = "null", extra: String = "") -> String {

@@ -75,13 +75,6 @@ import Testing
     #expect(events.last?["response"]?["error"] == ["code": "invalid_prompt", "message": "No."])
   }
 
-  @Test func outputBeyondTheLimitEndsTheStream() throws {
-    let long = Part(kind: .text, text: String(repeating: "x", count: 1000))
-    let types = try encode([long, long], maximumBytes: 1000).compactMap { $0["type"] }
-    #expect(types.suffix(2) == ["error", "response.failed"])
-    #expect(types.count < 1000)
-  }
-
   // MARK: From the provider
 
   /// The order and the fields of llama-server 9222.
@@ -172,6 +165,21 @@ import Testing
     #expect(error?.status == 502)
   }
 
+  @Test(arguments: [(3, "length"), (4, "stop")])
+  func aCompletedResponseAtTheTokenLimitWasCutOff(limit: Int, reason: String) throws {
+    var context = Self.context
+    context.request = ModelRequest(api: .chat, maximumOutputTokens: limit)
+    let translation = Translation(provider: .responses, context: context)
+    let response = #"{"status":"completed","output":[],"usage":{"output_tokens":3}}"#
+    var translator = translation.makeStreamTranslator()
+    var output: [ServerSentEvent] = []
+    let event = ServerSentEvent(data: #"{"type":"response.completed","response":\#(response)}"#)
+    _ = translator.translate(event, into: &output)
+    for body in [try translation.translate(json(response)).0, output.flatMap(\.data)] {
+      #expect(text(body).contains(#""finish_reason":"\#(reason)""#))
+    }
+  }
+
   // MARK: Properties
 
   @Test func encodedResponsesDecodeToTheSameParts() throws {
@@ -179,7 +187,9 @@ import Testing
       var random = SeededRandom(seed: seed)
       let sent = randomParts(using: &random)
       let hasCalls = sent.contains { if case .toolCall = $0.kind { true } else { false } }
-      let reason: StopReason = seed % 3 == 0 ? .maximumTokens : hasCalls ? .toolUse : .endTurn
+      var reason: StopReason = sent.contains { $0.kind == .refusal } ? .refusal : .endTurn
+      if hasCalls { reason = .toolUse }
+      if seed % 3 == 0 { reason = .maximumTokens }
       let expected = sent.map {
         Part(kind: $0.kind, text: $0.text, signature: $0.signature.map { "cortex:thinking:\($0)" })
       }
@@ -248,10 +258,8 @@ import Testing
   }
 
   /// Encodes a stream with one delta per character.
-  private func encode(
-    _ parts: [Part], reason: StopReason = .endTurn, maximumBytes: Int = .max
-  ) throws -> [JSONValue] {
-    var encoder = ResponsesStreamEncoder(context: Self.context, maximumBytes: maximumBytes)
+  private func encode(_ parts: [Part], reason: StopReason = .endTurn) throws -> [JSONValue] {
+    var encoder = ResponsesStreamEncoder(context: Self.context)
     var output: [ServerSentEvent] = []
     encoder.start(into: &output)
     for part in parts {
