@@ -37,6 +37,8 @@ package struct StreamTranslator: Sendable {
     var events: [ModelEvent] = []
     do throws(StreamDecodingError) {
       try decoder.decode(event, into: &events)
+      if !hasStarted { encoder.start(into: &output) }
+      hasStarted = true
       encode(events, into: &output)
       guard outputBytes <= Self.maximumOutputBytes else {
         throw .overflow("it is longer than \(Self.maximumOutputBytes) bytes")
@@ -58,7 +60,7 @@ package struct StreamTranslator: Sendable {
   ///
   /// - Returns: Whether the response is complete. If not, the caller calls ``fail(_:into:)``.
   package mutating func finish(into output: inout [ServerSentEvent]) -> Bool {
-    guard !isFinished else { return true }
+    guard hasStarted, !isFinished else { return isFinished }
     var events: [ModelEvent] = []
     decoder.finish(into: &events)
     encode(events, into: &output)
@@ -75,10 +77,6 @@ package struct StreamTranslator: Sendable {
   private mutating func encode(_ events: [ModelEvent], into output: inout [ServerSentEvent]) {
     for event in events where !isFinished {
       meter.observe(event)
-      if case .usage = event { continue }
-      // Until the first part, a failure can still become the HTTP status.
-      if !hasStarted { encoder.start(into: &output) }
-      hasStarted = true
       switch event {
       case .partStart(var kind):
         kind.ensureID()

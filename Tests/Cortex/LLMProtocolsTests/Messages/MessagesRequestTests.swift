@@ -47,7 +47,7 @@ import Testing
       try messages[2]
         == value(
           #"""
-          {"role":"assistant","content":"Let me look.","tool_calls":[
+          {"role":"assistant","content":"Let me look.","reasoning_content":"hm","tool_calls":[
             {"id":"toolu_1","type":"function",
              "function":{"name":"get_weather","arguments":"{\"city\":\"Oslo\"}"}},
             {"id":"toolu_2","type":"function",

@@ -48,7 +48,7 @@ import Testing
       let content = try #require(message["content"]?.array)
       for type in ["text", "thinking"] {
         let streamed = checker.blocks.filter { $0.type == type }.map(\.text).joined()
-        let whole = content.first { $0["type"]?.string == type }?[type]?.string ?? ""
+        let whole = content.compactMap { $0[type]?.string }.joined()
         // A non-streaming response puts the refusal last.
         #expect(streamed.sorted() == whole.sorted(), "seed \(seed)")
       }

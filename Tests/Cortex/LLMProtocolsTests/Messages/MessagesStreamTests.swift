@@ -84,7 +84,7 @@ import Testing
     // The second one never gets a name.
     #expect(
       words == [
-        [], ["message_start", "start0", "0{}"], [], ["stop0", "tool_use", "message_stop"],
+        ["message_start"], ["start0", "0{}"], [], ["stop0", "tool_use", "message_stop"],
       ])
   }
 
@@ -126,7 +126,7 @@ import Testing
     var translator = translator()
     let words = try words(
       [chunk("{}", finish: #""stop""#, extra: #","stop_reason":"END""#), "[DONE]"], &translator)
-    #expect(words == [[], ["message_start", "stop_sequence", "message_stop"]])
+    #expect(words == [["message_start"], ["stop_sequence", "message_stop"]])
   }
 
   @Test(arguments: [#"{"error":{"message":"no"}}"#, "[DONE]", "garbage"])

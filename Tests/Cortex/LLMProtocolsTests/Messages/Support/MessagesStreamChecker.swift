@@ -86,6 +86,7 @@ struct MessagesStreamChecker {
       guard block == ["type": "thinking", "thinking": "", "signature": ""] else {
         throw Violation("thinking")
       }
+    case "redacted_thinking": try keys(block, ["type", "data"])
     case "tool_use":
       try keys(block, ["type", "id", "name", "input"])
       guard block["input"] == [:], block["id"]?.string?.isEmpty == false,
@@ -95,7 +96,8 @@ struct MessagesStreamChecker {
     }
     blocks.append(
       Block(type: type, id: block["id"]?.string ?? "", name: block["name"]?.string ?? ""))
-    state = .inBlock(deltas: 0)
+    // A redacted block has its content in its start.
+    state = .inBlock(deltas: type == "redacted_thinking" ? 1 : 0)
   }
 
   private mutating func addDelta(_ event: JSONValue) throws {

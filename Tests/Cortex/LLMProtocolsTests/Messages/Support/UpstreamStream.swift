@@ -20,6 +20,8 @@ struct UpstreamStream {
   /// The block of each call.
   private var calls: [Int: Int] = [:]
   private var hasRefusal = false
+  /// The member of the delta that had the last text.
+  private var lastMember = ""
   private let repeatsNames: Bool
 
   init(seed: UInt64) {
@@ -31,9 +33,7 @@ struct UpstreamStream {
       switch Int.random(in: 0..<6, using: &random) {
       case 0: addText("reasoning_content", type: "thinking")
       case 1, 2: addText("content", type: "text")
-      case 3:
-        hasRefusal = true
-        addText("refusal", type: "text")
+      case 3: addText("refusal", type: "text")
       default: addCalls()
       }
     }
@@ -64,13 +64,15 @@ struct UpstreamStream {
       if Int.random(in: 0..<4, using: &random) == 0 { addNoise() }
       let fragment = Self.fragments.randomElement(using: &random) ?? ""
       add(delta: #"{"\#(member)":\#(Self.quoted(fragment))}"#)
-      add(fragment, type: type)
+      add(fragment, type: type, member: member)
     }
   }
 
-  private mutating func add(_ fragment: String, type: String) {
+  private mutating func add(_ fragment: String, type: String, member: String = "content") {
     guard !fragment.isEmpty else { return }
-    if blocks.last?.type != type { blocks.append(.init(type: type)) }
+    if blocks.last?.type != type || member != lastMember { blocks.append(.init(type: type)) }
+    lastMember = member
+    if member == "refusal" { hasRefusal = true }
     blocks[blocks.count - 1].text += fragment
   }
 
@@ -155,7 +157,8 @@ struct UpstreamStream {
     case .noUsage, .noDone: add(finish: reason)
     case .contentBehindReason:
       add(finish: reason)
-      add(delta: #"{"content":"too late"}"#)
+      add(delta: #"{"content":"late"}"#)
+      add("late", type: "text")
     case .noReason: stopReason = calls.isEmpty ? (hasRefusal ? "refusal" : "end_turn") : "tool_use"
     case .cut: return
     case .error:
