@@ -15,16 +15,16 @@ package struct StreamTranslator: Sendable {
 
   private var decoder: any StreamDecoder
   private var encoder: any StreamEncoder
-  private let promptTokens: Int
+  private let translation: Translation
   private var hasStarted = false
   private var outputBytes = 0
   /// Whether the open part is a tool call that has no arguments so far.
   private var lacksArguments = false
 
-  init(_ decoder: any StreamDecoder, for context: ResponseContext) {
+  init(_ decoder: any StreamDecoder, for translation: Translation) {
+    self.translation = translation
     self.decoder = decoder
-    encoder = context.request.api.codec.makeStreamEncoder(for: context)
-    promptTokens = context.promptTokens
+    encoder = translation.context.request.api.codec.makeStreamEncoder(for: translation.context)
   }
 
   /// Appends any number of client events for one provider event.
@@ -37,6 +37,8 @@ package struct StreamTranslator: Sendable {
     var events: [ModelEvent] = []
     do throws(StreamDecodingError) {
       try decoder.decode(event, into: &events)
+      if !hasStarted { encoder.start(into: &output) }
+      hasStarted = true
       encode(events, into: &output)
       guard outputBytes <= Self.maximumOutputBytes else {
         throw .overflow("it is longer than \(Self.maximumOutputBytes) bytes")
@@ -58,7 +60,7 @@ package struct StreamTranslator: Sendable {
   ///
   /// - Returns: Whether the response is complete. If not, the caller calls ``fail(_:into:)``.
   package mutating func finish(into output: inout [ServerSentEvent]) -> Bool {
-    guard !isFinished else { return true }
+    guard hasStarted, !isFinished else { return isFinished }
     var events: [ModelEvent] = []
     decoder.finish(into: &events)
     encode(events, into: &output)
@@ -75,15 +77,14 @@ package struct StreamTranslator: Sendable {
   private mutating func encode(_ events: [ModelEvent], into output: inout [ServerSentEvent]) {
     for event in events where !isFinished {
       meter.observe(event)
-      if case .usage = event { continue }
-      // Until the first part, a failure can still become the HTTP status.
-      if !hasStarted { encoder.start(into: &output) }
-      hasStarted = true
       switch event {
       case .partStart(var kind):
         kind.ensureID()
         lacksArguments = kind.isToolCall
         outputBytes += Self.partBytes
+        if case .toolCall(let id, let name) = kind {
+          outputBytes += id.carried.utf8.count + name.utf8.count
+        }
         encoder.encode(.partStart(kind), into: &output)
       case .delta(let text):
         lacksArguments = false
@@ -95,8 +96,9 @@ package struct StreamTranslator: Sendable {
         encoder.encode(event, into: &output)
       case .stop(let reason):
         isFinished = true
+        let reading = meter.reading(promptTokens: translation.context.promptTokens)
         encoder.finish(
-          reason, usage: meter.reading(promptTokens: promptTokens).usage, into: &output)
+          translation.corrected(reason, given: reading), usage: reading.usage, into: &output)
       case .usage: break
       }
     }
