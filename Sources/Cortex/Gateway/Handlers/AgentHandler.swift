@@ -58,7 +58,8 @@ struct AgentHandler: APIHandler {
     }
     let model = request.model ?? defaultModel
     return (
-      (request, translation), .metered(model: model, promptTokens: request.estimatedPromptTokens)
+      (request, translation),
+      .generation(request.root, model: model, promptTokens: request.estimatedPromptTokens)
     )
   }
 
@@ -76,6 +77,12 @@ struct AgentHandler: APIHandler {
       onRound: { name in tracker.update { $0.beginRound(at: name, after: tokens.reading.usage) } })
     var (agent, browser) = await agents.makeAgent()
     agent.limits.tokenBudget = min(agent.limits.tokenBudget, context.availableTokens ?? .max)
+    if let span = context.call.span {
+      agent.report = { [count = agent.report] report in
+        count(report)
+        span.recordToolCall(report)
+      }
+    }
     let run = AgentRun(
       agent: agent, browser: browser, request: request, translation: translation,
       bodyReservation: context.body.reservation,

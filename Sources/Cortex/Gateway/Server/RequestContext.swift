@@ -3,6 +3,7 @@ import JSON
 import LLMProtocols
 import Logging
 import NIOHTTP1
+import OTLP
 
 /// One request, as middleware and handlers see it. Confined to the request's task.
 ///
@@ -23,6 +24,8 @@ struct RequestContext {
 
   /// What to request from a provider. `BudgetMiddleware` sets the model.
   var call: ProviderCall
+  /// Set by `TracingMiddleware` if spans are exported.
+  var tracer: OTLPTracer?
   /// Set by `AuthenticationMiddleware`.
   var caller = Caller.anonymous
   /// The tokens that this request may use in total, or `nil` if unknown. Set by `BudgetMiddleware`.
@@ -57,6 +60,13 @@ struct RequestContext {
 
   var headers: HTTPHeaders { exchange.request.headers }
   var endpoint: Endpoint { call.endpoint }
+
+  /// The event after which the client wants a stream to resume. As in `EventSource`, an empty ID
+  /// means that there is none.
+  var lastEventID: String? {
+    guard endpoint.isResumable, let id = headers.first(name: "last-event-id") else { return nil }
+    return id.isEmpty ? nil : id
+  }
 
   /// Reads the whole body and parses it, off the event loop if it is large.
   func parseBody<Value>(
