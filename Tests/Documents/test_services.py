@@ -67,6 +67,10 @@ class Services(unittest.TestCase):
             "curl -sN --max-time 1 ": "interrupted_curl -sN ",
         }, placeholders={r"id: [\w-]{60,}": "id: <id>", r'"msg_[^"]*"': '"<id>"'})
 
+    def test_cortex_translation(self):
+        run_pages(self, "cluster/applications/cortex-api/translation.md", PROVIDER, substitutions={
+            "cortex-api --upstream-apis": "serve cortex-api --upstream-apis"})
+
     def test_cortex_cost(self):
         run_pages(self, "cluster/applications/cortex-api/cost.md", PROVIDER + 'cd "$SCRATCH"', substitutions={
             "cortex-api --prices": "serve cortex-api --prices",

@@ -77,8 +77,22 @@ struct MessagesCodec: Codec {
     message["role"] = "assistant"
     message["model"] = .string(context.request.model ?? "")
     message["content"] = .array(blocks)
-    message["usage"] = JSONValue { $0.object(usage.writeMessagesUsage) }["usage"]
+    message["usage"] = encode(usage)
     return message
+  }
+
+  /// Input tokens exclude cache reads and writes in this API.
+  static func encode(_ usage: TokenUsage) -> JSONValue {
+    let cached = min(usage.cachedInput, usage.input)
+    let written = min(usage.cacheWrite, usage.input - cached)
+    return .compact([
+      "input_tokens": JSONValue(usage.input - cached - written),
+      "cache_creation_input_tokens": JSONValue(written),
+      "cache_read_input_tokens": JSONValue(cached),
+      "output_tokens": JSONValue(usage.output),
+      "output_tokens_details": usage.reasoning > 0
+        ? ["thinking_tokens": JSONValue(usage.reasoning)] : nil,
+    ])
   }
 
   /// Encodes a content block, or returns nil for reasoning that the client does not get.

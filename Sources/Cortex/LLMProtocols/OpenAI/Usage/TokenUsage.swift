@@ -104,26 +104,12 @@ package struct TokenUsage: Sendable, Hashable {
       usage.field("total_tokens", total)
       usage.object("prompt_tokens_details") { details in
         details.field("cached_tokens", cachedInput)
+        if cacheWrite > 0 { details.field("cache_write_tokens", cacheWrite) }
         details.field("audio_tokens", audioInput)
       }
       usage.object("completion_tokens_details") { details in
         details.field("reasoning_tokens", reasoning)
         details.field("audio_tokens", audioOutput)
-      }
-    }
-  }
-
-  /// Writes `usage` in Anthropic's format, where input tokens exclude cache reads and writes.
-  func writeMessagesUsage(to writer: inout JSONWriter) {
-    let cached = min(cachedInput, input)
-    let written = min(cacheWrite, input - cached)
-    writer.object("usage") { usage in
-      usage.field("input_tokens", input - cached - written)
-      usage.field("cache_creation_input_tokens", written)
-      usage.field("cache_read_input_tokens", cached)
-      usage.field("output_tokens", output)
-      if reasoning > 0 {
-        usage.object("output_tokens_details") { $0.field("thinking_tokens", reasoning) }
       }
     }
   }
