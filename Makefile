@@ -38,9 +38,22 @@ demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars an
 	@scripts/build demo
 	@.build/release/demo
 
+.PHONY: demo-cortex
+demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MODEL=… names another, or a folder
+	@scripts/install python3 ollama
+	@python3 -B Tests/Support/python/demo_cortex.py $(if $(MODEL),'$(MODEL)')
+
 .PHONY: test
 test: build-tests ## Run all tests, or some: ONLY=KVS names folders in Tests/, FILTER=text names tests
 	@scripts/run-tests $(ONLY) --filter '$(FILTER)'
+
+.PHONY: test-models
+test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 updates what `make test` replays
+	@scripts/install python3 ollama llama-server
+	@scripts/python-environment >/dev/null
+	@python3 -B Tests/Support/python/local_models.py
+	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/run-tests --filter '$(FILTER)' \
+	  Cortex/Clients/test_{real_models,coding_clients}
 
 .PHONY: soak
 soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours

@@ -1,0 +1,106 @@
+"""Claude Code and Codex CLI, with their own prompts and tools, through a gateway with default settings.
+
+Their requests have 9,000 to 14,000 tokens, more than the test model's context. The servers receive and
+parse the whole request, but evaluate only a part: Ollama truncates it, and llama-server's template
+shortens each message. See recordings.py for how the servers are run or replayed.
+"""
+
+import json
+import pathlib
+import subprocess
+import sysconfig
+import tempfile
+
+import local_models
+import shapes
+from recordings import RecordedCase
+from servers import CLIENT_KEY, Case
+from testbed import TIMEOUT
+
+PACKAGES = pathlib.Path(sysconfig.get_path("purelib"))
+PROMPT = "What is the capital of France?"
+
+
+class CodingClients:
+    """Runs the clients in an empty home folder. Each method returns the final text of a turn."""
+
+    def setUp(self):
+        super().setUp()
+        self.home = self.enterContext(tempfile.TemporaryDirectory(ignore_cleanup_errors=True))
+
+    def run_client(self, *command, **variables):
+        result = subprocess.run(
+            command, cwd=self.home, env={"HOME": self.home, "PATH": "/usr/bin:/bin", **variables},
+            stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT)
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        return result.stdout.strip()
+
+    def claude(self, gateway, *options):
+        return self.run_client(
+            PACKAGES / "claude_agent_sdk/_bundled/claude", "-p", PROMPT, *options,
+            ANTHROPIC_BASE_URL=f"http://{gateway.address}", ANTHROPIC_API_KEY=CLIENT_KEY,
+            CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC="1", CLAUDE_CODE_MAX_RETRIES="0")
+
+    def codex(self, gateway, *options):
+        provider = (f'name="cortex", base_url="{gateway.url}", env_key="CORTEX_API_KEY", '
+                    "request_max_retries=0, stream_max_retries=0")
+        return self.run_client(
+            PACKAGES / "codex_cli_bin/bin/codex", "exec", "--skip-git-repo-check", "-c", "model_provider=cortex",
+            "-c", f"model_providers.cortex={{{provider}}}", *options, PROMPT, CORTEX_API_KEY=CLIENT_KEY)
+
+
+class Turns(CodingClients):
+    def test_claude_code(self):
+        with self.gateway() as gateway:
+            self.assertTrue(self.claude(gateway, "--model", "smollm2"))
+
+    def test_codex(self):
+        with self.gateway() as gateway:
+            self.assertTrue(self.codex(gateway, "--model", "smollm2"))
+
+
+class ClientsOnOllama(Turns, RecordedCase):
+    real_server = staticmethod(local_models.ollama)
+
+
+class ClientsOnLlamaServer(Turns, RecordedCase):
+    @staticmethod
+    def real_server():
+        template = (local_models.TEMPLATES / "qwen3_6.jinja").read_text()
+        template = template.replace("for tool in tools", "for tool in tools[:0]").replace(")|trim", ")[-200:]|trim")
+        return local_models.llama_server(template, "--reasoning-budget", 3)
+
+    def test_codex_with_its_default_model_for_two_turns(self):
+        """This model has its tools in an input item, and the second turn has reasoning in its history."""
+        with self.gateway() as gateway:
+            self.assertTrue(self.codex(gateway))
+            self.assertTrue(self.codex(gateway, "resume", "--last"))
+
+
+class ClientsOnChatCompletionsOnly(Turns, RecordedCase):
+    paths = {"/v1/chat/completions"}
+    real_server = staticmethod(ClientsOnLlamaServer.real_server)
+
+
+class ToolCalls(CodingClients, Case):
+    """The test model cannot use the clients' tools, so a scripted one calls their shell."""
+
+    def script(self, tool, arguments):
+        def respond(request):
+            if request.path != "/v1/chat/completions":
+                return shapes.buffered(b"404 page not found", 404, kind="text/plain")
+            results = [message["content"] for message in request.json["messages"] if message["role"] == "tool"]
+            if results:
+                return shapes.chat(f"The result: {results}")(request)
+            return shapes.chat(tools=[(tool, json.dumps(arguments))])(request)
+
+        self.provider.script_model("local", respond)
+
+    def test_claude_code(self):
+        self.script("Bash", {"command": "expr 1000 + 234"})
+        self.assertIn("1234", self.claude(self.gateway, "--model", "local", "--allowedTools", "Bash"))
+
+    def test_codex(self):
+        self.script("exec_command", {"cmd": "expr 1000 + 234"})
+        # Codex's sandbox needs user namespaces.
+        self.assertIn("1234", self.codex(self.gateway, "--model", "local", "--sandbox", "danger-full-access"))

@@ -1,0 +1,92 @@
+"""Usage: demo_cortex.py [MODEL]
+
+Runs a local model in Ollama with cortex-api in front of it, and chats with it. MODEL is a Hugging Face
+name, a folder or a GGUF file. Without a terminal, it asks two fixed questions.
+"""
+
+import contextlib
+import json
+import os
+import signal
+import socket
+import sys
+import urllib.error
+import urllib.request
+
+from local_models import ModelError, Ollama, serve
+from testbed import PROGRAMS, free_port
+
+DEFAULT_MODEL = "HuggingFaceTB/SmolLM2-360M-Instruct"
+QUESTIONS = ["What is the capital of France?", "Which river flows through that city?"]
+
+
+def gateway_port():
+    """Returns cortex-api's default port if it is free, and another otherwise."""
+    with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", 8080)):
+        return 8080
+    return free_port()
+
+
+def questions():
+    if not sys.stdin.isatty():
+        for question in QUESTIONS:
+            print(f"\nyou> {question}")
+            yield question
+        return
+    print("Type a message. Ctrl-D or Ctrl-C stops both servers.")
+    with contextlib.suppress(EOFError):
+        while True:
+            if question := input("\nyou> ").strip():
+                yield question
+    print()
+
+
+def reply(url, messages):
+    """Prints the model's reply as it arrives, and returns its text."""
+    body = {"model": "local", "messages": messages, "max_tokens": 400, "temperature": 0, "stream": True}
+    request = urllib.request.Request(
+        f"{url}/v1/chat/completions", json.dumps(body).encode(), {"Content-Type": "application/json"})
+    print("model> ", end="", flush=True)
+    text = ""
+    try:
+        with urllib.request.urlopen(request, timeout=600) as response:
+            for chunk in (json.loads(line[6:]) for line in response if line.startswith(b"data: {")):
+                if "error" in chunk:
+                    raise ModelError(chunk["error"]["message"])
+                for choice in chunk["choices"]:
+                    piece = choice["delta"].get("content") or ""
+                    print(piece, end="", flush=True)
+                    text += piece
+    except urllib.error.HTTPError as error:
+        raise ModelError(json.load(error)["error"]["message"]) from None
+    finally:
+        print()
+    return text
+
+
+def main(model=DEFAULT_MODEL):
+    with Ollama() as ollama:
+        # Ollama's threads wait for each other actively, so leave cores for the other processes.
+        threads = max(1, len(os.sched_getaffinity(0)) // 2)
+        ollama.create("local", f"FROM {ollama.convert(model)}\nPARAMETER num_thread {threads}")
+        port = gateway_port()
+        url = f"http://127.0.0.1:{port}"
+        environment = {"OPENAI_BASE_URL": ollama.url, "UPSTREAM_PROFILE": "ollama", "HOST": "127.0.0.1",
+                       "PORT": str(port), "MONITOR_ADDRESS": "127.0.0.1:0"}
+        with serve([PROGRAMS / "cortex-api"], f"{url}/readyz", environment):
+            print(f'cortex-api serves {model} as "local" at {url}/v1')
+            messages = []
+            for question in questions():
+                messages.append({"role": "user", "content": question})
+                messages.append({"role": "assistant", "content": reply(url, messages)})
+
+
+if __name__ == "__main__":
+    for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP:
+        signal.signal(number, signal.default_int_handler)
+    try:
+        main(*sys.argv[1:])
+    except KeyboardInterrupt:
+        print()
+    except ModelError as error:
+        sys.exit(f"error: {error}")
