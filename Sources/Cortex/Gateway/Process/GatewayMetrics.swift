@@ -38,6 +38,8 @@ final class GatewayMetrics: Sendable {
 
   /// `processed_tokens_total` of one user and model.
   private struct TokenCounters: Sendable {
+    /// The model and the user, within the cardinality limits.
+    let labels: [(String, String)]
     let input: Counter
     let cached: Counter
     let output: Counter
@@ -51,7 +53,8 @@ final class GatewayMetrics: Sendable {
   private let streams = Meter(label: "cortex_open_streams")
   private let connections = Meter(label: "cortex_connections")
   private let failedStreams: [StreamFailureCause: Counter]
-  private let failovers: [String: Counter]
+  private let providerEvents = Mutex<[String: (failovers: Counter, cooldowns: Counter)]>([:])
+  private let reloadFailures = Counter(label: "cortex_upstreams_reload_failures_total")
   private let retries = Counter(label: "cortex_retries_total")
   private let table = Mutex(SeriesTable())
   private let responses = Mutex<[ResponseKey: Counter]>([:])
@@ -73,9 +76,18 @@ final class GatewayMetrics: Sendable {
         let labels = [("cause", cause.rawValue)]
         return (cause, Counter(label: "cortex_broken_streams_total", dimensions: labels))
       })
-    failovers = providers.reduce(into: [:]) { counters, name in
-      counters[name] = Counter(
-        label: "cortex_provider_failovers_total", dimensions: [("provider", name)])
+    register(providers: providers)
+  }
+
+  /// Creates the series of providers that have none yet.
+  func register(providers: [String]) {
+    providerEvents.withLock { events in
+      for name in providers where events[name] == nil {
+        events[name] = (
+          Counter(label: "cortex_provider_failovers_total", dimensions: [("provider", name)]),
+          Counter(label: "cortex_provider_cooldowns_total", dimensions: [("provider", name)])
+        )
+      }
     }
   }
 
@@ -103,9 +115,26 @@ final class GatewayMetrics: Sendable {
     tokens.reasoning.increment(by: usage.reasoning)
   }
 
+  /// Adds to a user's spend, or counts a request whose model has no price if `cost` is `nil`.
+  func recordCost(_ cost: Money?, of record: UsageRecord) {
+    let labels = series(record).1.labels
+    if let cost {
+      FloatingPointCounter(label: "cortex_spend_total", dimensions: labels)
+        .increment(by: cost.approximation)
+    } else {
+      Counter(label: "cortex_unpriced_requests_total", dimensions: labels).increment()
+    }
+  }
+
   /// Counts a request that the HTTP server rejected before it reached the gateway.
   func countInvalidRequest() { invalidRequests.increment() }
-  func countFailover(_ provider: String) { failovers[provider]?.increment() }
+  func countFailover(_ provider: String) {
+    providerEvents.withLock { $0[provider] }?.failovers.increment()
+  }
+  func countCooldown(_ provider: String) {
+    providerEvents.withLock { $0[provider] }?.cooldowns.increment()
+  }
+  func countReloadFailure() { reloadFailures.increment() }
   /// - Parameter outcome: The response status, or the kind of transport error.
   func countProviderResponse(_ provider: String, _ outcome: String) {
     let counter = responses.withLock { responses in
@@ -131,7 +160,8 @@ final class GatewayMetrics: Sendable {
   /// not use up the limits.
   private func series(_ record: UsageRecord) -> (ModelSeries, TokenCounters) {
     let endpoint = record.endpoint
-    let isConfirmed = record.firstToken != nil || record.usage.map { !$0.isEstimate } == true
+    let isConfirmed =
+      record.firstToken != nil || record.usage.map { !$0.isEstimate || $0.usage.output > 0 } == true
     return table.withLock { table in
       var model = Self.label(record.model, table.models.keys, isConfirmed ? Self.maximumModels : 0)
       let user = Self.label(record.user, table.users.keys, isConfirmed ? Self.maximumUsers : 0)
@@ -179,7 +209,8 @@ final class GatewayMetrics: Sendable {
         dimensions: [("usage", usage), ("model", model), ("user", user)])
     }
     return TokenCounters(
-      input: counter("input"), cached: counter("cached_input"), output: counter("output"),
+      labels: [("model", model), ("user", user)], input: counter("input"),
+      cached: counter("cached_input"), output: counter("output"),
       reasoning: counter("reasoning"))
   }
 }
