@@ -41,6 +41,17 @@ final class ProviderMonitor: Sendable {
     }
   }
 
+  /// Reports what a provider's refusals have taught about one of its models.
+  func recordAdaptations(_ adaptations: [String], of provider: String, model: String?) {
+    metrics.countAdaptation(provider)
+    logger.notice(
+      "Adapted requests to a provider",
+      metadata: [
+        "provider": "\(provider)", "model": "\((model ?? "").prefix(128))",
+        "adaptations": "\(adaptations.joined(separator: "; "))",
+      ])
+  }
+
   func recordCooldown(of provider: String) { metrics.countCooldown(provider) }
 
   func recordRetry() { metrics.countRetry() }
@@ -70,7 +81,8 @@ final class ProviderMonitor: Sendable {
     logger.warning("A provider is failing", metadata: metadata)
   }
 
-  private static func label(_ kind: HTTPUpstreamError.Kind) -> String {
+  /// Names a transport failure in metrics and spans.
+  static func label(_ kind: HTTPUpstreamError.Kind) -> String {
     switch kind {
     case .configuration: "configuration"
     case .notConnected: "not_connected"

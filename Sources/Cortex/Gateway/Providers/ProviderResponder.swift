@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import HTTPServer
 import JSON
@@ -18,7 +19,7 @@ struct ProviderResponder: Sendable {
     var headers = ForwardedHeaders.toClient(upstream.headers)
     headers.append(("x-accel-buffering", "no"))
     if upstream.header("cache-control") == nil { headers.append(("cache-control", "no-cache")) }
-    let source = EventRelay(upstream, translator, promptTokens: context.usage.promptTokens)
+    let source = EventRelay(reply, translator, promptTokens: context.usage.promptTokens)
     return streamer.response(
       from: source, status: upstream.status, headers: headers, context: context)
   }
@@ -43,21 +44,60 @@ struct ProviderResponder: Sendable {
     }
   }
 
+  /// Names the client's fields that the translation left out, in a response header.
+  static func reportIgnoredFields(of translation: Translation, context: RequestContext) {
+    guard let names = headerValue(listing: translation.ignoredFields) else { return }
+    context.writer.addHeaders([("cortex-ignored-fields", names)])
+  }
+
+  /// Translates a response from the provider's API into the client's.
+  func translated(
+    _ reply: ProviderReply, _ translation: Translation, context: RequestContext
+  ) async throws -> Response {
+    Self.reportIgnoredFields(of: translation, context: context)
+    if reply.isEventStream {
+      return streamed(reply, translation.makeStreamTranslator(), context: context)
+    }
+    return try await buffered(reply, context: context) { body throws(APIError) in
+      do throws(APIError) {
+        guard let root = try ProviderJSON.parse(Array(body.readableBytesView)) else {
+          throw .badGateway("The provider's response is too large.")
+        }
+        let (bytes, usage) = try translation.translate(root)
+        return .json(bytes, status: reply.response.status, usage: usage)
+      } catch {
+        context.usage.update { $0.providerFailed = true }
+        throw error
+      }
+    }
+  }
+
+  /// The names come from the client, so they are encoded and limited. Returns `nil` for none.
+  private static func headerValue(listing names: [String]) -> String? {
+    let names = names.prefix(32).map {
+      PercentEncoding.encode(String($0.unicodeScalars.prefix(64)))
+    }
+    return names.isEmpty ? nil : names.joined(separator: ", ")
+  }
+
   /// Reads a response in full and converts it with `transform`, unless it is an error.
-  func buffered(
+  private func buffered(
     _ reply: ProviderReply, context: RequestContext,
     transform: (ByteBuffer) throws(APIError) -> Response
   ) async throws -> Response {
     log(reply, context)
     let upstream = reply.response
+    func failure(_ body: ByteBuffer) -> Response {
+      .providerError(
+        status: upstream.status, headers: upstream.headers, body: body, context: context)
+    }
+    if let body = reply.errorBody { return failure(body) }
     return try await context.usage.withProbeLease {
       try await reader.read(upstream) { body in
-        guard upstream.status < 400 else {
-          return .providerError(
-            status: upstream.status, headers: upstream.headers, body: body, context: context)
-        }
+        guard upstream.status < 400 else { return failure(body) }
         return try await CPUOffload.run(byteCount: body.readableBytes) { () throws(APIError) in
-          try transform(body)
+          reply.span?.recordResponse(body.readableBytesView)
+          return try transform(body)
         }
       }
     }

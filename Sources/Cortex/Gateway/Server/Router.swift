@@ -5,9 +5,10 @@ import WebSocket
 /// Selects the handler for an authenticated request under `/v1/`.
 struct Router: Sendable {
   private let budget: BudgetMiddleware
-  private let chat: ChatHandler
-  private let responses: ResponsesHandler
-  private let messages: MessagesHandler
+  private let chat: GenerationHandler
+  private let responses: GenerationHandler
+  private let messages: SearchFallbackHandler
+  private let tokenCount: TokenCountHandler
   private let agent: AgentHandler
   private let realtime: RealtimeHandler
   private let passthrough: PassthroughHandler
@@ -28,10 +29,14 @@ struct Router: Sendable {
       streamer: streamer)
     budget = BudgetMiddleware(limiter: limiter, spend: spend.limiter)
     self.spend = spend
-    chat = ChatHandler(client: client, responder: responder, defaultModel: model)
-    responses = ResponsesHandler(
-      client: client, responder: responder, defaultModel: model, allowsUncounted: allowsUncounted)
-    messages = MessagesHandler(providers: providers, responder: responder)
+    func generation(_ api: ModelAPI) -> GenerationHandler {
+      GenerationHandler(
+        api: api, client: client, responder: responder, defaultModel: model,
+        allowsUncounted: allowsUncounted)
+    }
+    (chat, responses) = (generation(.chat), generation(.responses))
+    messages = SearchFallbackHandler(generation: generation(.messages), tool: agents.search)
+    tokenCount = TokenCountHandler(providers: providers)
     agent = AgentHandler(agents: agents, client: client, streamer: streamer, defaultModel: model)
     realtime = RealtimeHandler(providers: providers, metrics: metrics)
     passthrough = PassthroughHandler(
@@ -45,11 +50,11 @@ struct Router: Sendable {
     let call = context.call
     let wantsAgent = try AgentHandler.isRequested(context)
     switch (call.endpoint, call.method) {
-    case (.chat, .POST) where wantsAgent: return try await run(agent, context)
+    case (_, .POST) where wantsAgent: return try await run(agent, context)
     case (.chat, .POST): return try await run(chat, context)
     case (.responses, .POST): return try await run(responses, context)
     case (.messages, .POST) where call.path == "messages": return try await run(messages, context)
-    case (.messages, .POST): return try await messages.countTokens(context)
+    case (.messages, .POST): return try await run(tokenCount, context)
     case (.chat, _), (.responses, _), (.messages, _):
       throw APIError.methodNotAllowed("/v1/\(call.path) takes POST, not \(call.method.rawValue).")
     case (.models, .GET): return try await models.respond(to: context)
