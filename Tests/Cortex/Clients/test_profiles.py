@@ -107,6 +107,13 @@ class Profiles(Case):
             self.messages(**more)
             self.assertEqual(self.provider.requests[-1].path, CHAT)
 
+    def test_tools_go_without_reasoning_if_responses_is_missing(self):
+        self.refuse(
+            (lambda request: request.path != CHAT, shapes.buffered({"detail": "Not Found"}, 404)),
+            (lambda request: request.json.get("reasoning_effort") != "none", shapes.error(
+                400, "To use function tools, use /v1/responses or set reasoning_effort to 'none'.")))
+        self.assert_adapts(lambda: self.messages(tools=TOOLS), first=3)
+
     def test_a_provider_with_only_chat_and_one_system_message(self):
         self.refuse(
             (lambda request: request.path != CHAT, shapes.buffered(b"404 page not found", 404)),

@@ -72,8 +72,12 @@ struct GenerationExchange: Sendable {
           to: error, request: prepared.root, api: prepared.api,
           isTranslated: prepared.translation != nil)
       else { break }
-      let next = try await prepare(request, model: model, adapted)
-      guard next.api != prepared.api || next.body != prepared.body else { break }
+      // If the repair is only a guess and cannot be made, the provider's own error says more.
+      let next =
+        adapted.lasting == quirks.lasting
+        ? try? await prepare(request, model: model, adapted)
+        : try await prepare(request, model: model, adapted)
+      guard let next, next.api != prepared.api || next.body != prepared.body else { break }
       (quirks, prepared) = (adapted, next)
       reply = try await send(prepared, with: sender)
     }

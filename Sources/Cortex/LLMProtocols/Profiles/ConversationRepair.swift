@@ -30,7 +30,9 @@ enum ConversationRepair {
       if let text = instructions, let first = messages.first, isSystem(first) {
         instructions = text + separator + (Self.text(of: messages.removeFirst()) ?? "")
       }
-      demoteSystemMessages(&messages, from: api == .messages || instructions != nil ? 0 : 1, api)
+      let keepsFirst =
+        api != .messages && instructions == nil && messages.first.map(isSystem) == true
+      demoteSystemMessages(&messages, from: keepsFirst ? 1 : 0, api)
     }
     if let instructions { request["instructions"] = .string(instructions) }
   }

@@ -26,10 +26,10 @@ package struct ProviderProfile: Sendable, Hashable {
       source: "https://platform.openai.com/docs/api-reference", domains: ["api.openai.com"],
       quirks: ProviderQuirks(apis: [.chat, .responses], openAI)),
     Self(
-      name: "azure", version: "2026-09", evidence: .replayed,
+      name: "azure", version: "2026-07", evidence: .replayed,
       source: "https://learn.microsoft.com/azure/ai-foundry/openai/how-to/reasoning",
       domains: ["openai.azure.com"],
-      // Versions of the API before 2024-09 refuse `max_completion_tokens`, so the field is learned.
+      // Older versions of the API refuse `max_completion_tokens`, so the field is learned.
       quirks: ProviderQuirks(apis: [.chat, .responses], Array(openAI.dropFirst()))),
     Self(
       name: "anthropic", version: "2023-06-01", evidence: .replayed,

@@ -11,6 +11,7 @@ package import JSON
 package struct ProviderQuirks: Sendable, Hashable {
   /// The provider's APIs. The first serves clients whose own API is not listed.
   package private(set) var apis: [ModelAPI]
+  /// Whether Messages is tried too if Chat Completions does not exist.
   private var probesOtherAPIs: Bool
   /// In the order in which they are repaired.
   private var quirks: [Quirk]
@@ -39,9 +40,7 @@ package struct ProviderQuirks: Sendable, Hashable {
 
   /// Returns the provider's API for a client's request: the client's own if possible.
   package func api(for client: ModelAPI, request: JSONNode) -> ModelAPI {
-    let request = RequestDraft(request, api: client, isTranslated: false)
-    let candidates = candidates(for: client)
-    return candidates.first { allows($0, for: request) } ?? candidates.first ?? client
+    api(for: RequestDraft(request, api: client, isTranslated: false))
   }
 
   /// Returns the body for the provider. Top-level members that need no repair keep their bytes.
@@ -80,10 +79,8 @@ package struct ProviderQuirks: Sendable, Hashable {
       if !diagnosis.isLasting { adapted.temporary.insert(quirk) }
     }
     guard adapted != self else { return nil }
-    if adapted.allows(api, for: request) {
-      return diagnosis.quirks.contains(where: request.isChanged) ? adapted : nil
-    }
-    return candidates(for: api).contains { adapted.allows($0, for: request) } ? adapted : nil
+    let moves = adapted.api(for: request) != self.api(for: request)
+    return moves || diagnosis.quirks.contains(where: request.isChanged) ? adapted : nil
   }
 
   /// Names the quirks that `earlier` lacks, for logs and metric labels. The names are a closed set.
@@ -91,13 +88,16 @@ package struct ProviderQuirks: Sendable, Hashable {
     quirks.filter { !earlier.quirks.contains($0) }.map(\.name)
   }
 
-  /// The APIs to try, in order.
-  private func candidates(for client: ModelAPI) -> [ModelAPI] {
-    let own = apis.contains(client) ? [client] : []
-    return own + (probesOtherAPIs ? apis.prefix(1) + [client] + ModelAPI.allCases : apis)
-  }
-
-  private func allows(_ api: ModelAPI, for request: RequestDraft) -> Bool {
-    !quirks.contains { $0.rulesOut(api, for: request) }
+  /// Returns the first API that can take the request. If there is none, an API that exists may
+  /// still accept it after a repair, or else explain the problem.
+  private func api(for request: RequestDraft) -> ModelAPI {
+    let client = request.api
+    let probes = probesOtherAPIs && quirks.contains(.missingAPI(.chat))
+    let listed = probes ? ModelAPI.allCases : apis
+    let existing = (listed.filter { $0 == client } + listed).filter {
+      !quirks.contains(.missingAPI($0))
+    }
+    return existing.first { api in !quirks.contains { $0.rulesOut(api, for: request) } }
+      ?? existing.first ?? client
   }
 }

@@ -89,10 +89,9 @@ enum Quirk: Sendable, Hashable {
     }
   }
 
-  /// Whether a client's request must not be sent to `api`.
+  /// Whether `api` exists but cannot take a client's request.
   func rulesOut(_ api: ModelAPI, for request: RequestDraft) -> Bool {
     switch self {
-    case .missingAPI(let missing): return api == missing
     case .toolsNeedResponses(let evenWithoutEffort):
       guard api == .chat, !request.nodes("tools").isEmpty else { return false }
       if let effort = request.effort { return effort != "none" }
@@ -105,7 +104,10 @@ enum Quirk: Sendable, Hashable {
 
   func repair(_ request: inout RequestDraft) {
     switch self {
-    case .missingAPI, .toolsNeedResponses, .basicResponsesOnly, .incompleteResponsesEvents: break
+    case .missingAPI, .basicResponsesOnly, .incompleteResponsesEvents: break
+    case .toolsNeedResponses:
+      // Such a request reaches Chat Completions only if the provider has no Responses API.
+      if request.isTranslated, rulesOut(request.api, for: request) { request.effort = "none" }
     case .maxTokensOnly: request.moveLimit(from: "max_completion_tokens", to: "max_tokens")
     case .maxCompletionTokensOnly:
       request.moveLimit(from: "max_tokens", to: "max_completion_tokens")

@@ -1,9 +1,19 @@
+import Foundation
 import JSON
 import LLMProtocols
 import TestSupport
 import Testing
 
 @Suite struct ProviderProfileTests {
+  @Test(arguments: ProviderProfile.all)
+  func thePageListsEachProfile(profile: ProviderProfile) throws {
+    let path = "../../../../cluster/applications/cortex-api/providers.md"
+    let page = try String(
+      contentsOf: URL(filePath: path, relativeTo: URL(filePath: #filePath)), encoding: .utf8)
+    let version = "[\(profile.version)](\(profile.source))"
+    #expect(page.contains("| `\(profile.name)` | \(version) | \(profile.evidence.rawValue) |"))
+  }
+
   @Test(arguments: [
     ("API.OpenAI.com", "openai"), ("eu.api.openai.com", "openai"), ("a.openai.azure.com", "azure"),
     ("api.anthropic.com", "anthropic"), ("notapi.openai.com", "generic"), ("::1", "generic"),
