@@ -50,7 +50,7 @@ struct GenerationExchange: Sendable {
   /// Returns once a provider has sent a response head that ends the failover.
   ///
   /// - Throws: Status 400 if the request cannot be translated for any provider of its model, and
-  ///   what `ProviderPool.send(_:exchange:)` throws.
+  ///   what `ProviderPool.send(_:to:exchange:)` throws.
   func send(_ request: GenerationRequest) async throws -> ProviderReply {
     try await providers.send(call) { try await send(request, with: $0) }
   }
@@ -72,8 +72,12 @@ struct GenerationExchange: Sendable {
           to: error, request: prepared.root, api: prepared.api,
           isTranslated: prepared.translation != nil)
       else { break }
-      let next = try await prepare(request, model: model, adapted)
-      guard next.api != prepared.api || next.body != prepared.body else { break }
+      // If the repair is only a guess and cannot be made, the provider's own error says more.
+      let next =
+        adapted.lasting == quirks.lasting
+        ? try? await prepare(request, model: model, adapted)
+        : try await prepare(request, model: model, adapted)
+      guard let next, next.api != prepared.api || next.body != prepared.body else { break }
       (quirks, prepared) = (adapted, next)
       reply = try await send(prepared, with: sender)
     }

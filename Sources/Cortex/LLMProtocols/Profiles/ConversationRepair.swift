@@ -30,7 +30,9 @@ enum ConversationRepair {
       if let text = instructions, let first = messages.first, isSystem(first) {
         instructions = text + separator + (Self.text(of: messages.removeFirst()) ?? "")
       }
-      demoteSystemMessages(&messages, from: api == .messages || instructions != nil ? 0 : 1, api)
+      let keepsFirst =
+        api != .messages && instructions == nil && messages.first.map(isSystem) == true
+      demoteSystemMessages(&messages, from: keepsFirst ? 1 : 0, api)
     }
     if let instructions { request["instructions"] = .string(instructions) }
   }
@@ -56,6 +58,22 @@ enum ConversationRepair {
     guard request.api == .chat else { return }
     request.editEachMessage { message in
       if let text = text(of: message) { message["content"] = .string(text) }
+    }
+  }
+
+  /// Replaces tool call IDs, which another provider has issued, with nine digits of their hash.
+  static func replaceCallIDs(in request: inout RequestDraft, where isRefused: (String) -> Bool) {
+    guard request.api == .chat else { return }
+    func replacing(_ field: String, in object: JSONValue) -> JSONValue {
+      guard let id = object[field]?.string, isRefused(id) else { return object }
+      var object = object
+      object[field] = .string(id.shortHash(length: 9))
+      return object
+    }
+    request.editEachMessage { message in
+      message = replacing("tool_call_id", in: message)
+      guard let calls = message["tool_calls"]?.array else { return }
+      message["tool_calls"] = .array(calls.map { replacing("id", in: $0) })
     }
   }
 
