@@ -31,7 +31,7 @@ OPAQUE = {"system", "instructions", "metadata", "client_metadata", "user", "safe
 def outline(request):
     """Returns the path and parameters of a request, and the structure of its messages and tools."""
     def item(value):
-        extras = sorted(value.keys() - {"role", "type", "content", "id", "status"})
+        extras = sorted(name for name in value if name.startswith("reasoning") or name == "tools")
         return "+".join([value.get("role") or value["type"], *extras])
 
     result = {"path": request.path}
@@ -42,6 +42,14 @@ def outline(request):
             value = sorted({tool.get("type", "function") for tool in value})
         result[name] = "…" if name in OPAQUE else value
     return result
+
+
+def without_prompts(line):
+    """Returns a line of a response. If it echoes the request's tools, only a stub of the first is kept."""
+    if not line.startswith(b"data: {") or not (event := json.loads(line[6:])).get("response", {}).get("tools"):
+        return line.decode()
+    event["response"]["tools"] = [tool | {"description": "…", "parameters": {}} for tool in event["response"]["tools"][:1]]
+    return f"data: {shapes.dump(event).decode()}\n"
 
 
 class RecordedCase(unittest.TestCase):
@@ -115,6 +123,6 @@ class RecordedCase(unittest.TestCase):
                          "server": response.getheader("server", ""), "body": ""}
             yield shapes.head(response.status, kind=exchange["type"], Server=exchange["server"])
             while line := response.readline():
-                exchange["body"] += line.decode()
+                exchange["body"] += without_prompts(line)
                 yield shapes.http_chunk(line)
             yield shapes.LAST

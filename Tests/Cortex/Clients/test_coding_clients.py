@@ -1,12 +1,13 @@
 """Claude Code and Codex CLI, with their own prompts and tools, through a gateway with default settings.
 
 Their requests have 9,000 to 14,000 tokens, more than the test model's context. The servers receive and
-parse the whole request, but evaluate only a part: Ollama truncates it, and llama-server's template
-shortens each message. See recordings.py for how the servers are run or replayed.
+parse the whole request, but their chat templates show the model only the user's messages (Ollama) or
+the question (llama-server). See recordings.py for how the servers are run or replayed.
 """
 
 import json
 import pathlib
+import re
 import subprocess
 import sysconfig
 import tempfile
@@ -52,11 +53,11 @@ class CodingClients:
 class Turns(CodingClients):
     def test_claude_code(self):
         with self.gateway() as gateway:
-            self.assertTrue(self.claude(gateway, "--model", "smollm2"))
+            self.assertIn("Paris", self.claude(gateway, "--model", "smollm2"))
 
     def test_codex(self):
         with self.gateway() as gateway:
-            self.assertTrue(self.codex(gateway, "--model", "smollm2"))
+            self.assertIn("Paris", self.codex(gateway, "--model", "smollm2"))
 
 
 class ClientsOnOllama(Turns, RecordedCase):
@@ -67,14 +68,15 @@ class ClientsOnLlamaServer(Turns, RecordedCase):
     @staticmethod
     def real_server():
         template = (local_models.TEMPLATES / "qwen3_6.jinja").read_text()
-        template = template.replace("for tool in tools", "for tool in tools[:0]").replace(")|trim", ")[-200:]|trim")
+        template = re.sub(r"(render_content\(.*\))\|trim", rf"'{PROMPT}' if '{PROMPT}' in \1 else ''", template)
+        template = template.replace("if tools and", "if false and")
         return local_models.llama_server(template, "--reasoning-budget", 3)
 
     def test_codex_with_its_default_model_for_two_turns(self):
-        """This model has its tools in an input item, and the second turn has reasoning in its history."""
+        # This model has its tools in an input item, and the second turn has reasoning in its history.
         with self.gateway() as gateway:
-            self.assertTrue(self.codex(gateway))
-            self.assertTrue(self.codex(gateway, "resume", "--last"))
+            self.assertIn("Paris", self.codex(gateway))
+            self.assertIn("Paris", self.codex(gateway, "resume", "--last"))
 
 
 class ClientsOnChatCompletionsOnly(Turns, RecordedCase):

@@ -195,6 +195,8 @@ class CommonTests:
 
         self.for_default_and_profile(check, [Messages])
 
+
+class EmbeddingTests:
     def test_embeddings(self):
         def check(client):
             response = client.sdk.embeddings.create(model=MODEL, input="Hello.")
@@ -203,7 +205,7 @@ class CommonTests:
         self.for_each(check, [Chat])
 
 
-class Ollama(CommonTests, ServerCase):
+class Ollama(CommonTests, EmbeddingTests, ServerCase):
     profile = "ollama"
     real_server = staticmethod(local_models.ollama)
 
@@ -214,7 +216,7 @@ class LlamaServer(CommonTests, ServerCase):
     @staticmethod
     def real_server():
         template = (local_models.TEMPLATES / "qwen2_5.jinja").read_text()
-        return local_models.llama_server(template, "--embeddings", "--pooling", "mean", "--predict", 40)
+        return local_models.llama_server(template)
 
     def test_timings_arrive_without_the_usage_chunk(self):
         def check(client):
@@ -226,11 +228,11 @@ class LlamaServer(CommonTests, ServerCase):
     def test_context_overflow_reports_the_context_size(self):
         def check(client):
             with self.assertRaises((openai.BadRequestError, anthropic.BadRequestError)) as caught:
-                client.send([user("word " * 3000)])
+                client.send([user("word " * 1100)])
             error = caught.exception.response.json()["error"]
-            self.assertIn("2048", error["message"])
+            self.assertIn("1024", error["message"])
             if client.api != "messages":
-                self.assertEqual(error["n_ctx"], 2048)
+                self.assertEqual(error["n_ctx"], 1024)
 
         self.for_default_and_profile(check)
 
@@ -246,10 +248,16 @@ class LlamaServer(CommonTests, ServerCase):
 
     def test_agent_summarizes_a_history_beyond_the_context(self):
         def check(client):
-            turn = [user("It was a bright cold day in April. " * 30), {"role": "assistant", "content": "Yes."}]
-            self.assertTrue(client.text(client.send(turn * 8 + STORY, 3, extra_headers=AGENT)))
+            turn = [user("It was a bright cold day in April. " * 12), {"role": "assistant", "content": "Yes."}]
+            self.assertTrue(client.text(client.send(turn * 7 + STORY, 3, extra_headers=AGENT)))
 
-        self.for_default_and_profile(check, [Chat])
+        self.for_each(check, [Chat])
+
+
+class LlamaServerWithEmbeddings(EmbeddingTests, ServerCase):
+    @staticmethod
+    def real_server():
+        return local_models.llama_server("chatml", "--embeddings", "--pooling", "mean")
 
 
 class LlamaServerWithReasoning(ServerCase):
@@ -264,7 +272,7 @@ class LlamaServerWithReasoning(ServerCase):
 
     def test_reasoning_in_nine_combinations(self):
         def check(client):
-            response = client.send([user("What is 2+2?")], 12, stream=True)
+            response = client.send([user("What is the capital of France?")], 20, stream=True)
             self.assertTrue(client.reasoning(response).strip())
             self.assertTrue(client.text(response))
 
@@ -286,8 +294,8 @@ class LlamaServerWithReasoning(ServerCase):
 
     def test_agent_with_a_system_message(self):
         def check(client):
-            response = client.send([{"role": "system", "content": "Be brief."}, *STORY], 12, extra_headers=AGENT)
-            self.assertTrue(client.text(response))
+            response = client.send([{"role": "system", "content": "Be brief."}, *STORY], 3, extra_headers=AGENT)
+            self.assertTrue(client.reasoning(response))
             self.assertIn("Be brief.", str(self.provider.requests[-1].json["messages"][0]))
 
         self.for_default_and_profile(check, [Chat])

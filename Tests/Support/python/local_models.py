@@ -132,35 +132,37 @@ class Ollama:
 
 
 # Ollama accepts tools only if the template mentions them, and finds calls by the tag that it shows.
+# The template leaves out system messages and tool descriptions, which would exceed the context.
 OLLAMA_TEST_MODEL = '''
 PARAMETER num_thread 1
-PARAMETER num_ctx 512
+PARAMETER num_ctx 1024
 PARAMETER num_predict 40
 PARAMETER temperature 0
+PARAMETER stop .
 TEMPLATE """{{ if .Tools }}<|im_start|>system
 Functions:{{ range .Tools }} {{ .Function.Name }}{{ end }}<|im_end|>
-{{ end }}{{ range .Messages }}<|im_start|>{{ .Role }}
+{{ end }}{{ range .Messages }}{{ if eq .Role "user" "assistant" "tool" }}<|im_start|>{{ .Role }}
 {{ .Content }}{{ if .ToolCalls }}<tool_call>
 {{ range .ToolCalls }}{"name": "{{ .Function.Name }}", "arguments": {{ .Function.Arguments }}}
 {{ end }}</tool_call>{{ end }}<|im_end|>
-{{ end }}<|im_start|>assistant
+{{ end }}{{ end }}<|im_start|>assistant
 """
 '''
 
 
 @contextlib.contextmanager
 def ollama():
-    """Serves the test model as `smollm2`, and yields the base URL."""
+    """Serves the test model as `smollm2`, and yields the base URL. Responses end at the first full stop."""
     with Ollama() as server:
         yield server.url
 
 
 @contextlib.contextmanager
 def llama_server(template, *options):
-    """Serves the test model with the text of a Jinja chat template, and yields the base URL."""
+    """Like `ollama`, but with llama-server and the text of a Jinja chat template."""
     port = free_port()
     with serve([TOOLS / "llama-server", "--model", FOLDER / "test.gguf", "--alias", "smollm2", "--port", port,
-                "--threads", 1, "--parallel", 1, "--ctx-size", 2048, "--temp", 0,
+                "--threads", 1, "--parallel", 1, "--ctx-size", 1024, "--temp", 0, "--reverse-prompt", ".",
                 "--jinja", "--chat-template", template, *options], f"http://127.0.0.1:{port}/health"):
         yield f"http://127.0.0.1:{port}/v1"
 
