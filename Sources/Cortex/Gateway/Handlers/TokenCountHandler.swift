@@ -42,6 +42,8 @@ struct TokenCountHandler: APIHandler {
       return try await sender.send(call, headers: headers, body: body)
     }
     let body = try await reply.response.collect(upTo: 64 << 10)
-    return reply.response.status == 200 && reply.isJSON ? Array(body.readableBytesView) : nil
+    let bytes = Array(body.readableBytesView)
+    let hasCount = try ProviderJSON.parse(bytes)?.member("input_tokens")?.integer != nil
+    return reply.response.status == 200 && hasCount ? bytes : nil
   }
 }

@@ -194,7 +194,7 @@ enum OpenAPIDocument {
         "n": {"type": ["integer", "null"], "minimum": 1, "maximum": 128},
         "max_tokens": \#(ref("TokenLimit")),
         "max_completion_tokens": \#(ref("TokenLimit")),
-        "reasoning_effort": {"type": ["string", "null"]},
+        "reasoning_effort": \#(ref("Effort")),
         "tools": {"type": ["array", "null"], "maxItems": 1024,
           "items": \#(translated(ref("ChatTool")))}
       },
@@ -218,7 +218,8 @@ enum OpenAPIDocument {
     "ChatToolCall": \#(object(type: "function", ["id": string, "function": ref("FunctionCall")])),
     "FunctionCall": \#(object(["name": string, "arguments": string])),
     "Function": {"type": "object", "required": ["name"], "properties": {
-      "name": \#(string), "description": \#(string), "parameters": {"type": "object"}}},
+      "name": \#(string), "description": \#(optionalString),
+      "parameters": {"type": ["object", "null"]}}},
     "ChatCompletion": {"type": "object", "required": ["id", "choices"], "properties": {
       "id": \#(string), "object": {"const": "chat.completion"}, "model": \#(string),
       "choices": {"type": "array", "items": {"type": "object", "properties": {
@@ -236,10 +237,10 @@ enum OpenAPIDocument {
       "properties": {
         \#(openAIProperties),
         "input": \#(translated(ref("ResponsesInput"))),
-        "instructions": \#(translated(string)),
+        "instructions": \#(translated(optionalString)),
         "max_output_tokens": \#(ref("TokenLimit")),
         "reasoning": {"type": ["object", "null"],
-          "properties": {"effort": {"type": ["string", "null"]}}},
+          "properties": {"effort": \#(ref("Effort"))}},
         "background": {"type": ["boolean", "null"],
           "description": "true gets status 403 without --allow-uncounted."},
         "tools": {"type": ["array", "null"], "maxItems": 1024,
@@ -267,14 +268,14 @@ enum OpenAPIDocument {
       "type": "object", "required": ["model", "messages"],
       "properties": {
         "model": {"type": "string"},
-        "max_tokens": \#(translated(#"{"type": "integer", "format": "int64", "minimum": 1}"#)),
+        "max_tokens": \#(translated(#"{"type": "integer", "minimum": 1, "maximum": \#(Int.max)}"#)),
         "stream": {"type": ["boolean", "null"]},
         "messages": {"type": "array", "maxItems": 32768,
           "items": \#(translated(ref("MessagesTurn")))},
-        "system": \#(translated(#"{"type": ["string", "array"], "items": \#(ref("Text"))}"#)),
+        "system": \#(translated(#"{"type": ["string", "array", "null"], "items": \#(ref("Text"))}"#)),
         "tools": {"type": ["array", "null"], "maxItems": 1024,
           "items": \#(translated(ref("MessagesTool")))},
-        "stop_sequences": \#(translated(#"{"type": "array", "items": \#(string)}"#)),
+        "stop_sequences": \#(translated(#"{"type": ["array", "null"], "items": \#(string)}"#)),
         \#(samplingProperties)
       },
       "examples": [{"model": "gpt-4.1", "max_tokens": 100,
@@ -314,7 +315,10 @@ enum OpenAPIDocument {
     "Forwarded": {"description": "Any other value is forwarded to a provider that speaks the \#
     client's API. For other providers, it is translated, ignored or rejected."},
     "Text": \#(object(type: "text", ["text": string])),
-    "TokenLimit": {"type": ["integer", "null"], "format": "int64", "minimum": 0},
+    "TokenLimit": {"type": ["integer", "null"], "minimum": 0, "maximum": \#(Int.max)},
+    "Effort": {"type": ["string", "null"], "anyOf": [
+      {"enum": ["none", "minimal", "low", "medium", "high", "xhigh", "max", null]},
+      \#(ref("Forwarded"))]},
     "Usage": \#(object(["input_tokens": count, "output_tokens": count])),
     "Model": \#(object(["id": string])),
     "ModelList": {"type": "object", "required": ["data"], "properties": {
@@ -360,6 +364,7 @@ enum OpenAPIDocument {
   // MARK: Building blocks
 
   private static let string = #"{"type": "string"}"#
+  private static let optionalString = #"{"type": ["string", "null"]}"#
   private static let count = #"{"type": "integer", "minimum": 0}"#
   private static let amount = #"{"type": "number", "minimum": 0}"#
   private static let plainText = #""content": {"text/plain": {"schema": \#(string)}}"#

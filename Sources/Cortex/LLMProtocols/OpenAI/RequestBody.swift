@@ -53,9 +53,7 @@ package struct RequestBody: Sendable {
     _ name: String, in range: ClosedRange<Int>
   ) throws(APIError) -> Int? {
     guard let value = try field(name) else { return nil }
-    // `1e3` and `1000.0` are the same number in JSON.
-    let number = value.integer ?? value.number.flatMap { Double($0) }.flatMap { Int(exactly: $0) }
-    guard let integer = number, range.contains(integer) else {
+    guard let integer = value.wholeNumber, range.contains(integer) else {
       let bound = range.upperBound == .max ? "or more" : "to \(range.upperBound)"
       throw Self.typeMismatch(name, "a whole number, \(range.lowerBound) \(bound)")
     }

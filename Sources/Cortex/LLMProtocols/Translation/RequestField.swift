@@ -44,7 +44,7 @@ struct RequestField {
   }
 
   func integer(atLeast minimum: Int) throws(APIError) -> Int {
-    guard let integer = node.integer, integer >= minimum else {
+    guard let integer = node.wholeNumber, integer >= minimum else {
       throw typeMismatch("a whole number, \(minimum) or more")
     }
     return integer
