@@ -47,6 +47,7 @@ class CodingClients:
                     "request_max_retries=0, stream_max_retries=0")
         return self.run_client(
             PACKAGES / "codex_cli_bin/bin/codex", "exec", "--skip-git-repo-check", "-c", "model_provider=cortex",
+            "-c", "analytics.enabled=false", "-c", "features.plugins=false",
             "-c", f"model_providers.cortex={{{provider}}}", *options, PROMPT, CORTEX_API_KEY=CLIENT_KEY)
 
 

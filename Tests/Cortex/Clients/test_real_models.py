@@ -193,7 +193,10 @@ class CommonTests:
             sampled = client.send(STORY, 12, extra_body={"temperature": 1, "top_k": 1})
             self.assertEqual(client.text(sampled), client.text(greedy))
 
-        self.for_default_and_profile(check, [Messages])
+        self.for_each(check, [Messages], UPSTREAM_PROFILE=self.profile)
+        # Ollama ignores `top_k` in Chat Completions without an error, so it needs its profile.
+        if self.profile != "ollama":
+            self.for_each(check, [Messages])
 
 
 class EmbeddingTests:

@@ -54,6 +54,17 @@ enum ConversationRepair {
     }
   }
 
+  static func addMessageTypes(in request: inout RequestDraft) {
+    guard request.api == .responses,
+      request.messageNodes.contains(where: {
+        $0.member("role")?.string == "assistant" && $0.member("type") == nil
+      })
+    else { return }
+    request.editEachMessage { message in
+      if message["role"] == "assistant", message["type"] == nil { message["type"] = "message" }
+    }
+  }
+
   static func joinTextParts(in request: inout RequestDraft) {
     guard request.api == .chat else { return }
     request.editEachMessage { message in

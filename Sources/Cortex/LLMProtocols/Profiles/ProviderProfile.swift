@@ -51,13 +51,17 @@ package struct ProviderProfile: Sendable, Hashable {
       name: "ollama", version: "0.24.0", evidence: .run,
       source: "https://docs.ollama.com/api/openai-compatibility", domains: [],
       quirks: ProviderQuirks(
-        apis: [.chat, .responses],
-        [.maxTokensOnly, .noDeveloperRole, .reasoningField, .basicResponsesOnly])),
+        apis: [.chat, .responses, .messages],
+        [
+          .maxTokensOnly, .noDeveloperRole, .reasoningField, .basicResponsesOnly,
+          .messagesOnlyForTopK,
+        ])),
     Self(
       name: "llama.cpp", version: "9222", evidence: .run,
       source: "https://github.com/ggml-org/llama.cpp/tree/master/tools/server", domains: [],
       quirks: ProviderQuirks(
-        apis: [.chat, .responses], [.basicResponsesOnly, .incompleteResponsesEvents])),
+        apis: [.chat, .responses],
+        [.basicResponsesOnly, .incompleteResponsesEvents, .typedMessages])),
     Self(
       name: "vllm", version: "0.19 to 0.25", evidence: .replayed,
       source: "https://github.com/vllm-project/vllm/issues/38488", domains: [],

@@ -13,6 +13,8 @@ enum Quirk: Sendable, Hashable {
   case toolsNeedResponses(evenWithoutEffort: Bool)
   /// The Responses API knows only function tools and their items, which is too little for Codex.
   case basicResponsesOnly
+  /// Only the Messages API obeys `top_k`. Requests without it are better served by another API.
+  case messagesOnlyForTopK
   /// See ``ResponsesStreamRepair``.
   case incompleteResponsesEvents
 
@@ -38,6 +40,8 @@ enum Quirk: Sendable, Hashable {
   case alternatingRoles
   /// Text must be a string, not a list of parts.
   case stringContent
+  /// An assistant message in the Responses API must have the optional member `type`.
+  case typedMessages
   /// The ID of a tool call may have at most 40 characters, as at OpenAI.
   case shortCallIDs
   /// The ID of a tool call must be nine letters or digits, as at Mistral.
@@ -98,13 +102,14 @@ enum Quirk: Sendable, Hashable {
       return evenWithoutEffort || (request["thinking"]?["type"] ?? "disabled") != "disabled"
     case .basicResponsesOnly:
       return api == .responses && request.api == .responses && !request.isBasicResponsesRequest
+    case .messagesOnlyForTopK: return api == .messages && request["top_k"] == nil
     default: return false
     }
   }
 
   func repair(_ request: inout RequestDraft) {
     switch self {
-    case .missingAPI, .basicResponsesOnly, .incompleteResponsesEvents: break
+    case .missingAPI, .basicResponsesOnly, .messagesOnlyForTopK, .incompleteResponsesEvents: break
     case .toolsNeedResponses:
       // Such a request reaches Chat Completions only if the provider has no Responses API.
       if request.isTranslated, rulesOut(request.api, for: request) { request.effort = "none" }
@@ -123,6 +128,7 @@ enum Quirk: Sendable, Hashable {
     case .oneSystemMessage: ConversationRepair.keepOneSystemMessage(in: &request)
     case .noSystemMessage: ConversationRepair.removeSystemRole(in: &request)
     case .alternatingRoles: ConversationRepair.alternateRoles(in: &request)
+    case .typedMessages: ConversationRepair.addMessageTypes(in: &request)
     case .stringContent: ConversationRepair.joinTextParts(in: &request)
     case .shortCallIDs: ConversationRepair.replaceCallIDs(in: &request) { $0.utf8.count > 40 }
     case .nineCharacterCallIDs:

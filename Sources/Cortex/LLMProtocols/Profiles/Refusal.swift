@@ -102,6 +102,9 @@ struct Refusal {
     {
       return Diagnosis(quirks: [.basicResponsesOnly])
     }
+    if text.has("determine type"), request.isChanged(by: .typedMessages) {
+      return Diagnosis(quirks: [.typedMessages])
+    }
     guard status != 404, saysUnsupported || text.has("type", "should be", "not an") else {
       return nil
     }
