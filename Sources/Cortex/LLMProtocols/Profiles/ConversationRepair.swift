@@ -30,7 +30,9 @@ enum ConversationRepair {
       if let text = instructions, let first = messages.first, isSystem(first) {
         instructions = text + separator + (Self.text(of: messages.removeFirst()) ?? "")
       }
-      demoteSystemMessages(&messages, from: api == .messages || instructions != nil ? 0 : 1, api)
+      let keepsFirst =
+        api != .messages && instructions == nil && messages.first.map(isSystem) == true
+      demoteSystemMessages(&messages, from: keepsFirst ? 1 : 0, api)
     }
     if let instructions { request["instructions"] = .string(instructions) }
   }
@@ -49,6 +51,17 @@ enum ConversationRepair {
         previous["role"] == message["role"] && previous["tool_calls"] == nil
           && (message["role"] == "user" || message["role"] == "assistant")
       }.map { merged($0, api) }
+    }
+  }
+
+  static func addMessageTypes(in request: inout RequestDraft) {
+    guard request.api == .responses,
+      request.messageNodes.contains(where: {
+        $0.member("role")?.string == "assistant" && $0.member("type") == nil
+      })
+    else { return }
+    request.editEachMessage { message in
+      if message["role"] == "assistant", message["type"] == nil { message["type"] = "message" }
     }
   }
 

@@ -26,10 +26,10 @@ package struct ProviderProfile: Sendable, Hashable {
       source: "https://platform.openai.com/docs/api-reference", domains: ["api.openai.com"],
       quirks: ProviderQuirks(apis: [.chat, .responses], openAI)),
     Self(
-      name: "azure", version: "2026-09", evidence: .replayed,
+      name: "azure", version: "2026-07", evidence: .replayed,
       source: "https://learn.microsoft.com/azure/ai-foundry/openai/how-to/reasoning",
       domains: ["openai.azure.com"],
-      // Versions of the API before 2024-09 refuse `max_completion_tokens`, so the field is learned.
+      // Older versions of the API refuse `max_completion_tokens`, so the field is learned.
       quirks: ProviderQuirks(apis: [.chat, .responses], Array(openAI.dropFirst()))),
     Self(
       name: "anthropic", version: "2023-06-01", evidence: .replayed,
@@ -51,13 +51,17 @@ package struct ProviderProfile: Sendable, Hashable {
       name: "ollama", version: "0.24.0", evidence: .run,
       source: "https://docs.ollama.com/api/openai-compatibility", domains: [],
       quirks: ProviderQuirks(
-        apis: [.chat, .responses],
-        [.maxTokensOnly, .noDeveloperRole, .reasoningField, .basicResponsesOnly])),
+        apis: [.chat, .responses, .messages],
+        [
+          .maxTokensOnly, .noDeveloperRole, .reasoningField, .basicResponsesOnly,
+          .messagesOnlyForTopK,
+        ])),
     Self(
       name: "llama.cpp", version: "9222", evidence: .run,
       source: "https://github.com/ggml-org/llama.cpp/tree/master/tools/server", domains: [],
       quirks: ProviderQuirks(
-        apis: [.chat, .responses], [.basicResponsesOnly, .incompleteResponsesEvents])),
+        apis: [.chat, .responses],
+        [.basicResponsesOnly, .incompleteResponsesEvents, .typedMessages])),
     Self(
       name: "vllm", version: "0.19 to 0.25", evidence: .replayed,
       source: "https://github.com/vllm-project/vllm/issues/38488", domains: [],
