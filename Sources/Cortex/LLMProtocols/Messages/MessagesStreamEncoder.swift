@@ -45,9 +45,8 @@ struct MessagesStreamEncoder: StreamEncoder {
   }
 
   func finish(_ reason: StopReason, usage: TokenUsage, into output: inout [ServerSentEvent]) {
-    var members = JSONValue { $0.object(usage.writeMessagesUsage) }
-    members["delta"] = .object(
-      MessagesCodec.stopFields(reason, hasRefusal: hasRefusal, for: context))
+    let delta = MessagesCodec.stopFields(reason, hasRefusal: hasRefusal, for: context)
+    let members: JSONValue = ["delta": .object(delta), "usage": MessagesCodec.encode(usage)]
     output += [Self.event("message_delta", members), Self.event("message_stop", [:])]
   }
 
