@@ -61,7 +61,8 @@ struct Refusal {
         "unsupported*", "not support*", "t support*", "not allowed", "not accept*", "not enabled",
         "not available", "not implemented", "no longer", "deprecated", "only supported",
         "not currently supported", "not yet supported", "not a valid parameter",
-        "not a supported", "invalid parameter", "invalid field")
+        "not a supported", "invalid parameter", "invalid field", "only available", "cannot be used",
+        "not have", "invalid for", "not valid for", "not applicable")
   }
 
   // MARK: APIs
@@ -69,7 +70,9 @@ struct Refusal {
   private func wrongAPI() -> Diagnosis? {
     let missing = Diagnosis(quirks: [.missingAPI(request.api)])
     let namesResponses = text.has("v1 responses", "responses api", "responses endpoint")
-    if request.api == .chat, namesResponses || text.has("use responses"), text.has("tool*") {
+    if request.api == .chat, namesResponses || text.has("use responses"),
+      text.has("tool*", "function*")
+    {
       return Diagnosis(quirks: [.toolsNeedResponses(evenWithoutEffort: request.effort == nil)])
     }
     if status == 405 || status == 501 { return missing }
@@ -139,18 +142,20 @@ struct Refusal {
     guard isAboutLimit, !text.has("budget_tokens"), let limit = request.limit else { return nil }
     guard limit > 0 else { return .unrepairable }
     let numbers = text.numbers
-    if let bound = numbers.filter({ $0 >= 256 && $0 < limit }).max() {
+    if let bound = numbers.filter({ $0 > 64 && $0 < limit }).max() {
       let maximum = text.has("exclusive") ? bound - 1 : bound
       // Some bounds depend on the prompt, or on whether the response is streamed.
-      let isLasting = !text.has("stream*", "prompt", "remaining", "afford", "input tokens")
+      let isLasting =
+        bound >= 256 && !text.has("stream*", "prompt", "remaining", "afford", "input tokens")
       return Diagnosis(quirks: [.maximumLimit(maximum)], isLasting: isLasting)
     }
     if let minimum = numbers.filter({ $0 > limit && $0 <= 64 }).min() {
       return Diagnosis(quirks: [.minimumLimit(minimum, request.api)])
     }
-    guard saysUnsupported || text.has("instead") else { return .unrepairable }
+    let suggestsNew = text.has("use max_completion_tokens")
+    guard saysUnsupported || suggestsNew || text.has("instead") else { return .unrepairable }
     let sentNew = request["max_completion_tokens"] != nil
-    let refusesOld = text.has("max_tokens") && request["max_tokens"] != nil
+    let refusesOld = (suggestsNew || text.has("max_tokens")) && request["max_tokens"] != nil
     return Diagnosis(
       quirks: refusesOld ? [.maxCompletionTokensOnly] : sentNew ? [.maxTokensOnly] : [])
   }
@@ -189,7 +194,9 @@ struct Refusal {
         ? Diagnosis(quirks: [.adaptiveThinkingOnly]) : .unrepairable
     }
     let refusesThinking =
-      text.has("support thinking", "support reasoning", "thinking is not", "reasoning is not")
+      text.has(
+        "support thinking", "support reasoning", "thinking is not", "reasoning is not",
+        "thinking level", "thinking mode", "reasoning capab*", "thinking capab*")
       || ["thinking", "reasoning"].contains { request[$0] != nil && text.names($0) }
     guard refusesThinking, saysUnsupported, listedEfforts.isEmpty, hasValidEffort,
       !text.has("summar*", "context", "messages", "disabled", "display", "tool*", "temperature"),
@@ -238,10 +245,11 @@ struct Refusal {
       "at most one", "more than one", "position")
     let mustAlternate = text.has("alternat*", "successive", "consecutive", "interleave")
     let isInvalid = saysUnsupported || text.has("invalid", "should be", "one of", "only", "must be")
+    let endsWithSystem = text.has("last role", "last message") && request.roles.last == "system"
     let repairs: [Quirk]
     if mustAlternate, text.has("role*", "message*") {
       repairs = [.oneSystemMessage, .alternatingRoles, .noSystemMessage]
-    } else if text.has("system"), isAboutOrder {
+    } else if text.has("system") && isAboutOrder || endsWithSystem {
       repairs = [.oneSystemMessage]
     } else if text.has("role", "roles", "system message*", "system prompt*", "developer"),
       isInvalid, !text.has("property", "tool_call*", "image*", "content", "empty")
@@ -306,7 +314,7 @@ struct Refusal {
     let values = named.compactMap { request[$0.path]?.string }
     let quotesValue = !saysUnknown && values.contains { $0 != "auto" && error.message.contains($0) }
     let isAboutValue = quotesValue || text.has("value", "values", "variant", "unsupported_value")
-    guard isFixed || !isAboutValue else { return .unrepairable }
+    guard isFixed || text.has("extra inputs") || !isAboutValue else { return .unrepairable }
     let isConditional = text.has("when", "unless", "while", "tool", "tools") && !saysUnknown
     return Diagnosis(
       quirks: named.map { .unsupported($0.path, request.api) }, isLasting: !isConditional)

@@ -77,6 +77,7 @@ extension ProviderQuirks {
     .init(
       "This model's maximum context length is 16384 tokens. However, you requested 122946 tokens (112946 in the messages, 10000 in the completion).",
       "'max_tokens':10000", nil),
+    .init("max_tokens参数非法：限制数值范围[1,8192]", large, clamped),
     .init("max_tokens must be at least 1", "'max_tokens':0", nil),
     .init("max_tokens: invalid type at line 1 column 5123", large, nil),
   ]
@@ -92,6 +93,7 @@ extension ProviderQuirks {
       #""smollm2" does not support thinking"#,
       "'thinking':{'type':'adaptive'},'output_config':{'effort':'high'}", "", api: .messages),
     .init("Unrecognized request argument supplied: reasoning_effort", high, ""),
+    .init("Thinking level is not supported for this model.", high, ""),
     .init("Model grok-4 does not support parameter reasoningEffort.", high, ""),
     .init("`reasoning_effort` must be one of `none` or `default`", high, ""),
     .init(
@@ -170,6 +172,9 @@ extension ProviderQuirks {
       "messages[0].role: unknown variant `developer`, expected one of `system`, `user`, `assistant`, `tool`",
       messages("developer", "user"), messages("system", "user")),
     .init("Unexpected message role.", messages("developer", "user"), messages("system", "user")),
+    .init(
+      "Expected last role User or Tool for serving but got system", messages("user", "system"),
+      messages("user:ab")),
     .init("System role not supported", messages("system", "user"), messages("user:ab")),
     .init(
       "Conversation roles must alternate user/assistant/user/assistant/...",
@@ -210,6 +215,7 @@ extension ProviderQuirks {
       "'reasoning':{'effort':'low','summary':'auto'}", "'reasoning':{'effort':'low'}",
       api: .responses, param: "reasoning.summary"),
     .init("Unsupported parameter: 'top_p'", "'top_p':0.5", nil, isTranslated: false),
+    .init("Extra inputs are not permitted, field: 'top_k', value: 5", "'top_k':5", ""),
     .init("Unknown parameter: 'store'.", "'store':true", nil),
     .init("Invalid 'temperature': decimal above maximum value.", "'temperature':5", nil),
     .init("Unsupported service_tier: flex", "'service_tier':'flex'", nil),

@@ -2,12 +2,12 @@
 /// punctuation and word order.
 struct ErrorText {
   private let text: String
-  /// Runs of letters, digits and underscores.
+  /// Runs of ASCII letters, digits and underscores.
   private let words: [String]
 
   init(_ message: String) {
     text = Self.withoutQuotedInput(message.lowercased())
-    words = text.utf8.split { $0 < 0x80 && !Self.isWordByte($0) }
+    words = text.utf8.split { !Self.isWordByte($0) }
       .map { String(decoding: $0, as: UTF8.self) }
   }
 
@@ -42,8 +42,10 @@ struct ErrorText {
 
   /// The whole numbers in order, except positions, status codes and parts of names.
   var numbers: [Int] {
-    let labels: Set<Substring> = ["line", "column", "index", "code", "status", "http", "id"]
-    let tokens = text.split { !($0.isLetter || $0.isNumber || "_-,".contains($0)) }
+    let labels: Set<Substring> = [
+      "line", "column", "index", "code", "status", "http", "error", "id",
+    ]
+    let tokens = text.split { !$0.isASCII || !($0.isLetter || $0.isNumber || "_-,".contains($0)) }
     return zip([""] + tokens, tokens).flatMap { previous, token -> [Int] in
       guard !labels.contains(previous) else { return [] }
       let groups = token.split(separator: ",")
