@@ -218,7 +218,7 @@ enum OpenAPIDocument {
     "ChatToolCall": \#(object(type: "function", ["id": string, "function": ref("FunctionCall")])),
     "FunctionCall": \#(object(["name": string, "arguments": string])),
     "Function": {"type": "object", "required": ["name"], "properties": {
-      "name": \#(string), "description": \#(optionalString),
+      "name": {"type": "string", "minLength": 1}, "description": \#(optionalString),
       "parameters": {"type": ["object", "null"]}}},
     "ChatCompletion": {"type": "object", "required": ["id", "choices"], "properties": {
       "id": \#(string), "object": {"const": "chat.completion"}, "model": \#(string),
