@@ -55,21 +55,39 @@ struct ProviderResponder: Sendable {
     _ reply: ProviderReply, _ translation: Translation, context: RequestContext
   ) async throws -> Response {
     Self.reportIgnoredFields(of: translation, context: context)
-    if reply.isEventStream {
+    if reply.isEventStream, translation.isStreaming {
       return streamed(reply, translation.makeStreamTranslator(), context: context)
     }
     return try await buffered(reply, context: context) { body throws(APIError) in
       do throws(APIError) {
-        guard let root = try ProviderJSON.parse(Array(body.readableBytesView)) else {
-          throw .badGateway("The provider's response is too large.")
-        }
-        let (bytes, usage) = try translation.translate(root)
-        return .json(bytes, status: reply.response.status, usage: usage)
+        return try Self.translate(Array(body.readableBytesView), of: reply, with: translation)
       } catch {
         context.usage.update { $0.providerFailed = true }
         throw error
       }
     }
+  }
+
+  /// Translates a whole body into the form that the client asked for, whichever form it has.
+  private static func translate(
+    _ body: [UInt8], of reply: ProviderReply, with translation: Translation
+  ) throws(APIError) -> Response {
+    let status = reply.response.status
+    if reply.isEventStream {
+      let (bytes, usage) = try translation.translate(stream: body)
+      return .json(bytes, status: status, usage: usage)
+    }
+    guard let root = try ProviderJSON.parse(body) else {
+      throw .badGateway("The provider's response is too large.")
+    }
+    guard translation.isStreaming else {
+      let (bytes, usage) = try translation.translate(root)
+      return .json(bytes, status: status, usage: usage)
+    }
+    let (bytes, usage) = try translation.translateToStream(root)
+    return Response(
+      status: status, headers: [("content-type", ServerSentEventEncoder.contentType)],
+      body: .bytes(ByteBuffer(bytes: bytes)), usage: usage)
   }
 
   /// The names come from the client, so they are encoded and limited. Returns `nil` for none.

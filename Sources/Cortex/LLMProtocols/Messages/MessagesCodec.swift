@@ -30,9 +30,7 @@ struct MessagesCodec: Codec {
   func encode(_ response: ModelResponse, for context: ResponseContext) -> JSONValue {
     let blocks = response.parts.compactMap { Self.block($0, for: context) }
     let message = Self.message(blocks, usage: response.usage ?? TokenUsage(), for: context)
-    let hasRefusal = response.parts.contains { $0.kind == .refusal }
-    return .object(
-      message.adding(Self.stopFields(response.stopReason, hasRefusal: hasRefusal, for: context)))
+    return .object(message.adding(Self.stopFields(response.stopReason, for: context)))
   }
 
   // MARK: From the provider
@@ -122,13 +120,11 @@ struct MessagesCodec: Codec {
   }
 
   /// The fields shared by a complete message and a stream's `message_delta`.
-  static func stopFields(_ reason: StopReason, hasRefusal: Bool, for context: ResponseContext)
-    -> JSONObject
-  {
+  static func stopFields(_ reason: StopReason, for context: ResponseContext) -> JSONObject {
     var fields = JSONObject()
     fields["stop_reason"] = "end_turn"
     fields["stop_sequence"] = .null
-    switch hasRefusal && reason == .endTurn ? .refusal : reason {
+    switch reason {
     case .maximumTokens: fields["stop_reason"] = "max_tokens"
     case .toolUse: fields["stop_reason"] = "tool_use"
     case .refusal:

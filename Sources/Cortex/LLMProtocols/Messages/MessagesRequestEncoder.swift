@@ -25,6 +25,8 @@ enum MessagesRequestEncoder {
         turns.append((message.role, blocks))
       }
     }
+    // Unlike the other APIs, this one does not respond to a system prompt alone.
+    if turns.isEmpty { (system, turns) = ([], [(.user, system)]) }
     // The API refuses to continue text that ends with whitespace.
     if let last = turns.last, last.role == .assistant, var text = last.blocks.last?["text"]?.string
     {
@@ -137,7 +139,10 @@ enum MessagesRequestEncoder {
     let source: JSONValue =
       switch attachment.source {
       case .base64(let type, let data):
-        ["type": "base64", "media_type": .string(type), "data": .string(data)]
+        [
+          "type": "base64", "media_type": type == "image/jpg" ? "image/jpeg" : .string(type),
+          "data": .string(data),
+        ]
       case .url(let url): ["type": "url", "url": .string(url)]
       case .fileID(let id): ["type": "file", "file_id": .string(id)]
       }

@@ -10,7 +10,6 @@ struct MessagesStreamEncoder: StreamEncoder {
   /// The current part. It has text only while that is withheld from the client.
   private var part = ModelResponse.Part(kind: .text)
   private var isBlockOpen = false
-  private var hasRefusal = false
   /// The index of the open block, or else of the next one.
   private var index = 0
 
@@ -29,7 +28,6 @@ struct MessagesStreamEncoder: StreamEncoder {
     switch event {
     case .partStart(let kind):
       part = ModelResponse.Part(kind: kind)
-      if kind == .refusal { hasRefusal = true }
       // Reasoning opens with its first delta, because without text it becomes another block type.
       if kind != .reasoning { open(MessagesCodec.block(part, for: context), into: &output) }
     case .delta(let text) where part.kind != .reasoning: output.append(delta(text))
@@ -46,8 +44,7 @@ struct MessagesStreamEncoder: StreamEncoder {
 
   func finish(_ reason: StopReason, usage: TokenUsage, into output: inout [ServerSentEvent]) {
     var members = JSONValue { $0.object(usage.writeMessagesUsage) }
-    members["delta"] = .object(
-      MessagesCodec.stopFields(reason, hasRefusal: hasRefusal, for: context))
+    members["delta"] = .object(MessagesCodec.stopFields(reason, for: context))
     output += [Self.event("message_delta", members), Self.event("message_stop", [:])]
   }
 

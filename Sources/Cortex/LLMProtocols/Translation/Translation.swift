@@ -8,12 +8,53 @@ package struct Translation: Sendable {
   /// The paths of the fields in the client's request that did not reach the provider.
   package var ignoredFields: [String] { context.request.ignoredFields }
 
+  /// Whether the client expects an event stream. Some providers ignore the request's `stream`.
+  package var isStreaming: Bool { context.request.isStreaming }
+
   /// Translates a response that was not streamed.
   ///
-  /// - Returns: The body for the client, and the usage that it reports.
+  /// - Returns: The JSON body for the client, and the usage that it reports.
   /// - Throws: Status 502 if `root` is not a successful response of the provider's API.
   package func translate(_ root: JSONNode) throws(APIError) -> ([UInt8], UsageMeter.Reading) {
-    var response = try provider.codec.decodeResponse(root)
+    translate(try provider.codec.decodeResponse(root))
+  }
+
+  /// Translates a response that was not streamed into a whole event stream.
+  package func translateToStream(_ root: JSONNode) throws(APIError) -> ([UInt8], UsageMeter.Reading)
+  {
+    let decoder = CompleteResponse(response: try provider.codec.decodeResponse(root))
+    var translator = StreamTranslator(decoder, for: self)
+    var events: [ServerSentEvent] = []
+    _ = translator.finish(into: &events)
+    var body: [UInt8] = []
+    for event in events { ServerSentEventEncoder.append(event, to: &body) }
+    return (body, translator.meter.reading(promptTokens: context.promptTokens))
+  }
+
+  /// Translates a whole event stream into a JSON body.
+  ///
+  /// - Throws: Status 502 if the stream is malformed or incomplete, or reports a failure.
+  package func translate(stream: [UInt8]) throws(APIError) -> ([UInt8], UsageMeter.Reading) {
+    var parser = ServerSentEventParser()
+    var decoder = provider.codec.makeStreamDecoder()
+    var events: [ModelEvent] = []
+    var hasStopped: Bool { if case .stop = events.last { true } else { false } }
+    do {
+      for case .event(let event) in try parser.parse(stream) where !hasStopped {
+        try decoder.decode(event, into: &events)
+      }
+    } catch StreamDecodingError.provider(let error) {
+      throw APIError(status: 502, error)
+    } catch {
+      throw .badGateway("The provider's stream cannot be translated.")
+    }
+    if !hasStopped { decoder.finish(into: &events) }
+    guard hasStopped else { throw .badGateway("The provider's stream is incomplete.") }
+    return translate(ModelResponse(events))
+  }
+
+  private func translate(_ response: ModelResponse) -> ([UInt8], UsageMeter.Reading) {
+    var response = response
     var meter = UsageMeter()
     for index in response.parts.indices {
       meter.observe(.delta(response.parts[index].text))
@@ -40,6 +81,23 @@ package struct Translation: Sendable {
     let isAtLimit =
       !reading.isEstimate && reading.usage.output == context.request.maximumOutputTokens
     return provider == .responses && isAtLimit ? .maximumTokens : reason
+  }
+}
+
+/// Produces the events of a response that is already complete.
+private struct CompleteResponse: StreamDecoder {
+  let response: ModelResponse
+
+  func decode(_ event: ServerSentEvent, into events: inout [ModelEvent]) {}
+
+  func finish(into events: inout [ModelEvent]) {
+    for part in response.parts {
+      events.append(.partStart(part.kind))
+      if !part.text.isEmpty { events.append(.delta(part.text)) }
+      events.append(.partEnd(part.signature))
+    }
+    if let usage = response.usage { events.append(.usage(usage)) }
+    events.append(.stop(response.stopReason))
   }
 }
 
