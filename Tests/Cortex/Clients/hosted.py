@@ -130,6 +130,7 @@ class Chat(API):
         check({**params, "stream": True}, completion_create_params.CompletionCreateParamsStreaming,
               {"ChatCompletionAssistantMessageParam.reasoning_content",
                "ChatCompletionAssistantMessageParam.reasoning",
+               "ChatCompletionAssistantMessageParam.annotations",
                "ChatCompletionAssistantMessageParam.parsed",
                "ChatCompletionMessageFunctionToolCallParam.index", "Function.parsed_arguments"})
         require(params.get("stream") or "stream_options" not in params, "stream_options: no stream")

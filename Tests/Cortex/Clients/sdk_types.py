@@ -34,6 +34,21 @@ def fields(kind):
             for name, field in kind.model_fields.items()}
 
 
+@functools.cache
+def has_fields(kind):
+    return typing_extensions.is_typeddict(kind) or (
+        isinstance(kind, type) and issubclass(kind, pydantic.BaseModel))
+
+
+@functools.cache
+def tags(kind):
+    """Returns the values that the `type` field of `kind` can have, or nothing if it is open."""
+    hint = fields(kind).get("type", (None,))[0] if has_fields(kind) else None
+    if typing.get_origin(hint) is typing.Required:
+        (hint,) = typing.get_args(hint)
+    return typing.get_args(hint) if typing.get_origin(hint) is typing.Literal else ()
+
+
 def check(value, kind, extensions=(), optional=(), path="body"):
     """Raises `Invalid` unless `value` has the type `kind`.
 
@@ -50,14 +65,16 @@ def check(value, kind, extensions=(), optional=(), path="body"):
     elif isinstance(origin, typing_extensions.TypeAliasType):
         descend(value, origin.__value__)
     elif origin in (typing.Union, types.UnionType):
+        tag = value.get("type") if isinstance(value, dict) else None
         failures = []
-        for alternative in arguments:
+        possible = [one for one in arguments if not (tag and tags(one)) or tag in tags(one)]
+        for alternative in possible or arguments:
             try:
                 return descend(value, alternative)
             except Invalid as failure:
                 failures.append(str(failure))
         # Report the alternative that matched furthest.
-        raise Invalid(max(failures, key=lambda text: ("Input tag" not in text, text.count("."))))
+        raise Invalid(max(failures, key=lambda text: text.count(".")))
     elif origin is typing.Literal:
         require(value in arguments, f"{path}: Input tag {value!r} is not allowed")
     elif origin in (list, collections.abc.Iterable, collections.abc.Sequence):
@@ -68,10 +85,10 @@ def check(value, kind, extensions=(), optional=(), path="body"):
         require(type(value) is dict, f"{path}: Input should be an object")
         for name, member in value.items():
             descend(member, arguments[1], f".{name}")
-    elif typing_extensions.is_typeddict(origin) or issubclass(origin, pydantic.BaseModel):
+    elif has_fields(origin):
         require(type(value) is dict, f"{path}: Input should be an object")
         known = fields(origin)
-        for name in sorted({*value, *known}, key=lambda name: (name not in ("type", "role"), name)):
+        for name in known | value:
             qualified = f"{origin.__name__}.{name}"
             if name not in known:
                 require(qualified in extensions, f"{path}.{name}: Extra inputs are not permitted")

@@ -2,6 +2,7 @@
 
 import base64
 import collections
+import contextlib
 import functools
 import itertools
 import json
@@ -79,7 +80,8 @@ class Routes(Case):
 
     def select(self, client, upstream, stream):
         self.client, self.upstream, self.stream = self.clients[client], upstream, stream
-        self.model = f"{upstream.name}-{self._testMethodName}-{client.name}-{stream}"
+        # A test that checks charges, or teaches the gateway a quirk, adds a suffix.
+        self.model = f"{upstream.name}-model"
 
     def send(self, script, parts=QUESTION, history=None, **options):
         """Sends a request. A list of parts or a `Reply` stands for the script that generates it."""
@@ -113,6 +115,14 @@ class Routes(Case):
             if name.startswith("processed_tokens_total{") and f'model="{self.model}"' in name:
                 found[name.split('usage="')[1].split('"')[0]] += value
         return found
+
+    @contextlib.contextmanager
+    def assert_charged(self, requests):
+        self.model += "-charged"
+        wanted = self.charged()
+        wanted.update({name: requests * count for name, count in hosted.USAGE.items()})
+        yield
+        eventually(lambda: self.charged() == wanted, f"{requests} requests are charged")
 
 
 class Conversations:
@@ -179,12 +189,12 @@ class Conversations:
 
     @combinations()
     def test_error_before_the_response(self):
-        with self.assertRaisesRegex(ERRORS, "That is why.") as raised:
+        with self.assert_charged(0), self.assertRaisesRegex(ERRORS, "That is why.") as raised:
             self.send(lambda _: self.upstream.error(400, "That is why."))
         self.assertEqual((raised.exception.status_code, raised.exception.type),
                          (400, "invalid_request_error"))
         self.assertEqual("type" in self.client.response.json(), self.client.api is MESSAGES)
-        self.assertEqual((len(self.provider.requests), self.charged().total()), (1, 0))
+        self.assertEqual(len(self.provider.requests), 1)
 
     @combinations(streams=[True])
     def test_error_in_a_stream(self):
@@ -215,9 +225,8 @@ class WithoutGateway(Conversations, Routes):
 class ThroughGateway(Conversations, Routes):
     @combinations()
     def test_usage_is_charged_once(self):
-        self.send(ANSWER)
-        eventually(lambda: self.charged().total() >= sum(hosted.USAGE.values()), "it is charged")
-        self.assertEqual(self.charged(), hosted.USAGE)
+        with self.assert_charged(1):
+            self.send(ANSWER)
 
     @combinations()
     def test_model_alias(self):
@@ -233,8 +242,24 @@ class ThroughGateway(Conversations, Routes):
                     Reply(CALLS), lambda sent: [*sent[:4], *end]), tools=TOOLS)
             self.assertEqual(len(self.provider.requests), 1)
 
+    @combinations(translated=True)
+    def test_provider_ignores_the_stream_field(self):
+        def script(request):
+            params = {**request.json, "stream_options": {"include_usage": True}}
+            body, events = self.upstream.write(params, Reply(ANSWER + CALLS))
+            return (shapes.buffered(body) if self.stream else
+                    shapes.stream(*self.upstream.encode(events), done=False))
+
+        result = self.send(script, tools=TOOLS)
+        self.assertEqual((result.parts, result.reason), (ANSWER + CALLS, "tools"))
+        self.assertEqual(result.usage, hosted.USAGE)
+
     @combinations(streams=[True])
     def test_resuming(self):
+        with self.assert_charged(1):
+            self.interrupt_and_resume()
+
+    def interrupt_and_resume(self):
         gate = self.gate()
         self.provider.reset()
         self.provider.enqueue(self.upstream.script(
@@ -257,11 +282,11 @@ class ThroughGateway(Conversations, Routes):
         self.assertEqual(after(first), [(one.name, one.data) for one in (second, third)] + rest)
         self.assertRegex(rest[-1][1], rb"^\[DONE\]$|response.completed|message_stop")
         self.assertEqual(len(self.provider.requests), 1)
-        eventually(lambda: self.charged() == hosted.USAGE, "it is charged once")
 
     @combinations(translated=True, streams=[False])
     def test_requests_that_only_the_clients_api_allows(self):
         """Each is valid for some provider, and breaks a rule of another if it is copied."""
+        self.model += "-adapted"
         long, foreign = "call_" + "x" * 70, "functions.get_time:0"
         rounds, sampling = [*QUESTION, *CALLS, *RESULTS], {"temperature": 0.2, "top_p": 0.5}
         for name, request in {
@@ -279,6 +304,8 @@ class ThroughGateway(Conversations, Routes):
             "late system message": {"parts": [*rounds, ("system", "Be brief.")]},
             "system message before results": {
                 "parts": [*QUESTION, *CALLS, ("system", "Be brief."), *RESULTS]},
+            "only a system message": {"parts": [("system", "Say something.")]},
+            "image/jpg": {"parts": [("image", "data:image/jpg;base64,AAAA")]},
             "prefill": {"parts": [*QUESTION, ("text", "It is ")]},
             "reasoning after a round without": {"parts": rounds, "effort": "high"},
             "reasoning with a small limit": {"effort": "high", "limit": 500},
@@ -290,6 +317,8 @@ class ThroughGateway(Conversations, Routes):
             "schema without a type": {"tools": {"get_time": {}}},
             "long tool name": {"tools": {"x" * 100: SCHEMA}},
         }.items():
+            if name == "only a system message" and self.client.api is MESSAGES:
+                continue
             with self.subTest(name):
                 self.assertEqual(self.send(ANSWER, **{"tools": TOOLS, **request}).parts, ANSWER)
                 self.assertEqual(len(only(self.seen["parts"], "result")),
@@ -337,12 +366,11 @@ class ThroughGateway(Conversations, Routes):
             MESSAGES: [("tools", [{"type": "code_execution_20250825", "name": "code_execution"}]),
                        ("mcp_servers", [{"type": "url", "name": "a", "url": "https://a.example"}]),
                        ("messages", user({"type": "container_upload", "file_id": "file_1"}))]}
-        for name, value in fields[self.client.api]:
-            with self.subTest(name):
-                with self.assertRaisesRegex(ERRORS, rf"\b{name}\b[.:]") as raised:
+        with self.assert_charged(0):
+            for name, value in fields[self.client.api]:
+                with self.assertRaisesRegex(ERRORS, rf"\b{name}\b[.:]", msg=name) as raised:
                     self.send(ANSWER, extra={name: value})
                 self.assertEqual((raised.exception.status_code, self.provider.requests), (400, []))
-        self.assertEqual(self.charged().total(), 0)
 
     @combinations(translated=False)
     def test_same_api_forwards_the_bytes(self):
@@ -527,8 +555,7 @@ class DefaultSettings(Routes):
 
     @combinations(clients=[RESPONSES])
     def test_missing_responses_api_is_tried_once(self):
-        self.send(ANSWER)
-        self.assertEqual(self.send(ANSWER).parts, ANSWER)
+        with self.assert_charged(2):
+            self.send(ANSWER)
+            self.assertEqual(self.send(ANSWER).parts, ANSWER)
         self.assertEqual([request.path for request in self.provider.requests], [CHAT.path])
-        twice = {name: 2 * count for name, count in hosted.USAGE.items()}
-        eventually(lambda: self.charged() == twice, "each request is charged once")
