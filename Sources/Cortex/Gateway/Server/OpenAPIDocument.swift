@@ -125,7 +125,7 @@ enum OpenAPIDocument {
       "operationId": "getSpend",
       "summary": "The caller's spend by model, and budget; needs --prices",
       "parameters": [{"name": "period", "in": "query",
-        "description": "The current month or day, or a given one in UTC.",
+        "description": "The current month or day, or a given one since 1970, in UTC.",
         "schema": {"type": "string", "default": "month",
           "pattern": "^(month|day|[0-9]{4}-(0[1-9]|1[0-2])(-(0[1-9]|[12][0-9]|3[01]))?)$"}}],
       "responses": {\#(success("The spend.", ref("Spend"))), \#(errors("Error"))}
