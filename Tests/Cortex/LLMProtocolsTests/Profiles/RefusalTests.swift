@@ -133,7 +133,7 @@ extension ProviderQuirks {
     .init(
       "'messages.1' : for 'role:assistant' the following must be satisfied[('messages.1' : property 'reasoning_content' is unsupported)]",
       "'messages':[{'role':'assistant','reasoning_content':'r'}]",
-      "'messages':[{'role':'assistant'}]"),
+      "'messages':[{'role':'assistant'}]", isTranslated: false),
     .init(
       "Function call is missing a thought_signature in functionCall parts.",
       "'messages':[{'tool_calls':[{},{}]}]",
