@@ -144,8 +144,6 @@ final class SpendLimiter: Sendable {
     var reservation = hold.reservation
     reservation.ledgerEntry?.inputTokens = usage.input
     reservation.ledgerEntry?.outputTokens = usage.output
-    // Without a hold, ask for a tombstone. Then a settlement that got no reply can be repeated.
-    if reservation.mayBeHeldUntil == nil { reservation.mayBeHeldUntil = .now }
     await limiter.settle(reservation, used: cost?.billionths ?? 0)
     return cost
   }

@@ -11,7 +11,7 @@ import Synchronization
 /// of a series is logged as a warning.
 final class DeferredSettlements: Service {
   private struct Item: Sendable {
-    let reservation: TokenReservation
+    var reservation: TokenReservation
     let used: Int
   }
 
@@ -72,6 +72,7 @@ final class DeferredSettlements: Service {
   }
 
   private func settle(_ item: Item) async {
+    var item = item
     let deadline = ContinuousClock.now + retryTimeout
     while true {
       do throws(BudgetError) {
@@ -79,6 +80,7 @@ final class DeferredSettlements: Service {
         return isDropping.store(false, ordering: .relaxed)
       } catch {
         if error.kind == .cancelled { return drop("the process is stopping") }
+        item.reservation = error.reservation
         let now = ContinuousClock.now
         let end = max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
         guard error.isRepeatable, now < end else { return drop(error.message) }

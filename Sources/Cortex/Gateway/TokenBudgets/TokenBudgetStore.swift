@@ -23,7 +23,8 @@ protocol TokenBudgetStore: Sendable {
   ///
   /// `used` is cumulative, so repeating a settlement counts once, and a smaller number changes
   /// nothing. If the hold has expired or the store has lost it, the usage still counts in full;
-  /// only then does a repetition with the same reservation count twice.
+  /// only then does a repetition with the same reservation count twice. A charge with a
+  /// `LedgerEntry` that failed never does, if it is repeated with the error's reservation.
   ///
   /// - Parameters:
   ///   - reservation: From the admission or the previous settlement.

@@ -10,13 +10,17 @@ struct RedisSpendLedger: SpendLedger {
   static let keyPrefix = "cortex:{spend}:"
   private static let timeout = Duration.seconds(2)
 
-  /// Defines `record(cost)` for the settlement script, which passes `keys(for:)` from KEYS 4 and
-  /// `arguments(for:)` from ARGV 11. It does nothing without them.
+  /// Defines `record(cost)` for the settlement script, which passes a receipt's key as KEYS 4,
+  /// `keys(for:)` from KEYS 5 and `arguments(for:)` from ARGV 11. It does nothing without them.
+  ///
+  /// It returns false if the receipt shows that the cost is already recorded. Charges are retried
+  /// for much longer than a hold lasts, so the hold alone cannot reveal a repetition.
   ///
   /// A sum that would overflow keeps its value: `pcall` ignores that error.
   static let recording = """
     local function record(cost)
-      for index = 4, #KEYS, 2 do
+      if KEYS[4] and not redis.call('SET', KEYS[4], 1, 'NX', 'PX', ARGV[15]) then return false end
+      for index = 5, #KEYS, 2 do
         local totals, accounts, model = KEYS[index], KEYS[index + 1], ARGV[12]
         if redis.call('HLEN', totals) >= \(4 * LedgerEntry.maximumModels)
           and redis.call('HEXISTS', totals, 'cost:' .. model) == 0 then
@@ -27,10 +31,11 @@ struct RedisSpendLedger: SpendLedger {
         redis.pcall('HINCRBY', totals, 'input:' .. model, ARGV[13])
         redis.pcall('HINCRBY', totals, 'output:' .. model, ARGV[14])
         redis.call('ZADD', accounts, 0, ARGV[11])
-        local retention = ARGV[13 + index / 2]
+        local retention = ARGV[15 + (index - 5) / 2]
         redis.call('PEXPIRE', totals, retention)
         redis.call('PEXPIRE', accounts, retention)
       end
+      return true
     end
 
     """

@@ -30,7 +30,8 @@ struct BudgetError: Error, Sendable, CustomStringConvertible {
 
   /// Whether the settlement can be retried without counting twice.
   var isRepeatable: Bool {
-    reservation.isHeld || reservation.mayBeHeldUntil != nil || !mayHaveRun
+    reservation.isHeld || reservation.mayBeHeldUntil != nil || reservation.ledgerEntry != nil
+      || !mayHaveRun
   }
 
   var description: String { message }

@@ -19,6 +19,8 @@ struct TokenReservation: Sendable, Hashable {
   var mayBeHeldUntil: ContinuousClock.Instant?
   /// For a budget in money: what the store adds to the `SpendLedger` together with the charge.
   var ledgerEntry: LedgerEntry?
+  /// Whether a settlement got no reply, so that the store has applied it or may still do so.
+  var mayBeSettled = false
 
   /// Whether the store has confirmed the hold. If so, settling is idempotent.
   var isHeld: Bool { expiresAt > 0 }

@@ -52,16 +52,32 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
   func settle(
     _ reservation: TokenReservation, used: Int, keepFor: Duration?
   ) async throws(BudgetError) -> TokenSettlement {
-    let entry = reservation.ledgerEntry
-    let reply = try await run(
-      scripts.settle, reservation,
-      [
-        .integer(Int64(Tokens.clamped(used))), .integer(Int64(reservation.charged)),
-        .integer(reservation.expiresAt), .integer(keepFor?.clampedMilliseconds ?? -1),
-        .integer(reservation.generation), .integer(reservation.tombstoneMilliseconds),
-      ] + (entry.map(RedisSpendLedger.arguments) ?? []),
-      ledgerKeys: entry.map { RedisSpendLedger.keys(for: $0, prefix: configuration.keyPrefix) }
-        ?? [])
+    var arguments: [RESPArgument] = [
+      .integer(Int64(Tokens.clamped(used))), .integer(Int64(reservation.charged)),
+      .integer(reservation.expiresAt), .integer(keepFor?.clampedMilliseconds ?? -1),
+      .integer(reservation.generation), .integer(reservation.tombstoneMilliseconds),
+    ]
+    var ledgerKeys: [String] = []
+    if let entry = reservation.ledgerEntry, used > 0 {
+      let prefix = configuration.keyPrefix
+      arguments += RedisSpendLedger.arguments(for: entry)
+      ledgerKeys =
+        ["\(prefix)receipt:\(reservation.id.text)"]
+        + RedisSpendLedger.keys(for: entry, prefix: prefix)
+    }
+    let reply: BudgetReply
+    do throws(BudgetError) {
+      reply = try await run(scripts.settle, reservation, arguments, ledgerKeys: ledgerKeys)
+    } catch {
+      var error = error
+      if error.mayHaveRun { error.reservation.mayBeSettled = true }
+      throw error
+    }
+    // The receipt is needed only if another attempt may still arrive. Otherwise it wastes memory.
+    if let receipt = ledgerKeys.first, !reservation.mayBeSettled {
+      _ = try? await clients[clients.currentIndex].send(
+        RESPCommand("DEL", .string(receipt)), timeout: configuration.timeout)
+    }
     return reply.settlement(of: reservation, keepFor: keepFor)
   }
 

@@ -71,6 +71,21 @@ import Testing
     for _ in 0..<2 { #expect(try await fixture.settle(next, 30).status.used == 530) }
   }
 
+  @Test func receiptOutlivesTheHoldOnlyIfAReplyWasLost() async throws {
+    let redis = try redis()
+    let fixture = try await StoreFixture(redis: redis, name: "receipt")
+    var answered = try await fixture.hold("ann", limit, 500)
+    var unanswered = try await fixture.hold("ann", limit, 500)
+    answered.ledgerEntry = LedgerEntry(account: "ann", model: "m", time: 0)
+    (unanswered.ledgerEntry, unanswered.mayBeSettled) = (answered.ledgerEntry, true)
+    _ = try await fixture.settle(answered, 100)
+    for _ in 0..<3 {
+      #expect(try await fixture.settle(unanswered, 20).status.used == 120)
+      try await fixture.advance(by: .seconds(601))
+    }
+    #expect(try await redis.keys("receipt:receipt:") == ["receipt:receipt:\(unanswered.id.text)"])
+  }
+
   @Test(arguments: 0..<3)
   func deletedKeyLeaksNoHold(index: Int) async throws {
     let redis = try redis()

@@ -66,6 +66,7 @@ import Testing
       }
       #expect(settling?.kind == .timedOut)
       #expect(settling?.isRepeatable == true)
+      #expect(settling?.reservation.mayBeSettled == true)
       server.resume()
       try await client.waitUntilReady()
       // Both commands ran late. The admission succeeded, so its hold must be released.
