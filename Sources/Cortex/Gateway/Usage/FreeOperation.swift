@@ -5,10 +5,12 @@ enum FreeOperation {
   /// - Parameters:
   ///   - path: The path after `/v1/`.
   ///   - model: `nil` if the request names none or its body is not parsed.
-  static func matches(_ endpoint: Endpoint, path: String, model: String?) -> Bool {
+  static func matches(path: String, model: String?) -> Bool {
     if paths.contains(path) { return true }
-    // Files and similar resources have no model. Completions are never free: single-model servers
-    // accept them without a model, and some servers parse JSON whatever its media type.
-    return endpoint == .other && model == nil && !path.lowercased().hasSuffix("completions")
+    // Files and similar resources have no model. Generation is never free: single-model servers
+    // accept it without a model, and some servers ignore the media type or the case of a path.
+    let path = path.lowercased()
+    return model == nil && Endpoint(path: path[...]) == .other && !path.hasSuffix("completions")
+      && path != "responses/compact"
   }
 }

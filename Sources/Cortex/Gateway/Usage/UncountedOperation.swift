@@ -6,7 +6,8 @@ import NIOHTTP1
 /// client call the provider directly. They get status 403 unless `--allow-uncounted` is set.
 enum UncountedOperation {
   private static let prefixes = [
-    "realtime/", "chatkit/sessions", "batches", "fine_tuning/", "evals", "videos",
+    "realtime/", "chatkit/sessions", "batch", "messages/batches", "fine_tuning/", "fine-tunes",
+    "evals", "videos",
   ]
 
   /// - Parameter path: The path after `/v1/`.

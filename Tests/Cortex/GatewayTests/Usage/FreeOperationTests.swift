@@ -9,10 +9,10 @@ import Testing
       ("moderations", "omni-moderation-latest", true), ("responses/input_tokens", "m", true),
       ("completions", "m", false), ("completions", nil, false), ("Completions", nil, false),
       ("responses/compact", "m", false), ("embeddings", nil, false), ("images/edits", nil, false),
-      ("audio/transcriptions", nil, false),
+      ("audio/transcriptions", nil, false), ("Responses", nil, false),
+      ("responses/compact", nil, false),
     ] as [(String, String?, Bool)])
   func matchesPaths(_ path: String, _ model: String?, _ matches: Bool) {
-    let endpoint = Endpoint(path: Substring(path))
-    #expect(FreeOperation.matches(endpoint, path: path, model: model) == matches)
+    #expect(FreeOperation.matches(path: path, model: model) == matches)
   }
 }

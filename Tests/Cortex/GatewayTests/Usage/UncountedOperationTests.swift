@@ -9,6 +9,7 @@ import Testing
     ("realtime/transcription_sessions", true), ("realtime/calls", true),
     ("realtime/calls/rtc_1/accept", true), ("chatkit/sessions", true), ("batches", true),
     ("batches/b/cancel", false), ("fine_tuning/jobs", true), ("videos", true),
+    ("messages/batches", true), ("messages/batches/b/cancel", false), ("batch/jobs", true),
     ("threads/runs", true), ("threads/t/runs", true),
     ("threads/t/runs/r/submit_tool_outputs", true), ("threads/t/runs/r/cancel", false),
     ("threads", false), ("threads/t/messages", false),

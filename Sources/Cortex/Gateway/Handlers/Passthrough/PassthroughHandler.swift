@@ -106,7 +106,7 @@ struct PassthroughHandler: APIHandler {
   }
 
   private func cost(_ call: ProviderCall, model: String?, tokens: Int) -> RequestCost {
-    FreeOperation.matches(call.endpoint, path: call.path, model: model)
+    FreeOperation.matches(path: call.path, model: model)
       ? .free(model: model) : .metered(model: model, promptTokens: tokens)
   }
 
