@@ -139,6 +139,13 @@ class Cost(Case):
         self.chat(gateway, service_tier="flex")
         self.assertEqual(self.spend(gateway)["cost"], 0.272)
 
+    def test_a_tier_that_was_not_sent_gives_no_discount(self):
+        gateway = self.priced(prices=[{**PRICE, "service_tiers": {"flex": {"input": 0, "output": 0}}}])
+        self.provider.enqueue(shapes.error(400, "Unrecognized request argument supplied: service_tier"))
+        for mode in ("false", "true"):
+            self.chat(gateway, service_tier="flex", extra_headers={"Cortex-Mode": mode})
+        self.assertEqual(self.spend(gateway)["cost"], 0.498)
+
     def test_sdks_show_a_spent_budget_and_do_not_retry(self):
         gateway = self.priced("--budget", "0.3", "--budget-period", "day",
                               keys=[key("ada"), key("own", "ada", budget=9, budget_period="month")])

@@ -230,6 +230,23 @@ class Balancing(UpstreamsCase):
         self.assertEqual(self.call_api(gateway)[0], 200)
         self.assertEqual(len(self.provider.requests), 3)
 
+    def test_no_cooldown_for_the_flex_tier(self):
+        gateway = self.both()
+        for mode in ("false", "true"):
+            self.provider.enqueue(BUSY_FOR_LONG)
+            wire = self.wire(gateway).post(CHAT, {**PROMPT, "service_tier": "flex"}, Cortex_Mode=mode)
+            self.assertEqual(wire.response()[0], 200)
+        self.assertEqual(gateway.metrics()['cortex_provider_cooldowns_total{provider="first"}'], 0)
+
+    def test_a_forged_refusal_affects_only_its_user(self):
+        gateway = self.behind(self.entries()[0], TRUST_USER_HEADER="true")
+        field = "model chat completions"
+        self.provider.enqueue(shapes.error(400, f"Unrecognized request argument supplied: {field}"))
+        for user, body in (("eve", {**PROMPT, field: 1}), ("ada", PROMPT)):
+            wire = self.wire(gateway).post(CHAT, body, X_Auth_Request_User=user)
+            self.assertEqual(wire.response()[0], 200)
+        self.assertEqual(self.provider.requests[-1].path, CHAT)
+
     def test_one_attempt_while_all_are_cooling_down(self):
         gateway = self.both()
         self.provider.script_model("gpt-4.1", shapes.error(429, Retry_After="100"))
@@ -308,12 +325,34 @@ class Reloading(UpstreamsCase):
         self.assertEqual(len(self.provider.requests), 1)
         self.assertEqual(self.second.request(0).connection, self.second.request(1).connection)
 
+    def test_learned_repairs_are_kept_until_the_names_change(self):
+        first, second = self.entries()
+        gateway = self.behind(first)
+        refusal = shapes.error(400, "Unrecognized request argument supplied: user")
+        self.provider.script_model(
+            "gpt-4.1", lambda request: refusal if "user" in request.json else shapes.chat()(request))
+
+        def attempts():
+            self.provider.requests.clear()
+            self.assertEqual(self.call_api(gateway, {**PROMPT, "user": "ada"})[0], 200)
+            return len(self.provider.requests)
+
+        self.assertEqual(attempts(), 2)
+        self.publish({**first, "key_env": "FIRST_KEY"}, second)
+        self.reloaded(gateway, 1)
+        self.assertEqual(attempts(), 1)
+        self.publish({**first, "names": {"fast": "o3"}})
+        self.reloaded(gateway, 2)
+        self.assertEqual(attempts(), 2)
+
     def test_invalid_versions_change_nothing(self):
         first, second = self.entries()
         gateway = self.behind(first)
         key = self.mount / "key"
         not_pem = {"base_url": "https://localhost/v1", "ca_file": __file__}
-        versions = ({"weight": "1"}, {"ca_file": "/no"}, not_pem, {"key_file": str(key)})
+        versions = ({"weight": "1"}, {"ca_file": "/no"}, not_pem, {"names": ["a"]},
+                    {"key_file": str(self.mount / "utf-16")}, {"key_file": str(key)})
+        (self.mount / "utf-16").write_text("sk-one", "utf-16")
         for count, more in enumerate(versions, 1):
             self.publish({**second, **more})
             eventually(lambda: gateway.text.count("File is invalid") == count, "it is logged")

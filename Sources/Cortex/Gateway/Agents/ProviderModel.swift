@@ -7,8 +7,8 @@ import NIOCore
 /// Lets an agent call the model that the client named, through the provider pool.
 struct ProviderModel: AgentModel {
   let exchange: GenerationExchange
-  /// Called with the name of the upstream that serves a round.
-  let onRound: @Sendable (String) -> Void
+  /// Called with the response that begins a round.
+  let onRound: @Sendable (ProviderReply) -> Void
 
   var call: ProviderCall { exchange.call }
 
@@ -48,7 +48,7 @@ struct ProviderModel: AgentModel {
     guard reply.isEventStream else {
       throw APIError.badGateway("The provider does not stream, which an agent needs.")
     }
-    onRound(reply.provider.name)
+    onRound(reply)
     return ProviderChunkStream(reply)
   }
 }

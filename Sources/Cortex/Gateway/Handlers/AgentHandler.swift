@@ -70,11 +70,14 @@ struct AgentHandler: APIHandler {
       model: context.call.model ?? "", effort: request.reasoningEffort ?? "",
       isStreamed: request.isStreaming, runsTools: true)
     let (tokens, tracker) = (TokenCounter(), context.usage)
-    let tier = await client.tierOverride(for: request.serviceTier, kind: kind, usage: context.usage)
-    let call = await client.providers.call(for: request.root, context: context)
-    let model = ProviderModel(
-      exchange: GenerationExchange(call, tier: tier, providers: client.providers, context: context),
-      onRound: { name in tracker.update { $0.beginRound(at: name, after: tokens.reading.usage) } })
+    let exchange = await client.makeExchange(
+      for: request.root, tier: request.serviceTier, kind: kind, context: context)
+    let model = ProviderModel(exchange: exchange) { reply in
+      tracker.update { record in
+        record.beginRound(at: reply.provider.name, after: tokens.reading.usage)
+        record.serviceTier = reply.serviceTier
+      }
+    }
     var (agent, browser) = await agents.makeAgent()
     agent.limits.tokenBudget = min(agent.limits.tokenBudget, context.availableTokens ?? .max)
     if let span = context.call.span {

@@ -36,12 +36,12 @@ struct SearchFallbackHandler: APIHandler {
         try await hits(for: search, tool, context),
         id: String(hexadecimal: RandomID().bits, prefix: ""),
         model: request.model ?? "")
-      let usage = UsageMeter.Reading(usage: TokenUsage(), isEstimate: false)
-      guard request.isStreaming else { return .searched(.json(message.encoded, usage: usage)) }
+      // It has no usage, which would give the client's model name a label in the metrics.
+      guard request.isStreaming else { return .searched(.json(message.encoded)) }
       return .searched(
         Response(
           headers: [("content-type", ServerSentEventEncoder.contentType)],
-          body: .bytes(ByteBuffer(bytes: ServerSearch.stream(message))), usage: usage))
+          body: .bytes(ByteBuffer(bytes: ServerSearch.stream(message)))))
     }
   }
 

@@ -34,7 +34,7 @@ struct TokenCountHandler: APIHandler {
     headers.replaceOrAdd(name: "Content-Type", value: "application/json")
     let reply = try await providers.send(call) { sender in
       let model = sender.provider.upstreamName(of: call.model)
-      let quirks = sender.provider.learned.quirks(for: model)
+      let quirks = sender.provider.learned.quirks(for: model, account: context.caller.account)
       guard quirks.api(for: .messages, request: request.root) == .messages else {
         throw APIError.badGateway("The provider cannot count tokens.")
       }

@@ -35,6 +35,7 @@ struct GenerationExchange: Sendable {
   /// The service tier that replaces the client's, if any.
   private let tier: String?
   private let providers: ProviderPool
+  private let account: String
 
   init(_ call: ProviderCall, tier: String?, providers: ProviderPool, context: RequestContext) {
     var headers = providers.headers(forwarding: context.headers)
@@ -43,6 +44,7 @@ struct GenerationExchange: Sendable {
     self.headers = headers
     self.tier = tier
     self.providers = providers
+    account = context.caller.account
     anthropicOptions = ForwardedHeaders.anthropicOptions(in: context.headers)
     identity = ResponseIdentity(model: call.model)
   }
@@ -60,7 +62,7 @@ struct GenerationExchange: Sendable {
   ) async throws -> ProviderReply {
     let provider = sender.provider
     let model = provider.upstreamName(of: call.model)
-    let known = provider.learned.quirks(for: model)
+    let known = provider.learned.quirks(for: model, account: account)
     var quirks = known
     var prepared = try await prepare(request, model: model, quirks)
     var reply = try await send(prepared, with: sender)
@@ -82,7 +84,7 @@ struct GenerationExchange: Sendable {
       reply = try await send(prepared, with: sender)
     }
     if quirks != known, reply.response.status < 300 {
-      provider.learned.remember(quirks, for: model)
+      provider.learned.remember(quirks, for: model, account: account)
       sender.monitor.recordAdaptations(
         quirks.adaptations(since: known), of: provider.name, model: model)
     }
@@ -130,6 +132,7 @@ struct GenerationExchange: Sendable {
     }
     var reply = try await sender.send(call, headers: headers, body: ByteBuffer(bytes: request.body))
     reply.translation = request.translation
+    reply.serviceTier = request.root.member("service_tier")?.string
     if Self.refusalStatuses.contains(reply.response.status) {
       // The status alone still tells the client what happened.
       reply.errorBody = (try? await reply.response.collect(upTo: Self.maximumErrorBytes)) ?? .init()

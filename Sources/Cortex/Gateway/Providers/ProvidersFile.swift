@@ -122,10 +122,12 @@ struct ProvidersFile: Sendable {
         if apis.isEmpty || apis.count != value.elements.count {
           report(entryNumber, name, "must be a list of any of \(ProviderConfiguration.apiNames)")
         }
-      case "api_version": provider.apiVersion = text
+      case "api_version":
+        provider.apiVersion = text
+        if text == nil, !value.isNull { report(entryNumber, name, "must be a string") }
       case "ca_file":
         provider.caFile = text
-        if let text, (try? contents(of: text, limit: 16 << 20)) == nil {
+        if !value.isNull, (try? contents(of: text ?? "", limit: 16 << 20)) == nil {
           report(entryNumber, name, "must name a file that can be read")
         }
       case "models":
@@ -134,6 +136,9 @@ struct ProvidersFile: Sendable {
           report(entryNumber, name, "must be a list of names, each with at most one *, at its end")
         }
       case "names":
+        if !value.isObject, !value.isNull {
+          report(entryNumber, name, "must be an object of strings")
+        }
         for (clientName, upstreamName) in value.members {
           guard let upstreamName = upstreamName.string else {
             report(entryNumber, name, "must be an object of strings")
@@ -189,6 +194,9 @@ struct ProvidersFile: Sendable {
     }
     let key = String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline }
     if key.isEmpty { report(entryNumber, field, "names an empty file") }
+    if !key.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) {
+      report(entryNumber, field, "must name a file whose first line is printable ASCII")
+    }
     return .init(secret: Secret(String(key)), source: source)
   }
 
