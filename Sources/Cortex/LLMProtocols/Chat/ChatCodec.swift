@@ -18,9 +18,9 @@ struct ChatCodec: Codec {
 
   /// A complete message is decoded like a stream with a single delta.
   func decodeResponse(_ root: JSONNode) throws(APIError) -> ModelResponse {
-    let completion = ChatCompletion(root)
+    let completion = ChatCompletionChunk(root)
     guard let choice = completion.choices.first(where: { $0.index == 0 }),
-      let message = choice.message
+      let message = choice.node.member("message"), message.isObject
     else { throw .badGateway("The provider's response has no message.") }
     var decoder = ChatStreamDecoder(limits: .init(waitingBytes: .max))
     var events: [ModelEvent] = []

@@ -44,7 +44,7 @@ struct ChatStreamDecoder: StreamDecoder {
 
   /// Decodes the message of a response that was not streamed.
   mutating func decode(
-    message: JSONNode, of choice: ChatCompletion.Choice, into events: inout [ModelEvent]
+    message: JSONNode, of choice: ChatCompletionChunk.Choice, into events: inout [ModelEvent]
   ) throws(StreamDecodingError) {
     try add(message, isComplete: true)
     setFinishReason(choice.finishReason, in: choice.node)

@@ -54,7 +54,7 @@ import Testing
       ])
     #expect(whole.choices[0].content == nil)
     let body = try JSONDocument(parsing: whole.encoded).root
-    let message = try #require(ChatCompletion(body).choices.first?.message)
+    let message = try #require(body.member("choices")?.elements.first?.member("message"))
     #expect(
       text(try #require(message.member("tool_calls")?.rawBytes))
         == #"[{"id":"a","type":"function","function":{"name":"f","arguments":"{\"x\":1}"}},"#
