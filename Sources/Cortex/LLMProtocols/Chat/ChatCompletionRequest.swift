@@ -6,8 +6,6 @@ package import JSON
 /// Only the fields that the gateway needs are parsed. All others are forwarded unchanged.
 package struct ChatCompletionRequest: Sendable {
   package let root: JSONNode
-  /// The original body.
-  package let bytes: [UInt8]
   /// Nil selects the server's default model.
   package let model: String?
   package let isStreaming: Bool
@@ -18,8 +16,6 @@ package struct ChatCompletionRequest: Sendable {
   /// `service_tier`, such as `flex`.
   package let serviceTier: String?
   package let reasoningEffort: String?
-  /// `max_completion_tokens`, or `max_tokens` of older clients.
-  package let maximumOutputTokens: Int?
   package let messages: JSONNode
   package let tools: JSONNode?
 
@@ -29,7 +25,6 @@ package struct ChatCompletionRequest: Sendable {
   ) throws(APIError) {
     let body = try RequestBody(parsing: bytes, limits: limits)
     root = body.root
-    self.bytes = bytes
     model = try body.model()
     isStreaming = try body.bool("stream") ?? false
     if let options = try body.object("stream_options") {
@@ -40,9 +35,9 @@ package struct ChatCompletionRequest: Sendable {
     choiceCount = try body.integer("n", in: 1...limits.choices) ?? 1
     serviceTier = try body.string("service_tier")
     reasoningEffort = try body.string("reasoning_effort")
-    let newerMaximum = try body.integer("max_completion_tokens", in: 0...Int.max)
-    let olderMaximum = try body.integer("max_tokens", in: 0...Int.max)
-    maximumOutputTokens = newerMaximum ?? olderMaximum
+    for name in ["max_completion_tokens", "max_tokens"] {
+      _ = try body.integer(name, in: 0...Int.max)
+    }
     guard let messages = try body.array("messages", atMost: limits.messages) else {
       throw .invalidRequest("messages is required.", param: "messages")
     }

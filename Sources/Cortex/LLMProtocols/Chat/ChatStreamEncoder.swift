@@ -47,7 +47,7 @@ struct ChatStreamEncoder: StreamEncoder {
 
   func finish(_ reason: StopReason, usage: TokenUsage, into output: inout [ServerSentEvent]) {
     let finishReason = ChatCodec.finishReason(reason, hasRefusal: hasRefusal)
-    output.append(ServerSentEvent(data: chunks.finish(finishReason)))
+    output.append(ServerSentEvent(data: chunks.delta(finishReason: finishReason) { _ in }))
     if chunks.includesUsage { output.append(ServerSentEvent(data: chunks.usage(usage))) }
     output.append(ServerSentEvent(data: ChunkEncoder.done))
   }

@@ -16,36 +16,28 @@ package struct ChunkEncoder: Sendable {
     self.includesUsage = includesUsage
   }
 
-  /// The first chunk of a choice.
-  package func role(choice: Int = 0) -> [UInt8] {
-    delta(choice: choice) { delta in
+  /// The first chunk.
+  package func role() -> [UInt8] {
+    delta { delta in
       delta.field("role", "assistant")
       delta.field("content", "")
     }
   }
 
-  package func content(_ text: String, choice: Int = 0) -> [UInt8] {
-    delta(choice: choice) { $0.field("content", text) }
-  }
-
   /// Encodes a chunk whose delta members `body` writes. `logprobs` is raw JSON.
   package func delta(
-    choice: Int = 0, finishReason: String? = nil, logprobs: ArraySlice<UInt8>? = nil,
+    finishReason: String? = nil, logprobs: ArraySlice<UInt8>? = nil,
     _ body: (inout JSONWriter) -> Void
   ) -> [UInt8] {
     chunk { list in
       list.object { object in
-        object.field("index", choice)
+        object.field("index", 0)
         object.object("delta", body)
         object.key("logprobs")
         object.raw(logprobs ?? ArraySlice("null".utf8))
         object.optionalField("finish_reason", finishReason)
       }
     }
-  }
-
-  package func finish(_ reason: String, choice: Int = 0) -> [UInt8] {
-    delta(choice: choice, finishReason: reason) { _ in }
   }
 
   /// The last chunk before `[DONE]`, without choices.

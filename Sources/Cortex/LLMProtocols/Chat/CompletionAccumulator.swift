@@ -22,13 +22,12 @@ package struct CompletionAccumulator: Sendable {
     }
   }
 
-  package private(set) var id: String?
-  package private(set) var model: String?
+  private var id: String?
+  private var model: String?
   /// Seconds since 1970.
-  package private(set) var created: Int?
-  package private(set) var serviceTier: String?
-  package private(set) var systemFingerprint: String?
-  package private(set) var usage: TokenUsage?
+  private var created: Int?
+  private var serviceTier: String?
+  private var systemFingerprint: String?
   /// The provider's `usage` object, unchanged.
   private var rawUsage: [UInt8]?
   /// The choices in index order.
@@ -39,11 +38,6 @@ package struct CompletionAccumulator: Sendable {
 
   package init(limits: Limits = Limits()) { self.limits = limits }
 
-  /// Whether every choice so far has a finish reason.
-  package var isFinished: Bool {
-    !choices.isEmpty && choices.allSatisfy { $0.finishReason != nil }
-  }
-
   package mutating func add(_ chunk: ChatCompletionChunk) throws(AccumulationError) {
     bytes += chunk.root.rawBytes.count
     guard bytes <= limits.bytes else { throw .tooLong(limit: limits.bytes) }
@@ -52,10 +46,7 @@ package struct CompletionAccumulator: Sendable {
     created = created ?? chunk.created
     serviceTier = chunk.serviceTier ?? serviceTier
     systemFingerprint = chunk.systemFingerprint ?? systemFingerprint
-    if let usage = chunk.usage {
-      self.usage = usage
-      rawUsage = chunk.root.member("usage").map { Array($0.rawBytes) }
-    }
+    if chunk.usage != nil { rawUsage = chunk.root.member("usage").map { Array($0.rawBytes) } }
     for choice in chunk.choices { try add(choice) }
   }
 

@@ -28,11 +28,6 @@ package enum ServerSentEventEncoder {
     appendLines(": ", text, to: &output)
   }
 
-  package static func appendRetry(milliseconds: Int, to output: inout [UInt8]) {
-    appendField("retry: ", String(max(0, milliseconds)), to: &output)
-    output.append(UInt8(ascii: "\n"))
-  }
-
   private static func appendField(
     _ prefix: StaticString, _ value: String, to output: inout [UInt8]
   ) {

@@ -50,12 +50,6 @@ struct RequestField {
     return integer
   }
 
-  /// Returns the number's original text.
-  func number() throws(APIError) -> String {
-    guard let number = node.number else { throw typeMismatch("a number") }
-    return number
-  }
-
   func double() throws(APIError) -> Double {
     guard let number = node.number.flatMap({ Double($0) }), number.isFinite else {
       throw typeMismatch("a number")
@@ -85,15 +79,6 @@ struct RequestField {
       throw .invalidRequest("\(path): more than \(limit) elements", param: path)
     }
     return elements.enumerated().map { RequestField(node: $1, path: "\(path).\($0)") }
-  }
-
-  /// Returns a required string member, still JSON-escaped.
-  func text(_ name: String) throws(APIError) -> RawText {
-    let field = try required(name)
-    guard field.node.isString else { throw field.typeMismatch("a string") }
-    var text = RawText()
-    text.append(field.node)
-    return text
   }
 
   func typeMismatch(_ allowed: String) -> APIError {

@@ -39,7 +39,6 @@ import Testing
     #expect(!options.includesUsage)
     #expect(options.choiceCount == 2)
     #expect(try ChatCompletionRequest(parsing: Fixture.bytes("stream-usage")).includesUsage)
-    #expect(try ChatCompletionRequest(parsing: Fixture.bytes("image")).maximumOutputTokens == 64)
   }
 
   @Test func changesModelAndTierInTheirPlaces() throws {

@@ -101,10 +101,10 @@ import Testing
     #expect(role.hasUsageMember)
     #expect(role.usage == nil)
     #expect(role.choices[0].delta?.member("content")?.string == "")
-    let content = try chunk(text(encoder.content("a\"\n", choice: 1)))
-    #expect(content.choices[0].index == 1)
+    let content = try chunk(text(encoder.content("a\"\n")))
     #expect(content.choices[0].delta?.member("content")?.string == "a\"\n")
-    #expect(try chunk(text(encoder.finish("stop"))).choices[0].finishReason == "stop")
+    let last = encoder.delta(finishReason: "stop") { _ in }
+    #expect(try chunk(text(last)).choices[0].finishReason == "stop")
     let usage = TokenUsage(input: 3, output: 4)
     #expect(try chunk(text(encoder.usage(usage))).usage == usage)
     #expect(try chunk(text(encoder.usage(usage))).choices.isEmpty)

@@ -29,7 +29,6 @@ import Testing
     #expect(whole.choices[0].content == "Hello 😀")
     #expect(whole.choices[0].refusal == nil)
     #expect(whole.choices[0].finishReason == "stop")
-    #expect(whole.isFinished)
   }
 
   @Test func mergesInterleavedToolCallsByIndex() throws {
@@ -121,7 +120,6 @@ import Testing
       #"{"choices":[],"system_fingerprint":"fp","service_tier":"default","usage":{"prompt_tokens":1,"completion_tokens":2,"total_tokens":3,"x":{"y":1}}}"#,
     ])
     #expect(whole.choices.map(\.index) == [0, 1])
-    #expect(!whole.isFinished)
     #expect(
       try JSONValue(parsing: whole.encoded)
         == JSONValue(

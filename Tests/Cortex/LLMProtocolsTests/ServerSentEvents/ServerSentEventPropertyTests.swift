@@ -39,7 +39,7 @@ import Testing
           ServerSentEventEncoder.appendComment("keep-alive".utf8, to: &output)
           expected.append(.comment(Array(" keep-alive".utf8)))
         case 1:
-          ServerSentEventEncoder.appendRetry(milliseconds: 3000, to: &output)
+          output += "retry: 3000\n\n".utf8
           expected.append(.retry(milliseconds: 3000))
         default:
           var event = ServerSentEvent(

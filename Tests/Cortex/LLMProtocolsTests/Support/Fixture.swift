@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import LLMProtocols
 import Testing
 
 /// Bodies as OpenAI's Python SDK 3.54 sent them.
@@ -16,3 +17,7 @@ func bytes(_ text: String) -> [UInt8] { Array(text.utf8) }
 func text(_ bytes: some Collection<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
 
 func json(_ text: String) throws -> JSONNode { try JSONDocument(parsing: bytes(text)).root }
+
+extension ChunkEncoder {
+  func content(_ text: String) -> [UInt8] { delta { $0.field("content", text) } }
+}
