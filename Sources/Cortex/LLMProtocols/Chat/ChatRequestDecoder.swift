@@ -42,15 +42,12 @@ struct ChatRequestDecoder {
     request.allowsParallelToolCalls = try body.field("parallel_tool_calls")?.bool()
     request.maximumOutputTokens = try body.field("max_completion_tokens", or: "max_tokens")?
       .integer(atLeast: 1)
-    request.temperature = try body.field("temperature")?.double()
-    request.topP = try body.field("top_p")?.double()
-    request.topK = try body.field("top_k")?.integer(atLeast: 0)
+    try request.decodeCommonFields(of: body)
     if let stop = try body.field("stop") {
       request.stopSequences = stop.node.isString ? [try stop.string()] : try stop.strings()
     }
     request.effort = try body.field("reasoning_effort")?.string()
     request.outputFormat = try outputFormat()
-    request.isStreaming = try body.field("stream")?.bool() ?? false
     request.includesUsage = try body.field("stream_options")?.field("include_usage")?.bool() == true
     request.user = try body.field("safety_identifier", or: "user")?.string()
     request.serviceTier = try body.field("service_tier")?.string()
@@ -112,19 +109,15 @@ struct ChatRequestDecoder {
     _ content: RequestField?, allowsAttachments: Bool = true
   ) throws(APIError) -> [ModelMessage.Part] {
     guard let content else { return [] }
-    if let text = content.node.string { return .text(text) }
-    guard content.node.isArray else { throw content.typeMismatch("a string or a list of parts") }
-    var parts: [ModelMessage.Part] = []
-    for part in try content.elements(atMost: limits.messages) {
-      switch try part.object().required("type").string() {
-      case "text": parts += .text(try part.required("text").string())
-      case "refusal": parts += .text(try part.required("refusal").string())
-      case "image_url" where allowsAttachments: parts.append(.attachment(try image(part)))
-      case "file" where allowsAttachments: parts.append(.attachment(try file(part)))
-      case let type: throw part.unsupported("a part of type '\(type)' in this message")
+    return try content.content(of: "parts", atMost: limits.messages) {
+      part, type throws(APIError) in
+      switch type {
+      case "refusal": return .text(try part.required("refusal").string())
+      case "image_url" where allowsAttachments: return [.attachment(try image(part))]
+      case "file" where allowsAttachments: return [.attachment(try file(part))]
+      default: throw part.unsupported("a part of type '\(type)' in this message")
       }
     }
-    return parts
   }
 
   private func image(_ part: RequestField) throws(APIError) -> Attachment {
@@ -137,15 +130,12 @@ struct ChatRequestDecoder {
 
   private func file(_ part: RequestField) throws(APIError) -> Attachment {
     let file = try part.required("file").object()
-    let source: Attachment.Source
-    if let id = try file.field("file_id") {
-      source = .fileID(try id.string())
-    } else {
-      let data = try file.required("file_data").string()
-      source =
-        data.hasPrefix("data:")
-        ? .init(url: data) : .base64(mediaType: "application/pdf", data: data)
-    }
+    let source: Attachment.Source =
+      if let id = try file.field("file_id") {
+        .fileID(try id.string())
+      } else {
+        .init(fileData: try file.required("file_data").string())
+      }
     let name = try file.field("filename")?.string() ?? "document.pdf"
     return Attachment(kind: .document(filename: name), source: source, field: part.path)
   }

@@ -27,12 +27,9 @@ struct MessagesRequestDecoder {
     try decodeTools(into: &request)
     try decodeReasoning(into: &request)
     request.maximumOutputTokens = try body.required("max_tokens").integer(atLeast: 1)
-    request.temperature = try body.field("temperature")?.double()
-    request.topP = try body.field("top_p")?.double()
-    request.topK = try body.field("top_k")?.integer(atLeast: 0)
+    try request.decodeCommonFields(of: body)
     request.stopSequences = try body.field("stop_sequences")?.strings() ?? []
     request.outputFormat = try outputFormat()
-    request.isStreaming = try body.field("stream")?.bool() ?? false
     request.user = try body.field("metadata")?.object().field("user_id")?.string()
     if try body.field("service_tier")?.string() == "standard_only" {
       request.serviceTier = "default"
@@ -60,20 +57,11 @@ struct MessagesRequestDecoder {
     return messages
   }
 
-  /// Decodes a string or a list of blocks. `decode` gets the blocks other than text, with their type.
   private func parts(
     _ content: RequestField?,
     _ decode: (RequestField, String) throws(APIError) -> [ModelMessage.Part]
   ) throws(APIError) -> [ModelMessage.Part] {
-    guard let content else { return [] }
-    if let text = content.node.string { return .text(text) }
-    guard content.node.isArray else { throw content.typeMismatch("a string or a list of blocks") }
-    var parts: [ModelMessage.Part] = []
-    for block in try content.elements(atMost: limits.messages) {
-      let type = try block.object().required("type").string()
-      parts += type == "text" ? .text(try block.required("text").string()) : try decode(block, type)
-    }
-    return parts
+    try content?.content(of: "blocks", atMost: limits.messages, decode) ?? []
   }
 
   private func systemParts(_ content: RequestField) throws(APIError) -> [ModelMessage.Part] {

@@ -2,9 +2,6 @@ import JSON
 
 /// Repairs the thinking options of a request, and the reasoning in its history.
 enum ReasoningRepair {
-  /// The efforts that the APIs define, from least to most.
-  static let efforts = ["none", "minimal", "low", "medium", "high", "xhigh", "max"]
-
   /// Gemini's documented value for a call that it did not make
   /// (https://ai.google.dev/gemini-api/docs/thought-signatures#faqs).
   private static let placeholderSignature: JSONValue = "skip_thought_signature_validator"

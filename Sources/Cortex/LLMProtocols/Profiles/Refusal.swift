@@ -205,9 +205,9 @@ struct Refusal {
     return Diagnosis(quirks: [.noThinking])
   }
 
-  private var hasValidEffort: Bool { request.effort.map(ReasoningRepair.efforts.contains) ?? true }
+  private var hasValidEffort: Bool { request.effort.map(ModelRequest.efforts.contains) ?? true }
 
-  private var listedEfforts: [String] { ReasoningRepair.efforts.filter { text.has($0) } }
+  private var listedEfforts: [String] { ModelRequest.efforts.filter { text.has($0) } }
 
   /// One effort is refused. The refusal of the whole parameter is left to `unsupportedParameters`.
   private func effort() -> Diagnosis? {
@@ -215,7 +215,7 @@ struct Refusal {
       text.has("reasoning_effort", "effort", "reasoning", "think*", "level*"),
       !text.has("temperature", "top_p", "summar*")
     else { return nil }
-    let scale = ReasoningRepair.efforts
+    let scale = ModelRequest.efforts
     guard let position = scale.firstIndex(of: sent) else { return .unrepairable }
     let listed = listedEfforts
     guard !listed.isEmpty || text.has("effort", "reasoning_effort") && text.has("value") else {

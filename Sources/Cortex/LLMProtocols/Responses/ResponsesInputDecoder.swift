@@ -13,10 +13,10 @@ struct ResponsesInputDecoder {
   }
 
   mutating func decode(_ body: RequestField) throws(APIError) {
-    add(Self.text(try body.field("instructions")?.string() ?? ""), as: .system)
+    add(.text(try body.field("instructions")?.string() ?? ""), as: .system)
     let input = try body.required("input")
     if let text = input.node.string {
-      add(Self.text(text), as: .user)
+      add(.text(text), as: .user)
     } else if input.node.isArray {
       for item in try input.elements(atMost: limits.messages) { try addItem(item.object()) }
     } else {
@@ -96,23 +96,18 @@ struct ResponsesInputDecoder {
   private func content(
     _ content: RequestField, of role: ModelMessage.Role
   ) throws(APIError) -> [ModelMessage.Part] {
-    if let text = content.node.string { return Self.text(text) }
-    guard content.node.isArray else { throw content.typeMismatch("a string or a list of parts") }
-    var parts: [ModelMessage.Part] = []
-    for part in try content.elements(atMost: limits.messages) {
-      switch try part.object().required("type").string() {
-      case "input_text", "output_text", "text":
-        parts += Self.text(try part.required("text").string())
-      case "refusal": parts += Self.text(try part.required("refusal").string())
+    try content.content(of: "parts", atMost: limits.messages) { part, type throws(APIError) in
+      switch type {
+      case "input_text", "output_text": return .text(try part.required("text").string())
+      case "refusal": return .text(try part.required("refusal").string())
       // Codex expects the provider to have encrypted an agent's message. No other API does.
-      case "encrypted_content": parts += Self.text(try part.required("encrypted_content").string())
-      case "input_image" where role == .user: parts.append(.attachment(try Self.image(part)))
-      case "input_file" where role == .user: parts.append(.attachment(try Self.file(part)))
-      case let type:
+      case "encrypted_content": return .text(try part.required("encrypted_content").string())
+      case "input_image" where role == .user: return [.attachment(try Self.image(part))]
+      case "input_file" where role == .user: return [.attachment(try Self.file(part))]
+      default:
         throw part.unsupported("\"\(type.prefix(64))\" content with the role \(role.rawValue)")
       }
     }
-    return parts
   }
 
   private static func image(_ part: RequestField) throws(APIError) -> Attachment {
@@ -136,10 +131,7 @@ struct ResponsesInputDecoder {
     } else if let url = try part.field("file_url") {
       source = .init(url: try url.string())
     } else {
-      let data = try part.required("file_data").string()
-      source =
-        data.hasPrefix("data:")
-        ? .init(url: data) : .base64(mediaType: "application/pdf", data: data)
+      source = .init(fileData: try part.required("file_data").string())
     }
     let filename = try part.field("filename")?.string() ?? "document.pdf"
     return Attachment(kind: .document(filename: filename), source: source, field: part.path)
@@ -157,10 +149,6 @@ struct ResponsesInputDecoder {
   private static func isClientSearch(_ item: RequestField) throws(APIError) -> Bool {
     guard try item.field("call_id") != nil else { return false }
     return try item.field("execution")?.string() != "server"
-  }
-
-  private static func text(_ text: String) -> [ModelMessage.Part] {
-    text.isEmpty ? [] : [.text(text)]
   }
 
   private static func json(_ value: JSONValue) -> String {

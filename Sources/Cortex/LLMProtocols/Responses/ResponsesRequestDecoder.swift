@@ -3,7 +3,6 @@ import JSON
 /// Decodes a client's request to `/v1/responses`
 /// (https://platform.openai.com/docs/api-reference/responses/create).
 enum ResponsesRequestDecoder {
-  private static let efforts = ["none", "minimal", "low", "medium", "high", "xhigh", "max"]
   private static let storedState = ["previous_response_id", "conversation", "prompt"]
   private static let echoed = [
     "instructions", "max_output_tokens", "metadata", "parallel_tool_calls", "reasoning",
@@ -20,16 +19,10 @@ enum ResponsesRequestDecoder {
     request.ignoredFields = body.names(otherThan: known)
     if try body.field("store")?.bool() == true { request.ignoredFields.append("store") }
     request.model = try body.field("model")?.string()
-    request.isStreaming = try body.field("stream")?.bool() ?? false
     request.maximumOutputTokens = try body.field("max_output_tokens")?.integer(atLeast: 1)
-    request.temperature = try body.field("temperature")?.double()
-    request.topP = try body.field("top_p")?.double()
-    request.topK = try body.field("top_k")?.integer(atLeast: 0)
+    try request.decodeCommonFields(of: body)
     request.serviceTier = try body.field("service_tier")?.string()
-    for name in ["user", "safety_identifier"] {
-      guard let user = try body.field(name)?.string() else { continue }
-      request.user = String(user.unicodeScalars.prefix(64))
-    }
+    request.user = try body.field("safety_identifier", or: "user")?.string()
     if let reasoning = try body.field("reasoning")?.object() {
       request.effort = try effort(reasoning.field("effort"))
       request.ignoredFields += reasoning.names(otherThan: ["effort", "summary"])
@@ -71,8 +64,8 @@ enum ResponsesRequestDecoder {
   private static func effort(_ field: RequestField?) throws(APIError) -> String? {
     guard let field else { return nil }
     let effort = try field.string()
-    guard efforts.contains(effort) else {
-      throw field.typeMismatch("one of \(efforts.joined(separator: ", "))")
+    guard ModelRequest.efforts.contains(effort) else {
+      throw field.typeMismatch("one of \(ModelRequest.efforts.joined(separator: ", "))")
     }
     return effort
   }

@@ -102,7 +102,7 @@ package struct GenerationRequest: Sendable {
     request.model = identity.model
     request.serviceTier = serviceTier ?? request.serviceTier
     // OpenAI allows 64 characters. Clients that send more put the user's identity first.
-    request.user = request.user.flatMap { $0.isEmpty ? nil : String($0.prefix(64)) }
+    request.user = request.user.flatMap { $0.isEmpty ? nil : String($0.unicodeScalars.prefix(64)) }
     var sent = request
     sent.model = model ?? self.model
     let body = try provider.codec.encode(&sent).encoded

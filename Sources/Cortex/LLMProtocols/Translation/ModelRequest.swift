@@ -5,6 +5,9 @@ import JSON
 /// A ``Codec`` decodes a client's request into this form, and another encodes it for the provider.
 /// Decoders reject what this type cannot represent, and encoders reject what their API cannot.
 struct ModelRequest: Sendable {
+  /// The reasoning efforts that the APIs define, from least to most.
+  static let efforts = ["none", "minimal", "low", "medium", "high", "xhigh", "max"]
+
   /// The API that the client used.
   let api: ModelAPI
   var model: String?
@@ -18,7 +21,7 @@ struct ModelRequest: Sendable {
   var topP: Double?
   var topK: Int?
   var stopSequences: [String] = []
-  /// `none`, `minimal`, `low`, `medium`, `high`, `xhigh` or `max`.
+  /// One of ``efforts``.
   var effort: String?
   var reasoningDisplay = ReasoningDisplay.shown
   var outputFormat: OutputFormat?
@@ -33,6 +36,14 @@ struct ModelRequest: Sendable {
   var ignoredFields: [String] = []
   /// The client's fields that a response of the Responses API repeats.
   var echoedFields = JSONObject()
+
+  /// Reads the fields that are the same in every API.
+  mutating func decodeCommonFields(of body: RequestField) throws(APIError) {
+    temperature = try body.field("temperature")?.double()
+    topP = try body.field("top_p")?.double()
+    topK = try body.field("top_k")?.integer(atLeast: 0)
+    isStreaming = try body.field("stream")?.bool() ?? false
+  }
 
   /// A function that the model may call and the client runs.
   struct Tool: Sendable {
@@ -136,6 +147,13 @@ struct Attachment: Sendable {
       self = .base64(
         mediaType: String(text.dropFirst("data:".count).prefix { $0 != ";" }),
         data: String(decoding: url.utf8.dropFirst(header.count + 1), as: UTF8.self))
+    }
+
+    /// Parses OpenAI's `file_data`: a `data:` URL, or the base64 of a PDF.
+    init(fileData data: String) {
+      self =
+        data.hasPrefix("data:")
+        ? Self(url: data) : .base64(mediaType: "application/pdf", data: data)
     }
 
     /// The URL or `data:` URL, or nil for an uploaded file.

@@ -81,6 +81,25 @@ struct RequestField {
     return elements.enumerated().map { RequestField(node: $1, path: "\(path).\($0)") }
   }
 
+  /// Decodes a message's content, which is a string or a list of typed objects.
+  ///
+  /// - Parameters:
+  ///   - noun: The API's word for the objects, such as `blocks`.
+  ///   - decode: Gets each object other than `text`, with its type.
+  func content(
+    of noun: String, atMost limit: Int,
+    _ decode: (RequestField, String) throws(APIError) -> [ModelMessage.Part]
+  ) throws(APIError) -> [ModelMessage.Part] {
+    if let text = node.string { return .text(text) }
+    guard node.isArray else { throw typeMismatch("a string or a list of \(noun)") }
+    var parts: [ModelMessage.Part] = []
+    for part in try elements(atMost: limit) {
+      let type = try part.object().required("type").string()
+      parts += type == "text" ? .text(try part.required("text").string()) : try decode(part, type)
+    }
+    return parts
+  }
+
   func typeMismatch(_ allowed: String) -> APIError {
     .invalidRequest("\(path): Input should be \(allowed)", param: path)
   }
