@@ -71,8 +71,7 @@ struct ResponseWriter: Sendable {
       addRole(to: &output)
       for key in Self.signatureKeys {
         guard let value = message[key], value != .null else { continue }
-        output.key(key)
-        value.write(to: &output)
+        output.field(key, json: value)
       }
     }
     return [last] + (encoder.includesUsage ? [encoder.usage(usage)] : []) + [ChunkEncoder.done]

@@ -17,8 +17,7 @@ struct RoundRequest: Sendable {
         tool.object("function") { function in
           function.field("name", definition.name)
           function.field("description", definition.description)
-          function.key("parameters")
-          definition.parameters.write(to: &function)
+          function.field("parameters", json: definition.parameters)
         }
       }
       return writer.bytes

@@ -72,10 +72,6 @@ struct ChatStreamEncoder: StreamEncoder {
   }
 
   private func chunk(_ name: String, _ value: JSONValue) -> ServerSentEvent {
-    ServerSentEvent(
-      data: chunks.delta { delta in
-        delta.key(name)
-        value.write(to: &delta)
-      })
+    ServerSentEvent(data: chunks.delta { $0.field(name, json: value) })
   }
 }

@@ -39,9 +39,7 @@ enum DeltaValue: Sendable {
 
   private mutating func mergeText(_ delta: JSONNode, _ key: String) {
     guard case .text(var text) = self else {
-      var text = RawText()
-      text.append(delta)
-      self = .text(text)
+      self = .text(RawText(delta))
       return
     }
     if Self.identifierKeys.contains(key), !text.isEmpty { return }

@@ -107,10 +107,8 @@ struct PartQueue: Sendable {
     }
   }
 
-  /// Some servers send an object instead of a string.
   static func arguments(of call: JSONNode) -> RawText {
-    guard let arguments = call.member("function")?.member("arguments") else { return RawText() }
-    return arguments.isObject ? RawText(json: arguments) : RawText(arguments)
+    RawText(stringOrObject: call.member("function")?.member("arguments"))
   }
 
   /// The first ID and name win, because some providers repeat them in every delta.

@@ -68,10 +68,7 @@ package struct ErrorObject: Sendable, Hashable {
         error.field("type", type)
         error.optionalField("param", param)
         error.optionalField("code", code)
-        for (name, value) in extensions.members {
-          error.key(name)
-          value.write(to: &error)
-        }
+        for (name, value) in extensions.members { error.field(name, json: value) }
       }
     }
     return writer.bytes

@@ -17,6 +17,11 @@ extension JSONNode {
 }
 
 extension JSONWriter {
+  package mutating func field(_ name: String, json value: JSONValue) {
+    key(name)
+    value.write(to: &self)
+  }
+
   /// Writes a string or null.
   package mutating func optionalField(_ name: String, _ value: String?) {
     key(name)

@@ -21,6 +21,11 @@ package struct RawText: Sendable, Hashable {
   /// The JSON text of any node.
   init(json value: JSONNode) { self.init(String(decoding: value.rawBytes, as: UTF8.self)) }
 
+  /// The contents of a string, or the JSON text of an object, which some servers send instead.
+  init(stringOrObject node: JSONNode?) {
+    if let node { self = node.isObject ? RawText(json: node) : RawText(node) }
+  }
+
   package var isEmpty: Bool { bytes.isEmpty }
 
   /// Appends the contents of a string node. Other nodes are ignored.

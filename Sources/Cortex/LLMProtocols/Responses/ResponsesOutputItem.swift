@@ -77,7 +77,7 @@ struct ResponsesOutputItem: Sendable {
         call["input"] = .string(customInput)
       } else {
         call["type"] = "function_call"
-        call["arguments"] = .string(text.isEmpty && status == "completed" ? "{}" : text.decoded)
+        call["arguments"] = .string(text.decoded)
       }
       return .object(call)
     }

@@ -35,7 +35,7 @@ struct ResponsesProviderItem {
     switch kind {
     case .call:
       let call = PartKind.toolCall(id: ToolCallID(callID), name: name)
-      return [.init(kind: call, text: Self.text(node.member("arguments")))]
+      return [.init(kind: call, text: RawText(stringOrObject: node.member("arguments")))]
     case .reasoning:
       var text = joinedText(of: "content")
       if text.isEmpty { text = joinedText(of: "summary") }
@@ -45,27 +45,19 @@ struct ResponsesProviderItem {
       guard let content = node.member("content") else { return [] }
       let parts = (content.isArray ? content.elements : [content]).map { part in
         if let refusal = part.nonNullMember("refusal") {
-          return ModelResponse.Part(kind: .refusal, text: Self.text(refusal))
+          return ModelResponse.Part(kind: .refusal, text: RawText(stringOrObject: refusal))
         }
-        return .init(kind: .text, text: Self.text(part.isString ? part : part.member("text")))
+        return .init(
+          kind: .text, text: RawText(stringOrObject: part.isString ? part : part.member("text")))
       }
       return parts.filter { !$0.text.isEmpty }
     }
   }
 
-  /// Returns the contents of a string. Some servers send arguments as an object instead.
-  static func text(_ node: JSONNode?) -> RawText {
-    guard let node else { return RawText() }
-    if node.isObject { return RawText(String(decoding: node.rawBytes, as: UTF8.self)) }
-    var text = RawText()
-    text.append(node)
-    return text
-  }
-
   private func joinedText(of list: String) -> RawText {
     var joined = RawText()
     for part in node.member(list)?.elements ?? [] {
-      let text = Self.text(part.member("text"))
+      let text = RawText(stringOrObject: part.member("text"))
       if !joined.isEmpty, !text.isEmpty { joined.append(RawText("\n\n")) }
       joined.append(text)
     }

@@ -94,7 +94,7 @@ struct ResponsesStreamDecoder: StreamDecoder {
     guard isDelta || type.hasSuffix(".done"),
       let content = Self.contentEvents[type.dropLast(isDelta ? ".delta".count : ".done".count)]
     else { return }
-    var text = ResponsesProviderItem.text(event.member(isDelta ? "delta" : content.member))
+    var text = RawText(stringOrObject: event.member(isDelta ? "delta" : content.member))
     guard !text.isEmpty else { return }
     let id = event.member("item_id")?.string ?? ""
     let index = try resolve(content.item, ids: id.isEmpty ? [] : [id], event: event)

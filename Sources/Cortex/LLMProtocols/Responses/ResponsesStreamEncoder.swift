@@ -115,9 +115,7 @@ struct ResponsesStreamEncoder: StreamEncoder {
       output.append(delta("response.custom_tool_call_input.delta", RawText(input)))
       output.append(itemEvent("response.custom_tool_call_input.done", "input", .string(input)))
     case .call:
-      let arguments = encoded["arguments"] ?? text
-      if arguments != text { append(RawText("{}"), into: &output) }
-      output.append(itemEvent("response.function_call_arguments.done", "arguments", arguments))
+      output.append(itemEvent("response.function_call_arguments.done", "arguments", text))
     }
     output.append(
       event("response.output_item.done", ["output_index": JSONValue(index), "item": encoded]))
@@ -126,19 +124,13 @@ struct ResponsesStreamEncoder: StreamEncoder {
   // MARK: Events
 
   private mutating func delta(_ type: String, _ text: RawText) -> ServerSentEvent {
-    itemEvent(type) { writer in
-      writer.key("delta")
-      writer.rawText(text)
-    }
+    itemEvent(type) { $0.field("delta", text) }
   }
 
   private mutating func itemEvent(
     _ type: String, _ name: String, _ value: JSONValue
   ) -> ServerSentEvent {
-    itemEvent(type) { writer in
-      writer.key(name)
-      value.write(to: &writer)
-    }
+    itemEvent(type) { $0.field(name, json: value) }
   }
 
   /// Returns an event about the content of the last item.
@@ -165,10 +157,7 @@ struct ResponsesStreamEncoder: StreamEncoder {
     _ type: String, _ members: KeyValuePairs<String, JSONValue>
   ) -> ServerSentEvent {
     event(type) { writer in
-      for (name, value) in members {
-        writer.key(name)
-        value.write(to: &writer)
-      }
+      for (name, value) in members { writer.field(name, json: value) }
     }
   }
 

@@ -1,8 +1,8 @@
 import FoundationEssentials
 
 /// The URL-safe base64 encoding without padding (RFC 4648, section 5).
-enum Base64URL {
-  static func encode(_ bytes: some Sequence<UInt8>) -> String {
+package enum Base64URL {
+  package static func encode(_ bytes: some Sequence<UInt8>) -> String {
     Data(bytes).base64EncodedString(options: [.base64URLAlphabet, .omitPaddingCharacter])
   }
 

@@ -29,7 +29,7 @@ import Testing
   @Test func eachItemHasAllItsEvents() throws {
     let events = try encode([
       Part(kind: .reasoning, text: "a", signature: "s"), Part(kind: .text, text: "b"),
-      .call("c", "f", ""),
+      .call("c", "f", "1"),
     ])
     let types = """
       created in_progress
@@ -47,7 +47,7 @@ import Testing
     let done = events.filter { $0["type"] == "response.output_item.done" }.compactMap { $0["item"] }
     #expect(events.last?["response"]?["output"] == .array(done))
     #expect(done.first?["encrypted_content"] == "cortex:thinking:s")
-    #expect(done.last?["arguments"] == "{}")
+    #expect(done.last?["arguments"] == "1")
   }
 
   @Test(arguments: [#"{"input":"a\nb"}"#, #"{"patch":"a\nb"}"#, "a\nb"])

@@ -2,6 +2,7 @@ import Crypto
 import CryptoExtras
 import FoundationEssentials
 import JSON
+import LLMProtocols
 
 /// The credentials with which the agent reads Google Drive.
 package enum GoogleCredentials: Sendable {
@@ -84,14 +85,9 @@ struct GoogleSigningKey: Sendable {
 
   /// Signs a JSON header and claims, and returns the compact JWT (RFC 7515, section 7.1).
   func token(header: [UInt8], claims: [UInt8]) throws -> String {
-    let signed = "\(Self.base64URL(header)).\(Self.base64URL(claims))"
+    let signed = "\(Base64URL.encode(header)).\(Base64URL.encode(claims))"
     let signature = try key.signature(
       for: SHA256.hash(data: Array(signed.utf8)), padding: .insecurePKCS1v1_5)
-    return "\(signed).\(Self.base64URL(signature.rawRepresentation))"
-  }
-
-  /// Encodes base64url without padding (RFC 7515, section 2).
-  private static func base64URL(_ bytes: some Sequence<UInt8>) -> String {
-    Data(bytes).base64EncodedString(options: [.base64URLAlphabet, .omitPaddingCharacter])
+    return "\(signed).\(Base64URL.encode(signature.rawRepresentation))"
   }
 }
