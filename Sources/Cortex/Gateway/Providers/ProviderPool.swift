@@ -106,20 +106,6 @@ final class ProviderPool: Sendable {
     }
   }
 
-  /// Like `send(_:headers:body:)` for JSON, which is encoded off the event loop if it is large.
-  func sendJSON(
-    _ call: ProviderCall, headers: HTTPHeaders, byteCount: Int,
-    body: (_ model: String?) throws(APIError) -> [UInt8]
-  ) async throws -> ProviderReply {
-    var headers = headers
-    headers.replaceOrAdd(name: "Content-Type", value: "application/json")
-    return try await send(call, headers: headers) { model throws(APIError) in
-      try await CPUOffload.run(byteCount: byteCount) { () throws(APIError) in
-        ByteBuffer(bytes: try body(model))
-      }
-    }
-  }
-
   /// Streams a body to the preferred route. There is no failover, because it can be read only once.
   func send(
     _ call: ProviderCall, headers: HTTPHeaders, length: Int?, from source: any HTTPBodySource

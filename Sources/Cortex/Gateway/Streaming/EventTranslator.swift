@@ -65,7 +65,7 @@ struct ChatEventForwarder: EventTranslator {
     if isFinished { return true }
     guard hasChoices, unfinishedChoices.isEmpty else { return false }
     isFinished = true
-    output.append(ServerSentEvent(data: Array("[DONE]".utf8)))
+    output.append(ServerSentEvent(data: ChunkEncoder.done))
     return true
   }
 
@@ -105,20 +105,19 @@ struct ResponsesEventForwarder: EventTranslator {
   }
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
-    for event in repair?.repair(event) ?? [event] where !isFinished {
-      var data = event.data
-      // Some servers end these streams like chat completions.
-      if data.starts(with: "[DONE]".utf8) {
-        isFinished = true
-      } else {
-        guard let parsed = try? ResponsesEvent(parsing: data) else { return false }
-        meter.observe(parsed)
-        lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
-        (isFinished, failure) = (parsed.isLast, parsed.error)
-        data = parsed.root.replacingModel(in: "response", with: model) ?? data
-      }
-      output.append(ServerSentEvent(name: event.name, data: data))
+    guard !isFinished else { return true }
+    var data = (repair?.repair(event) ?? event).data
+    // Some servers end these streams like chat completions.
+    if data.starts(with: "[DONE]".utf8) {
+      isFinished = true
+    } else {
+      guard let parsed = try? ResponsesEvent(parsing: data) else { return false }
+      meter.observe(parsed)
+      lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
+      (isFinished, failure) = (parsed.isLast, parsed.error)
+      data = parsed.root.replacingModel(in: "response", with: model) ?? data
     }
+    output.append(ServerSentEvent(name: event.name, data: data))
     return true
   }
 

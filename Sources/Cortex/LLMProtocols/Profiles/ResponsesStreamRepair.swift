@@ -22,10 +22,10 @@ package struct ResponsesStreamRepair: Sendable {
 
   package init() {}
 
-  /// Returns the events to send in place of `event`.
-  package mutating func repair(_ event: ServerSentEvent) -> [ServerSentEvent] {
+  /// Returns the event to send in place of `event`.
+  package mutating func repair(_ event: ServerSentEvent) -> ServerSentEvent {
     guard let parsed = try? ResponsesEvent(parsing: event.data), parsed.type.hasPrefix("response.")
-    else { return [event] }
+    else { return event }
     let root = parsed.root
     let number = parsed.sequenceNumber ?? sequenceNumber
     sequenceNumber = number + 1
@@ -41,8 +41,8 @@ package struct ResponsesStreamRepair: Sendable {
       inner.set(name, to: value.encoded)
       if let bytes = try? inner.applied() { edits.set(parent, to: bytes) }
     }
-    guard !edits.isEmpty, let data = try? edits.applied() else { return [event] }
-    return [ServerSentEvent(name: event.name, data: data, id: event.id)]
+    guard !edits.isEmpty, let data = try? edits.applied() else { return event }
+    return ServerSentEvent(name: event.name, data: data, id: event.id)
   }
 
   /// Returns the indexes that locate an event in the response.

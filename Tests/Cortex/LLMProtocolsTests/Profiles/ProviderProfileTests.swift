@@ -64,15 +64,15 @@ import Testing
       "'type':'response.output_text.delta','sequence_number':9007199254740991,'item_id':[]",
     ].map { ServerSentEvent(data: "{" + $0.replacing("'", with: "\"") + "}") }
     var repair = ResponsesStreamRepair()
-    let values = try events.flatMap { repair.repair($0) }.map { try JSONValue(parsing: $0.data) }
+    let values = try events.map { repair.repair($0) }.map { try JSONValue(parsing: $0.data) }
     #expect(values.map { $0["output_index"]?.integer } == [nil, 0, 1, 1, 0, 0, 1])
     #expect(values.prefix(6).map { $0["sequence_number"]?.integer } == Array(0..<6))
     #expect(values[0]["response"]?["output"] == [] && values[2]["item"]?["arguments"] == "")
     var random = SeededRandom(seed: 1)
     for _ in 0..<Soak.size(100, soaking: 10_000) {
       var (first, second) = (ResponsesStreamRepair(), ResponsesStreamRepair())
-      let repaired = (events + events).shuffled(using: &random).flatMap { first.repair($0) }
-      #expect(repaired.flatMap { second.repair($0) } == repaired)
+      let repaired = (events + events).shuffled(using: &random).map { first.repair($0) }
+      #expect(repaired.map { second.repair($0) } == repaired)
     }
   }
 }

@@ -52,13 +52,16 @@ struct PassthroughHandler: APIHandler {
 
   func execute(_ body: Body, context: RequestContext) async throws -> ProviderReply {
     let call = context.call
-    let headers = providers.headers(forwarding: context.headers)
+    var headers = providers.headers(forwarding: context.headers)
     switch body {
     case .empty(let bytes):
       return try await providers.send(call, headers: headers) { _ throws(APIError) in bytes }
     case .json(let request):
-      return try await providers.sendJSON(call, headers: headers, byteCount: context.body.count) {
-        model throws(APIError) in try request.upstreamBody(model: model)
+      headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+      return try await providers.send(call, headers: headers) { model throws(APIError) in
+        try await CPUOffload.run(byteCount: context.body.count) { () throws(APIError) in
+          ByteBuffer(bytes: try request.upstreamBody(model: model))
+        }
       }
     case .form(let form, let range):
       return try await providers.send(call, headers: headers) { model throws(APIError) in
