@@ -59,14 +59,41 @@ struct APIKeysReader {
         report(entryNumber, Self.fields.contains(name) ? name : nil, "appears twice")
         continue
       }
+      // Messages never quote a value, which could be a key pasted instead of its hash.
+      func require<Value>(_ parsed: Value?, toBe allowed: String) -> Value? {
+        if parsed == nil { report(entryNumber, name, "must be \(allowed)") }
+        return parsed
+      }
       switch name {
-      case "sha256": keyHash = sha256(value, entryNumber)
-      case "owner": owner = ownerName(value, entryNumber)
-      case "token_limit": tokenLimit = limit(value, entryNumber)
-      case "budget": budget = amount(value, entryNumber)
-      case "budget_period": period = periodLength(value, entryNumber)
-      case "models": models = patterns(value, entryNumber)
-      case "expires": expiry = expiryTime(value, entryNumber)
+      case "sha256":
+        keyHash = require(
+          value.string.flatMap(SHA256Hash.init(parsing:)), toBe: "a string of 64 hexadecimal digits"
+        )
+        if keyHash == SHA256Hash(of: "") {
+          report(entryNumber, name, "is the hash of an empty key")
+        }
+      case "owner":
+        owner = require(
+          Self.name(value),
+          toBe: "a string of 1 to \(Self.maximumNameLength) bytes without control characters")
+      case "token_limit":
+        tokenLimit = require(
+          value.integer.flatMap { (1...1_000_000_000_000_000).contains($0) ? $0 : nil },
+          toBe: "a whole number from 1 to 10^15, without quotes")
+      case "budget":
+        budget = require(
+          value.number.flatMap(Money.init(parsing:)), toBe: "\(Money.allowed), without quotes")
+      case "budget_period":
+        period = require(value.string.flatMap(Period.Length.init(rawValue:)), toBe: "day or month")
+      case "models":
+        models = require(
+          Self.patterns(value),
+          toBe: "a list of names, each with at most one *, at its end; without the field all "
+            + "models are allowed")
+      case "expires":
+        expiry = require(
+          value.string.flatMap(Self.unixTime(endOf:)),
+          toBe: "a date such as 2027-01-31 or a timestamp such as 2027-01-31T12:00:00Z")
       default:
         report(
           entryNumber, nil,
@@ -99,79 +126,11 @@ struct APIKeysReader {
     problems.append(Problem(entryNumber: entryNumber, field: field, message))
   }
 
-  // MARK: Fields. Messages never quote a value, which could be a key pasted instead of its hash.
-
-  private mutating func sha256(_ value: JSONNode, _ entryNumber: Int) -> SHA256Hash? {
-    guard let keyHash = value.string.flatMap(SHA256Hash.init(parsing:)) else {
-      report(entryNumber, "sha256", "must be a string of 64 hexadecimal digits")
-      return nil
-    }
-    guard keyHash != SHA256Hash(of: "") else {
-      report(entryNumber, "sha256", "is the hash of an empty key")
-      return nil
-    }
-    return keyHash
-  }
-
-  private mutating func ownerName(_ value: JSONNode, _ entryNumber: Int) -> String? {
-    guard let name = value.string, Self.isName(name) else {
-      report(
-        entryNumber, "owner",
-        "must be a string of 1 to \(Self.maximumNameLength) bytes without control characters")
-      return nil
-    }
-    return name
-  }
-
-  private mutating func limit(_ value: JSONNode, _ entryNumber: Int) -> Int? {
-    guard let tokens = value.integer, (1...1_000_000_000_000_000).contains(tokens) else {
-      report(entryNumber, "token_limit", "must be a whole number from 1 to 10^15, without quotes")
-      return nil
-    }
-    return tokens
-  }
-
-  private mutating func amount(_ value: JSONNode, _ entryNumber: Int) -> Money? {
-    guard let amount = value.number.flatMap(Money.init(parsing:)) else {
-      report(entryNumber, "budget", "must be \(Money.allowed), without quotes")
-      return nil
-    }
-    return amount
-  }
-
-  private mutating func periodLength(_ value: JSONNode, _ entryNumber: Int) -> Period.Length? {
-    guard let length = value.string.flatMap(Period.Length.init(rawValue:)) else {
-      report(entryNumber, "budget_period", "must be day or month")
-      return nil
-    }
-    return length
-  }
-
-  private mutating func patterns(_ value: JSONNode, _ entryNumber: Int) -> [ModelPattern]? {
+  private static func patterns(_ value: JSONNode) -> [ModelPattern]? {
     let elements = value.elements
-    let patterns = elements.compactMap { element in
-      element.string.flatMap { Self.isName($0) ? ModelPattern($0) : nil }
-    }
-    guard (1...Self.maximumModels).contains(elements.count), patterns.count == elements.count
-    else {
-      report(
-        entryNumber, "models",
-        "must be a list of names, each with at most one *, at its end; without the field all "
-          + "models are allowed")
-      return nil
-    }
-    return patterns
-  }
-
-  private mutating func expiryTime(_ value: JSONNode, _ entryNumber: Int) -> Int64? {
-    guard let end = value.string.flatMap(Self.unixTime(endOf:)) else {
-      report(
-        entryNumber, "expires",
-        "must be a date such as 2027-01-31 or a timestamp such as "
-          + "2027-01-31T12:00:00Z")
-      return nil
-    }
-    return end
+    let patterns = elements.compactMap { name($0).flatMap(ModelPattern.init) }
+    let isValid = (1...maximumModels).contains(elements.count) && patterns.count == elements.count
+    return isValid ? patterns : nil
   }
 
   /// Parses a UTC timestamp, or a date, which ends at the following midnight. Other time zones and
@@ -188,8 +147,10 @@ struct APIKeysReader {
     return Int64(date.timeIntervalSince1970) + (isDate ? 86_400 : 0)
   }
 
-  private static func isName(_ text: String) -> Bool {
-    (1...maximumNameLength).contains(text.utf8.count)
-      && text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
+  private static func name(_ value: JSONNode) -> String? {
+    guard let text = value.string, (1...maximumNameLength).contains(text.utf8.count),
+      text.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .control })
+    else { return nil }
+    return text
   }
 }
