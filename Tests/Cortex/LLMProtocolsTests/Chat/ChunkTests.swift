@@ -117,15 +117,7 @@ import Testing
     var read = 0
     for _ in 0..<Soak.size(500, soaking: 3000) {
       var data = bytes(Bool.random(using: &random) ? Self.first : Self.last)
-      for _ in 0..<Int.random(in: 1...3, using: &random) {
-        let index = Int.random(in: 0..<data.count, using: &random)
-        switch Int.random(in: 0..<3, using: &random) {
-        case 0:
-          data[index] = UInt8(ascii: "0123456789\"{}[],:nulte".utf8.randomElement(using: &random))
-        case 1: data.remove(at: index)
-        default: data.insert(data[Int.random(in: 0..<data.count, using: &random)], at: index)
-        }
-      }
+      data.damage(atMost: 3, using: &random)
       guard case .chunk(let chunk)? = try? ChatStreamPayload(parsing: data) else { continue }
       read += 1
       var rewriter = ChunkRewriter(hidesUsage: true)
@@ -142,8 +134,4 @@ import Testing
     }
     #expect(read > 0)
   }
-}
-
-extension UInt8 {
-  fileprivate init(ascii byte: UInt8?) { self = byte ?? 0x20 }
 }

@@ -1,6 +1,5 @@
 import JSON
 import LLMProtocols
-import TestSupport
 import Testing
 
 @Suite struct MessagesRequestTests {
@@ -19,14 +18,14 @@ import Testing
 
   @Test func plain() throws {
     #expect(
-      try text(translate(AnthropicFixture.bytes("plain"), model: "gpt-5").body.encoded)
+      try text(translate(Fixture.bytes("plain", from: "Anthropic"), model: "gpt-5").body.encoded)
         == #"{"model":"gpt-5","messages":[{"role":"system","content":"Be brief."},"#
         + #"{"role":"user","content":"Grüße 😀"}],"max_tokens":100,"#
         + #""stop":["END"],"user":"u-1"}"#)
   }
 
   @Test func images() throws {
-    let body = try translate(AnthropicFixture.bytes("image")).body
+    let body = try translate(Fixture.bytes("image", from: "Anthropic")).body
     let parts = try #require(body["messages"]?.array?.first?["content"]?.array)
     #expect(parts.count == 3)
     #expect(
@@ -36,7 +35,7 @@ import Testing
   }
 
   @Test func toolsTheirCallsAndTheirResults() throws {
-    let body = try translate(AnthropicFixture.bytes("tools")).body
+    let body = try translate(Fixture.bytes("tools", from: "Anthropic")).body
     let messages = try #require(body["messages"]?.array)
     #expect(
       messages.map { $0["role"]?.string } == [
@@ -74,7 +73,7 @@ import Testing
   }
 
   @Test func documentsAndStructuredOutput() throws {
-    let body = try translate(AnthropicFixture.bytes("documents")).body
+    let body = try translate(Fixture.bytes("documents", from: "Anthropic")).body
     #expect(
       try body["messages"]?.array?.first?["content"]
         == value(
@@ -217,7 +216,8 @@ import Testing
   }
 
   @Test func tokensAreEstimatedInAdvance() throws {
-    let image = try GenerationRequest(parsing: AnthropicFixture.bytes("image"), as: .messages)
+    let image = try GenerationRequest(
+      parsing: Fixture.bytes("image", from: "Anthropic"), as: .messages)
     #expect((2000...2100).contains(image.estimatedPromptTokens))
     let body = #"{"model":"m","system":"12345678","messages":[{"role":"user","content":"1234"}]}"#
     #expect(try GenerationRequest(parsing: bytes(body), as: .messages).estimatedPromptTokens == 7)
@@ -235,26 +235,5 @@ import Testing
       }
       #expect(error?.error.message.contains("more than") == true)
     }
-  }
-
-  @Test func corruptInputNeverCrashes() throws {
-    var random = SeededRandom(seed: 6)
-    let original = try AnthropicFixture.bytes("tools")
-    var read = 0
-    for _ in 0..<Soak.size(500, soaking: 3000) {
-      var body = original
-      for _ in 0..<Int.random(in: 1...4, using: &random) {
-        let index = Int.random(in: 0..<body.count, using: &random)
-        switch Int.random(in: 0..<3, using: &random) {
-        case 0: body[index] = UInt8.random(in: 0x20...0x7E, using: &random)
-        case 1: body.remove(at: index)
-        default: body.insert(body[Int.random(in: 0..<body.count, using: &random)], at: index)
-        }
-      }
-      guard let translated = try? translate(body).body.encoded else { continue }
-      read += 1
-      #expect((try? ChatCompletionRequest(parsing: translated)) != nil)
-    }
-    #expect(read > 0)
   }
 }

@@ -67,14 +67,7 @@ import Testing
     for seed in 0..<UInt64(Soak.size(80, soaking: 400)) {
       var random = SeededRandom(seed: seed)
       var stream = UpstreamStream(seed: seed).bytes()
-      for _ in 0..<Int.random(in: 1...5, using: &random) {
-        let index = Int.random(in: 0..<stream.count, using: &random)
-        switch Int.random(in: 0..<3, using: &random) {
-        case 0: stream[index] = .random(in: 0x20...0x7E, using: &random)
-        case 1: stream.remove(at: index)
-        default: stream.insert(stream[Int.random(in: 0..<stream.count, using: &random)], at: index)
-        }
-      }
+      stream.damage(atMost: 5, using: &random)
       let checker = try translate(stream, using: &random)
       #expect(checker.isComplete || checker.error != nil, "seed \(seed)")
     }

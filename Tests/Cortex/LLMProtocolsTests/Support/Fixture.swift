@@ -3,11 +3,11 @@ import JSON
 import LLMProtocols
 import Testing
 
-/// Bodies as OpenAI's Python SDK 3.54 sent them.
+/// Bodies as the Python SDKs of OpenAI (3.54) and Anthropic (2.12) sent them.
 enum Fixture {
-  static func bytes(_ name: String) throws -> [UInt8] {
+  static func bytes(_ name: String, from sdk: String = "OpenAI") throws -> [UInt8] {
     let path = try #require(
-      Bundle.module.path(forResource: "Fixtures/OpenAI/\(name)", ofType: "json"))
+      Bundle.module.path(forResource: "Fixtures/\(sdk)/\(name)", ofType: "json"))
     return try Array(Data(contentsOf: URL(filePath: path)))
   }
 }

@@ -35,7 +35,7 @@ import Testing
       case 0: events.remove(at: index)
       case 1: events.swapAt(index, Int.random(in: events.indices, using: &random))
       case 2: events.removeSubrange(index...)
-      default: Self.damage(&events[index].data, using: &random)
+      default: events[index].data.damage(atMost: 1, using: &random)
       }
       do throws(StreamDecodingError) {
         _ = try decoded(translated(events, client: client, provider: provider), in: client)
@@ -49,13 +49,13 @@ import Testing
   /// A damaged request gets status 400, or becomes one that the provider's API can express.
   @Test(arguments: pairs)
   func aDamagedRequestIsRefusedOrValid(client: ModelAPI, provider: ModelAPI) throws {
-    let messages = try AnthropicFixture.bytes("tools")
+    let messages = try Fixture.bytes("tools", from: "Anthropic")
     let original = client == .messages ? messages : try translate(messages, to: client).body.encoded
     var random = SeededRandom(seed: 3)
     var accepted = 0
     for _ in 0..<Soak.size(150, soaking: 3000) {
       var body = original
-      Self.damage(&body, using: &random)
+      body.damage(atMost: 2, using: &random)
       do {
         let translated = try translate(body, from: client, to: provider).body
         if translated["model"] == nil { continue }
@@ -66,10 +66,6 @@ import Testing
       }
     }
     #expect(accepted > 0)
-  }
-
-  private static func damage(_ bytes: inout [UInt8], using random: inout SeededRandom) {
-    bytes[Int.random(in: bytes.indices, using: &random)] = .random(in: 0x20...0x7E, using: &random)
   }
 
   /// Reasoning, text and tool calls, each of them optional.
