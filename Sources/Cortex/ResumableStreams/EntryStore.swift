@@ -36,8 +36,6 @@ package protocol EntryStore: Service {
   /// The clock for deadlines.
   var clock: any StreamClock { get }
 
-  var limits: BufferLimits { get }
-
   var statistics: BufferStatistics { get }
 }
 

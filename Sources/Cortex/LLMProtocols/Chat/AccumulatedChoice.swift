@@ -53,7 +53,6 @@ package struct AccumulatedChoice: Sendable {
 
   /// Nil if the model produced no text, for example with only tool calls.
   package var content: String? { message["content"]?.text?.decoded }
-  package var refusal: String? { message["refusal"]?.text?.decoded }
 
   /// The tool calls in index order, omitting those without a name.
   package var toolCalls: [ToolCall] {

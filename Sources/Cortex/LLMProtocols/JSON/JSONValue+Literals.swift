@@ -1,8 +1,6 @@
 import JSON
 
 extension JSONValue {
-  init(_ text: String) { self = .string(text) }
-
   init(_ number: Int) { self = .number(String(number)) }
 
   /// `number` must be finite. A whole number is written without a fraction.

@@ -41,7 +41,6 @@ package final class MemoryEntryStore: EntryStore {
   private static let pollInterval = Duration.seconds(5)
   private static let sweepInterval = Duration.seconds(1)
 
-  package let limits: BufferLimits
   package let clock: any StreamClock
   let buffer: Mutex<MemoryBuffer>
   private let waiters = EntryWaiters()
@@ -49,7 +48,6 @@ package final class MemoryEntryStore: EntryStore {
   package init(
     limits: BufferLimits = BufferLimits(), clock: any StreamClock = SystemStreamClock()
   ) {
-    self.limits = limits
     self.clock = clock
     buffer = Mutex(MemoryBuffer(limits: limits))
   }

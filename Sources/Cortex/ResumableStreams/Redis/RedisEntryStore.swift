@@ -39,7 +39,7 @@ package final class RedisEntryStore: EntryStore {
 
   private static let sendInterval = Duration.milliseconds(20)
 
-  package let limits: BufferLimits
+  private let limits: BufferLimits
   package let clock: any StreamClock = SystemStreamClock()
   private let configuration: Configuration
   let keys: RedisStreamKeys

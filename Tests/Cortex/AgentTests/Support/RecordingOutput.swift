@@ -26,7 +26,8 @@ struct RecordingOutput: AgentOutput {
       case .error(let error): throw InvalidStream(error.message)
       }
     }
-    guard ids.count == 1, roles == 1, accumulator.isFinished, let choice = accumulator.choices.first
+    guard ids.count == 1, roles == 1, let choice = accumulator.choices.first,
+      accumulator.choices.allSatisfy({ $0.finishReason != nil })
     else {
       throw InvalidStream("\(ids.count) ids, \(roles) roles")
     }

@@ -27,7 +27,6 @@ import Testing
     #expect(whole.choices.count == 1)
     // Each delta holds half of a surrogate pair.
     #expect(whole.choices[0].content == "Hello 😀")
-    #expect(whole.choices[0].refusal == nil)
     #expect(whole.choices[0].finishReason == "stop")
   }
 
