@@ -33,9 +33,7 @@ struct SearchFallbackHandler: APIHandler {
         throw error
       }
       let message = search.message(
-        try await hits(for: search, tool, context),
-        id: String(hexadecimal: RandomID().bits, prefix: ""),
-        model: request.model ?? "")
+        try await hits(for: search, tool, context), id: RandomID().text, model: request.model ?? "")
       let usage = UsageMeter.Reading(usage: TokenUsage(), isEstimate: false)
       guard request.isStreaming else { return .searched(.json(message.encoded, usage: usage)) }
       return .searched(

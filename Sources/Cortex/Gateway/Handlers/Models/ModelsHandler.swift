@@ -147,15 +147,10 @@ struct ModelsHandler: Sendable {
   private static func withTimeout<Value: Sendable>(
     among candidates: [Provider], _ operation: @escaping @Sendable () async throws -> Value
   ) async throws -> Value {
-    try await withThrowingTaskGroup(of: Value?.self) { group in
-      group.addTask { try await operation() }
-      group.addTask {
-        try await Task.sleep(for: .seconds(candidates.count > 1 ? 5 : 60))
-        return nil
-      }
-      defer { group.cancelAll() }
-      guard let value = try await group.next() ?? nil else { throw APIError.providerTimedOut }
-      return value
+    do {
+      return try await withDeadline(.now + .seconds(candidates.count > 1 ? 5 : 60), operation)
+    } catch is DeadlineExceededError {
+      throw APIError.providerTimedOut
     }
   }
 }
