@@ -74,6 +74,20 @@ package struct StreamTranslator: Sendable {
     encoder.fail(error, into: &output)
   }
 
+  /// Returns the whole stream for a response that is already complete.
+  mutating func replay(_ response: ModelResponse) -> [ServerSentEvent] {
+    var events = response.parts.flatMap { part -> [ModelEvent] in
+      [.partStart(part.kind)] + (part.text.isEmpty ? [] : [.delta(part.text)]) + [
+        .partEnd(part.signature)
+      ]
+    }
+    if let usage = response.usage { events.append(.usage(usage)) }
+    var output: [ServerSentEvent] = []
+    encoder.start(into: &output)
+    encode(events + [.stop(response.stopReason)], into: &output)
+    return output
+  }
+
   private mutating func encode(_ events: [ModelEvent], into output: inout [ServerSentEvent]) {
     for event in events where !isFinished {
       meter.observe(event)

@@ -22,10 +22,8 @@ package struct Translation: Sendable {
   /// Translates a response that was not streamed into a whole event stream.
   package func translateToStream(_ root: JSONNode) throws(APIError) -> ([UInt8], UsageMeter.Reading)
   {
-    let decoder = CompleteResponse(response: try provider.codec.decodeResponse(root))
-    var translator = StreamTranslator(decoder, for: self)
-    var events: [ServerSentEvent] = []
-    _ = translator.finish(into: &events)
+    var translator = makeStreamTranslator()
+    let events = translator.replay(try provider.codec.decodeResponse(root))
     var body: [UInt8] = []
     for event in events { ServerSentEventEncoder.append(event, to: &body) }
     return (body, translator.meter.reading(promptTokens: context.promptTokens))
@@ -81,23 +79,6 @@ package struct Translation: Sendable {
     let isAtLimit =
       !reading.isEstimate && reading.usage.output == context.request.maximumOutputTokens
     return provider == .responses && isAtLimit ? .maximumTokens : reason
-  }
-}
-
-/// Produces the events of a response that is already complete.
-private struct CompleteResponse: StreamDecoder {
-  let response: ModelResponse
-
-  func decode(_ event: ServerSentEvent, into events: inout [ModelEvent]) {}
-
-  func finish(into events: inout [ModelEvent]) {
-    for part in response.parts {
-      events.append(.partStart(part.kind))
-      if !part.text.isEmpty { events.append(.delta(part.text)) }
-      events.append(.partEnd(part.signature))
-    }
-    if let usage = response.usage { events.append(.usage(usage)) }
-    events.append(.stop(response.stopReason))
   }
 }
 
