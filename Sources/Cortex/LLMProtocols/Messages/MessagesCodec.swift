@@ -30,9 +30,7 @@ struct MessagesCodec: Codec {
   func encode(_ response: ModelResponse, for context: ResponseContext) -> JSONValue {
     let blocks = response.parts.compactMap { Self.block($0, for: context) }
     let message = Self.message(blocks, usage: response.usage ?? TokenUsage(), for: context)
-    let hasRefusal = response.parts.contains { $0.kind == .refusal }
-    return .object(
-      message.adding(Self.stopFields(response.stopReason, hasRefusal: hasRefusal, for: context)))
+    return .object(message.adding(Self.stopFields(response.stopReason, for: context)))
   }
 
   // MARK: From the provider
@@ -77,8 +75,22 @@ struct MessagesCodec: Codec {
     message["role"] = "assistant"
     message["model"] = .string(context.request.model ?? "")
     message["content"] = .array(blocks)
-    message["usage"] = JSONValue { $0.object(usage.writeMessagesUsage) }["usage"]
+    message["usage"] = encode(usage)
     return message
+  }
+
+  /// Input tokens exclude cache reads and writes in this API.
+  static func encode(_ usage: TokenUsage) -> JSONValue {
+    let cached = min(usage.cachedInput, usage.input)
+    let written = min(usage.cacheWrite, usage.input - cached)
+    return .compact([
+      "input_tokens": JSONValue(usage.input - cached - written),
+      "cache_creation_input_tokens": JSONValue(written),
+      "cache_read_input_tokens": JSONValue(cached),
+      "output_tokens": JSONValue(usage.output),
+      "output_tokens_details": usage.reasoning > 0
+        ? ["thinking_tokens": JSONValue(usage.reasoning)] : nil,
+    ])
   }
 
   /// Encodes a content block, or returns nil for reasoning that the client does not get.
@@ -122,13 +134,11 @@ struct MessagesCodec: Codec {
   }
 
   /// The fields shared by a complete message and a stream's `message_delta`.
-  static func stopFields(_ reason: StopReason, hasRefusal: Bool, for context: ResponseContext)
-    -> JSONObject
-  {
+  static func stopFields(_ reason: StopReason, for context: ResponseContext) -> JSONObject {
     var fields = JSONObject()
     fields["stop_reason"] = "end_turn"
     fields["stop_sequence"] = .null
-    switch hasRefusal && reason == .endTurn ? .refusal : reason {
+    switch reason {
     case .maximumTokens: fields["stop_reason"] = "max_tokens"
     case .toolUse: fields["stop_reason"] = "tool_use"
     case .refusal:
