@@ -23,14 +23,14 @@ def user(content):
 class Chat:
     """A client of one API. `send` returns the final response, from the stream helper if it streams."""
 
-    api, path, limit, effort = "chat", "/v1/chat/completions", "max_completion_tokens", {"reasoning_effort": "high"}
+    api, path, effort = "chat", "/v1/chat/completions", {"reasoning_effort": "high"}
     tool = {"type": "function", "function": {"name": "get_weather", "parameters": SCHEMA}}
 
     def __init__(self, gateway):
         self.sdk = openai.OpenAI(base_url=gateway.url, api_key=CLIENT_KEY, max_retries=0, timeout=TIMEOUT)
 
     def send(self, messages, limit=40, stream=False, **more):
-        request = {"model": MODEL, "messages": messages, self.limit: limit, "temperature": 0, **more}
+        request = {"model": MODEL, "messages": messages, "max_tokens": limit, "temperature": 0, **more}
         if not stream:
             return self.sdk.chat.completions.create(**request)
         with self.sdk.chat.completions.stream(**request, stream_options={"include_usage": True}) as events:
@@ -183,6 +183,13 @@ class CommonTests:
 
         self.for_default_and_profile(check)
 
+    def test_max_completion_tokens(self):
+        def check(client):
+            response = client.send(STORY, openai.omit, max_completion_tokens=3)
+            self.assertEqual(client.output_tokens(response), 3)
+
+        self.for_each(check, [Chat], UPSTREAM_PROFILE=self.profile)
+
     def test_effort_for_a_model_that_does_not_think(self):
         self.for_default_and_profile(
             lambda client: self.assertTrue(client.text(client.send(STORY, 3, **client.effort))))
@@ -275,7 +282,8 @@ class LlamaServerWithReasoning(ServerCase):
 
     def test_reasoning_in_nine_combinations(self):
         def check(client):
-            response = client.send([user("What is the capital of France?")], 20, stream=True)
+            thinking = {"thinking": {"type": "adaptive"}} if client.api == "messages" else {}
+            response = client.send([user("What is the capital of France?")], 20, stream=True, **thinking)
             self.assertTrue(client.reasoning(response).strip())
             self.assertTrue(client.text(response))
 

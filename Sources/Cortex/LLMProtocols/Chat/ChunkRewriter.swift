@@ -12,6 +12,7 @@ package struct ChunkRewriter: Sendable {
   /// them.
   private var id: String?
   private var created: Int?
+  private var choicesWithRole: Set<Int> = []
 
   package init(hidesUsage: Bool, model: String? = nil) {
     self.hidesUsage = hidesUsage
@@ -31,10 +32,32 @@ package struct ChunkRewriter: Sendable {
     }
     if hidesUsage, chunk.hasUsageMember { edits.remove("usage") }
     keepIdentity(of: chunk, in: &edits)
+    removeRepeatedRoles(of: chunk, in: &edits)
     if let model, chunk.model != model { edits.set("model", to: model) }
     if edits.isEmpty { return data }
     // A chunk with a duplicate key cannot be edited, so forward it unchanged.
     return (try? edits.applied()) ?? data
+  }
+
+  /// Ollama sends the role in every chunk. The stream helper of OpenAI's Python SDK concatenates
+  /// them, and the client's next request then has the role "assistantassistant".
+  private mutating func removeRepeatedRoles(
+    of chunk: ChatCompletionChunk, in edits: inout JSONObjectEdits
+  ) {
+    var repeated: [Int] = []
+    for (position, choice) in chunk.choices.enumerated()
+    where choice.delta?.member("role")?.string?.isEmpty == false {
+      if choicesWithRole.contains(choice.index) {
+        repeated.append(position)
+      } else if choicesWithRole.count < ChatCompletionChunk.maximumChoices {
+        choicesWithRole.insert(choice.index)
+      }
+    }
+    guard !repeated.isEmpty, let node = chunk.root.member("choices"),
+      var choices = (try? JSONValue(node))?.array
+    else { return }
+    for position in repeated { choices[position]["delta"]?["role"] = nil }
+    edits.set("choices", to: JSONValue.array(choices).encoded)
   }
 
   private mutating func keepIdentity(

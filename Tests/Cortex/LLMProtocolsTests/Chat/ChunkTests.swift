@@ -73,10 +73,19 @@ import Testing
   }
 
   @Test func forwardsUnchangedChunksVerbatim() throws {
-    var rewriter = ChunkRewriter(hidesUsage: false)
     let spaced = " " + Self.first.replacing(":", with: " : ")
     for data in [spaced, Self.first, Self.last] {
+      var rewriter = ChunkRewriter(hidesUsage: false)
       #expect(rewriter.rewrite(try chunk(data), data: bytes(data)) == bytes(data))
+    }
+  }
+
+  @Test func eachChoiceHasItsRoleOnce() throws {
+    var rewriter = ChunkRewriter(hidesUsage: false)
+    for (index, keepsRole) in [(0, true), (0, false), (1, true), (1, false), (0, false)] {
+      let data = #"{"choices":[{"index":\#(index),"delta":{"role":"assistant","content":"a"}}]}"#
+      let expected = keepsRole ? data : data.replacing(#""role":"assistant","#, with: "")
+      #expect(rewriter.rewrite(try chunk(data), data: bytes(data)).map(text) == expected)
     }
   }
 
