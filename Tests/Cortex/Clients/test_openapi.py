@@ -91,7 +91,8 @@ class OpenAPI(Case):
 
         run = subprocess.run(
             [sys.executable, "-m", "schemathesis.cli", "run", "openapi.json", "--checks", "all",
-             "--url", f"http://{gateway.address}", "--header", f"Authorization: Bearer {CLIENT_KEY}",
+             "--url", f"http://{gateway.address}",
+             "--header", f"Authorization: Bearer {CLIENT_KEY}",
              # The stateful phase would test only the scripted provider's list of models.
              "--phases", "examples,coverage,fuzzing",
              "--max-examples", str(size(5, 500)), "--seed", os.environ.get("SEED", "1"),

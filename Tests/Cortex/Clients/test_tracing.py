@@ -177,11 +177,12 @@ class Tracing(Case):
         site = Site()
         self.addCleanup(site.stop)
         site.pages[f"/{SECRET}"] = ("text/plain", SECRET)
-        gateway = self.start("--agent-networks", "127.0.0.1/32")
-        for stream in (False, True):
+        gateway = self.start("--agent-networks", "127.0.0.1/32", "--upstream-apis", "chat")
+        for api, stream in zip(hosted.APIS, (False, True, True)):
             call = ("open_url", json.dumps({"url": f"{site.url}/{SECRET}"}))
             self.provider.enqueue(shapes.chat(tools=[call]), shapes.chat(SECRET))
-            wire, trace = self.send({**CHAT, "stream": stream}, gateway=gateway, Cortex_Mode="true")
+            body = {"model": "gpt-4.1", "stream": stream, **BODIES[api.name]}
+            wire, trace = self.send(body, api.path, gateway, Cortex_Mode="true")
             self.assertEqual(wire.response()[0], 200)
             agent = self.span(trace, "invoke_agent")
             self.assertEqual(agent.attributes["gen_ai.usage.output_tokens"], 46)

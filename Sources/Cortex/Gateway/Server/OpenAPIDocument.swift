@@ -49,7 +49,7 @@ enum OpenAPIDocument {
     "/v1/chat/completions": {"post": {
       "operationId": "createChatCompletion",
       "summary": "OpenAI's Chat Completions API",
-      "parameters": [\#(streamParameters), \#(ref("CortexMode", in: "parameters"))],
+      "parameters": [\#(generationParameters)],
       "requestBody": \#(jsonBody(ref("ChatRequest"))),
       "responses": {\#(generated("ChatCompletion")), \#(errors("OpenAIError"))}
     }},
@@ -57,7 +57,7 @@ enum OpenAPIDocument {
       "operationId": "createResponse",
       "summary": "OpenAI's Responses API",
       "description": "A translated request is stateless: input must be the whole conversation.",
-      "parameters": [\#(streamParameters), \#(ref("CortexMode", in: "parameters"))],
+      "parameters": [\#(generationParameters)],
       "requestBody": \#(jsonBody(ref("ResponsesRequest"))),
       "responses": {\#(generated("Response")), \#(errors("OpenAIError"))}
     }},
@@ -65,7 +65,7 @@ enum OpenAPIDocument {
       "operationId": "createMessage",
       "summary": "Anthropic's Messages API",
       "description": "Translation requires max_tokens, as Anthropic does.",
-      "parameters": [\#(streamParameters), \#(ref("CortexMode", in: "parameters")), \#(ref("AnthropicVersion", in: "parameters"))],
+      "parameters": [\#(generationParameters), \#(ref("AnthropicVersion", in: "parameters"))],
       "requestBody": \#(jsonBody(ref("MessagesRequest"))),
       "responses": {\#(generated("Message")), \#(errors("AnthropicError"))}
     }},
@@ -169,7 +169,7 @@ enum OpenAPIDocument {
     "RequestID": {"required": true, "schema": {"type": "string"},
       "description": "The client's x-request-id (1 to 128 visible characters), or a new one."},
     "IgnoredFields": {"schema": {"type": "string"},
-      "description": "Up to 32 fields that translation left out: percent-encoded, comma-separated."},
+      "description": "Up to 32 fields that translation left out, separated by commas."},
     "TokenLimit": {"schema": {"type": "integer", "minimum": 0},
       "description": "The caller's token budget per interval."},
     "RemainingTokens": {"schema": {"type": "integer", "minimum": 0},
@@ -272,7 +272,7 @@ enum OpenAPIDocument {
         "stream": {"type": ["boolean", "null"]},
         "messages": {"type": "array", "maxItems": 32768,
           "items": \#(translated(ref("MessagesTurn")))},
-        "system": \#(translated(#"{"type": ["string", "array", "null"], "items": \#(ref("Text"))}"#)),
+        "system": \#(translated(ref("SystemPrompt"))),
         "tools": {"type": ["array", "null"], "maxItems": 1024,
           "items": \#(translated(ref("MessagesTool")))},
         "stop_sequences": \#(translated(#"{"type": ["array", "null"], "items": \#(string)}"#)),
@@ -281,6 +281,7 @@ enum OpenAPIDocument {
       "examples": [{"model": "gpt-4.1", "max_tokens": 100,
         "messages": [{"role": "user", "content": "Say hello."}]}]
     },
+    "SystemPrompt": {"type": ["string", "array", "null"], "items": \#(ref("Text"))},
     "MessagesTurn": {"anyOf": [
       {"type": "object", "required": ["role", "content"], "properties": {
         "role": {"const": "user"},
@@ -369,8 +370,8 @@ enum OpenAPIDocument {
   private static let amount = #"{"type": "number", "minimum": 0}"#
   private static let plainText = #""content": {"text/plain": {"schema": \#(string)}}"#
   private static let requestIDHeader = #""x-request-id": \#(ref("RequestID", in: "headers"))"#
-  private static let streamParameters =
-    "\(ref("CortexResumable", in: "parameters")), \(ref("LastEventID", in: "parameters"))"
+  private static let generationParameters = ["CortexMode", "CortexResumable", "LastEventID"]
+    .map { ref($0, in: "parameters") }.joined(separator: ", ")
 
   private static let meteredHeaders = #"""
     \#(requestIDHeader),

@@ -41,7 +41,7 @@ final class GenAISpan: Sendable {
     switch context.endpoint {
     case .other where context.call.path == "completions": operation = "text_completion"
     case .other, .models, .realtime: return nil
-    case .chat where (try? AgentHandler.isRequested(context)) == true: operation = agentOperation
+    case _ where (try? AgentHandler.isRequested(context)) == true: operation = agentOperation
     default: operation = context.endpoint.operation
     }
     return GenAISpan(operation, model: context.call.model, parent: parent, tracer: tracer)
