@@ -33,10 +33,8 @@ struct SearchFallbackHandler: APIHandler {
         throw error
       }
       let message = search.message(
-        try await hits(for: search, tool, context),
-        id: String(hexadecimal: RandomID().bits, prefix: ""),
-        model: request.model ?? "")
-      // It has no usage, which would give the client's model name a label in the metrics.
+        try await hits(for: search, tool, context), id: RandomID().text, model: request.model ?? "")
+      // Recording a usage would give any made-up model name a label in the metrics.
       guard request.isStreaming else { return .searched(.json(message.encoded)) }
       return .searched(
         Response(
