@@ -4,6 +4,8 @@ The gateway has default settings unless a test names a profile. Each test uses i
 because the gateway remembers what it learns for each model.
 """
 
+import itertools
+
 import anthropic
 import openai
 
@@ -43,6 +45,10 @@ class Profiles(Case):
             model=self.model, messages=messages, **more)
         return completion.choices[0].message.content
 
+    def chat_stream(self):
+        return list(self.openai.chat.completions.create(
+            model=self.model, messages=PROMPT, stream=True))
+
     def responses(self, **more):
         with self.openai.responses.stream(model=self.model, input=PROMPT, **more) as stream:
             return stream.get_final_response().output_text
@@ -81,6 +87,68 @@ class Profiles(Case):
         self.model = "another"
         self.messages(**EFFORT)
         self.assertEqual(self.provider.requests[-1].json["reasoning_effort"], "high")
+
+    def test_every_effort_is_refused_in_the_same_words(self):
+        self.refuse((lambda request: "reasoning_effort" in request.json,
+                     shapes.error(400, "Invalid reasoning_effort: high")))
+        self.assert_adapts(lambda: self.messages(**EFFORT), first=4)
+
+    def test_a_model_that_only_responses_serves(self):
+        self.refuse((lambda request: request.path != RESPONSES,
+                     shapes.error(404, "This model is only supported in v1/responses.")))
+        self.assert_adapts(self.messages)
+
+    def test_an_agent_repairs_a_translated_request(self):
+        self.refuse((lambda request: "top_k" in request.json,
+                     shapes.error(400, "Unrecognized request argument supplied: top_k")))
+        self.anthropic = self.anthropic.with_options(default_headers={"Cortex-Mode": "true"})
+        self.assert_adapts(lambda: self.messages(top_k=5))
+
+    def test_an_error_with_status_200_keeps_its_message(self):
+        error = {"error": {"code": 429, "message": "No quota."}}
+        choice = {"choices": [{"delta": {}, "finish_reason": "error", **error}]}
+        for script, calls in [
+            (shapes.stream(shapes.event([error])), [self.chat_stream, self.responses, self.messages]),
+            (shapes.stream(shapes.event(choice)), [self.messages]),
+            (shapes.buffered(error), [self.messages]),
+        ]:
+            self.provider.script_model(self.model, script)
+            for call in calls:
+                with self.assertRaisesRegex((openai.APIError, anthropic.APIError), "No quota"):
+                    call()
+
+    def test_irregular_tool_call_deltas(self):
+        def call(name="", arguments="", signature=""):
+            return {"tool_calls": [{
+                "id": "", "function": {"name": name, "arguments": arguments},
+                "extra_content": {"google": {"thought_signature": signature}}}]}
+
+        def script(request):
+            chunks = [{**shapes.chunk(request.json, {"reasoning_details": [], **delta}), "error": ""}
+                      for delta in deltas]
+            return shapes.stream(*map(shapes.event, chunks))
+
+        self.provider.script_model(self.model, script)
+        for agent, pieces in itertools.product(("false", "true"), (
+                ["sig", "", ""], ["", "sig", ""], ["s", "i", "g"], ["sig", "sig", "sig"])):
+            deltas = [{"content": "a", **call()}, {"content": "b", **call()},
+                      call("get_time", "{", pieces[0]), call("", "}", pieces[1]),
+                      call("", "", pieces[2]), call("get_time", "{}")]
+            options = {"model": self.model, "max_tokens": 9, "tools": TOOLS,
+                       "extra_headers": {"Cortex-Mode": agent}}
+            with self.subTest(agent=agent, pieces=pieces):
+                with self.anthropic.messages.stream(messages=PROMPT, **options) as stream:
+                    blocks = [block.to_dict() for block in stream.get_final_message().content]
+                results = [{"type": "tool_result", "tool_use_id": block["id"]}
+                           for block in blocks if block["type"] == "tool_use"]
+                with self.anthropic.messages.stream(**options, messages=PROMPT + [
+                        {"role": "assistant", "content": blocks},
+                        {"role": "user", "content": results}]) as stream:
+                    stream.until_done()
+                sent = self.provider.requests[-1].json["messages"][-3]
+                self.assertEqual((sent["content"], len(sent["tool_calls"])), ("ab", 2))
+                self.assertEqual(sent["tool_calls"][0]["extra_content"],
+                                 {"google": {"thought_signature": "sig"}})
 
     def test_several_refusals_in_a_row(self):
         self.refuse(

@@ -85,7 +85,9 @@ struct AgentMessage: Sendable {
   init(_ response: AccumulatedChoice, ids: [String]) throws {
     var message = try response.messageValue()
     // Ignore calls without a name.
-    let calls = (message["tool_calls"]?.array ?? []).filter { $0["function"]?["name"] != nil }
+    let calls = (message["tool_calls"]?.array ?? []).filter {
+      $0["function"]?["name"]?.string?.isEmpty == false
+    }
     message["tool_calls"] = .array(
       zip(calls, ids).map { call, id in
         var call = call

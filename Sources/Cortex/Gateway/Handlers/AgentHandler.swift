@@ -70,8 +70,9 @@ struct AgentHandler: APIHandler {
       model: context.call.model ?? "", effort: request.reasoningEffort ?? "",
       isStreamed: request.isStreaming, runsTools: true)
     let (tokens, tracker) = (TokenCounter(), context.usage)
-    let exchange = await client.makeExchange(
+    var exchange = await client.makeExchange(
       for: request.root, tier: request.serviceTier, kind: kind, context: context)
+    exchange.receivesTranslations = translation != nil
     let model = ProviderModel(exchange: exchange) { reply in
       tracker.update { record in
         record.beginRound(at: reply.provider.name, after: tokens.reading.usage)

@@ -27,6 +27,8 @@ struct GenerationExchange: Sendable {
   }
 
   var call: ProviderCall
+  /// Whether the requests have already been translated from the client's API, for an agent.
+  var receivesTranslations = false
   /// The client's name for the model, and the ID of a translated response.
   private let identity: ResponseIdentity
   private let headers: HTTPHeaders
@@ -72,7 +74,7 @@ struct GenerationExchange: Sendable {
       guard
         let adapted = quirks.adapted(
           to: error, request: prepared.root, api: prepared.api,
-          isTranslated: prepared.translation != nil)
+          isTranslated: prepared.translation != nil || receivesTranslations)
       else { break }
       // If the repair is only a guess and cannot be made, the provider's own error says more.
       let next =
@@ -106,7 +108,8 @@ struct GenerationExchange: Sendable {
           to: api, model: model, serviceTier: tier, identity: identity)
       }
       let root = body == request.bytes ? request.root : try Self.parse(body)
-      let repaired = try quirks.repair(body, root: root, api: api, isTranslated: translation != nil)
+      let repaired = try quirks.repair(
+        body, root: root, api: api, isTranslated: translation != nil || receivesTranslations)
       return Prepared(
         api: api, root: repaired == body ? root : try Self.parse(repaired), body: repaired,
         translation: translation)

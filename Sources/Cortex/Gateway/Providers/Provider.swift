@@ -39,7 +39,7 @@ final class Provider: Sendable {
     profile =
       configuration.profile
       ?? (configuration.style == .azure ? ProviderProfile(named: "azure") : nil)
-      ?? .detect(host: origin.host)
+      ?? .detect(host: origin.host, port: origin.port)
     var quirks = profile.quirks
     if let apis = configuration.apis { quirks.useOnly(apis) }
     let previous = previous?.configuration.baseURL == configuration.baseURL ? previous : nil

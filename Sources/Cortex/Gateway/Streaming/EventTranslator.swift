@@ -52,7 +52,9 @@ struct ChatEventForwarder: EventTranslator {
     case .error(let error):
       // At most `[DONE]` can follow.
       (isFinished, failure) = (true, error)
-      output.append(ServerSentEvent(name: event.name, data: event.data))
+      // SDKs do not recognize an error in a list, which is Gemini's format.
+      let isList = event.data.first == UInt8(ascii: "[")
+      output.append(ServerSentEvent(name: event.name, data: isList ? error.encoded : event.data))
     case .done:
       isFinished = true
       output.append(ServerSentEvent(data: event.data))
@@ -116,6 +118,7 @@ struct ResponsesEventForwarder: EventTranslator {
       lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
       (isFinished, failure) = (parsed.isLast, parsed.error)
       data = parsed.root.replacingModel(in: "response", with: model) ?? data
+      if parsed.root.isArray, let failure { data = failure.encoded }
     }
     output.append(ServerSentEvent(name: event.name, data: data))
     return true
@@ -151,7 +154,7 @@ struct MessagesEventForwarder: EventTranslator {
     failure = parsed.error
     isFinished = parsed.type == "message_stop" || failure != nil
     // Anthropic's SDK skips events without a name, and so would miss such an error.
-    if let failure, event.name != "error" {
+    if let failure, event.name != "error" || parsed.root.isArray {
       output.append(ServerSentEvent(name: "error", data: MessagesError(failure).encoded()))
     } else {
       let data = parsed.root.replacingModel(in: "message", with: model) ?? event.data

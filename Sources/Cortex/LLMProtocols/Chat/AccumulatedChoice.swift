@@ -57,7 +57,7 @@ package struct AccumulatedChoice: Sendable {
   /// The tool calls in index order, omitting those without a name.
   package var toolCalls: [ToolCall] {
     (message["tool_calls"]?.elements ?? []).compactMap { call in
-      guard let name = call["function"]?["name"]?.text?.decoded else { return nil }
+      guard let name = call["function"]?["name"]?.text?.decoded, !name.isEmpty else { return nil }
       return ToolCall(
         id: call["id"]?.text?.decoded ?? "",
         name: name,

@@ -22,6 +22,7 @@ struct ChatCodec: Codec {
     guard let choice = completion.choices.first(where: { $0.index == 0 }),
       let message = choice.node.member("message"), message.isObject
     else { throw .badGateway("The provider's response has no message.") }
+    if let error = choice.error { throw APIError(status: 502, error) }
     var decoder = ChatStreamDecoder(limits: .init(waitingBytes: .max))
     var events: [ModelEvent] = []
     do {

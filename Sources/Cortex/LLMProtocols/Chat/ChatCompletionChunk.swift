@@ -11,6 +11,13 @@ package struct ChatCompletionChunk: Sendable {
     /// `stop`, `length`, `tool_calls`, `content_filter` or `function_call`.
     package let finishReason: String?
     package let node: JSONNode
+
+    /// The failure that OpenRouter, Mistral and vLLM report as a finish reason.
+    var error: ErrorObject? {
+      guard finishReason == "error" else { return nil }
+      return ErrorObject(node)
+        ?? APIError.badGateway("The provider did not complete its response.").error
+    }
   }
 
   /// Further choices in a chunk are ignored.

@@ -8,7 +8,7 @@ struct ChatExtensions: Sendable {
   private static let standardCallFields: Set<String> = ["index", "id", "type", "function"]
 
   var ofMessage = JSONObject()
-  /// By call ID, the fields that arrived too late to become part of the ``ToolCallID``.
+  /// By call ID, the fields of the calls whose ``ToolCallID`` was sent before they were complete.
   var ofCalls = JSONObject()
 
   init() {}
@@ -30,12 +30,26 @@ struct ChatExtensions: Sendable {
 
   func ofCall(_ id: String) -> JSONObject { ofCalls[id]?.object ?? JSONObject() }
 
-  /// Returns the nonstandard fields of a tool call, or of one of its deltas.
-  static func fields(ofCall call: JSONNode) -> JSONObject {
-    var fields = JSONObject()
-    for (key, value) in call.members where !standardCallFields.contains(key) && !value.isNull {
-      fields[key] = try? JSONValue(value)
+  /// Adds the nonstandard fields of a tool call's delta to those of its earlier deltas.
+  static func merge(call delta: JSONNode, into fields: inout JSONObject) {
+    for (key, value) in delta.members where !standardCallFields.contains(key) {
+      fields[key] = merged(fields[key], value, key: key)
     }
-    return fields
+  }
+
+  /// A signature may arrive in pieces, or be repeated. Empty values count as missing.
+  private static func merged(_ old: JSONValue?, _ new: JSONNode, key: String) -> JSONValue? {
+    if new.isObject {
+      var object = old?.object ?? JSONObject()
+      for (key, value) in new.members { object[key] = merged(object[key], value, key: key) }
+      return object.members.isEmpty ? nil : .object(object)
+    }
+    guard let value = try? JSONValue(new), value != .null, value != "", value != old else {
+      return old
+    }
+    guard key.hasSuffix("signature"), let start = old?.string, let rest = value.string else {
+      return value
+    }
+    return .string(start + rest)
   }
 }

@@ -79,7 +79,7 @@ enum ChatRequestEncoder {
     var calls: [JSONValue] = []
     for case .toolCall(let id, let name, let arguments) in parts {
       let call = ChatCodec.toolCall(id: id.value, name: name, arguments: arguments)
-      calls.append(.object(call.adding(id.extensions).adding(extensions.ofCall(id.value))))
+      calls.append(.object(call.adding(extensions.ofCall(id.value)).adding(id.extensions)))
     }
     let texts = parts.filter { $0.text != nil }
     var message = JSONObject()

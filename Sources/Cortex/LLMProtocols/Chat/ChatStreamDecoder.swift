@@ -30,6 +30,7 @@ struct ChatStreamDecoder: StreamDecoder {
         if chunk.usage != nil { finish(into: &events) }
         return
       }
+      if let error = choice.error { throw .provider(error) }
       hasChoice = true
       if let delta = choice.delta { try add(delta, isComplete: false) }
       // The response does not end here: some servers send a finish reason after every tool call.
@@ -70,7 +71,10 @@ struct ChatStreamDecoder: StreamDecoder {
       try parts.add(call: call, number: isComplete ? position : calls.number(of: call))
     }
     for name in ChatExtensions.messageFields {
-      guard let value = delta.nonNullMember(name) else { continue }
+      // OpenRouter sends an empty list in most chunks.
+      guard let value = delta.nonNullMember(name), value.rawBytes.count > "[]".count else {
+        continue
+      }
       try parts.countBuffered(bytes: value.rawBytes.count)
       do {
         try extensions[name, default: .null].merge(value, limits: .init())
@@ -103,7 +107,7 @@ struct ChatStreamDecoder: StreamDecoder {
   /// Some servers finish tool calls with `stop`, after which a client would not run them.
   private var stopReason: StopReason {
     switch finishReason {
-    case "length": .maximumTokens
+    case "length", "model_length", "max_tokens": .maximumTokens
     case "content_filter": .refusal
     case _ where parts.hasToolCalls: .toolUse
     case _ where hasRefusal: .refusal

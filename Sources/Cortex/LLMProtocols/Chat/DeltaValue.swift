@@ -43,6 +43,7 @@ enum DeltaValue: Sendable {
       return
     }
     if Self.identifierKeys.contains(key), !text.isEmpty { return }
+    if key.hasSuffix("signature"), text.bytes[...] == delta.rawContents { return }
     self = .null
     text.append(delta)
     self = .text(text)
@@ -105,7 +106,12 @@ enum DeltaValue: Sendable {
     let id = delta.member("id")?.string ?? ""
     guard let index else {
       // Some providers send no index. A new ID then starts a call, and no ID continues the last.
-      if id.isEmpty { return max(0, elements.count - 1) }
+      if id.isEmpty {
+        guard let last = elements.last, !startsNewCall(delta, id: id, after: last) else {
+          return elements.count
+        }
+        return elements.count - 1
+      }
       return elements.firstIndex { $0["id"]?.text?.decoded == id } ?? elements.count
     }
     if let position = elements.lastIndex(where: { $0["index"]?.integer == index }) {
@@ -119,10 +125,17 @@ enum DeltaValue: Sendable {
   /// Whether a delta starts a new call although its index is taken, because some providers use one
   /// index for all calls. A new ID alone is not enough: others send one with every delta.
   private static func startsNewCall(_ delta: JSONNode, id: String, after call: DeltaValue) -> Bool {
-    guard !id.isEmpty, let old = call["id"]?.text?.decoded, !old.isEmpty, old != id else {
+    guard delta.member("function")?.member("name")?.rawContents.isEmpty == false else {
       return false
     }
-    return delta.member("function")?.member("name")?.rawContents.isEmpty == false
+    if let old = call["id"]?.text?.decoded, !old.isEmpty { return !id.isEmpty && old != id }
+    // Without IDs, a name after complete arguments starts a call.
+    guard let arguments = call["function"]?["arguments"]?.text,
+      arguments.bytes.last == UInt8(ascii: "}")
+    else { return false }
+    var scanner = JSONObjectScanner()
+    scanner.add(arguments.decoded.utf8)
+    return scanner.isComplete
   }
 }
 

@@ -30,7 +30,7 @@ struct PartQueue: Sendable {
     }
   }
 
-  /// By call ID, the extension fields that arrived after the call had opened.
+  /// By call ID, the extension fields of the calls for which some arrived after they had opened.
   private(set) var lateExtensions = JSONObject()
   private let limits: Limits
   private var events: [ModelEvent] = []
@@ -39,7 +39,7 @@ struct PartQueue: Sendable {
   private var partCount = 0
   private var waitingBytes = 0
   /// The IDs of the calls that have opened, by number.
-  private var openedCalls: [Int: String] = [:]
+  private var openedCalls: [Int: ToolCallID] = [:]
 
   init(limits: Limits) { self.limits = limits }
 
@@ -68,11 +68,10 @@ struct PartQueue: Sendable {
   /// Adds a delta of the tool call with the given number.
   mutating func add(call delta: JSONNode, number: Int) throws(StreamDecodingError) {
     let fragment = Self.arguments(of: delta)
-    let extensions = ChatExtensions.fields(ofCall: delta)
-    if !extensions.members.isEmpty { try countBuffered(bytes: delta.rawBytes.count) }
-    if let id = openedCalls[number] {
-      if !extensions.members.isEmpty {
-        lateExtensions[id] = .object(extensions.adding(lateExtensions[id]?.object ?? JSONObject()))
+    if var id = openedCalls[number] {
+      if try addExtensions(of: delta, to: &id) {
+        openedCalls[number] = id
+        lateExtensions[id.value] = .object(id.extensions)
       }
       // Only whitespace can follow the arguments of a call that has ended.
       if open?.call == number, open?.arguments.scan(fragment) == true {
@@ -80,10 +79,13 @@ struct PartQueue: Sendable {
       }
     } else {
       if !queued.contains(where: { $0.call == number }) {
+        // Some servers put an empty call into chunks of text.
+        let names = [delta.member("id"), delta.member("function")?.member("name")]
+        if fragment.isEmpty, names.allSatisfy({ $0?.string == "" }) { return }
         try append(Part(kind: .toolCall(id: ToolCallID(""), name: ""), call: number))
       }
       let position = queued.firstIndex { $0.call == number } ?? queued.count - 1
-      try identify(at: position, with: delta, extensions)
+      try identify(at: position, with: delta)
       if queued[position].arguments.scan(fragment) { try buffer(fragment, at: position) }
     }
     advance()
@@ -112,16 +114,27 @@ struct PartQueue: Sendable {
   }
 
   /// The first ID and name win, because some providers repeat them in every delta.
-  private mutating func identify(
-    at position: Int, with delta: JSONNode, _ extensions: JSONObject
-  ) throws(StreamDecodingError) {
+  private mutating func identify(at position: Int, with delta: JSONNode) throws(StreamDecodingError)
+  {
     guard case .toolCall(var id, var name) = queued[position].kind else { return }
     let known = id.value.utf8.count + name.utf8.count
     if id.value.isEmpty { id.value = delta.member("id")?.string ?? "" }
     if name.isEmpty { name = delta.member("function")?.member("name")?.string ?? "" }
-    id.extensions = extensions.adding(id.extensions)
+    try addExtensions(of: delta, to: &id)
     try countBuffered(bytes: id.value.utf8.count + name.utf8.count - known)
     queued[position].kind = .toolCall(id: id, name: name)
+  }
+
+  /// Returns whether the delta changed the call's extension fields.
+  @discardableResult
+  private mutating func addExtensions(
+    of delta: JSONNode, to id: inout ToolCallID
+  ) throws(StreamDecodingError) -> Bool {
+    let known = id.extensions
+    ChatExtensions.merge(call: delta, into: &id.extensions)
+    guard id.extensions != known else { return false }
+    try countBuffered(bytes: JSONValue.object(id.extensions).encoded.count)
+    return true
   }
 
   private mutating func append(_ part: Part) throws(StreamDecodingError) {
@@ -146,9 +159,9 @@ struct PartQueue: Sendable {
 
   private mutating func openNextPart() {
     var part = queued.removeFirst()
-    if let number = part.call, case .toolCall(let id, _) = part.kind {
-      openedCalls[number] = id.value
-    }
+    // Late extension fields refer to their call by its ID.
+    part.kind.ensureID()
+    if let number = part.call, case .toolCall(let id, _) = part.kind { openedCalls[number] = id }
     events.append(.partStart(part.kind))
     if !part.buffered.isEmpty { events.append(.delta(part.buffered)) }
     waitingBytes -= part.buffered.bytes.count

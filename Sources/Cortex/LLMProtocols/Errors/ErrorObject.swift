@@ -90,7 +90,8 @@ extension ErrorObject {
   /// without the envelope (vLLM before 0.10), FastAPI's `detail`, and a list of errors (Gemini).
   package init?(_ root: JSONNode) {
     let body = root.isArray ? root.elements.first ?? root : root
-    if let error = body.nonNullMember("error") {
+    // Some servers send an empty string instead of null.
+    if let error = body.nonNullMember("error"), error.string != "" {
       if let text = error.string {
         // Some frameworks put the status text here, and the explanation beside it.
         self.init(providerMessage: body.member("message")?.string ?? text)

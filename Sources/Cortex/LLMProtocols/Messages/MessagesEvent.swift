@@ -7,10 +7,10 @@ package struct MessagesEvent: Sendable {
   /// Such as `content_block_delta`.
   package let type: String
 
-  /// Returns nil if the data is not a JSON object.
+  /// Returns nil if the data is neither a JSON object nor an error.
   package init?(parsing data: [UInt8]) {
     guard let root = try? JSONDocument(parsing: data, limits: .init(bytes: 64 << 20)).root,
-      root.isObject
+      root.isObject || ErrorObject(root) != nil
     else { return nil }
     self.root = root
     type = root.member("type")?.string ?? ""

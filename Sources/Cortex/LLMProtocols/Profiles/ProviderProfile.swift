@@ -82,8 +82,9 @@ package struct ProviderProfile: Sendable, Hashable {
     .unsupported("top_k", .responses), .signedReasoningOnly,
   ]
 
-  /// Returns the profile of a hosted provider, or ``generic``.
-  package static func detect(host: String) -> Self {
+  /// Returns the profile of a hosted provider, that of Ollama for its default port, or ``generic``.
+  package static func detect(host: String, port: Int = 443) -> Self {
+    if port == 11434, let ollama = Self(named: "ollama") { return ollama }
     let host = "." + host.lowercased()
     return all.first { $0.domains.contains { host.hasSuffix("." + $0) } } ?? generic
   }

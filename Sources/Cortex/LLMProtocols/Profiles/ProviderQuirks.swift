@@ -73,7 +73,12 @@ package struct ProviderQuirks: Sendable, Hashable {
     let request = RequestDraft(request, api: api, isTranslated: isTranslated)
     guard let diagnosis = Refusal(error, of: request).diagnosis else { return nil }
     var adapted = self
-    for quirk in diagnosis.quirks where !quirks.contains(quirk) {
+    for var quirk in diagnosis.quirks {
+      // The replacements have led back to an effort that was refused before.
+      if case .effort(let refused, _) = quirk, quirks.contains(quirk) {
+        quirk = .effort(refused, replacement: nil)
+      }
+      guard !quirks.contains(quirk) else { continue }
       adapted.quirks.removeAll { $0 == quirk.opposite }
       adapted.quirks.append(quirk)
       if !diagnosis.isLasting { adapted.temporary.insert(quirk) }

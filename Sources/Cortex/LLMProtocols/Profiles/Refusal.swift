@@ -40,7 +40,7 @@ struct Refusal {
   var diagnosis: Diagnosis? {
     let kinds = [
       contextOverflow, wrongAPI, reasoningInHistory, tokenLimit, thinking, effort, callIDs, roles,
-      unsupportedParameters, stringContent, incompleteAPI,
+      unsupportedParameters, stringContent, incompleteAPI, anyEffort,
     ]
     for kind in kinds {
       if let diagnosis = kind() { return diagnosis }
@@ -62,7 +62,8 @@ struct Refusal {
         "not available", "not implemented", "no longer", "deprecated", "only supported",
         "not currently supported", "not yet supported", "not a valid parameter",
         "not a supported", "invalid parameter", "invalid field", "only available", "cannot be used",
-        "not have", "invalid for", "not valid for", "not applicable")
+        "t be used", "must not be included", "not configurable", "not have", "invalid for",
+        "not valid for", "not applicable")
   }
 
   // MARK: APIs
@@ -70,23 +71,31 @@ struct Refusal {
   private func wrongAPI() -> Diagnosis? {
     let missing = Diagnosis(quirks: [.missingAPI(request.api)])
     let namesResponses = text.has("v1 responses", "responses api", "responses endpoint")
-    if request.api == .chat, namesResponses || text.has("use responses"),
+    if request.api == .chat,
+      namesResponses || text.has("use responses", "reasoning_effort to none"),
       text.has("tool*", "function*")
     {
       return Diagnosis(quirks: [.toolsNeedResponses(evenWithoutEffort: request.effort == nil)])
     }
-    if status == 405 || status == 501 { return missing }
+    // Azure and some proxies report this with status 400 or 500.
+    let refusesPath = text.has(
+      "unknown endpoint", "unsupported endpoint", "unknown path", "unsupported path",
+      "no route for", "operation is unsupported", "convert_request_failed")
+    if status == 405 || status == 501 || refusesPath { return missing }
     let namesAPI = namesResponses || text.has("chat completions", "chatcompletion*", "v1 messages")
     let isAboutModel = text.has("model*", "deployment*")
     if namesAPI, isAboutModel, saysUnsupported || text.has("not accessible", "not work"),
       ["", "model"].contains(error.param ?? ""), namedParameters.isEmpty,
       !text.has("parameter*", "tool*", "image*", "audio", "file*", "role")
     {
-      return missing
+      let needsResponses = request.api == .chat && namesResponses
+      return needsResponses ? Diagnosis(quirks: missing.quirks + [.missingAPI(.messages)]) : missing
     }
-    guard status == 404, !isAboutModel, !text.has("item", "id", "previous*", "conversation") else {
-      return nil
-    }
+    // The request may refer to a stored object that does not exist.
+    let isAboutObject =
+      error.param?.isEmpty == false || text.has("item", "previous*", "conversation", "container")
+      || text.has("id") && !text.has("request id")
+    guard status == 404, !isAboutModel, !isAboutObject else { return nil }
     let isAboutPath = text.has(
       "not found", "not_found", "no explanation", "url", "unknown_url", "route", "path", "endpoint",
       "cannot post")
@@ -152,7 +161,8 @@ struct Refusal {
     if let minimum = numbers.filter({ $0 > limit && $0 <= 64 }).min() {
       return Diagnosis(quirks: [.minimumLimit(minimum, request.api)])
     }
-    let suggestsNew = text.has("use max_completion_tokens")
+    let suggestsNew = text.has(
+      anyOf: ["use", "by", "requires"].map { "\($0) max_completion_tokens" })
     guard saysUnsupported || suggestsNew || text.has("instead") else { return .unrepairable }
     let sentNew = request["max_completion_tokens"] != nil
     let refusesOld = (suggestsNew || text.has("max_tokens")) && request["max_tokens"] != nil
@@ -168,8 +178,12 @@ struct Refusal {
       return Diagnosis(quirks: [.thoughtSignatureRequired])
     }
     if request.api == .chat {
-      guard text.has("reasoning_content", "reasoning content"), isMissing else { return nil }
-      return Diagnosis(quirks: [.reasoningRequired])
+      guard text.has("reasoning_content", "reasoning content") else { return nil }
+      // Some servers read `reasoning` as another name of the same field.
+      if text.has("duplicate", "both") {
+        return Diagnosis(quirks: [.unsupported("messages.*.reasoning", .chat)])
+      }
+      return isMissing ? Diagnosis(quirks: [.reasoningRequired]) : nil
     }
     // Anthropic wants the thinking that preceded a tool call, which another model does not have.
     if text.has("expected thinking or", "start with a thinking block") {
@@ -193,16 +207,17 @@ struct Refusal {
       return request["thinking"]?["type"] == "enabled"
         ? Diagnosis(quirks: [.adaptiveThinkingOnly]) : .unrepairable
     }
-    let refusesThinking =
-      text.has(
-        "support thinking", "support reasoning", "thinking is not", "reasoning is not",
-        "thinking level", "thinking mode", "reasoning capab*", "thinking capab*")
-      || ["thinking", "reasoning"].contains { request[$0] != nil && text.names($0) }
-    guard refusesThinking, saysUnsupported, listedEfforts.isEmpty, hasValidEffort,
+    let cannotThink = text.has(
+      "support thinking", "support reasoning", "thinking is not", "reasoning is not",
+      "thinking level", "thinking_level", "thinking mode", "reasoning capab*", "thinking capab*")
+    let field = ["thinking", "reasoning"].first { request[$0] != nil && text.names($0) }
+    guard cannotThink || field != nil, saysUnsupported, listedEfforts.isEmpty, hasValidEffort,
       !text.has("summar*", "context", "messages", "disabled", "display", "tool*", "temperature"),
       !text.has("top_p", "top_k", "value", "type", "effort")
     else { return nil }
-    return Diagnosis(quirks: [.noThinking])
+    // A model that thinks also refuses the field of another API, or an unknown member of its own.
+    let isOwnField = request.isTranslated || request.api != .chat && error.param == field
+    return Diagnosis(quirks: [.noThinking], isLasting: cannotThink || isOwnField)
   }
 
   private var hasValidEffort: Bool { request.effort.map(ModelRequest.efforts.contains) ?? true }
@@ -233,6 +248,16 @@ struct Refusal {
     return Diagnosis(
       quirks: [.effort(sent, replacement: (nearest ?? next).map { scale[$0] })],
       isLasting: !text.has("tool*", "combination", "disabled"))
+  }
+
+  /// The error is about the effort, in unknown words. Only the effort that was sent is given up.
+  private func anyEffort() -> Diagnosis? {
+    guard let sent = request.effort, hasValidEffort,
+      text.has("reasoning_effort", "effort", "think", "thinking", "reasoning model*"),
+      !text.has("block*", "messages", "temperature", "top_p", "top_k", "summar*", "budget*")
+    else { return nil }
+    return Diagnosis(
+      quirks: [.effort(sent, replacement: nil)], isLasting: !text.has("tool*", "when", "combin*"))
   }
 
   // MARK: Messages
@@ -311,12 +336,19 @@ struct Refusal {
     }
     guard !named.isEmpty else { return nil }
     // Other values of the parameter may work.
+    let message = error.message.lowercased()
     let values = named.compactMap { request[$0.path]?.string }
-    let quotesValue = !saysUnknown && values.contains { $0 != "auto" && error.message.contains($0) }
+    let quotesValue =
+      !saysUnknown && values.contains { $0 != "auto" && message.contains($0.lowercased()) }
     let isAboutValue = quotesValue || text.has("value", "values", "variant", "unsupported_value")
     guard isFixed || text.has("extra inputs") || !isAboutValue else { return .unrepairable }
     let isConditional = text.has("when", "unless", "while", "tool", "tools") && !saysUnknown
+    // Other streams must not lose their usage because of what one client put into the options.
+    let isAboutClientOptions =
+      named.contains { $0.path == "stream_options" }
+      && (request["stream"] != true || request["stream_options"] != ["include_usage": true])
     return Diagnosis(
-      quirks: named.map { .unsupported($0.path, request.api) }, isLasting: !isConditional)
+      quirks: named.map { .unsupported($0.path, request.api) },
+      isLasting: !isConditional && !isAboutClientOptions)
   }
 }

@@ -7,12 +7,14 @@ package struct ResponsesEvent: Sendable {
   /// Such as `response.output_text.delta`.
   package let type: String
 
-  /// Throws if the input is not a JSON object.
+  /// Throws if the input is neither a JSON object nor an error.
   package init(
     parsing data: [UInt8], limits: JSONDocument.Limits = .init(bytes: 64 << 20)
   ) throws(JSONError) {
     root = try JSONDocument(parsing: data, limits: limits).root
-    guard root.isObject else { throw JSONError(.unexpectedByte(data.first ?? 0), at: root.offset) }
+    guard root.isObject || ErrorObject(root) != nil else {
+      throw JSONError(.unexpectedByte(data.first ?? 0), at: root.offset)
+    }
     type = root.member("type")?.string ?? ""
   }
 
@@ -27,7 +29,7 @@ package struct ResponsesEvent: Sendable {
     case "response.completed", "response.incomplete", "response.failed", "response.cancelled",
       "error":
       true
-    default: false
+    default: error != nil
     }
   }
 
@@ -55,6 +57,8 @@ package struct ResponsesEvent: Sendable {
           param: root.member("param")?.string,
           code: root.member("code")?.string)
     case "response.failed": response.flatMap(ErrorObject.init)
+    // Some servers report errors as in Chat Completions.
+    case "": ErrorObject(root)
     default: nil
     }
   }

@@ -14,16 +14,17 @@ package struct Translation: Sendable {
   /// Translates a response that was not streamed.
   ///
   /// - Returns: The JSON body for the client, and the usage that it reports.
-  /// - Throws: Status 502 if `root` is not a successful response of the provider's API.
+  /// - Throws: The provider's error if `root` is one, or else status 502 if it is not a successful
+  ///   response of the provider's API.
   package func translate(_ root: JSONNode) throws(APIError) -> ([UInt8], UsageMeter.Reading) {
-    translate(try provider.codec.decodeResponse(root))
+    translate(try decode(root))
   }
 
   /// Translates a response that was not streamed into a whole event stream.
   package func translateToStream(_ root: JSONNode) throws(APIError) -> ([UInt8], UsageMeter.Reading)
   {
     var translator = makeStreamTranslator()
-    let events = translator.replay(try provider.codec.decodeResponse(root))
+    let events = translator.replay(try decode(root))
     var body: [UInt8] = []
     for event in events { ServerSentEventEncoder.append(event, to: &body) }
     return (body, translator.meter.reading(promptTokens: context.promptTokens))
@@ -49,6 +50,14 @@ package struct Translation: Sendable {
     if !hasStopped { decoder.finish(into: &events) }
     guard hasStopped else { throw .badGateway("The provider's stream is incomplete.") }
     return translate(ModelResponse(events))
+  }
+
+  /// OpenRouter and others send status 200 before they know the outcome.
+  private func decode(_ root: JSONNode) throws(APIError) -> ModelResponse {
+    if let error = ErrorObject(root) {
+      throw APIError(status: error.isClientError ? 400 : 502, error)
+    }
+    return try provider.codec.decodeResponse(root)
   }
 
   private func translate(_ response: ModelResponse) -> ([UInt8], UsageMeter.Reading) {

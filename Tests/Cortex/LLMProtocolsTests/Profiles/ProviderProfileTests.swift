@@ -22,6 +22,10 @@ import Testing
     #expect(ProviderProfile.detect(host: host).name == name)
   }
 
+  @Test func ollamaIsDetectedFromItsPort() {
+    #expect(ProviderProfile.detect(host: "localhost", port: 11434).name == "ollama")
+  }
+
   @Test(arguments: ProviderProfile.all, ModelAPI.allCases)
   func aRequestThatNeedsNoRepairKeepsItsBytes(profile: ProviderProfile, api: ModelAPI) throws {
     let body =

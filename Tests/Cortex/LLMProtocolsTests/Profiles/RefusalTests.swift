@@ -52,6 +52,9 @@ extension ProviderQuirks {
     .init(
       "Unrecognized request argument supplied: max_completion_tokens", "'max_completion_tokens':3",
       "'max_tokens':3"),
+    .init(
+      "'max_tokens' was replaced by 'max_completion_tokens'", "'max_tokens':3",
+      "'max_completion_tokens':3"),
     .init("Invalid max_tokens value, the valid range of max_tokens is [1, 8192]", large, clamped),
     .init(
       "max_tokens is too large: 32000. This model supports at most 8,192 completion tokens.", large,
@@ -94,6 +97,15 @@ extension ProviderQuirks {
       "'thinking':{'type':'adaptive'},'output_config':{'effort':'high'}", "", api: .messages),
     .init("Unrecognized request argument supplied: reasoning_effort", high, ""),
     .init("Thinking level is not supported for this model.", high, ""),
+    .init("Unable to submit request because thinking_level is not supported", high, ""),
+    .init("This is not a reasoning model.", high, ""),
+    .init("该模型不支持 reasoning_effort 参数", high, ""),
+    .init(
+      "Unknown parameter: 'thinking'.", "'thinking':{}", "", param: "thinking", isTranslated: false,
+      isLasting: false),
+    .init(
+      "Unknown parameter: 'reasoning.x'.", "'reasoning':{'x':1}", "", api: .responses,
+      param: "reasoning.x", isTranslated: false, isLasting: false),
     .init("Model grok-4 does not support parameter reasoningEffort.", high, ""),
     .init("`reasoning_effort` must be one of `none` or `default`", high, ""),
     .init(
@@ -134,6 +146,10 @@ extension ProviderQuirks {
       "'messages.1' : for 'role:assistant' the following must be satisfied[('messages.1' : property 'reasoning_content' is unsupported)]",
       "'messages':[{'role':'assistant','reasoning_content':'r'}]",
       "'messages':[{'role':'assistant'}]", isTranslated: false),
+    .init(
+      "duplicate field `reasoning_content` at line 1 column 200",
+      "'messages':[{'reasoning_content':'r','reasoning':'r'}]",
+      "'messages':[{'reasoning_content':'r'}]"),
     .init(
       "Function call is missing a thought_signature in functionCall parts.",
       "'messages':[{'tool_calls':[{},{}]}]",
@@ -199,7 +215,12 @@ extension ProviderQuirks {
       "'top_k':5,'user':'u','top_p':1", "'top_p':1"),
     .init(
       "[{'type': 'extra_forbidden', 'loc': ('body', 'stream_options'), 'msg': 'Extra inputs are not permitted', 'input': {'top_k': 5}}]",
-      "'top_k':5,'stream_options':{}", "'top_k':5"),
+      "'top_k':5,'stream':true,'stream_options':{'include_usage':true}", "'top_k':5,'stream':true"),
+    .init(
+      "Unknown parameter: 'stream_options.x'.", "'stream':true,'stream_options':{'x':1}",
+      "'stream':true", isTranslated: false, isLasting: false),
+    .init(
+      "Flex is not available for this model.", "'service_tier':'flex'", nil, param: "service_tier"),
     .init(
       "Unsupported value: 'temperature' does not support 0.5 with this model. Only the default (1) value is supported.",
       "'temperature':0.5", ""),
@@ -241,6 +262,10 @@ extension ProviderQuirks {
     (404, "404 page not found", true), (404, #"{"detail":"Not Found"}"#, true), (404, "", true),
     (404, #"{"error":{"message":"Invalid URL (POST /v1/responses)"}}"#, true), (405, "", true),
     (400, #"{"error":{"message":"This model is not supported in v1/responses."}}"#, true),
+    (404, #"{"error":{"message":"Invalid URL (request id: 1)"}}"#, true),
+    (500, #"{"error":{"message":"not implemented","code":"convert_request_failed"}}"#, true),
+    (400, #"{"error":{"message":"The requested operation is unsupported."}}"#, true),
+    (404, #"{"error":{"message":"Files [file-1] were not found","param":"input"}}"#, false),
     (404, #"{"error":{"message":"model 'nope' not found"}}"#, false),
     (404, #"{"error":{"message":"Item with id 'msg_1' not found."}}"#, false),
     (404, #"{"error":{"code":"DeploymentNotFound","message":"Not found."}}"#, false),
