@@ -54,6 +54,7 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 	@python3 -B Tests/Support/python/local_models.py
 	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/run-tests --filter '$(FILTER)' \
 	  Cortex/Clients/test_{real_models,coding_clients}
+	@python3 -B Tests/Support/python/demo_cortex.py .build/models/test.gguf </dev/null
 
 .PHONY: soak
 soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours

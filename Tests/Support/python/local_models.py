@@ -175,6 +175,8 @@ def prepare_tests():
     with Ollama() as server:
         name = server.convert(TEST_MODEL)
         server.create("smollm2", f"FROM {name}{OLLAMA_TEST_MODEL}")
+        # Ollama samples with temperature 1 if a request names none, as the coding clients' do.
+        server.create("greedy", "FROM smollm2\nPARAMETER top_k 1")
         gguf = re.search(r"^FROM (.+)", server.run("show", "--modelfile", name), re.MULTILINE)[1]
     (FOLDER / "test.gguf").unlink(missing_ok=True)
     (FOLDER / "test.gguf").symlink_to(gguf)
