@@ -33,15 +33,13 @@ struct SearchFallbackHandler: APIHandler {
         throw error
       }
       let message = search.message(
-        try await hits(for: search, tool, context),
-        id: String(hexadecimal: RandomID().bits, prefix: ""),
-        model: request.model ?? "")
-      let usage = UsageMeter.Reading(usage: TokenUsage(), isEstimate: false)
-      guard request.isStreaming else { return .searched(.json(message.encoded, usage: usage)) }
+        try await hits(for: search, tool, context), id: RandomID().text, model: request.model ?? "")
+      // Recording a usage would give any made-up model name a label in the metrics.
+      guard request.isStreaming else { return .searched(.json(message.encoded)) }
       return .searched(
         Response(
           headers: [("content-type", ServerSentEventEncoder.contentType)],
-          body: .bytes(ByteBuffer(bytes: ServerSearch.stream(message))), usage: usage))
+          body: .bytes(ByteBuffer(bytes: ServerSearch.stream(message)))))
     }
   }
 

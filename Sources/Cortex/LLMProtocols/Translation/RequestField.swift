@@ -50,12 +50,6 @@ struct RequestField {
     return integer
   }
 
-  /// Returns the number's original text.
-  func number() throws(APIError) -> String {
-    guard let number = node.number else { throw typeMismatch("a number") }
-    return number
-  }
-
   func double() throws(APIError) -> Double {
     guard let number = node.number.flatMap({ Double($0) }), number.isFinite else {
       throw typeMismatch("a number")
@@ -87,13 +81,23 @@ struct RequestField {
     return elements.enumerated().map { RequestField(node: $1, path: "\(path).\($0)") }
   }
 
-  /// Returns a required string member, still JSON-escaped.
-  func text(_ name: String) throws(APIError) -> RawText {
-    let field = try required(name)
-    guard field.node.isString else { throw field.typeMismatch("a string") }
-    var text = RawText()
-    text.append(field.node)
-    return text
+  /// Decodes a message's content, which is a string or a list of typed objects.
+  ///
+  /// - Parameters:
+  ///   - noun: The API's word for the objects, such as `blocks`.
+  ///   - decode: Gets each object other than `text`, with its type.
+  func content(
+    of noun: String, atMost limit: Int,
+    _ decode: (RequestField, String) throws(APIError) -> [ModelMessage.Part]
+  ) throws(APIError) -> [ModelMessage.Part] {
+    if let text = node.string { return .text(text) }
+    guard node.isArray else { throw typeMismatch("a string or a list of \(noun)") }
+    var parts: [ModelMessage.Part] = []
+    for part in try elements(atMost: limit) {
+      let type = try part.object().required("type").string()
+      parts += type == "text" ? .text(try part.required("text").string()) : try decode(part, type)
+    }
+    return parts
   }
 
   func typeMismatch(_ allowed: String) -> APIError {

@@ -110,10 +110,10 @@ import Testing
     #expect(role.hasUsageMember)
     #expect(role.usage == nil)
     #expect(role.choices[0].delta?.member("content")?.string == "")
-    let content = try chunk(text(encoder.content("a\"\n", choice: 1)))
-    #expect(content.choices[0].index == 1)
+    let content = try chunk(text(encoder.content("a\"\n")))
     #expect(content.choices[0].delta?.member("content")?.string == "a\"\n")
-    #expect(try chunk(text(encoder.finish("stop"))).choices[0].finishReason == "stop")
+    let last = encoder.delta(finishReason: "stop") { _ in }
+    #expect(try chunk(text(last)).choices[0].finishReason == "stop")
     let usage = TokenUsage(input: 3, output: 4)
     #expect(try chunk(text(encoder.usage(usage))).usage == usage)
     #expect(try chunk(text(encoder.usage(usage))).choices.isEmpty)
@@ -126,15 +126,7 @@ import Testing
     var read = 0
     for _ in 0..<Soak.size(500, soaking: 3000) {
       var data = bytes(Bool.random(using: &random) ? Self.first : Self.last)
-      for _ in 0..<Int.random(in: 1...3, using: &random) {
-        let index = Int.random(in: 0..<data.count, using: &random)
-        switch Int.random(in: 0..<3, using: &random) {
-        case 0:
-          data[index] = UInt8(ascii: "0123456789\"{}[],:nulte".utf8.randomElement(using: &random))
-        case 1: data.remove(at: index)
-        default: data.insert(data[Int.random(in: 0..<data.count, using: &random)], at: index)
-        }
-      }
+      data.damage(atMost: 3, using: &random)
       guard case .chunk(let chunk)? = try? ChatStreamPayload(parsing: data) else { continue }
       read += 1
       var rewriter = ChunkRewriter(hidesUsage: true)
@@ -151,8 +143,4 @@ import Testing
     }
     #expect(read > 0)
   }
-}
-
-extension UInt8 {
-  fileprivate init(ascii byte: UInt8?) { self = byte ?? 0x20 }
 }

@@ -27,9 +27,7 @@ import Testing
     #expect(whole.choices.count == 1)
     // Each delta holds half of a surrogate pair.
     #expect(whole.choices[0].content == "Hello 😀")
-    #expect(whole.choices[0].refusal == nil)
     #expect(whole.choices[0].finishReason == "stop")
-    #expect(whole.isFinished)
   }
 
   @Test func mergesInterleavedToolCallsByIndex() throws {
@@ -54,7 +52,7 @@ import Testing
       ])
     #expect(whole.choices[0].content == nil)
     let body = try JSONDocument(parsing: whole.encoded).root
-    let message = try #require(ChatCompletion(body).choices.first?.message)
+    let message = try #require(body.member("choices")?.elements.first?.member("message"))
     #expect(
       text(try #require(message.member("tool_calls")?.rawBytes))
         == #"[{"id":"a","type":"function","function":{"name":"f","arguments":"{\"x\":1}"}},"#
@@ -121,7 +119,6 @@ import Testing
       #"{"choices":[],"system_fingerprint":"fp","service_tier":"default","usage":{"prompt_tokens":1,"completion_tokens":2,"total_tokens":3,"x":{"y":1}}}"#,
     ])
     #expect(whole.choices.map(\.index) == [0, 1])
-    #expect(!whole.isFinished)
     #expect(
       try JSONValue(parsing: whole.encoded)
         == JSONValue(
