@@ -39,7 +39,7 @@ demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars an
 	@.build/release/demo
 
 .PHONY: demo-cortex
-demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MODEL=… names another, or a folder
+demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MODEL=… names another, or a path
 	@scripts/install python3 ollama
 	@python3 -B Tests/Support/python/demo_cortex.py $(if $(MODEL),'$(MODEL)')
 

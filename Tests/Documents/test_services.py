@@ -76,6 +76,12 @@ class Services(unittest.TestCase):
             "cortex-api --prices": "serve cortex-api --prices",
         }, placeholders={r'"20[\d-]+"': '"<date>"', r'(resets_at":|resets on )[^}"]*': r"\1<time>"})
 
+    def test_cortex_local_models(self):
+        run_pages(self, "cluster/applications/cortex-api/local-models.md", skipped={
+            "make demo-cortex": "it downloads a model; `make test-models` runs the demo",
+            "ANTHROPIC_BASE_URL=": "it is interactive; Tests/Cortex/Clients runs Claude Code",
+        })
+
     def test_cortex_agent(self):
         run_pages(self, "cluster/applications/cortex-api/agent.md", PROVIDER + AGENT)
 
