@@ -82,6 +82,16 @@ class Profiles(Case):
         self.messages(**EFFORT)
         self.assertEqual(self.provider.requests[-1].json["reasoning_effort"], "high")
 
+    def test_a_field_that_a_repair_leaves_out_is_named(self):
+        self.refuse(
+            (lambda request: "temperature" in request.json,
+             shapes.error(400, "Unsupported parameter: 'temperature' is not supported with this model.")),
+            (lambda request: "max_tokens" in request.json,
+             shapes.error(400, "Unsupported parameter: 'max_tokens'. Use 'max_completion_tokens' instead.")))
+        response = self.anthropic.messages.with_raw_response.create(
+            model=self.model, messages=PROMPT, max_tokens=9, extra_body={"temperature": 0.5})
+        self.assertEqual(response.headers["cortex-ignored-fields"], "temperature")
+
     def test_several_refusals_in_a_row(self):
         self.refuse(
             (lambda request: "max_tokens" in request.json, shapes.error(

@@ -65,7 +65,7 @@ struct AgentHandler: APIHandler {
 
   func execute(_ parsed: Request, context: RequestContext) async throws -> Response {
     let (request, translation) = parsed
-    if let translation { ProviderResponder.reportIgnoredFields(of: translation, context: context) }
+    ProviderResponder.report(ignoredFields: translation?.ignoredFields ?? [], context: context)
     let kind = CallKind(
       model: context.call.model ?? "", effort: request.reasoningEffort ?? "",
       isStreamed: request.isStreaming, runsTools: true)

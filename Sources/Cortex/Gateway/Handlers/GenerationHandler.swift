@@ -37,6 +37,7 @@ struct GenerationHandler: APIHandler {
     from output: (reply: ProviderReply, includesUsage: Bool), context: RequestContext
   ) async throws -> Response {
     let reply = output.reply
+    ProviderResponder.report(ignoredFields: reply.ignoredFields, context: context)
     if let translation = reply.translation {
       return try await responder.translated(reply, translation, context: context)
     }

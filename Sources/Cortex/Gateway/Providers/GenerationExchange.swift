@@ -24,6 +24,7 @@ struct GenerationExchange: Sendable {
     let root: JSONNode
     let body: [UInt8]
     let translation: Translation?
+    let ignoredFields: [String]
   }
 
   var call: ProviderCall
@@ -105,10 +106,20 @@ struct GenerationExchange: Sendable {
       }
       let root = body == request.bytes ? request.root : try Self.parse(body)
       let repaired = try quirks.repair(body, root: root, api: api, isTranslated: translation != nil)
+      let sent = repaired == body ? root : try Self.parse(repaired)
+      let removed = repaired == body ? [] : Self.fields(of: root, missingIn: sent)
       return Prepared(
-        api: api, root: repaired == body ? root : try Self.parse(repaired), body: repaired,
-        translation: translation)
+        api: api, root: sent, body: repaired, translation: translation,
+        ignoredFields: (translation?.ignoredFields ?? []) + removed)
     }
+  }
+
+  /// Returns the top-level fields that a repair removed. A renamed token limit does not count.
+  private static func fields(of original: JSONNode, missingIn repaired: JSONNode) -> [String] {
+    let limits = ["max_tokens", "max_completion_tokens"]
+    var kept = Set(repaired.members.map(\.key))
+    if !kept.isDisjoint(with: limits) { kept.formUnion(limits) }
+    return original.members.map(\.key).filter { !kept.contains($0) }
   }
 
   private static func parse(_ body: [UInt8]) throws(APIError) -> JSONNode {
@@ -129,7 +140,7 @@ struct GenerationExchange: Sendable {
       headers.add(contentsOf: anthropicOptions)
     }
     var reply = try await sender.send(call, headers: headers, body: ByteBuffer(bytes: request.body))
-    reply.translation = request.translation
+    (reply.translation, reply.ignoredFields) = (request.translation, request.ignoredFields)
     if Self.refusalStatuses.contains(reply.response.status) {
       // The status alone still tells the client what happened.
       reply.errorBody = (try? await reply.response.collect(upTo: Self.maximumErrorBytes)) ?? .init()

@@ -11,6 +11,8 @@ struct ProviderReply: Sendable {
   let span: GenAISpan?
   /// Set if the request was translated, and so the response must be too.
   var translation: Translation?
+  /// The fields of the request that translation or a repair left out.
+  var ignoredFields: [String] = []
   /// The body of an error response, if it has already been read.
   var errorBody: ByteBuffer?
   /// Whether the events of a forwarded Responses stream may lack required fields.

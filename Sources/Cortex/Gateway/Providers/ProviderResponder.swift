@@ -44,9 +44,9 @@ struct ProviderResponder: Sendable {
     }
   }
 
-  /// Names the client's fields that the translation left out, in a response header.
-  static func reportIgnoredFields(of translation: Translation, context: RequestContext) {
-    guard let names = headerValue(listing: translation.ignoredFields) else { return }
+  /// Names the fields that did not reach the provider, in a response header.
+  static func report(ignoredFields: [String], context: RequestContext) {
+    guard let names = headerValue(listing: ignoredFields) else { return }
     context.writer.addHeaders([("cortex-ignored-fields", names)])
   }
 
@@ -54,7 +54,6 @@ struct ProviderResponder: Sendable {
   func translated(
     _ reply: ProviderReply, _ translation: Translation, context: RequestContext
   ) async throws -> Response {
-    Self.reportIgnoredFields(of: translation, context: context)
     if reply.isEventStream, translation.isStreaming {
       return streamed(reply, translation.makeStreamTranslator(), context: context)
     }

@@ -169,7 +169,7 @@ enum OpenAPIDocument {
     "RequestID": {"required": true, "schema": {"type": "string"},
       "description": "The client's x-request-id (1 to 128 visible characters), or a new one."},
     "IgnoredFields": {"schema": {"type": "string"},
-      "description": "Up to 32 fields that translation left out: percent-encoded, comma-separated."},
+      "description": "Up to 32 fields that the provider did not get: percent-encoded, comma-separated."},
     "TokenLimit": {"schema": {"type": "integer", "minimum": 0},
       "description": "The caller's token budget per interval."},
     "RemainingTokens": {"schema": {"type": "integer", "minimum": 0},
