@@ -25,6 +25,11 @@ enum MessagesRequestEncoder {
         turns.append((message.role, blocks))
       }
     }
+    // Without its last message, the model would continue its previous response.
+    if request.messages.last?.role == .user, turns.last?.role == .assistant {
+      throw .untranslatable(
+        "an empty last message", field: request.api == .chat ? "messages" : "input", to: .messages)
+    }
     // Unlike the other APIs, this one does not respond to a system prompt alone.
     if turns.isEmpty { (system, turns) = ([], [(.user, system)]) }
     // The API refuses to continue text that ends with whitespace.

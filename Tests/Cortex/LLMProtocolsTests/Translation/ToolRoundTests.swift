@@ -39,6 +39,18 @@ import Testing
     #expect(try request["messages"] == [Self.user, JSONValue(parsing: message), result])
   }
 
+  @Test func anEmptyLastMessageDoesNotBecomeAPrefill() {
+    let request: JSONValue = [
+      "messages": [
+        Self.user, ["role": "assistant", "content": "a"], ["role": "user", "content": " "],
+      ]
+    ]
+    let error = #expect(throws: APIError.self) {
+      try translate(request.encoded, from: .chat, to: .messages)
+    }
+    #expect(error?.error.param == "messages")
+  }
+
   @Test(arguments: [true, false])
   func thinkingContinuesOnlyIfAChatClientReturnsItsSignature(returnsIt: Bool) throws {
     var request: JSONValue = ["model": "m", "reasoning_effort": "low", "messages": [Self.user]]
