@@ -13,6 +13,8 @@ struct ProviderReply: Sendable {
   var translation: Translation?
   /// The fields of the request that translation or a repair left out.
   var ignoredFields: [String] = []
+  /// The `service_tier` that was sent, which a translation or a repair may have removed.
+  var serviceTier: String?
   /// The body of an error response, if it has already been read.
   var errorBody: ByteBuffer?
   /// Whether the events of a forwarded Responses stream may lack required fields.
