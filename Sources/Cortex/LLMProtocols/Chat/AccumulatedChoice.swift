@@ -18,7 +18,10 @@ package struct AccumulatedChoice: Sendable {
 
   package let index: Int
   package private(set) var finishReason: String?
+  /// The message without its tool calls.
   private var message = DeltaValue.object([])
+  private var calls: [DeltaValue] = []
+  private var indexer = ToolCallIndexer()
   private var logprobs = DeltaValue.null
   /// Provider-specific fields of the choice. The last value wins.
   private var extras: [(key: String, value: [UInt8])] = []
@@ -28,7 +31,7 @@ package struct AccumulatedChoice: Sendable {
   mutating func add(
     _ choice: ChatCompletionChunk.Choice, limits: CompletionAccumulator.Limits
   ) throws(AccumulationError) {
-    if let delta = choice.delta { try message.merge(delta, limits: limits) }
+    if let delta = choice.delta { try add(delta: delta, limits) }
     if let reason = choice.finishReason { finishReason = reason }
     for (key, value) in choice.node.members {
       switch key {
@@ -36,6 +39,19 @@ package struct AccumulatedChoice: Sendable {
       case "logprobs": try logprobs.merge(value, limits: limits)
       default: try keep(key, value, limits)
       }
+    }
+  }
+
+  private mutating func add(
+    delta: JSONNode, _ limits: CompletionAccumulator.Limits
+  ) throws(AccumulationError) {
+    try message.merge(members: delta.members.filter { $0.key != "tool_calls" }, limits: limits)
+    for call in delta.member("tool_calls")?.elements ?? [] {
+      let number = indexer.number(of: call)
+      guard number < limits.toolCalls else { throw .tooManyToolCalls(limit: limits.toolCalls) }
+      if number == calls.count { calls.append(.null) }
+      // Calls have an index only in streams.
+      try calls[number].merge(members: call.members.filter { $0.key != "index" }, limits: limits)
     }
   }
 
@@ -54,9 +70,9 @@ package struct AccumulatedChoice: Sendable {
   /// Nil if the model produced no text, for example with only tool calls.
   package var content: String? { message["content"]?.text?.decoded }
 
-  /// The tool calls in index order, omitting those without a name.
+  /// The tool calls in order of appearance, omitting those without a name.
   package var toolCalls: [ToolCall] {
-    (message["tool_calls"]?.elements ?? []).compactMap { call in
+    calls.compactMap { call in
       guard let name = call["function"]?["name"]?.text?.decoded else { return nil }
       return ToolCall(
         id: call["id"]?.text?.decoded ?? "",
@@ -90,22 +106,11 @@ package struct AccumulatedChoice: Sendable {
       }
       for (key, value) in members {
         object.key(key)
-        if key == "tool_calls" {
-          Self.writeToolCalls(value, to: &object)
-        } else {
-          value.write(to: &object)
-        }
+        value.write(to: &object)
       }
+      guard !calls.isEmpty else { return }
+      object.key("tool_calls")
+      DeltaValue.list(calls).write(to: &object)
     }
-  }
-
-  /// Omits `index`, which tool calls have only in streams.
-  private static func writeToolCalls(_ calls: DeltaValue, to writer: inout JSONWriter) {
-    writer.beginArray()
-    for call in calls.elements {
-      guard case .object(let members) = call else { continue }
-      DeltaValue.object(members.filter { $0.key != "index" }).write(to: &writer)
-    }
-    writer.endArray()
   }
 }

@@ -7,7 +7,7 @@ package struct CompletionAccumulator: Sendable {
     /// The total size of all chunks.
     package var bytes: Int
     package var choices: Int
-    /// The number of tool calls per choice, and the upper bound of their indices.
+    /// The number of tool calls per choice, and the upper bound of the indices in other lists.
     package var toolCalls: Int
     /// The number of distinct members per object.
     package var members: Int

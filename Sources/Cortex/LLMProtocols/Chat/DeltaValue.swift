@@ -27,7 +27,7 @@ enum DeltaValue: Sendable {
     self = .null
     defer { self = value }
     if delta.isObject {
-      try value.mergeObject(delta, limits)
+      try value.merge(members: delta.members, limits: limits)
     } else if delta.isArray {
       try value.mergeList(delta, key, limits)
     } else if delta.isString {
@@ -48,13 +48,13 @@ enum DeltaValue: Sendable {
     self = .text(text)
   }
 
-  private mutating func mergeObject(
-    _ delta: JSONNode, _ limits: CompletionAccumulator.Limits
+  mutating func merge(
+    members delta: [(key: String, value: JSONNode)], limits: CompletionAccumulator.Limits
   ) throws(AccumulationError) {
     var members: [(key: String, value: DeltaValue)] = []
     if case .object(let old) = self { members = old }
     self = .null
-    for (key, value) in delta.members {
+    for (key, value) in delta {
       let index = members.firstIndex { $0.key == key } ?? members.endIndex
       if index == members.endIndex {
         guard index < limits.members else { throw .tooManyMembers(limit: limits.members) }
@@ -101,28 +101,7 @@ enum DeltaValue: Sendable {
         last["index"]?.integer == index && (type == nil || last["type"]?.text?.decoded == type)
       return continues ? elements.count - 1 : nil
     }
-    guard key == "tool_calls" else { return index.map { $0 < 0 ? .max : $0 } }
-    let id = delta.member("id")?.string ?? ""
-    guard let index else {
-      // Some providers send no index. A new ID then starts a call, and no ID continues the last.
-      if id.isEmpty { return max(0, elements.count - 1) }
-      return elements.firstIndex { $0["id"]?.text?.decoded == id } ?? elements.count
-    }
-    if let position = elements.lastIndex(where: { $0["index"]?.integer == index }) {
-      return startsNewCall(delta, id: id, after: elements[position]) ? elements.count : position
-    }
-    guard index >= 0 else { return .max }
-    let isTaken = index < elements.count && elements[index]["index"] != nil
-    return isTaken ? elements.count : index
-  }
-
-  /// Whether a delta starts a new call although its index is taken, because some providers use one
-  /// index for all calls. A new ID alone is not enough: others send one with every delta.
-  private static func startsNewCall(_ delta: JSONNode, id: String, after call: DeltaValue) -> Bool {
-    guard !id.isEmpty, let old = call["id"]?.text?.decoded, !old.isEmpty, old != id else {
-      return false
-    }
-    return delta.member("function")?.member("name")?.rawContents.isEmpty == false
+    return index.map { $0 < 0 ? .max : $0 }
   }
 }
 

@@ -84,6 +84,11 @@ import Testing
     #expect(whole.choices[0].toolCalls.map(\.arguments) == ["{}", "{}", "{}", "{}"])
   }
 
+  @Test func callsWithoutIDsAreToldApartByTheirArguments() throws {
+    let call = choice(#"{"tool_calls":[{"index":0,"function":{"name":"f","arguments":"{}"}}]}"#)
+    #expect(try accumulated([call, call]).choices[0].toolCalls.map(\.arguments) == ["{}", "{}"])
+  }
+
   @Test func keepsProviderExtensions() throws {
     let whole = try accumulated([
       choice(#"{"reasoning_content":"I ","annotations":[{"type":"url_citation"}]}"#),
@@ -139,9 +144,10 @@ import Testing
     #expect(throws: AccumulationError.tooManyChoices(limit: 2)) {
       try accumulated((0..<3).map { choice("{}", index: $0) }, limits: limits)
     }
-    for index in [2, -1, Int.max] {
+    let lists = [2, -1, Int.max].map { #"{"annotations":[{"index":\#($0)}]}"# }
+    for delta in lists + [#"{"tool_calls":[{"index":0},{"index":1},{"index":2}]}"#] {
       #expect(throws: AccumulationError.tooManyToolCalls(limit: 2)) {
-        try accumulated([choice(#"{"tool_calls":[{"index":\#(index)}]}"#)], limits: limits)
+        try accumulated([choice(delta)], limits: limits)
       }
     }
     #expect(throws: AccumulationError.tooManyMembers(limit: 3)) {
