@@ -114,10 +114,6 @@ extension DeltaValue {
     if case .scalar(let bytes) = self { Int(String(decoding: bytes, as: UTF8.self)) } else { nil }
   }
 
-  var elements: [DeltaValue] {
-    if case .list(let elements) = self { elements } else { [] }
-  }
-
   subscript(key: String) -> DeltaValue? {
     guard case .object(let members) = self else { return nil }
     return members.first { $0.key == key }?.value

@@ -53,7 +53,7 @@ import Testing
         #expect(streamed.sorted() == whole.sorted(), "seed \(seed)")
       }
       let calls = content.filter { $0["type"] == "tool_use" }
-      let streamed = checker.blocks.filter { $0.type == "tool_use" }.sorted { $0.id < $1.id }
+      let streamed = checker.blocks.filter { $0.type == "tool_use" }
       #expect(calls.compactMap { $0["id"]?.string } == streamed.map(\.id), "seed \(seed)")
       #expect(
         try calls.map { $0["input"] } == streamed.map { try JSONValue(parsing: $0.text) },
