@@ -39,7 +39,7 @@ demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars an
 	@.build/release/demo
 
 .PHONY: demo-cortex
-demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MODEL=… names another, or a folder
+demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MODEL=… names another, or a path
 	@scripts/install python3 ollama
 	@python3 -B Tests/Support/python/demo_cortex.py $(if $(MODEL),'$(MODEL)')
 
@@ -54,6 +54,7 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 	@python3 -B Tests/Support/python/local_models.py
 	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/run-tests --filter '$(FILTER)' \
 	  Cortex/Clients/test_{real_models,coding_clients}
+	@python3 -B Tests/Support/python/demo_cortex.py .build/models/test.gguf </dev/null
 
 .PHONY: soak
 soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours
