@@ -338,6 +338,7 @@ class Keys(LimitCase):
                 (COMPLETIONS, {"prompt": "x"}, json_type),
                 (COMPLETIONS, b'{"model":"gpt-4.1","Model":"o3"}', json_type),
                 (CHAT, b'{"model":"gpt-4.1","MODEL":"o3","messages":[]}', json_type),
+                (CHAT, PROMPT | {"model": "gpt-4.1", "models": ["o3"]}, json_type),
                 (COMPLETIONS, b'{"model":"gpt-4.1","model":"o3"}', json_type),
                 ("/v1/engines/o3/completions", {"prompt": "x"}, json_type),
                 ("/v1/deployments/o3/chat/completions", PROMPT | {"model": "gpt-4.1"}, json_type),

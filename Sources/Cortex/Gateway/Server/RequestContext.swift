@@ -73,8 +73,9 @@ struct RequestContext {
     _ parse: (_ bytes: [UInt8], _ limits: RequestLimits) throws(APIError) -> Value
   ) async throws -> Value {
     let bytes = try await body.collect(for: caller)
-    let limits = RequestLimits(
+    var limits = RequestLimits(
       json: .init(bytes: body.limits.maximumBytes, depth: 128, values: 1 << 20))
+    limits.allowsFallbackModels = caller.models == nil
     return try await CPUOffload.run(byteCount: bytes.count) { () throws(APIError) in
       try parse(bytes, limits)
     }
