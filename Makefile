@@ -72,8 +72,8 @@ faults: build-tests ## Inject faults into locks and semaphores at full length; F
 build-tests: dependencies
 	@scripts/build $(TESTS)
 
-.PHONY: $(PRODUCTS) pod-supervisor provider-constant
-$(PRODUCTS) pod-supervisor provider-constant: # One program, built as for the demo and the tests.
+.PHONY: $(PRODUCTS) pod-supervisor
+$(PRODUCTS) pod-supervisor: # One program, built as for the demo and the tests.
 	@scripts/build $@
 	@echo ".build/release/$@ is built"
 

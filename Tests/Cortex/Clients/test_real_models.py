@@ -14,6 +14,9 @@ MODEL = "smollm2"
 SCHEMA = {"type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"]}
 STORY = [{"role": "user", "content": "Tell a long story."}]
 AGENT = {"Cortex-Mode": "true"}
+# Creating a client loads the CA certificates, which is slow.
+OPENAI = openai.OpenAI(api_key=CLIENT_KEY, max_retries=0, timeout=TIMEOUT)
+ANTHROPIC = anthropic.Anthropic(api_key=CLIENT_KEY, max_retries=0, timeout=TIMEOUT)
 
 
 def user(content):
@@ -27,7 +30,7 @@ class Chat:
     tool = {"type": "function", "function": {"name": "get_weather", "parameters": SCHEMA}}
 
     def __init__(self, gateway):
-        self.sdk = openai.OpenAI(base_url=gateway.url, api_key=CLIENT_KEY, max_retries=0, timeout=TIMEOUT)
+        self.sdk = OPENAI.with_options(base_url=gateway.url)
 
     def send(self, messages, limit=40, stream=False, **more):
         request = {"model": MODEL, "messages": messages, "max_tokens": limit, "temperature": 0, **more}
@@ -100,8 +103,7 @@ class Messages:
     tool = {"name": "get_weather", "input_schema": SCHEMA}
 
     def __init__(self, gateway):
-        self.sdk = anthropic.Anthropic(
-            base_url=f"http://{gateway.address}", api_key=CLIENT_KEY, max_retries=0, timeout=TIMEOUT)
+        self.sdk = ANTHROPIC.with_options(base_url=f"http://{gateway.address}")
 
     def send(self, messages, limit=40, stream=False, **more):
         request = {"model": MODEL, "messages": messages, "max_tokens": limit,
@@ -146,9 +148,8 @@ class ServerCase(RecordedCase):
     def for_each(self, check, clients=CLIENTS, **variables):
         with self.gateway(**variables) as gateway:
             for kind in clients:
-                client = kind(gateway)
-                with self.subTest(client=kind.api), client.sdk:
-                    check(client)
+                with self.subTest(client=kind.api):
+                    check(kind(gateway))
 
 
 class CommonTests:

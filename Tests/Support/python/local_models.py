@@ -10,6 +10,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -68,7 +69,7 @@ def python_program(name):
 
 def weights(model):
     """Returns the GGUF file or safetensors folder for a path or a Hugging Face name, which it downloads."""
-    path = pathlib.Path(model).expanduser().resolve()
+    path = pathlib.Path(model).expanduser().absolute()
     if not path.exists():
         if not re.fullmatch(r"\w[\w.-]*/\w[\w.-]*", model):
             raise ModelError(f"{model} is neither an existing path nor a Hugging Face name (owner/model)")
@@ -125,8 +126,13 @@ class Ollama:
         files = sorted(path.glob("*.safetensors")) or [path]
         identity = json.dumps([(str(file), file.stat().st_mtime_ns) for file in files])
         name = "weights-" + hashlib.sha256(identity.encode()).hexdigest()[:12]
-        if name not in self.run("list"):
-            print(f"Converting {model}", flush=True)
+        if name in self.run("list"):
+            return name
+        print(f"Converting {model}", flush=True)
+        with tempfile.TemporaryDirectory(dir=FOLDER) as copy:
+            # Ollama refuses links that leave the folder, which Hugging Face's cache consists of.
+            if path.is_dir() and files[0].is_symlink():
+                path = pathlib.Path(shutil.copytree(path, copy, dirs_exist_ok=True))
             self.create(name, f'FROM "{path}"', *(["--quantize", "q8_0"] if path.is_dir() else []))
         return name
 
