@@ -65,6 +65,8 @@ class Services(unittest.TestCase):
         run_pages(self, "cluster/applications/cortex-api/README.md", PROVIDER + 'cd "$SCRATCH"', substitutions={
             "scripts/install ": '"$OLDPWD"/scripts/install ',
             "curl -sN --max-time 1 ": "interrupted_curl -sN ",
+        }, skipped={
+            "make demo-cortex": "it downloads a model; `make test-models` runs the demo",
         }, placeholders={r"id: [\w-]{60,}": "id: <id>", r'"msg_[^"]*"': '"<id>"'})
 
     def test_cortex_translation(self):

@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: No cortex-api is left in {{ $labels.namespace }}
           description: >-
-            No application reaches its models. Look at its Pods first:
+            Clients cannot reach their models. Check the Pods:
             kubectl -n {{ $labels.namespace }} get pods
           runbook: cluster/applications/cortex-api/README.md#alerts
 
@@ -40,8 +40,8 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of requests to cortex-api in {{ $labels.namespace }} fail"
           description: >-
-            Clients get errors, or answers that break off. See on the dashboard whether a provider fails,
-            and how; if none does, the log of cortex-api has the reason.
+            Clients get errors or truncated responses. The dashboard shows whether a provider causes
+            this. Otherwise, the gateway's log has the reason.
           runbook: cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexProviderAway
@@ -56,8 +56,8 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of requests to the provider {{ $labels.provider }} fail"
           description: >-
-            The next provider answers in its place, if there is one. See on the dashboard how it fails: 401
-            is the server's key, 429 the account's limits, not_connected the way there.
+            Other providers take over, if there are any. Check the outcome on the dashboard: 401 is an
+            invalid API key, 429 a rate limit, and not_connected a network problem.
           runbook: cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexUncounted
@@ -69,8 +69,8 @@ groups:
         annotations:
           summary: cortex-api in {{ $labels.namespace }} serves without limits
           description: >-
-            Its Redis does not answer: users may spend any number of tokens, and streams may not be
-            resumable. Bring Redis back.
+            Redis is unavailable, so budgets in tokens and in money are not enforced. Streams may not be
+            resumable. Restore Redis.
           runbook: cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexFlexOff
@@ -84,8 +84,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: No request of cortex-api in {{ $labels.namespace }} has got cheap processing for an hour
+          summary: The flex breaker of cortex-api in {{ $labels.namespace }} has not closed for an hour
           description: >-
-            Flex fails at the provider or is far too slow, so these requests go out at the price of the
-            fallback tier. Look at the provider's status, and at what that costs.
+            The flex tier fails or is too slow, so flex requests use the more expensive fallback tier.
+            Check the provider's status page.
           runbook: cluster/applications/cortex-api/README.md#alerts
