@@ -51,6 +51,8 @@ package struct GatewayTelemetry: Sendable {
       "Failovers to the next provider, by the provider that failed.",
     "cortex_provider_adaptations_total":
       "Requests that succeeded after they were adapted to a provider's refusal.",
+    "cortex_provider_cooldowns_total": "Cooldowns that a provider's 429 response started.",
+    "cortex_upstreams_reload_failures_total": "Invalid versions of the upstreams file.",
     "cortex_retries_total": "Requests that were retried after a delay.",
     "cortex_limited_requests_total": "Requests rejected because the token budget was exhausted.",
     "cortex_unlimited_requests_total": "Requests admitted while the budget store was unavailable.",
