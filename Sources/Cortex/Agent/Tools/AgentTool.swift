@@ -28,7 +28,7 @@ package struct ToolDefinition: Sendable, Hashable {
   package var isCacheable: Bool
   /// Whether calls of this tool run one at a time, in order. Other calls run concurrently.
   package var isSequential: Bool
-  /// Whether the model can read a long result in parts. ``parameters`` must then have the integer
+  /// Whether the model can read a long result in parts. `parameters` must then have the integer
   /// `offset`, which the agent applies to the result and does not pass to the tool.
   package var isPaged: Bool
   /// What the tool's server says about using its tools. It is added to the system message.
