@@ -48,10 +48,42 @@ class Gateway(Subject):
             "MONITOR_ADDRESS": f"127.0.0.1:{free_port()}", "OPENAI_API_KEY": "sk-benchmark",
             "OPENAI_BASE_URL": f"http://127.0.0.1:{provider.port}/v1", "LAMEDUCK": "0s",
             # The budget is tracked but never exhausted.
-            "RATE_LIMIT_PER_INTERVAL": "1000000000000", "LOG_LEVEL": "warning",
+            "RATE_LIMIT_PER_INTERVAL": "1000000000000",
         }
         if redis: environment |= {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(redis.port)}
         super().__init__(port, pathlib.Path(binaries) / "cortex-api", env=environment, log=log)
+        self.check()
+
+
+class Nginx(Subject):
+    """One worker that only forwards bytes: the lower bound for a gateway's cost."""
+
+    CONFIGURATION = """\
+daemon off; worker_processes 1; pid nginx.pid; error_log nginx.log;
+events {{ worker_connections 8192; }}
+http {{
+  access_log off; keepalive_requests 1000000000;
+  # Keep request bodies in memory. nginx allocates only the Content-Length.
+  client_max_body_size 16m; client_body_buffer_size 16m;
+  client_body_temp_path tmp; proxy_temp_path tmp;
+  fastcgi_temp_path tmp; scgi_temp_path tmp; uwsgi_temp_path tmp;
+  upstream provider {{ server 127.0.0.1:{provider}; keepalive 1024; keepalive_requests 1000000000; }}
+  server {{
+    listen 127.0.0.1:{port} backlog=4096;
+    location / {{
+      proxy_pass http://provider; proxy_buffering off;
+      proxy_http_version 1.1; proxy_set_header Connection "";
+    }}
+  }}
+}}
+"""
+
+    def __init__(self, directory, provider):
+        port = free_port()
+        prefix = pathlib.Path(directory) / f"nginx-{port}"
+        prefix.mkdir()
+        (prefix / "nginx.conf").write_text(self.CONFIGURATION.format(port=port, provider=provider.port))
+        super().__init__(port, "nginx", "-p", prefix, "-c", "nginx.conf")
         self.check()
 
 

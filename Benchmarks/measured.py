@@ -1,6 +1,7 @@
 """Shared benchmark helpers: ports, process CPU and memory from /proc, and result recording."""
 
 import contextlib
+import ctypes
 import json
 import os
 import pathlib
@@ -12,7 +13,6 @@ import sys
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
-TICK = os.sysconf("SC_CLK_TCK")
 
 
 def free_port():
@@ -57,6 +57,14 @@ def record(scenario, subject, peer=False, **figures):
                               "figures": figures}, ensure_ascii=False), file=file)
 
 
+def cpu_seconds(pid):
+    """The user and system time of a process, at the resolution of its CPU clock (nanoseconds)."""
+    clock = ctypes.c_int()
+    if ctypes.CDLL(None).clock_getcpuclockid(pid, ctypes.byref(clock)):
+        raise ProcessLookupError(pid)
+    return time.clock_gettime(clock.value)
+
+
 class MeasuredProcess:
     """A process tree. CPU and memory are totals over all its processes."""
 
@@ -66,28 +74,24 @@ class MeasuredProcess:
             [str(word) for word in command], stdout=self.log, stderr=self.log,
             env={**os.environ, **(env or {})})
 
-    def process_tree(self, name):
-        """Reads this /proc file for each process that is still running."""
+    def process_tree(self, read):
+        """Yields `read(pid)` for each process that is still running."""
         found = [self.process.pid]
         for pid in found:
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
-                yield pathlib.Path(f"/proc/{pid}/{name}").read_text()
+                yield read(pid)
                 for children in pathlib.Path(f"/proc/{pid}/task").glob("*/children"):
                     found += map(int, children.read_text().split())
 
     @property
     def cpu(self):
         """Seconds of user and system time."""
-        ticks = 0
-        for text in self.process_tree("stat"):
-            fields = text.rsplit(")")[1].split()
-            ticks += int(fields[11]) + int(fields[12])
-        return ticks / TICK
+        return sum(self.process_tree(cpu_seconds))
 
     def memory(self, *names):
-        """Memory in MiB: private resident memory, unless other /proc/PID/status fields are given."""
+        """Memory in MiB: resident and private, unless other /proc/PID/status fields are given."""
         totals = dict.fromkeys(names or ("VmRSS", "RssAnon"), 0)
-        for text in self.process_tree("status"):
+        for text in self.process_tree(lambda pid: pathlib.Path(f"/proc/{pid}/status").read_text()):
             table = dict(line.split(":", 1) for line in text.splitlines())
             for name in totals:
                 totals[name] += int(table[name].split()[0]) / 1024

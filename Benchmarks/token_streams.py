@@ -8,6 +8,7 @@ reading other streams, which is the same for every server and is measured agains
 """
 
 import bisect
+import gc
 import json
 import re
 import resource
@@ -60,12 +61,12 @@ class Stream:
 
 
 def main(port, count, limit, *fields):
-    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
-    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
     head = "".join(f"{line}\r\n" for line in (
         "POST /v1/chat/completions HTTP/1.1", f"Host: 127.0.0.1:{port}",
         "Authorization: Bearer sk-benchmark", "Content-Type: application/json",
         f"Content-Length: {len(BODY)}", *fields, "")).encode()
+    # A collection would delay every stream.
+    gc.disable()
     poll = select.epoll()
     streams, open_streams = [], {}
     start = time.monotonic()
