@@ -59,7 +59,6 @@ export STORE=memory: OPENAI_BASE_URL=http://127.0.0.1:11434/v1 TRUST_USER_HEADER
 until_injected() { cat >"$SCRATCH/pod"; await is_injected "$@"; }
 is_injected() { "$@" <"$SCRATCH/pod" | grep -x exactly-one-pod-sidecar; }
 """
-BENCHMARKS = {"Benchmarks/": "`make bench` runs it"}
 
 
 class Hooks(unittest.TestCase):
@@ -67,8 +66,7 @@ class Hooks(unittest.TestCase):
 
     def test_exactly_one(self):
         run_pages(self, "cluster/applications/exactly-one-pod-hook/README.md", START + ETCD + "hook=exactly-one-pod-hook",
-                  after=REDIS + ROLES % "",
-                  skipped=BENCHMARKS)
+                  after=REDIS + ROLES % "")
 
     def test_at_least_semaphore(self):
         run_pages(self, "cluster/applications/at-least-semaphore-pod-hook/README.md", START + ETCD + """
