@@ -36,6 +36,11 @@ package struct JSONDocument: Sendable {
     storage = JSONStorage(bytes: bytes, tape: tape)
   }
 
+  init(storage: JSONStorage) { self.storage = storage }
+
+  /// The whole text, including any whitespace around the outermost value.
+  package var bytes: [UInt8] { storage.bytes }
+
   /// The outermost value.
   package var root: JSONNode { JSONNode(storage: storage, index: 0) }
 }
@@ -49,6 +54,37 @@ final class JSONStorage: Sendable {
     self.bytes = bytes
     self.tape = tape
   }
+
+  /// Returns the decoded string at a tape index.
+  func string(at index: Int) -> String {
+    let entry = tape[index]
+    return withContents(of: entry) {
+      entry.isEscaped ? JSONEscapes.unescape($0) : String(decoding: $0, as: UTF8.self)
+    }
+  }
+
+  /// Whether the string at a tape index is `text`, however it is escaped.
+  @inline(always)
+  func isString(at index: Int, _ text: String) -> Bool {
+    let entry = tape[index]
+    let length = Int(entry.end - entry.start) - 2
+    return (entry.isEscaped || length == text.utf8.count) && compareString(at: index, to: text)
+  }
+
+  private func compareString(at index: Int, to text: String) -> Bool {
+    let entry = tape[index]
+    if entry.isEscaped { return string(at: index) == text }
+    var text = text
+    return text.withUTF8 { text in withContents(of: entry) { $0.elementsEqual(text) } }
+  }
+
+  private func withContents<Result>(
+    of string: JSONTapeEntry, _ body: (UnsafeBufferPointer<UInt8>) -> Result
+  ) -> Result {
+    bytes.withUnsafeBufferPointer {
+      body(UnsafeBufferPointer(rebasing: $0[Int(string.start) + 1..<Int(string.end) - 1]))
+    }
+  }
 }
 
 /// One value. The children of a container follow it; a member of an object is two entries, its key
@@ -61,8 +97,10 @@ struct JSONTapeEntry: Sendable {
   let kind: Kind
   /// Whether a string holds escapes.
   var isEscaped = false
+  /// Whether a string holds an escape for only one half of a surrogate pair.
+  var hasUnpairedSurrogate = false
   /// The bytes of the value, with a string's quotes.
-  let start: UInt32
+  var start: UInt32
   var end: UInt32 = 0
   /// The tape index after the value and all its children.
   var next: UInt32 = 0

@@ -18,15 +18,33 @@ package struct JSONNode: Sendable {
     storage.bytes[Int(entry.start)..<Int(entry.end)]
   }
 
+  /// The length of ``rawBytes``.
+  package var byteCount: Int { Int(entry.end - entry.start) }
+
   /// The byte offset of the value in the input, for error messages.
   package var offset: Int { Int(entry.start) }
 
   /// The string with its escapes decoded; a lone surrogate becomes U+FFFD, as in Go.
-  package var string: String? {
+  package var string: String? { entry.kind == .string ? storage.string(at: index) : nil }
+
+  /// The contents of a string as valid JSON, without decoding them where possible.
+  ///
+  /// Some parsers refuse a lone surrogate, so it becomes U+FFFD as in ``string``.
+  package var escapedString: [UInt8]? {
+    let entry = entry
     guard entry.kind == .string else { return nil }
-    let contents = rawBytes.dropFirst().dropLast()
-    return entry.isEscaped
-      ? JSONEscapes.unescape(contents) : String(decoding: contents, as: UTF8.self)
+    guard entry.hasUnpairedSurrogate else {
+      return Array(storage.bytes[Int(entry.start) + 1..<Int(entry.end) - 1])
+    }
+    var bytes: [UInt8] = []
+    var text = storage.string(at: index)
+    text.withUTF8 { JSONEscapes.escape($0, into: &bytes) }
+    return bytes
+  }
+
+  /// Whether this is the string `text`, however it is escaped. It is cheaper than ``string``.
+  package func isString(_ text: String) -> Bool {
+    entry.kind == .string && storage.isString(at: index, text)
   }
 
   package var bool: Bool? {
@@ -34,27 +52,47 @@ package struct JSONNode: Sendable {
   }
 
   /// The number, if it has no fraction or exponent and fits in an `Int`.
-  package var integer: Int? {
-    entry.kind == .number ? Int(String(decoding: rawBytes, as: UTF8.self)) : nil
-  }
+  package var integer: Int? { number.flatMap { Int($0) } }
 
   /// The text of a number, as it was sent.
   package var number: String? {
     entry.kind == .number ? String(decoding: rawBytes, as: UTF8.self) : nil
   }
 
+  /// The number of elements of an array; 0 for any other kind.
+  package var elementCount: Int { children(of: .array).count { _ in true } }
+
+  /// The first value of an array; nil if it is empty, and for any other kind.
+  package var firstElement: JSONNode? {
+    isArray && Int(entry.next) > index + 1 ? JSONNode(storage: storage, index: index + 1) : nil
+  }
+
   /// The values of an array; empty for any other kind.
   package var elements: [JSONNode] {
-    children(of: .array).map { JSONNode(storage: storage, index: $0) }
+    guard isArray else { return [] }
+    var elements: [JSONNode] = []
+    elements.reserveCapacity(elementCount)
+    for child in children(of: .array) { elements.append(JSONNode(storage: storage, index: child)) }
+    return elements
   }
 
   /// The members of an object in the order in which they were sent; empty for any other kind.
   package var members: [(key: String, value: JSONNode)] {
-    children(of: .object).map { key in
-      (
-        JSONNode(storage: storage, index: key).string ?? "",
-        JSONNode(storage: storage, index: key + 1)
-      )
+    guard isObject else { return [] }
+    var members: [(key: String, value: JSONNode)] = []
+    members.reserveCapacity(children(of: .object).count { _ in true })
+    for key in children(of: .object) {
+      members.append((storage.string(at: key), JSONNode(storage: storage, index: key + 1)))
+    }
+    return members
+  }
+
+  /// Whether a member of an object satisfies `predicate`. Unlike ``members``, it allocates nothing.
+  package func containsMember(
+    where predicate: (_ key: JSONNode, _ value: JSONNode) -> Bool
+  ) -> Bool {
+    children(of: .object).contains { key in
+      predicate(JSONNode(storage: storage, index: key), JSONNode(storage: storage, index: key + 1))
     }
   }
 
@@ -64,7 +102,7 @@ package struct JSONNode: Sendable {
   ///   which value wins, so a decision based on either would be unsafe.
   package func field(_ name: String) throws(JSONError) -> JSONNode? {
     var found: Int?
-    for key in children(of: .object) where isString(at: key, name) {
+    for key in children(of: .object) where storage.isString(at: key, name) {
       if found != nil {
         throw JSONError(.duplicateKey(name), at: Int(storage.tape[key].start))
       }
@@ -83,22 +121,9 @@ package struct JSONNode: Sendable {
   /// The tape indices of the elements or keys, if this value is of `kind`.
   func children(of kind: JSONTapeEntry.Kind) -> JSONChildren {
     let entry = entry
-    guard entry.kind == kind else { return JSONChildren(storage: storage, cursor: 0, end: 0) }
     return JSONChildren(
-      storage: storage, cursor: index + 1, end: Int(entry.next), step: kind == .object ? 1 : 0)
-  }
-
-  /// Whether the key at a tape index is `text`, however it is escaped.
-  func isString(at key: Int, _ text: String) -> Bool {
-    let entry = storage.tape[key]
-    if entry.isEscaped { return JSONNode(storage: storage, index: key).string == text }
-    let length = Int(entry.end - entry.start) - 2
-    guard length == text.utf8.count else { return false }
-    let start = Int(entry.start) + 1
-    var text = text
-    return text.withUTF8 { text in
-      storage.bytes.withUnsafeBufferPointer { $0[start..<start + length].elementsEqual(text) }
-    }
+      storage: storage, cursor: index + 1, end: entry.kind == kind ? Int(entry.next) : 0,
+      step: kind == .object ? 1 : 0)
   }
 }
 

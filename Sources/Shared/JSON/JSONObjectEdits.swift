@@ -15,12 +15,13 @@ package struct JSONObjectEdits: Sendable {
   /// Replaces the value of `name`, or adds the member at the end.
   ///
   /// - Parameter value: one complete JSON value.
-  package mutating func set(_ name: String, to value: some Sequence<UInt8>) {
+  @specialized(where Bytes == [UInt8])
+  package mutating func set<Bytes: Sequence<UInt8>>(_ name: String, to value: Bytes) {
     change(name, to: Array(value))
   }
 
   package mutating func set(_ name: String, to value: String) {
-    var writer = JSONWriter()
+    var writer = JSONWriter(reserving: value.utf8.count + 2)
     writer.string(value)
     change(name, to: writer.bytes)
   }
@@ -36,57 +37,74 @@ package struct JSONObjectEdits: Sendable {
     }
   }
 
-  /// Returns the bytes of the edited object. It finds members through the document's `tape`, which
-  /// holds the byte range of each key and value.
+  /// Returns the bytes of the edited object.
   ///
   /// - Throws: ``JSONError/Kind/duplicateKey(_:)`` if a changed member occurs twice.
   package func applied() throws(JSONError) -> [UInt8] {
+    var output = JSONSplicer(reserving: object.byteCount + addedByteCount, recordsTape: false)
+    try write(to: &output)
+    return output.bytes
+  }
+
+  /// Returns the edited object as a document. Only the new values are parsed.
+  ///
+  /// If the object is the root of its document, the whitespace around it is kept too.
+  ///
+  /// - Throws: ``JSONError/Kind/duplicateKey(_:)`` if a changed member occurs twice, or the error
+  ///   in a new value.
+  package func appliedAsDocument() throws(JSONError) -> JSONDocument {
+    let text = object.storage.bytes
+    let range = object.rawBytes.indices
+    let outer = object.index == 0 ? text.indices : range
+    var output = JSONSplicer(reserving: outer.count + addedByteCount, recordsTape: true)
+    output.append(text[outer.lowerBound..<range.lowerBound])
+    try write(to: &output)
+    output.append(text[range.upperBound..<outer.upperBound])
+    return JSONDocument(storage: JSONStorage(bytes: output.bytes, tape: output.tape))
+  }
+
+  private var addedByteCount: Int {
+    changes.reduce(0) { $0 + $1.name.utf8.count + ($1.value?.count ?? 0) + 4 }
+  }
+
+  private func write(to output: inout JSONSplicer) throws(JSONError) {
     let storage = object.storage
-    let raw = object.rawBytes
-    var output: [UInt8] = []
-    output.reserveCapacity(
-      raw.count + changes.reduce(0) { $0 + $1.name.utf8.count + ($1.value?.count ?? 0) + 4 })
-    output.append(UInt8(ascii: "{"))
+    output.beginObject()
     var applied = changes.map { _ in false }
     var isFirst = true
-    var firstSeparator = raw.startIndex..<raw.startIndex
-    var end = raw.startIndex + 1
+    var firstSeparator = 0..<0
+    var end = object.offset + 1
     for key in object.children(of: .object) {
       let keyStart = Int(storage.tape[key].start)
-      let value = storage.tape[key + 1]
       let separator = end..<keyStart
-      if end == raw.startIndex + 1 { firstSeparator = separator }
-      end = Int(value.end)
-      let index = changes.firstIndex { object.isString(at: key, $0.name) }
+      if key == object.index + 1 { firstSeparator = separator }
+      end = Int(storage.tape[key + 1].end)
+      let index = changes.indices.first { storage.isString(at: key, changes[$0].name) }
       if let index {
         if applied[index] { throw JSONError(.duplicateKey(changes[index].name), at: keyStart) }
         applied[index] = true
         if changes[index].value == nil { continue }
       }
       // The first remaining member takes the leading whitespace, which has no comma.
-      output.append(contentsOf: storage.bytes[isFirst ? firstSeparator : separator])
+      output.append(storage.bytes[isFirst ? firstSeparator : separator])
       isFirst = false
-      output.append(contentsOf: storage.bytes[keyStart..<Int(value.start)])
+      let value = storage.tape[key + 1]
       if let index, let replacement = changes[index].value {
-        output.append(contentsOf: replacement)
+        output.copy(keyStart..<Int(value.start), entries: key..<key + 1, from: storage)
+        try output.append(value: replacement)
       } else {
-        output.append(contentsOf: storage.bytes[Int(value.start)..<end])
+        output.copy(keyStart..<end, entries: key..<Int(value.next), from: storage)
       }
     }
     for (index, change) in changes.enumerated() where !applied[index] {
       guard let value = change.value else { continue }
-      var writer = JSONWriter()
-      writer.key(change.name)
-      if !isFirst { output.append(UInt8(ascii: ",")) }
+      if !isFirst { output.append([UInt8(ascii: ",")]) }
       isFirst = false
-      output.append(contentsOf: writer.bytes)
-      output.append(contentsOf: value)
+      try output.append(value: JSONValue.string(change.name).encoded)
+      output.append([UInt8(ascii: ":")])
+      try output.append(value: value)
     }
-    if object.isObject {
-      output.append(contentsOf: storage.bytes[end..<raw.endIndex])
-    } else {
-      output.append(UInt8(ascii: "}"))
-    }
-    return output
+    if object.isObject { output.append(storage.bytes[end..<object.rawBytes.endIndex - 1]) }
+    output.endObject()
   }
 }

@@ -1,20 +1,24 @@
 /// Validates a JSON text and, in the same pass, records its tape: a flat array with the byte range
 /// of each key and value, as in simdjson.
 ///
-/// It uses an explicit stack instead of recursion, so deep nesting cannot overflow the call stack.
+/// It keeps the open containers on the tape instead of recursing, so deep nesting cannot overflow
+/// the call stack.
 struct JSONScanner {
   private let bytes: UnsafeBufferPointer<UInt8>
   private let limits: JSONDocument.Limits
   private var position = 0
-  /// Tape indices of the containers that are open.
-  private var open: [Int] = []
+  /// The number of open containers.
+  private var depth = 0
+  /// The tape index of the innermost open container. Until it is closed, its `next` holds the index
+  /// of the container around it.
+  private var innermost = 0
   private(set) var tape: [JSONTapeEntry] = []
 
   init(bytes: UnsafeBufferPointer<UInt8>, limits: JSONDocument.Limits) {
     self.bytes = bytes
     self.limits = limits
-    // A Pod as the API server sends it has about one value per twelve bytes.
-    tape.reserveCapacity(min(bytes.count / 12 + 8, limits.values))
+    // A small text has up to one value per six bytes. A large one is often mostly long strings.
+    tape.reserveCapacity(min(bytes.count / 6 + 8, 2048))
   }
 
   mutating func scan() throws(JSONError) {
@@ -48,7 +52,8 @@ struct JSONScanner {
       justOpened = false
       return true
     }
-    while let container = open.last {
+    while depth > 0 {
+      let container = innermost
       skipWhitespace()
       let isObject = tape[container].kind == .object
       let byte = try current()
@@ -63,7 +68,8 @@ struct JSONScanner {
       guard byte == (isObject ? UInt8(ascii: "}") : UInt8(ascii: "]")) else {
         throw JSONError(.unexpectedByte(byte), at: position - 1)
       }
-      open.removeLast()
+      innermost = Int(tape[container].next)
+      depth -= 1
       finish(container)
     }
     return false
@@ -75,7 +81,7 @@ struct JSONScanner {
   private mutating func openContainer(
     _ kind: JSONTapeEntry.Kind, closing: UInt8
   ) throws(JSONError) {
-    guard open.count < limits.depth else {
+    guard depth < limits.depth else {
       throw JSONError(.tooDeep(limit: limits.depth), at: position)
     }
     let container = try begin(kind)
@@ -86,7 +92,9 @@ struct JSONScanner {
       finish(container)
       return
     }
-    open.append(container)
+    tape[container].next = UInt32(innermost)
+    innermost = container
+    depth += 1
     if kind == .object { try scanKey() }
     justOpened = true
   }
@@ -106,60 +114,15 @@ struct JSONScanner {
   }
 
   private mutating func scanString() throws(JSONError) {
-    let entry = try begin(.string)
-    position += 1
-    let contents = position
-    var isASCII = true
-    while true {
-      skipText(&isASCII)
-      guard position < bytes.count else { throw JSONError(.unexpectedEnd, at: position) }
-      let byte = bytes[position]
-      if byte == UInt8(ascii: "\"") { break }
-      if byte < 0x20 { throw JSONError(.controlCharacter, at: position) }
-      tape[entry].isEscaped = true
-      try scanEscape()
-    }
-    if !isASCII, String(validating: bytes[contents..<position], as: UTF8.self) == nil {
-      throw JSONError(.invalidUTF8, at: contents)
-    }
-    position += 1
-    finish(entry)
-  }
-
-  /// Moves to the next quote, backslash or control character, or to the end of the input.
-  private mutating func skipText(_ isASCII: inout Bool) {
-    // A local variable can stay in a register; a stored property cannot.
-    var position = position
-    defer { self.position = position }
-    while position + 8 <= bytes.count {
-      let word = JSONStringWord(bytes, at: position)
-      let length = word.plainLength
-      isASCII = isASCII && word.isASCII(upTo: length)
-      position += length
-      if length < 8 { return }
-    }
-    while position < bytes.count {
-      let byte = bytes[position]
-      if byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\") { return }
-      isASCII = isASCII && byte < 0x80
-      position += 1
-    }
-  }
-
-  private mutating func scanEscape() throws(JSONError) {
-    guard position + 1 < bytes.count else { throw JSONError(.unexpectedEnd, at: position) }
-    switch bytes[position + 1] {
-    case UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "/"), UInt8(ascii: "b"),
-      UInt8(ascii: "f"), UInt8(ascii: "n"), UInt8(ascii: "r"), UInt8(ascii: "t"):
-      position += 2
-    case UInt8(ascii: "u"):
-      guard position + 6 <= bytes.count else { throw JSONError(.unexpectedEnd, at: position) }
-      for digit in bytes[position + 2..<position + 6] where !isHexDigit(digit) {
-        throw JSONError(.invalidEscape, at: position)
-      }
-      position += 6
-    default: throw JSONError(.invalidEscape, at: position)
-    }
+    try checkValueLimit()
+    var string = JSONStringScanner(bytes, at: position + 1)
+    try string.scan()
+    tape.append(
+      JSONTapeEntry(
+        kind: .string, isEscaped: string.isEscaped,
+        hasUnpairedSurrogate: string.hasUnpairedSurrogate, start: UInt32(position),
+        end: UInt32(string.position), next: UInt32(tape.count + 1)))
+    position = string.position
   }
 
   private mutating func scanLiteral(
@@ -195,10 +158,14 @@ struct JSONScanner {
     if position == start { throw JSONError(.invalidNumber, at: position) }
   }
 
-  private mutating func begin(_ kind: JSONTapeEntry.Kind) throws(JSONError) -> Int {
+  private func checkValueLimit() throws(JSONError) {
     guard tape.count < limits.values else {
       throw JSONError(.tooManyValues(limit: limits.values), at: position)
     }
+  }
+
+  private mutating func begin(_ kind: JSONTapeEntry.Kind) throws(JSONError) -> Int {
+    try checkValueLimit()
     tape.append(JSONTapeEntry(kind: kind, start: UInt32(position)))
     return tape.count - 1
   }
@@ -221,7 +188,7 @@ struct JSONScanner {
   }
 
   private mutating func skipWhitespace() {
-    while position < bytes.count {
+    while position < bytes.count, bytes[position] <= 0x20 {
       switch bytes[position] {
       case 0x20, 0x0A, 0x0D, 0x09: position += 1
       default: return
@@ -232,8 +199,4 @@ struct JSONScanner {
 
 private func isDigit(_ byte: UInt8) -> Bool {
   (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
-}
-
-private func isHexDigit(_ byte: UInt8) -> Bool {
-  isDigit(byte) || (UInt8(ascii: "a")...UInt8(ascii: "f")).contains(byte | 0x20)
 }

@@ -5,31 +5,44 @@ package enum JSONValue: Sendable, Hashable {
   /// A number, kept as text to avoid rounding.
   case number(String)
   case string(String)
+  /// A string in its escaped form, without the quotes. It is written as it is, so long text can be
+  /// passed on without decoding it. It equals the `string` that it stands for.
+  case escapedString([UInt8])
   case array([JSONValue])
   case object(JSONObject)
 
-  package init(_ node: JSONNode) throws(JSONError) {
-    if let string = node.string {
-      self = .string(string)
-    } else if let number = node.number {
-      self = .number(number)
-    } else if let bool = node.bool {
-      self = .bool(bool)
-    } else if node.isArray {
+  /// Copies a parsed value.
+  package init(_ node: JSONNode) throws(JSONError) { try self.init(node, keepsEscapes: false) }
+
+  /// Copies a parsed value.
+  ///
+  /// - Parameter keepsEscapes: Whether long strings become ``escapedString(_:)``.
+  package init(_ node: JSONNode, keepsEscapes: Bool) throws(JSONError) {
+    let storage = node.storage
+    switch storage.tape[node.index].kind {
+    case .null: self = .null
+    case .bool: self = .bool(node.bool == true)
+    case .number: self = .number(node.number ?? "0")
+    case .string where keepsEscapes && node.byteCount > 64:
+      self = .escapedString(node.escapedString ?? [])
+    case .string: self = .string(storage.string(at: node.index))
+    case .array:
       var elements: [JSONValue] = []
-      for element in node.elements { elements.append(try JSONValue(element)) }
+      elements.reserveCapacity(node.elementCount)
+      for index in node.children(of: .array) {
+        let element = JSONNode(storage: storage, index: index)
+        elements.append(try JSONValue(element, keepsEscapes: keepsEscapes))
+      }
       self = .array(elements)
-    } else if node.isObject {
-      var object = JSONObject()
-      for (key, value) in node.members {
-        guard object[key] == nil else {
-          throw JSONError(.duplicateKey(key), at: value.offset)
-        }
-        object[key] = try JSONValue(value)
+    case .object:
+      var object = JSONObject(reserving: node.children(of: .object).count { _ in true })
+      for index in node.children(of: .object) {
+        let key = storage.string(at: index)
+        let value = JSONNode(storage: storage, index: index + 1)
+        guard object[key] == nil else { throw JSONError(.duplicateKey(key), at: value.offset) }
+        object.append(key, try JSONValue(value, keepsEscapes: keepsEscapes))
       }
       self = .object(object)
-    } else {
-      self = .null
     }
   }
 
@@ -44,7 +57,7 @@ package enum JSONValue: Sendable, Hashable {
   }
 
   package var encoded: [UInt8] {
-    var writer = JSONWriter()
+    var writer = JSONWriter(reserving: 256)
     write(to: &writer)
     return writer.bytes
   }
@@ -55,6 +68,7 @@ package enum JSONValue: Sendable, Hashable {
     case .bool(let value): writer.bool(value)
     case .number(let text): writer.raw(text.utf8)
     case .string(let text): writer.string(text)
+    case .escapedString(let contents): writer.ascii(contents)
     case .array(let elements):
       writer.beginArray()
       for element in elements { element.write(to: &writer) }
@@ -70,7 +84,11 @@ package enum JSONValue: Sendable, Hashable {
   }
 
   package var string: String? {
-    if case .string(let value) = self { value } else { nil }
+    switch self {
+    case .string(let text): text
+    case .escapedString(let contents): contents.withUnsafeBufferPointer(JSONEscapes.unescape)
+    default: nil
+    }
   }
 
   package var bool: Bool? {
@@ -98,6 +116,30 @@ package enum JSONValue: Sendable, Hashable {
       self = .object(changed)
     }
   }
+
+  package static func == (left: JSONValue, right: JSONValue) -> Bool {
+    switch (left, right) {
+    case (.null, .null): true
+    case (.bool(let left), .bool(let right)): left == right
+    case (.number(let left), .number(let right)): left == right
+    case (.array(let left), .array(let right)): left == right
+    case (.object(let left), .object(let right)): left == right
+    case (.escapedString(let left), .escapedString(let right)) where left == right: true
+    case (.string, _), (.escapedString, _): left.string == right.string
+    default: false
+    }
+  }
+
+  package func hash(into hasher: inout Hasher) {
+    switch self {
+    case .null: break
+    case .bool(let value): hasher.combine(value)
+    case .number(let text): hasher.combine(text)
+    case .string, .escapedString: hasher.combine(string)
+    case .array(let elements): hasher.combine(elements)
+    case .object(let object): hasher.combine(object)
+    }
+  }
 }
 
 extension JSONValue: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral,
@@ -109,7 +151,7 @@ extension JSONValue: ExpressibleByStringLiteral, ExpressibleByIntegerLiteral,
   package init(arrayLiteral elements: JSONValue...) { self = .array(elements) }
 
   package init(dictionaryLiteral elements: (String, JSONValue)...) {
-    var object = JSONObject()
+    var object = JSONObject(reserving: elements.count)
     for (key, value) in elements { object[key] = value }
     self = .object(object)
   }

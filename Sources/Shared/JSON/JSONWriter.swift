@@ -38,7 +38,10 @@ package struct JSONWriter: Sendable {
   }
 
   /// Writes a string without escaping. The caller must know that none is needed.
-  package mutating func ascii(_ value: some Sequence<UInt8>) {
+  @specialized(where Bytes == [UInt8])
+  @specialized(where Bytes == ArraySlice<UInt8>)
+  @specialized(where Bytes == String.UTF8View)
+  package mutating func ascii<Bytes: Sequence<UInt8>>(_ value: Bytes) {
     separate()
     bytes.append(UInt8(ascii: "\""))
     bytes.append(contentsOf: value)
@@ -46,7 +49,10 @@ package struct JSONWriter: Sendable {
     needsComma = true
   }
 
-  package mutating func integer(_ value: some BinaryInteger) { raw(value.description.utf8) }
+  @specialized(where Value == Int)
+  package mutating func integer<Value: BinaryInteger>(_ value: Value) {
+    raw(value.description.utf8)
+  }
 
   /// Writes a number. NaN and infinities become `null`.
   package mutating func double(_ value: Double) {
@@ -57,7 +63,10 @@ package struct JSONWriter: Sendable {
   package mutating func null() { raw("null".utf8) }
 
   /// Writes bytes that are one complete JSON value already.
-  package mutating func raw(_ value: some Sequence<UInt8>) {
+  @specialized(where Bytes == [UInt8])
+  @specialized(where Bytes == ArraySlice<UInt8>)
+  @specialized(where Bytes == String.UTF8View)
+  package mutating func raw<Bytes: Sequence<UInt8>>(_ value: Bytes) {
     separate()
     bytes.append(contentsOf: value)
     needsComma = true
@@ -68,7 +77,8 @@ package struct JSONWriter: Sendable {
     string(value)
   }
 
-  package mutating func field(_ name: String, _ value: some BinaryInteger) {
+  @specialized(where Value == Int)
+  package mutating func field<Value: BinaryInteger>(_ name: String, _ value: Value) {
     key(name)
     integer(value)
   }
@@ -114,38 +124,10 @@ package struct JSONWriter: Sendable {
     if needsComma { bytes.append(UInt8(ascii: ",")) }
   }
 
-  /// Writes a quoted string. Runs without escapes are copied in bulk.
   private mutating func quote(_ text: String) {
     var text = text
     bytes.append(UInt8(ascii: "\""))
-    text.withUTF8 { utf8 in
-      var copied = 0
-      for index in utf8.indices {
-        let byte = utf8[index]
-        if byte >= 0x20, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\") { continue }
-        bytes.append(contentsOf: utf8[copied..<index])
-        copied = index + 1
-        escape(byte)
-      }
-      bytes.append(contentsOf: utf8[copied...])
-    }
+    text.withUTF8 { JSONEscapes.escape($0, into: &bytes) }
     bytes.append(UInt8(ascii: "\""))
-  }
-
-  private mutating func escape(_ byte: UInt8) {
-    bytes.append(UInt8(ascii: "\\"))
-    switch byte {
-    case UInt8(ascii: "\""), UInt8(ascii: "\\"): bytes.append(byte)
-    case 0x08: bytes.append(UInt8(ascii: "b"))
-    case 0x09: bytes.append(UInt8(ascii: "t"))
-    case 0x0A: bytes.append(UInt8(ascii: "n"))
-    case 0x0C: bytes.append(UInt8(ascii: "f"))
-    case 0x0D: bytes.append(UInt8(ascii: "r"))
-    default:
-      let digits = Array("0123456789abcdef".utf8)
-      bytes.append(contentsOf: "u00".utf8)
-      bytes.append(digits[Int(byte >> 4)])
-      bytes.append(digits[Int(byte & 15)])
-    }
   }
 }

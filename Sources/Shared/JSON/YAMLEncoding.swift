@@ -34,7 +34,7 @@ extension JSONValue {
       }
     case .array: text += "[]\n"
     case .object: text += "{}\n"
-    case .string(let string): text += Self.yamlScalar(string) + "\n"
+    case .string, .escapedString: text += Self.yamlScalar(string ?? "") + "\n"
     case .null, .bool, .number: text += String(decoding: encoded, as: UTF8.self) + "\n"
     }
   }

@@ -33,6 +33,32 @@ import Testing
     #expect(accepted > 0)
   }
 
+  @Test func anEditedDocumentEqualsItsParsedText() throws {
+    var random = SeededRandom(seed: 6)
+    for _ in 0..<300 {
+      var object = JSONObject()
+      for _ in 0..<Int.random(in: 0...40, using: &random) {
+        object["k\(Int.random(in: 0..<30, using: &random))"] = .random(depth: 2, using: &random)
+      }
+      let text = [0x20] + JSONValue.object(object).encoded + [0x0A]
+      var edits = JSONObjectEdits(try JSONDocument(parsing: text).root)
+      for _ in 0..<Int.random(in: 0...8, using: &random) {
+        let name = "k\(Int.random(in: 0..<30, using: &random))"
+        object[name] = Bool.random(using: &random) ? .random(depth: 2, using: &random) : nil
+        if let value = object[name] {
+          edits.set(name, to: value.encoded)
+        } else {
+          edits.remove(name)
+        }
+      }
+      let edited = try edits.appliedAsDocument()
+      #expect(try edited.bytes == [0x20] + edits.applied() + [0x0A])
+      #expect(try Array(edited.root.rawBytes) == edits.applied())
+      #expect(try JSONValue(edited.root) == .object(object))
+      #expect(try JSONValue(parsing: edited.bytes) == .object(object))
+    }
+  }
+
   @Test func randomBytesNeverCrash() {
     var random = SeededRandom(seed: 3)
     let alphabet = Array(#"{}[]",:\u0123eE+-.truefalsn "#.utf8) + [0x00, 0x80, 0xFF]

@@ -1,0 +1,69 @@
+/// Sixty-four bytes inside a JSON string, classified with one bit for each byte.
+///
+/// Source code has an escape every few bytes, and a branch for each would mostly be mispredicted.
+/// Bit masks need none. The method is that of simdjson (Langdale and Lemire, "Parsing Gigabytes of
+/// JSON per Second", section 3.1.1, https://arxiv.org/abs/1902.08318).
+struct JSONStringBlock {
+  static let count = 64
+
+  private let vectors: (ByteVector, ByteVector, ByteVector, ByteVector)
+  /// The bytes that follow the backslash of an escape.
+  let escaped: UInt64
+  /// Whether the last byte is the backslash of an escape.
+  let endsInEscape: Bool
+
+  /// - Parameter startsInEscape: The `endsInEscape` of the previous block.
+  /// - Precondition: `text` has 64 bytes from `position` on.
+  @inline(always)
+  init(_ text: UnsafeBufferPointer<UInt8>, at position: Int, startsInEscape: Bool) {
+    vectors = (
+      ByteVector(text, at: position), ByteVector(text, at: position &+ 16),
+      ByteVector(text, at: position &+ 32), ByteVector(text, at: position &+ 48)
+    )
+    let carried: UInt64 = startsInEscape ? 1 : 0
+    let backslashes = Self.bits(of: vectors) { $0.matches("\\") } & ~carried
+    // In a run of backslashes, every second one starts an escape. The subtraction borrows through
+    // each run. It marks those backslashes, and the byte after the run if that is escaped.
+    let oddBits: UInt64 = 0xAAAA_AAAA_AAAA_AAAA
+    let marks = ((backslashes << 1 | oddBits) &- backslashes) ^ oddBits
+    escaped = marks ^ (backslashes | carried)
+    endsInEscape = (marks & backslashes) >> 63 == 1
+  }
+
+  /// The bytes that the string cannot continue past: unescaped quotes and control characters.
+  @inline(always)
+  var terminators: UInt64 { bits { $0.matches("\"") | $0.controlCharacters } & ~escaped }
+
+  @inline(always)
+  var isASCII: Bool {
+    (vectors.0.nonASCII | vectors.1.nonASCII | vectors.2.nonASCII | vectors.3.nonASCII).bits == 0
+  }
+
+  /// Those of `escaped` that have to be checked one by one: invalid and rare escapes, those that
+  /// may be surrogates, and those that continue in the next block.
+  @inline(always)
+  var uncheckedEscapes: UInt64 {
+    let common = bits { $0.matches("n") | $0.matches("t") | $0.matches("\"") | $0.matches("\\") }
+    let others = escaped & ~common
+    if others == 0 { return 0 }
+    let digits = bits { $0.hexDigits }
+    let firstDigits = digits & ~bits { $0.matches("d") | $0.matches("D") }
+    let beforeDigits = firstDigits >> 1 & digits >> 2 & digits >> 3 & digits >> 4
+    return others & ~(bits { $0.matches("u") } & beforeDigits)
+  }
+
+  @inline(always)
+  private func bits(where test: (ByteVector) -> ByteVector.Matches) -> UInt64 {
+    Self.bits(of: vectors, where: test)
+  }
+
+  @inline(always)
+  private static func bits(
+    of vectors: (ByteVector, ByteVector, ByteVector, ByteVector),
+    where test: (ByteVector) -> ByteVector.Matches
+  ) -> UInt64 {
+    let low = test(vectors.0).bits | test(vectors.1).bits << 16
+    let high = test(vectors.2).bits | test(vectors.3).bits << 16
+    return low | high << 32
+  }
+}
