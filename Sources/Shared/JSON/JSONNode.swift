@@ -7,6 +7,9 @@ package struct JSONNode: Sendable {
 
   private var entry: JSONTapeEntry { storage.tape[index] }
 
+  /// The document that contains this value.
+  package var document: JSONDocument { JSONDocument(storage: storage) }
+
   package var isNull: Bool { entry.kind == .null }
   package var isObject: Bool { entry.kind == .object }
   package var isArray: Bool { entry.kind == .array }
@@ -16,6 +19,14 @@ package struct JSONNode: Sendable {
   /// The exact bytes of the value in the input.
   package var rawBytes: ArraySlice<UInt8> {
     storage.bytes[Int(entry.start)..<Int(entry.end)]
+  }
+
+  /// ``rawBytes`` with escapes added, as the contents of a string that holds this value's JSON.
+  package var escapedRawBytes: [UInt8] {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(byteCount + byteCount / 4)
+    rawBytes.withUnsafeBufferPointer { JSONEscapes.escape($0, into: &bytes) }
+    return bytes
   }
 
   /// The length of ``rawBytes``.
