@@ -40,7 +40,8 @@ package struct RequestBody: Sendable {
   /// - Throws: Status 400 for other spellings such as `Model`. Some providers match keys
   ///   case-insensitively and use the last, so a different model than the checked one would run.
   package func model() throws(APIError) -> String? {
-    for (key, _) in root.members where key != "model" && key.lowercased() == "model" {
+    for (key, _) in root.members where key.utf8.count == "model".utf8.count {
+      guard key != "model", key.lowercased() == "model" else { continue }
       throw .invalidRequest("The field name must be model, not \(key).", param: key)
     }
     return try string("model")
@@ -78,7 +79,7 @@ package struct RequestBody: Sendable {
   package func array(_ name: String, atMost limit: Int) throws(APIError) -> JSONNode? {
     guard let value = try field(name) else { return nil }
     guard value.isArray else { throw Self.typeMismatch(name, "an array") }
-    guard value.elements.count <= limit else {
+    guard value.elementCount <= limit else {
       throw .invalidRequest("\(name) has more than \(limit) elements.", param: name)
     }
     return value

@@ -15,6 +15,7 @@ struct Serve: AsyncParsableCommand {
   func run() async throws {
     // Prompts can be megabytes in size; do not let malloc keep that memory.
     LargeAllocations.returnToSystem()
+    LargeAllocations.keepFreedHeap()
     var reader = OptionReader()
     let configuration = options.resolve(&reader)
     let level = logging.resolve(&reader)

@@ -38,7 +38,7 @@ struct TokenCountHandler: APIHandler {
       guard quirks.api(for: .messages, request: request.root) == .messages else {
         throw APIError.badGateway("The provider cannot count tokens.")
       }
-      let body = ByteBuffer(bytes: try request.forwardedBody(model: model))
+      let body = ByteBuffer(bytes: try request.forwardedBody(model: model).bytes)
       return try await sender.send(call, headers: headers, body: body)
     }
     let body = try await reply.response.collect(upTo: 64 << 10)

@@ -21,8 +21,7 @@ struct GenerationExchange: Sendable {
   /// A request as it goes to one provider.
   private struct Prepared {
     let api: ModelAPI
-    let root: JSONNode
-    let body: [UInt8]
+    let body: JSONDocument
     let translation: Translation?
     let ignoredFields: [String]
   }
@@ -74,7 +73,7 @@ struct GenerationExchange: Sendable {
       let error = APIError(providerStatus: reply.response.status, body: body)
       guard
         let adapted = quirks.adapted(
-          to: error, request: prepared.root, api: prepared.api,
+          to: error, request: prepared.body.root, api: prepared.api,
           isTranslated: prepared.translation != nil || receivesTranslations)
       else { break }
       // If the repair is only a guess and cannot be made, the provider's own error says more.
@@ -82,7 +81,9 @@ struct GenerationExchange: Sendable {
         adapted.lasting == quirks.lasting
         ? try? await prepare(request, model: model, adapted)
         : try await prepare(request, model: model, adapted)
-      guard let next, next.api != prepared.api || next.body != prepared.body else { break }
+      guard let next, next.api != prepared.api || next.body.bytes != prepared.body.bytes else {
+        break
+      }
       (quirks, prepared) = (adapted, next)
       reply = try await send(prepared, with: sender)
     }
@@ -98,23 +99,22 @@ struct GenerationExchange: Sendable {
   private func prepare(
     _ request: GenerationRequest, model: String?, _ quirks: ProviderQuirks
   ) async throws(APIError) -> Prepared {
-    try await CPUOffload.run(byteCount: request.root.rawBytes.count) { () throws(APIError) in
+    try await CPUOffload.run(byteCount: request.root.byteCount) { () throws(APIError) in
       let api = quirks.api(for: request.api, request: request.root)
-      var body: [UInt8]
+      let body: JSONDocument
       var translation: Translation?
       if api == request.api {
         body = try request.forwardedBody(model: model, serviceTier: tier)
       } else {
-        (body, translation) = try request.translatedBody(
+        let translated = try request.translatedBody(
           to: api, model: model, serviceTier: tier, identity: identity)
+        (body, translation) = (try Self.parse(translated.body), translated.translation)
       }
-      let root = body == request.bytes ? request.root : try Self.parse(body)
       let repaired = try quirks.repair(
-        body, root: root, api: api, isTranslated: translation != nil || receivesTranslations)
-      let sent = repaired == body ? root : try Self.parse(repaired)
-      let removed = repaired == body ? [] : Self.fields(of: root, missingIn: sent)
+        body, api: api, isTranslated: translation != nil || receivesTranslations)
+      let removed = repaired.map { Self.fields(of: body.root, missingIn: $0.root) } ?? []
       return Prepared(
-        api: api, root: sent, body: repaired, translation: translation,
+        api: api, body: repaired ?? body, translation: translation,
         ignoredFields: (translation?.ignoredFields ?? []) + removed)
     }
   }
@@ -127,8 +127,8 @@ struct GenerationExchange: Sendable {
     return original.members.map(\.key).filter { !kept.contains($0) }
   }
 
-  private static func parse(_ body: [UInt8]) throws(APIError) -> JSONNode {
-    do { return try JSONDocument(parsing: body, limits: limits).root } catch {
+  private static func parse(_ body: [UInt8]) throws(APIError) -> JSONDocument {
+    do { return try JSONDocument(parsing: body, limits: limits) } catch {
       throw .invalidJSON(error)
     }
   }
@@ -144,9 +144,10 @@ struct GenerationExchange: Sendable {
     } else if request.api == .messages {
       headers.add(contentsOf: anthropicOptions)
     }
-    var reply = try await sender.send(call, headers: headers, body: ByteBuffer(bytes: request.body))
+    let body = ByteBuffer(bytes: request.body.bytes)
+    var reply = try await sender.send(call, headers: headers, body: body)
     (reply.translation, reply.ignoredFields) = (request.translation, request.ignoredFields)
-    reply.serviceTier = request.root.member("service_tier")?.string
+    reply.serviceTier = request.body.root.member("service_tier")?.string
     if Self.refusalStatuses.contains(reply.response.status) {
       // The status alone still tells the client what happened.
       reply.errorBody = (try? await reply.response.collect(upTo: Self.maximumErrorBytes)) ?? .init()

@@ -1,7 +1,7 @@
 /// Keeps CPU-bound work on large inputs, such as parsing, off the event loop.
 enum CPUOffload {
-  /// Processing this many bytes takes a few tenths of a millisecond.
-  private static let maximumInlineBytes = 64 << 10
+  /// Parsing this much of a prompt takes about as long as moving to another thread and back.
+  private static let maximumInlineBytes = 512 << 10
 
   /// Runs `work` inline if its input is small, and otherwise on the global concurrent executor.
   static func run<Result, Failure: Error>(

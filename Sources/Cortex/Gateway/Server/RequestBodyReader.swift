@@ -25,6 +25,8 @@ struct RequestBodyLimits: Sendable {
 final class RequestBodyReader: HTTPBodySource {
   /// The slowest upload allowed after the first 30 seconds, because it occupies the byte budget.
   private static let minimumBytesPerSecond = 64 << 10
+  /// The capacity that each received byte may reserve. A declared length alone reserves nothing.
+  private static let maximumReservedPerByte = 16
 
   let limits: RequestBodyLimits
   /// The number of bytes read so far.
@@ -66,20 +68,23 @@ final class RequestBodyReader: HTTPBodySource {
       owner: caller.isAnonymous ? nil : caller.budgetKey)
     self.reservation = reservation
     try checkDeclaredLength()
-    guard reservation.canAdd(declaredLength ?? 0) else { throw APIError.overloaded }
-    // Collect blocks and join them once: a large array needs twice its size while it grows.
+    let length = declaredLength
+    guard reservation.canAdd(length ?? 0) else { throw APIError.overloaded }
+    // A large array needs twice its size while it grows. So a body of known length gets its final
+    // capacity early, and any other is collected in blocks that are joined once.
     var blocks: [[UInt8]] = []
     var block: [UInt8] = []
     while let bytes = try await next() {
       guard reservation.add(bytes.readableBytes) else { throw APIError.overloaded }
       let timeout = Duration.seconds(30 + count / Self.minimumBytesPerSecond)
       guard .now - start < timeout else { throw APIError.requestTimeout() }
-      block += bytes.readableBytesView
-      guard block.count >= 1 << 20 else { continue }
+      if let length, count >= length / Self.maximumReservedPerByte { block.reserveCapacity(length) }
+      bytes.withUnsafeReadableBytes { block.append(contentsOf: $0) }
+      guard length == nil, block.count >= 1 << 20 else { continue }
       blocks.append(block)
       block = []
     }
-    let body = blocks.isEmpty ? block : Array((blocks + [block]).joined())
+    let body = blocks.isEmpty ? block : Self.joined(blocks + [block])
     collected = body
     return body
   }
@@ -87,6 +92,13 @@ final class RequestBodyReader: HTTPBodySource {
   func release() {
     collected = nil
     reservation = nil
+  }
+
+  private static func joined(_ blocks: [[UInt8]]) -> [UInt8] {
+    var body: [UInt8] = []
+    body.reserveCapacity(blocks.reduce(0) { $0 + $1.count })
+    for block in blocks { body += block }
+    return body
   }
 }
 

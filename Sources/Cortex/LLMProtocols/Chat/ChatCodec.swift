@@ -51,7 +51,7 @@ struct ChatCodec: Codec {
         }
       case .toolCall(let id, let name):
         let name = context.clientName(ofTool: name).name
-        calls.append(.object(Self.toolCall(id: id.carried, name: name, arguments: text)))
+        calls.append(.object(Self.toolCall(id: id.carried, name: name, arguments: .string(text))))
       }
     }
     let message = JSONValue.compact([
@@ -83,11 +83,11 @@ struct ChatCodec: Codec {
     }
   }
 
-  static func toolCall(id: String, name: String, arguments: String) -> JSONObject {
-    var call = JSONObject()
+  static func toolCall(id: String, name: String, arguments: JSONValue) -> JSONObject {
+    var call = JSONObject(reserving: 3)
     call["id"] = .string(id)
     call["type"] = "function"
-    call["function"] = ["name": .string(name), "arguments": .string(arguments)]
+    call["function"] = ["name": .string(name), "arguments": arguments]
     return call
   }
 

@@ -84,7 +84,7 @@ struct ChatRequestDecoder {
         .toolCall(
           id: ToolCallID(carried: try call.required("id").string()),
           name: ToolName(try function.required("name").string()).upstream,
-          arguments: try function.field("arguments")?.string() ?? ""))
+          arguments: try function.field("arguments")?.text() ?? ""))
     }
     return parts
   }
@@ -96,11 +96,11 @@ struct ChatRequestDecoder {
       guard let carried = try detail.field("signature")?.string(),
         carried.hasPrefix(ReasoningSignature.prefix)
       else { continue }
-      let text = try detail.field("text")?.string() ?? ""
+      let text = try detail.field("text")?.text() ?? ""
       parts.append(.reasoning(text, ReasoningSignature(carried: carried, native: .fields)))
     }
     guard parts.isEmpty,
-      let text = try message.field("reasoning_content", or: "reasoning")?.string(), !text.isEmpty
+      let text = try message.field("reasoning_content", or: "reasoning")?.text(), !text.isEmpty
     else { return parts }
     return [.reasoning(text, nil)]
   }
@@ -112,7 +112,7 @@ struct ChatRequestDecoder {
     return try content.content(of: "parts", atMost: limits.messages) {
       part, type throws(APIError) in
       switch type {
-      case "refusal": return .text(try part.required("refusal").string())
+      case "refusal": return .text(try part.required("refusal").text())
       case "image_url" where allowsAttachments: return [.attachment(try image(part))]
       case "file" where allowsAttachments: return [.attachment(try file(part))]
       default: throw part.unsupported("a part of type '\(type)' in this message")
@@ -145,7 +145,7 @@ struct ChatRequestDecoder {
     let function = try tool.required("function").object()
     return ModelRequest.Tool(
       clientName: ToolName(try function.required("name").string()),
-      description: try function.field("description")?.string(),
+      description: try function.field("description")?.text(),
       parameters: try function.field("parameters")?.object().value()
         ?? ["type": "object", "properties": [:]],
       isStrict: try function.field("strict")?.bool())

@@ -60,7 +60,7 @@ enum ChatRequestEncoder {
       }
       messages.append([
         "role": "tool", "tool_call_id": .string(id.value),
-        "content": .string(isError ? "Error: \(text)" : text),
+        "content": (isError ? ["Error:", text].joined(separator: " ") : text).value,
       ])
     }
     if messages.isEmpty || !(attached.isEmpty && own.isEmpty) {
@@ -70,22 +70,22 @@ enum ChatRequestEncoder {
   }
 
   private static func assistantMessage(_ parts: [ModelMessage.Part]) throws(APIError) -> JSONValue {
-    var reasoning = ""
+    var reasoning = RawText()
     var extensions = ChatExtensions()
     for case .reasoning(let text, let signature) in parts {
-      reasoning += text
+      reasoning.append(text)
       if let signature, let carried = ChatExtensions(signature) { extensions = carried }
     }
     var calls: [JSONValue] = []
     for case .toolCall(let id, let name, let arguments) in parts {
-      let call = ChatCodec.toolCall(id: id.value, name: name, arguments: arguments)
+      let call = ChatCodec.toolCall(id: id.value, name: name, arguments: arguments.value)
       calls.append(.object(call.adding(extensions.ofCall(id.value)).adding(id.extensions)))
     }
     let texts = parts.filter { $0.text != nil }
-    var message = JSONObject()
+    var message = JSONObject(reserving: 4)
     message["role"] = "assistant"
     message["content"] = texts.isEmpty && !calls.isEmpty ? .null : try content(texts)
-    if !reasoning.isEmpty { message["reasoning_content"] = .string(reasoning) }
+    if !reasoning.isEmpty { message["reasoning_content"] = reasoning.value }
     if !calls.isEmpty { message["tool_calls"] = .array(calls) }
     return .object(message.adding(extensions.ofMessage))
   }
@@ -93,10 +93,10 @@ enum ChatRequestEncoder {
   /// Uses a string where possible, because not every compatible server accepts lists.
   private static func content(_ parts: [ModelMessage.Part]) throws(APIError) -> JSONValue {
     let texts = parts.compactMap(\.text)
-    if texts.count == parts.count { return .string(texts.joined(separator: "\n\n")) }
+    if texts.count == parts.count { return texts.joined(separator: "\n\n").value }
     var list: [JSONValue] = []
     for part in parts {
-      if let text = part.text { list.append(["type": "text", "text": .string(text)]) }
+      if let text = part.text { list.append(["type": "text", "text": text.value]) }
       if case .attachment(let attachment) = part { list.append(try encode(attachment)) }
     }
     return .array(list)
@@ -120,7 +120,7 @@ enum ChatRequestEncoder {
 
   private static func tool(_ tool: ModelRequest.Tool) -> JSONValue {
     let function = JSONValue.compact([
-      "name": .string(tool.name), "description": tool.description.map(JSONValue.string),
+      "name": .string(tool.name), "description": tool.description?.value,
       "parameters": tool.parameters, "strict": tool.isStrict.map(JSONValue.bool),
     ])
     return ["type": "function", "function": function]

@@ -70,7 +70,7 @@ struct MessagesRequestDecoder {
     }
     return parts.compactMap(\.text).flatMap { text -> [ModelMessage.Part] in
       guard text.hasPrefix(Self.billingHeader) else { return .text(text) }
-      return .text(String(text.drop { !$0.isNewline }.drop(while: \.isNewline)))
+      return .text(RawText(String(text.decoded.drop { !$0.isNewline }.drop(while: \.isNewline))))
     }
   }
 
@@ -91,20 +91,20 @@ struct MessagesRequestDecoder {
   ) throws(APIError) -> [ModelMessage.Part] {
     switch type {
     case "tool_use":
-      let input = try block.required("input").object().node.rawBytes
+      let input = try block.required("input").object().node
       return [
         .toolCall(
           id: ToolCallID(carried: try block.required("id").string()),
           name: ToolName(try block.required("name").string()).upstream,
-          arguments: String(decoding: input, as: UTF8.self))
+          arguments: RawText(json: input))
       ]
     case "thinking":
       let carried = try block.field("signature")?.string() ?? ""
       let signature = ReasoningSignature(carried: carried, native: .thinking)
       if let signature, signature.kind == .text, let text = Base64URL.decode(signature.value) {
-        return [.reasoning(String(decoding: text, as: UTF8.self), nil)]
+        return [.reasoning(RawText(String(decoding: text, as: UTF8.self)), nil)]
       }
-      return [.reasoning(try block.required("thinking").string(), signature)]
+      return [.reasoning(try block.required("thinking").text(), signature)]
     case "redacted_thinking":
       let carried = try block.required("data").string()
       return [.reasoning("", ReasoningSignature(carried: carried, native: .redacted))]
@@ -138,9 +138,10 @@ struct MessagesRequestDecoder {
     let title = try block.field("title")?.string() ?? ""
     switch try source.required("type").string() {
     case "text":
-      let text = try source.required("data").string()
-      return .text(title.isEmpty ? text : "\(title)\n\(text)")
-    case "content": return try .text(title) + parts(source.required("content"), contentParts)
+      let text = try source.required("data").text()
+      return .text(title.isEmpty ? text : [RawText(title), text].joined(separator: "\n"))
+    case "content":
+      return try .text(RawText(title)) + parts(source.required("content"), contentParts)
     default:
       let name = title.hasSuffix(".pdf") ? title : (title.isEmpty ? "document" : title) + ".pdf"
       return [try attachment(.document(filename: name), in: block)]
@@ -183,7 +184,7 @@ struct MessagesRequestDecoder {
         request.tools.append(
           ModelRequest.Tool(
             clientName: ToolName(try tool.required("name").string()),
-            description: try tool.field("description")?.string(),
+            description: try tool.field("description")?.text(),
             parameters: try tool.required("input_schema").object().value(),
             isStrict: try tool.field("strict")?.bool()))
       case let type where type.hasPrefix("web_search_"):

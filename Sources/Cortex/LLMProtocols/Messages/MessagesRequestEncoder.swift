@@ -122,15 +122,15 @@ enum MessagesRequestEncoder {
   private static func block(_ part: ModelMessage.Part) throws(APIError) -> JSONValue? {
     switch part {
     case .text(let text):
-      return text.allSatisfy(\.isWhitespace) ? nil : ["type": "text", "text": .string(text)]
+      return text.isBlank ? nil : ["type": "text", "text": text.value]
     case .attachment(let attachment): return block(attachment)
     case .reasoning(let text, let signature?) where signature.kind == .thinking:
-      return ["type": "thinking", "thinking": .string(text), "signature": .string(signature.value)]
+      return ["type": "thinking", "thinking": text.value, "signature": .string(signature.value)]
     case .reasoning(_, let signature?) where signature.kind == .redacted:
       return ["type": "redacted_thinking", "data": .string(signature.value)]
     case .reasoning: return nil
     case .toolCall(let id, let name, let arguments):
-      return MessagesCodec.toolUse(id: id.value, name: name, arguments: arguments)
+      return MessagesCodec.toolUse(id: id.value, name: name, arguments: arguments.decoded)
     case .toolResult(let id, let content, let isError):
       let content = try blocks(content)
       return .compact([
@@ -163,7 +163,7 @@ enum MessagesRequestEncoder {
     var schema = tool.parameters
     if schema["type"] == nil { schema["type"] = "object" }
     return .compact([
-      "name": .string(tool.name), "description": tool.description.map(JSONValue.string),
+      "name": .string(tool.name), "description": tool.description?.value,
       "input_schema": schema, "strict": tool.isStrict == true ? true : nil,
     ])
   }

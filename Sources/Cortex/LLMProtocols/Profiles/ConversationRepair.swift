@@ -148,7 +148,7 @@ enum ConversationRepair {
   private static func text(of message: JSONValue) -> String? {
     switch message["content"] ?? .null {
     case .null: return ""
-    case .string(let text): return text
+    case .string, .escapedString: return message["content"]?.string
     case .array(let parts):
       let texts = parts.compactMap { $0["text"]?.string }
       return texts.count == parts.count ? texts.joined(separator: separator) : nil

@@ -4,7 +4,7 @@ package import JSON
 ///
 /// ```swift
 /// let api = quirks.api(for: .messages, request: clientRequest)
-/// let body = try quirks.repair(translated, root: root, api: api, isTranslated: true)
+/// let body = try quirks.repair(translated, api: api, isTranslated: true) ?? translated
 /// // If the provider refuses the request, repeat it with:
 /// quirks.adapted(to: error, request: sent, api: api, isTranslated: true)
 /// ```
@@ -43,23 +43,22 @@ package struct ProviderQuirks: Sendable, Hashable {
     api(for: RequestDraft(request, api: client, isTranslated: false))
   }
 
-  /// Returns the body for the provider. Top-level members that need no repair keep their bytes.
+  /// Returns the repaired body, or nil if it needs no repair. Top-level members that need none keep
+  /// their bytes.
   ///
-  /// - Parameters:
-  ///   - root: The parsed `body`.
-  ///   - isTranslated: Whether the gateway wrote the body, which allows more repairs.
+  /// - Parameter isTranslated: Whether the gateway wrote the body, which allows more repairs.
   /// - Throws: Status 400 if a member that needs a repair is duplicated.
-  package func repair(_ body: [UInt8], root: JSONNode, api: ModelAPI, isTranslated: Bool)
-    throws(APIError) -> [UInt8]
-  {
-    var request = RequestDraft(root, api: api, isTranslated: isTranslated)
+  package func repair(
+    _ body: JSONDocument, api: ModelAPI, isTranslated: Bool
+  ) throws(APIError) -> JSONDocument? {
+    var request = RequestDraft(body.root, api: api, isTranslated: isTranslated)
     if isTranslated {
       ConversationRepair.mergeLeadingSystemMessages(in: &request)
     } else {
       ReasoningRepair.removeCarriedValues(in: &request)
     }
     for quirk in quirks { quirk.repair(&request) }
-    return try request.edits.applied(toBody: body)
+    return try request.edits.editedBody()
   }
 
   /// Returns the quirks with which a refused request may succeed, or nil if the error reveals none.

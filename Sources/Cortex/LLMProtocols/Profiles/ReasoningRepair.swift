@@ -77,7 +77,7 @@ enum ReasoningRepair {
     removeReasoning(in: &request) { $0.hasPrefix(ReasoningSignature.prefix) }
     let fields = ["id", "tool_use_id", "call_id"]
     let hasExtensions = items(of: request).contains { item in
-      fields.contains { item.member($0)?.string?.contains(ToolCallID.separator) == true }
+      fields.contains { item.member($0)?.string?.containsBytes(of: ToolCallID.separator) == true }
     }
     guard hasExtensions else { return }
     editItems(of: &request) { item in

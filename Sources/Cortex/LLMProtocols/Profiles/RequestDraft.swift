@@ -18,7 +18,9 @@ struct RequestDraft {
 
   /// A top-level member. It is nil if it is missing or null, or has duplicate keys.
   subscript(name: String) -> JSONValue? {
-    get { changes[name] ?? root.nonNullMember(name).flatMap { try? JSONValue($0) } }
+    get {
+      changes[name] ?? root.nonNullMember(name).flatMap { try? JSONValue($0, keepsEscapes: true) }
+    }
     set { if newValue != self[name] { changes[name] = .some(newValue) } }
   }
 
@@ -48,9 +50,10 @@ struct RequestDraft {
   var roles: [String] { messageNodes.map { $0.member("role")?.string ?? "" } }
 
   mutating func editMessages(_ edit: (inout [JSONValue]) -> Void) {
-    guard var messages = self[conversationField]?.array else { return }
+    guard let original = self[conversationField]?.array else { return }
+    var messages = original
     edit(&messages)
-    self[conversationField] = .array(messages)
+    if messages != original { changes[conversationField] = .array(messages) }
   }
 
   mutating func editEachMessage(_ edit: (inout JSONValue) -> Void) {

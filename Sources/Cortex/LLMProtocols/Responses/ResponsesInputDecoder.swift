@@ -13,9 +13,9 @@ struct ResponsesInputDecoder {
   }
 
   mutating func decode(_ body: RequestField) throws(APIError) {
-    add(.text(try body.field("instructions")?.string() ?? ""), as: .system)
+    add(.text(try body.field("instructions")?.text() ?? ""), as: .system)
     let input = try body.required("input")
-    if let text = input.node.string {
+    if let text = RawText(complete: input.node) {
       add(.text(text), as: .user)
     } else if input.node.isArray {
       for item in try input.elements(atMost: limits.messages) { try addItem(item.object()) }
@@ -42,7 +42,7 @@ struct ResponsesInputDecoder {
       add([.text("Message from the agent \(author):")] + parts, as: .user)
     case "reasoning": try addReasoning(item)
     case "function_call":
-      try addCall(item, to: ToolName(item), arguments: item.required("arguments").string())
+      try addCall(item, to: ToolName(item), arguments: item.required("arguments").text())
     case "custom_tool_call":
       let input = try item.required("input").string()
       try addCall(item, to: ToolName(item), arguments: Self.json(["input": .string(input)]))
@@ -51,7 +51,9 @@ struct ResponsesInputDecoder {
     case "tool_search_call":
       guard try Self.isClientSearch(item) else { return }
       let arguments = try item.required("arguments").value()
-      try addCall(item, to: .toolSearch, arguments: arguments.string ?? Self.json(arguments))
+      try addCall(
+        item, to: .toolSearch,
+        arguments: arguments.string.map { RawText($0) } ?? Self.json(arguments))
     case "tool_search_output":
       let names = try tools.add(item.required("tools"))
       guard try Self.isClientSearch(item) else { return }
@@ -66,10 +68,10 @@ struct ResponsesInputDecoder {
   }
 
   private mutating func addReasoning(_ item: RequestField) throws(APIError) {
-    var texts: [String] = []
+    var texts: [RawText] = []
     for name in ["content", "summary"] where texts.isEmpty {
       for part in try item.field(name)?.elements(atMost: limits.messages) ?? [] {
-        let text = try part.object().required("text").string()
+        let text = try part.object().required("text").text()
         if !text.isEmpty { texts.append(text) }
       }
     }
@@ -80,7 +82,7 @@ struct ResponsesInputDecoder {
   }
 
   private mutating func addCall(
-    _ item: RequestField, to tool: ToolName, arguments: String
+    _ item: RequestField, to tool: ToolName, arguments: RawText
   ) throws(APIError) {
     let id = ToolCallID(carried: try item.required("call_id").string())
     add([.toolCall(id: id, name: tool.upstream, arguments: arguments)], as: .assistant)
@@ -98,10 +100,10 @@ struct ResponsesInputDecoder {
   ) throws(APIError) -> [ModelMessage.Part] {
     try content.content(of: "parts", atMost: limits.messages) { part, type throws(APIError) in
       switch type {
-      case "input_text", "output_text": return .text(try part.required("text").string())
-      case "refusal": return .text(try part.required("refusal").string())
+      case "input_text", "output_text": return .text(try part.required("text").text())
+      case "refusal": return .text(try part.required("refusal").text())
       // Codex expects the provider to have encrypted an agent's message. No other API does.
-      case "encrypted_content": return .text(try part.required("encrypted_content").string())
+      case "encrypted_content": return .text(try part.required("encrypted_content").text())
       case "input_image" where role == .user: return [.attachment(try Self.image(part))]
       case "input_file" where role == .user: return [.attachment(try Self.file(part))]
       default:
@@ -151,7 +153,7 @@ struct ResponsesInputDecoder {
     return try item.field("execution")?.string() != "server"
   }
 
-  private static func json(_ value: JSONValue) -> String {
-    String(decoding: value.encoded, as: UTF8.self)
+  private static func json(_ value: JSONValue) -> RawText {
+    RawText(String(decoding: value.encoded, as: UTF8.self))
   }
 }

@@ -59,7 +59,7 @@ enum ResponsesRequestEncoder {
       case .toolCall(let id, let name, let arguments):
         item = [
           "type": "function_call", "call_id": callID(id), "name": .string(name),
-          "arguments": .string(arguments.isEmpty ? "{}" : arguments),
+          "arguments": arguments.isEmpty ? "{}" : arguments.value,
         ]
       case .toolResult(let id, let result, let isError):
         let output = encode(isError ? [.text("Error:")] + result : result)
@@ -85,21 +85,21 @@ enum ResponsesRequestEncoder {
 
   /// Returns nil for reasoning that a provider of another API has signed.
   private static func reasoning(
-    _ text: String, _ signature: ReasoningSignature?, id: String
+    _ text: RawText, _ signature: ReasoningSignature?, id: String
   ) -> JSONValue? {
     guard let signature else {
       guard !text.isEmpty else { return nil }
       // The form that llama-server and vLLM read.
       return [
         "type": "reasoning", "id": .string(id), "summary": [],
-        "content": [["type": "reasoning_text", "text": .string(text)]],
+        "content": [["type": "reasoning_text", "text": text.value]],
       ]
     }
     guard signature.kind == .encrypted else { return nil }
     // With an ID, OpenAI would also expect the original IDs of the items that follow.
     return [
       "type": "reasoning", "encrypted_content": .string(signature.value),
-      "summary": text.isEmpty ? [] : [["type": "summary_text", "text": .string(text)]],
+      "summary": text.isEmpty ? [] : [["type": "summary_text", "text": text.value]],
     ]
   }
 
@@ -109,11 +109,11 @@ enum ResponsesRequestEncoder {
   /// Returns a string unless there are attachments, because every server accepts that form.
   private static func encode(_ content: [ModelMessage.Part]) -> JSONValue {
     let texts = content.compactMap(\.text)
-    if texts.count == content.count { return .string(texts.joined(separator: "\n\n")) }
+    if texts.count == content.count { return texts.joined(separator: "\n\n").value }
     return .array(
       content.map { part in
         if case .attachment(let attachment) = part { return encode(attachment) }
-        return ["type": "input_text", "text": .string(part.text ?? "")]
+        return ["type": "input_text", "text": part.text?.value ?? ""]
       })
   }
 
@@ -139,7 +139,7 @@ enum ResponsesRequestEncoder {
   private static func function(_ tool: ModelRequest.Tool) -> JSONValue {
     .compact([
       "type": "function", "name": .string(tool.name),
-      "description": tool.description.map(JSONValue.string), "parameters": tool.parameters,
+      "description": tool.description?.value, "parameters": tool.parameters,
       "strict": .bool(tool.isStrict ?? false),
     ])
   }

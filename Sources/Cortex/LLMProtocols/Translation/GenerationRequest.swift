@@ -7,8 +7,8 @@ package import JSON
 package struct GenerationRequest: Sendable {
   package let api: ModelAPI
   package let root: JSONNode
-  /// The original body.
-  package let bytes: [UInt8]
+  /// The estimated prompt size. It excludes any stored response that the request continues.
+  package let estimatedPromptTokens: Int
   /// Nil if the request leaves the choice to the server or to a stored prompt.
   package let model: String?
   package let isStreaming: Bool
@@ -27,24 +27,25 @@ package struct GenerationRequest: Sendable {
     parsing bytes: [UInt8], as api: ModelAPI, limits: RequestLimits = RequestLimits()
   ) throws(APIError) {
     self.api = api
-    self.bytes = bytes
     self.limits = limits
     if api == .chat {
       let chat = try ChatCompletionRequest(parsing: bytes, limits: limits)
       (root, model, isStreaming) = (chat.root, chat.model, chat.isStreaming)
       (serviceTier, reasoningEffort) = (chat.serviceTier, chat.reasoningEffort)
       includesUsage = chat.includesUsage
+      estimatedPromptTokens = Self.promptTokens(in: root, of: api)
       return
     }
     let body = try RequestBody(parsing: bytes, limits: limits)
     root = body.root
+    estimatedPromptTokens = Self.promptTokens(in: root, of: api)
     model = try body.model()
     isStreaming = try body.bool("stream") ?? false
     _ = try body.array("tools", atMost: limits.tools)
     if api == .messages {
-      let fields = RequestField(node: root, path: "")
+      let fields = RequestField(body: root)
       _ = try fields.required("model")
-      _ = try fields.required("messages").elements(atMost: limits.messages)
+      try fields.required("messages").checkList(atMost: limits.messages)
       return
     }
     isBackground = try body.bool("background") ?? false
@@ -55,13 +56,15 @@ package struct GenerationRequest: Sendable {
     _ = try body.integer("max_output_tokens", in: 0...Int.max)
   }
 
-  /// The estimated prompt size. It excludes any stored response that the request continues.
-  package var estimatedPromptTokens: Int {
+  /// The original body.
+  package var bytes: [UInt8] { root.document.bytes }
+
+  private static func promptTokens(in root: JSONNode, of api: ModelAPI) -> Int {
     let conversation = root.member(api == .responses ? "input" : "messages")
     let system = root.member(api == .responses ? "instructions" : "system")
     let texts = [conversation, system] + (system?.elements ?? []).map { $0.member("text") }
     return TokenEstimate.prompt(messages: conversation, tools: root.member("tools"))
-      + TokenEstimate.tokens(utf8Bytes: texts.reduce(0) { $0 + ($1?.rawContents.count ?? 0) })
+      + TokenEstimate.tokens(utf8Bytes: texts.reduce(0) { $0 + ($1?.rawContentsCount ?? 0) })
   }
 
   /// Returns the body for a provider that speaks the client's API. Unchanged fields keep their bytes.
@@ -72,7 +75,7 @@ package struct GenerationRequest: Sendable {
   ///   - model: The provider's name for the model. Nil keeps the client's.
   ///   - serviceTier: Replaces the client's tier.
   package func forwardedBody(model: String? = nil, serviceTier: String? = nil) throws(APIError)
-    -> [UInt8]
+    -> JSONDocument
   {
     var edits = JSONObjectEdits(root)
     if let model, model != self.model { edits.set("model", to: model) }
@@ -80,7 +83,7 @@ package struct GenerationRequest: Sendable {
       edits.set("service_tier", to: serviceTier)
     }
     if isStreaming, !includesUsage { edits.set("stream_options", to: try streamOptionsWithUsage()) }
-    return try edits.applied(toBody: bytes)
+    return try edits.editedBody() ?? root.document
   }
 
   /// Returns the body for a provider that speaks another API, and the translation of its response.
@@ -94,7 +97,7 @@ package struct GenerationRequest: Sendable {
     to provider: ModelAPI, model: String? = nil, serviceTier: String? = nil,
     identity: ResponseIdentity
   ) throws(APIError) -> (body: [UInt8], translation: Translation) {
-    var request = try api.codec.decodeRequest(RequestField(node: root, path: ""), limits: limits)
+    var request = try api.codec.decodeRequest(RequestField(body: root), limits: limits)
     guard request.messages.contains(where: { $0.role != .system || api != .messages }) else {
       let field = api == .responses ? "input" : "messages"
       throw .invalidRequest("\(field): at least one message is required", param: field)
@@ -105,13 +108,15 @@ package struct GenerationRequest: Sendable {
     request.user = request.user.flatMap { $0.isEmpty ? nil : String($0.unicodeScalars.prefix(64)) }
     var sent = request
     sent.model = model ?? self.model
-    let body = try provider.codec.encode(&sent).encoded
+    // A translation is rarely much longer than its original.
+    var body = JSONWriter(reserving: root.byteCount + root.byteCount / 4 + 256)
+    try provider.codec.encode(&sent).write(to: &body)
     request.ignoredFields = sent.ignoredFields
     request.messages = []
     let context = ResponseContext(
       id: identity.id, created: identity.created, promptTokens: estimatedPromptTokens,
       request: request)
-    return (body, Translation(provider: provider, context: context))
+    return (body.bytes, Translation(provider: provider, context: context))
   }
 
   private func streamOptionsWithUsage() throws(APIError) -> [UInt8] {

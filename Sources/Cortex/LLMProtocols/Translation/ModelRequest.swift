@@ -50,7 +50,7 @@ struct ModelRequest: Sendable {
     /// The name for the provider; see ``ToolName/upstream``.
     var name: String { clientName.upstream }
     var clientName: ToolName
-    var description: String?
+    var description: RawText?
     /// A JSON Schema of type `object`.
     var parameters: JSONValue
     var isStrict: Bool?
@@ -103,16 +103,17 @@ struct ModelMessage: Sendable {
   /// assistant message has text, reasoning and tool calls. Text is never empty.
   var parts: [Part]
 
+  /// Text stays in its escaped form, because most of it is only copied to the provider's request.
   enum Part: Sendable {
-    case text(String)
+    case text(RawText)
     case attachment(Attachment)
-    case reasoning(String, ReasoningSignature?)
+    case reasoning(RawText, ReasoningSignature?)
     /// `name` is the name for the provider. `arguments` is JSON text, unless the model erred.
-    case toolCall(id: ToolCallID, name: String, arguments: String)
+    case toolCall(id: ToolCallID, name: String, arguments: RawText)
     /// `content` has only text and attachments.
     case toolResult(id: ToolCallID, content: [Part], isError: Bool)
 
-    var text: String? {
+    var text: RawText? {
       if case .text(let text) = self { text } else { nil }
     }
 
@@ -174,7 +175,7 @@ struct Attachment: Sendable {
 
 extension [ModelMessage.Part] {
   /// One text part, or none if the text is empty.
-  static func text(_ text: String) -> Self { text.isEmpty ? [] : [.text(text)] }
+  static func text(_ text: RawText) -> Self { text.isEmpty ? [] : [.text(text)] }
 }
 
 extension [ModelMessage] {

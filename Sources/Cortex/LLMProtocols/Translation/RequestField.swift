@@ -3,14 +3,39 @@ import JSON
 /// A JSON value in a client's request, with its path for error messages, such as
 /// `messages.0.content.1.source`.
 struct RequestField {
+  /// A path is spelled out only when it is needed, which is rare.
+  private indirect enum Path {
+    case body
+    case member(String, of: Path)
+    case element(Int, of: Path)
+
+    var steps: [String] {
+      switch self {
+      case .body: []
+      case .member(let name, let parent): parent.steps + [name]
+      case .element(let index, let parent): parent.steps + [String(index)]
+      }
+    }
+  }
+
   let node: JSONNode
-  let path: String
+  private let location: Path
+
+  /// The whole request, whose path is empty.
+  init(body: JSONNode) { self.init(body, at: .body) }
+
+  private init(_ node: JSONNode, at location: Path) {
+    self.node = node
+    self.location = location
+  }
+
+  var path: String { location.steps.joined(separator: ".") }
 
   /// Returns a member, or nil if it is missing or null.
   func field(_ name: String) throws(APIError) -> RequestField? {
     do {
       guard let value = try node.field(name), !value.isNull else { return nil }
-      return RequestField(node: value, path: path.isEmpty ? name : "\(path).\(name)")
+      return RequestField(value, at: .member(name, of: location))
     } catch {
       throw .invalidJSON(error)
     }
@@ -32,6 +57,12 @@ struct RequestField {
   func string() throws(APIError) -> String {
     guard let string = node.string else { throw typeMismatch("a string") }
     return string
+  }
+
+  /// Returns a string without decoding it, for text that is only passed on.
+  func text() throws(APIError) -> RawText {
+    guard let text = RawText(complete: node) else { throw typeMismatch("a string") }
+    return text
   }
 
   func strings() throws(APIError) -> [String] {
@@ -59,7 +90,7 @@ struct RequestField {
 
   /// Returns a copy of the whole value.
   func value() throws(APIError) -> JSONValue {
-    do { return try JSONValue(node) } catch { throw .invalidJSON(error) }
+    do { return try JSONValue(node, keepsEscapes: true) } catch { throw .invalidJSON(error) }
   }
 
   /// Returns the names of the members that are neither null nor in `known`.
@@ -72,13 +103,16 @@ struct RequestField {
     return self
   }
 
-  func elements(atMost limit: Int) throws(APIError) -> [RequestField] {
+  func checkList(atMost limit: Int) throws(APIError) {
     guard node.isArray else { throw typeMismatch("a list") }
-    let elements = node.elements
-    guard elements.count <= limit else {
+    guard node.elementCount <= limit else {
       throw .invalidRequest("\(path): more than \(limit) elements", param: path)
     }
-    return elements.enumerated().map { RequestField(node: $1, path: "\(path).\($0)") }
+  }
+
+  func elements(atMost limit: Int) throws(APIError) -> [RequestField] {
+    try checkList(atMost: limit)
+    return node.elements.enumerated().map { RequestField($1, at: .element($0, of: location)) }
   }
 
   /// Decodes a message's content, which is a string or a list of typed objects.
@@ -90,12 +124,12 @@ struct RequestField {
     of noun: String, atMost limit: Int,
     _ decode: (RequestField, String) throws(APIError) -> [ModelMessage.Part]
   ) throws(APIError) -> [ModelMessage.Part] {
-    if let text = node.string { return .text(text) }
+    if let text = RawText(complete: node) { return .text(text) }
     guard node.isArray else { throw typeMismatch("a string or a list of \(noun)") }
     var parts: [ModelMessage.Part] = []
     for part in try elements(atMost: limit) {
       let type = try part.object().required("type").string()
-      parts += type == "text" ? .text(try part.required("text").string()) : try decode(part, type)
+      parts += type == "text" ? .text(try part.required("text").text()) : try decode(part, type)
     }
     return parts
   }

@@ -18,7 +18,7 @@ struct ToolCallID: Sendable, Equatable {
   /// Parses an ID from a client.
   init(carried text: String) {
     value = text
-    guard let range = text.firstRange(of: Self.separator),
+    guard text.containsBytes(of: Self.separator), let range = text.firstRange(of: Self.separator),
       let object = JSONObject(base64URL: text[range.upperBound...])
     else { return }
     value = String(text[..<range.lowerBound])

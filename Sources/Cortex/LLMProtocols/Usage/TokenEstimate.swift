@@ -9,6 +9,8 @@ package enum TokenEstimate {
   private static let attachmentTokens = 1000
   /// The overhead of a message's role and separators.
   private static let messageTokens = 4
+  /// The words in the type of a content part that mark an attachment.
+  private static let attachmentTypes = ["image", "file", "document", "audio"]
 
   package static func tokens(utf8Bytes: Int) -> Int { (utf8Bytes + 3) / 4 }
 
@@ -20,8 +22,8 @@ package enum TokenEstimate {
       return isData ? attachmentTokens : tokens(utf8Bytes: contents.count)
     }
     // Descend only into values that are large enough to hold an attachment.
-    guard value.rawBytes.count > 4 * attachmentTokens, value.isArray || value.isObject else {
-      return tokens(utf8Bytes: value.rawBytes.count)
+    guard value.byteCount > 4 * attachmentTokens, value.isArray || value.isObject else {
+      return tokens(utf8Bytes: value.byteCount)
     }
     return value.elements.reduce(0) { $0 + tokens(in: $1) }
       + value.members.reduce(0) { $0 + tokens(in: $1.value) }
@@ -29,15 +31,15 @@ package enum TokenEstimate {
 
   /// Estimates the messages and tools of a chat completions request.
   package static func prompt(messages: JSONNode?, tools: JSONNode? = nil) -> Int {
-    let tokens = TokenEstimate.tokens(utf8Bytes: tools?.rawBytes.count ?? 0)
+    let tokens = TokenEstimate.tokens(utf8Bytes: tools?.byteCount ?? 0)
     return (messages?.elements ?? []).reduce(tokens) { $0 + message($1) }
   }
 
   package static func message(_ message: JSONNode) -> Int {
     var tokens = messageTokens
-    tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.rawBytes.count ?? 0)
+    tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.byteCount ?? 0)
     guard let content = message.member("content") else { return tokens }
-    tokens += self.tokens(utf8Bytes: content.rawContents.count)
+    tokens += self.tokens(utf8Bytes: content.rawContentsCount)
     return content.elements.reduce(tokens) { $0 + partTokens($1) }
   }
 
@@ -45,15 +47,15 @@ package enum TokenEstimate {
   private static func partTokens(_ part: JSONNode) -> Int {
     // A tool result has nested content: a string or an array of parts.
     guard let inner = part.member("content") else { return unnestedPartTokens(part) }
-    return inner.elements.reduce(tokens(utf8Bytes: inner.rawContents.count)) {
+    return inner.elements.reduce(tokens(utf8Bytes: inner.rawContentsCount)) {
       $0 + unnestedPartTokens($1)
     }
   }
 
   private static func unnestedPartTokens(_ part: JSONNode) -> Int {
-    if let text = part.member("text") { return tokens(utf8Bytes: text.rawContents.count) }
+    if let text = part.member("text") { return tokens(utf8Bytes: text.rawContentsCount) }
     let type = part.member("type")?.string ?? ""
-    let isAttachment = ["image", "file", "document", "audio"].contains { type.contains($0) }
-    return isAttachment ? attachmentTokens : tokens(utf8Bytes: part.rawBytes.count)
+    let isAttachment = attachmentTypes.contains { type.containsBytes(of: $0) }
+    return isAttachment ? attachmentTokens : tokens(utf8Bytes: part.byteCount)
   }
 }

@@ -9,4 +9,10 @@ package enum LargeAllocations {
   /// large buffers then fragment its heaps (`M_MMAP_THRESHOLD`,
   /// https://man7.org/linux/man-pages/man3/mallopt.3.html).
   package static func returnToSystem() { mallopt(M_MMAP_THRESHOLD, 1 << 20) }
+
+  /// Lets each heap keep up to 8 MiB of freed memory for later allocations (`M_TRIM_THRESHOLD`).
+  ///
+  /// After ``returnToSystem()`` it keeps only 128 KiB, so every page of a somewhat larger buffer
+  /// costs a page fault each time.
+  package static func keepFreedHeap() { mallopt(M_TRIM_THRESHOLD, 8 << 20) }
 }

@@ -12,7 +12,7 @@ import Testing
   func forwardsUnchangedExceptForUsage(name: String) throws {
     let sent = try Fixture.bytes(name)
     let request = try GenerationRequest(parsing: sent, as: .chat)
-    let body = try request.forwardedBody()
+    let body = try request.forwardedBody().bytes
     switch name {
     case "stream":
       #expect(text(body) == text(sent.dropLast()) + #","stream_options":{"include_usage":true}}"#)
@@ -44,7 +44,7 @@ import Testing
   @Test func changesModelAndTierInTheirPlaces() throws {
     let sent = #"{ "model" : "a", "x": 1e2, "service_tier":"flex" , "messages":[] }"#
     let request = try GenerationRequest(parsing: bytes(sent), as: .chat)
-    let body = try request.forwardedBody(model: "b\"", serviceTier: "auto")
+    let body = try request.forwardedBody(model: "b\"", serviceTier: "auto").bytes
     #expect(
       text(body) == #"{ "model" : "b\"", "x": 1e2, "service_tier":"auto" , "messages":[] }"#)
   }
@@ -52,7 +52,7 @@ import Testing
   @Test func addsAModelWhereTheClientLeftItOut() throws {
     let request = try GenerationRequest(parsing: bytes(#"{"messages":[]}"#), as: .chat)
     #expect(request.model == nil)
-    #expect(try text(request.forwardedBody(model: "m")) == #"{"messages":[],"model":"m"}"#)
+    #expect(try text(request.forwardedBody(model: "m").bytes) == #"{"messages":[],"model":"m"}"#)
   }
 
   @Test func nullCountsAsNotGiven() throws {
@@ -65,7 +65,7 @@ import Testing
     let streaming = try GenerationRequest(
       parsing: bytes(#"{"messages":[],"stream":true,"stream_options":null}"#), as: .chat)
     #expect(
-      try text(streaming.forwardedBody())
+      try text(streaming.forwardedBody().bytes)
         == #"{"messages":[],"stream":true,"stream_options":{"include_usage":true}}"#)
   }
 
@@ -136,13 +136,13 @@ import Testing
   @Test func forwardsUnchanged() throws {
     let sent = try Fixture.bytes("responses")
     let request = try GenerationRequest(parsing: sent, as: .responses)
-    #expect(try request.forwardedBody() == sent)
+    #expect(try request.forwardedBody().bytes == sent)
     #expect(request.model == "gpt-5")
     #expect(request.isStreaming)
     #expect(!request.isBackground)
     #expect(request.serviceTier == "flex")
     #expect(request.reasoningEffort == "low")
-    let changed = try request.forwardedBody(model: "other", serviceTier: "auto")
+    let changed = try request.forwardedBody(model: "other", serviceTier: "auto").bytes
     #expect(
       text(changed)
         == text(sent).replacing("gpt-5", with: "other").replacing("flex", with: "auto"))

@@ -30,9 +30,7 @@ import Testing
   func aRequestThatNeedsNoRepairKeepsItsBytes(profile: ProviderProfile, api: ModelAPI) throws {
     let body =
       #" { "messages": [ {"role":"user", "content":"\u0061"} ], "input": [ {} ], "x":1e0 } "#
-    let repaired = try profile.quirks.repair(
-      bytes(body), root: json(body), api: api, isTranslated: false)
-    #expect(text(repaired) == body)
+    #expect(try profile.quirks.repair(json(body).document, api: api, isTranslated: false) == nil)
   }
 
   @Test(arguments: [

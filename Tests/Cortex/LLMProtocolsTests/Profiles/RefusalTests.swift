@@ -35,8 +35,7 @@ func object(members: String) throws -> JSONNode {
 
 extension ProviderQuirks {
   func repaired(_ root: JSONNode, api: ModelAPI, isTranslated: Bool) throws -> JSONValue {
-    try JSONValue(
-      parsing: repair(Array(root.rawBytes), root: root, api: api, isTranslated: isTranslated))
+    try JSONValue(repair(root.document, api: api, isTranslated: isTranslated)?.root ?? root)
   }
 }
 

@@ -25,6 +25,6 @@ struct PassthroughRequest {
     guard let model, model != self.model else { return bytes }
     var edits = JSONObjectEdits(root)
     edits.set("model", to: model)
-    return try edits.applied(toBody: bytes)
+    return try edits.editedBody()?.bytes ?? bytes
   }
 }

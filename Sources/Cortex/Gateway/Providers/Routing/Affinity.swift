@@ -14,9 +14,11 @@ struct Affinity: Equatable, Sendable {
     "x-claude-code-session-id", "session-id", "session_id", "x-session-id", "x-session-affinity",
   ]
   private static let stateFields = ["previous_response_id", "conversation", "prompt", "container"]
-  private static let referenceFields: Set<String> = ["file_id", "file_ids", "vector_store_ids"]
+  private static let referenceFields = ["file_id", "file_ids", "vector_store_ids"]
   /// Fields whose content the client defines, so that their members are not references.
-  private static let opaqueFields: Set<String> = ["parameters", "input_schema", "input"]
+  private static let opaqueFields = ["parameters", "input_schema", "input"]
+  /// Longer strings are hashed as the client escaped them, which is the same in each of its requests.
+  private static let maximumDecodedBytes = 4096
 }
 
 extension Affinity {
@@ -36,8 +38,8 @@ extension Affinity {
     } else if usesStoredState {
       // Files are uploaded to the first provider, and a stored conversation lacks its beginning.
       return
-    } else if let text = input?.string {
-      hash.add(text)
+    } else if let input, input.isString {
+      Self.add(string: input, to: &hash)
     } else if let content = items.first(where: { $0.member("role")?.string == "user" })?
       .member("content")
     {
@@ -62,16 +64,27 @@ extension Affinity {
   /// A string and a list of text blocks with the same text give the same hash.
   private static func add(content: JSONNode, to hash: inout StableHash) {
     for block in content.isArray ? content.elements : [content] {
-      if let text = block.string ?? block.member("text")?.string {
-        hash.add(text)
+      if let text = block.isString ? block : block.member("text"), text.isString {
+        add(string: text, to: &hash)
       } else {
         addStrings(in: block, to: &hash)
       }
     }
   }
 
+  private static func add(string: JSONNode, to hash: inout StableHash) {
+    if string.byteCount > maximumDecodedBytes {
+      hash.add(block: string.rawContents)
+    } else {
+      hash.add(string.string ?? "")
+    }
+  }
+
   private static func addStrings(in node: JSONNode, to hash: inout StableHash) {
-    if let text = node.string { hash.add(field: text) }
+    if node.isString {
+      add(string: node, to: &hash)
+      hash.add(field: "")
+    }
     for element in node.elements { addStrings(in: element, to: &hash) }
     for (name, value) in node.members.sorted(by: { $0.key < $1.key }) where name != "cache_control"
     {
@@ -89,9 +102,10 @@ extension Affinity {
 
   private static func refersToFile(_ node: JSONNode) -> Bool {
     node.elements.contains(where: refersToFile)
-      || node.members.contains { name, value in
-        referenceFields.contains(name)
-          ? !value.isNull : !opaqueFields.contains(name) && refersToFile(value)
+      || node.containsMember { name, value in
+        if referenceFields.contains(where: name.isString) { return !value.isNull }
+        guard value.isArray || value.isObject else { return false }
+        return !opaqueFields.contains(where: name.isString) && refersToFile(value)
       }
   }
 }

@@ -18,6 +18,20 @@ struct StableHash {
     add(0xFF)
   }
 
+  /// Adds long data eight bytes at a time. Unlike with text, the hash depends on how it is divided.
+  mutating func add(block: ArraySlice<UInt8>) {
+    block.withUnsafeBytes { bytes in
+      let wholeWords = bytes.count - bytes.count % 8
+      for offset in stride(from: 0, to: wholeWords, by: 8) {
+        let word = UInt64(
+          littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+        // Multiplying moves differences only upwards, so the halves are swapped.
+        state = ((state << 32 | state >> 32) ^ word) &* 0x9E37_79B9_7F4A_7C15
+      }
+      for byte in bytes[wholeWords...] { add(byte) }
+    }
+  }
+
   var value: UInt64 {
     var value = (state ^ (state >> 30)) &* 0xBF58_476D_1CE4_E5B9
     value = (value ^ (value >> 27)) &* 0x94D0_49BB_1331_11EB
