@@ -40,6 +40,16 @@ import Testing
     #expect(try image(#""cache_control":{"type":"ephemeral"},"source":{"data":"AA"}"#) == all[3])
   }
 
+  @Test func everyByteOfALongTextCounts() throws {
+    let texts = [0, 7, 8, 2500, 4999, 5002].map {
+      String(repeating: "a", count: $0) + "b" + String(repeating: "a", count: 5002 - $0)
+    }
+    let all = try texts.map { try affinity(#"{"input":"\#($0)"}"#) }
+    #expect(Set(all.compactMap(\.key)).count == all.count)
+    let blocks = #"{"messages":[{"role":"user","content":[{"text":"\#(texts[0])"}]}]}"#
+    #expect(try affinity(blocks) == all[0])
+  }
+
   @Test func aSessionOutlastsTheFirstMessage() throws {
     let key = try affinity(#"{"input":"Hi","prompt_cache_key":"session-1"}"#).key
     #expect(try affinity(#"{"input":"Summary"}"#, headers: ["Session-Id": "session-1"]).key == key)
