@@ -60,7 +60,7 @@ import Testing
     for family in plan.families {
       writer.begin(family.head)
       for selection in family.selections { _ = writer.append(selection, from: nil) }
-      writer.end()
+      #expect(writer.end() == true)
     }
     writer.finish()
     return writer.sink.bytes

@@ -50,7 +50,7 @@ actor MergedResponse {
         if resumePosition == nil { selectionIndex += 1 }
         if writer.isFull { return }
       }
-      writer.end()
+      guard writer.end() else { return }
       familyIndex += 1
       selectionIndex = 0
       hasBegunFamily = false

@@ -1,17 +1,19 @@
-/// A growable output buffer without the uniqueness and bounds checks of `Array`.
+import Glibc
+
+/// A growable output buffer without the uniqueness, exclusivity and bounds checks of `Array`.
 ///
 /// It is not thread-safe: only one task at a time may use it.
 package final class ByteSink {
   private var memory: UnsafeMutablePointer<UInt8>
   private var capacity: Int
-  package private(set) var count = 0
+  @exclusivity(unchecked) package private(set) var count = 0
 
   package init(capacity: Int = 4096) {
     self.capacity = max(64, capacity)
-    memory = .allocate(capacity: self.capacity)
+    memory = Self.resize(nil, to: self.capacity)
   }
 
-  deinit { memory.deallocate() }
+  deinit { free(memory) }
 
   package func removeAll() { count = 0 }
 
@@ -24,6 +26,14 @@ package final class ByteSink {
 
   package var bytes: [UInt8] { withBytes { Array($0) } }
 
+  /// The bytes in a range. The pointer is valid only until the sink changes.
+  subscript(_ range: Range<Int>) -> UnsafeBufferPointer<UInt8> {
+    precondition(range.lowerBound >= 0 && range.upperBound <= count)
+    return UnsafeBufferPointer(start: memory + range.lowerBound, count: range.count)
+  }
+
+  subscript(_: UnboundedRange) -> UnsafeBufferPointer<UInt8> { self[0..<count] }
+
   /// Ensures capacity for `more` additional bytes.
   @inline(__always)
   func reserve(_ more: Int) {
@@ -31,12 +41,16 @@ package final class ByteSink {
   }
 
   private func grow(_ more: Int) {
-    let larger = max(capacity * 2, count + more)
-    let next = UnsafeMutablePointer<UInt8>.allocate(capacity: larger)
-    next.update(from: memory, count: count)
-    memory.deallocate()
-    memory = next
-    capacity = larger
+    capacity = max(capacity * 2, count + more)
+    memory = Self.resize(memory, to: capacity)
+  }
+
+  /// Uses `realloc`, which extends a large block without copying it.
+  private static func resize(_ block: UnsafeMutableRawPointer?, to capacity: Int)
+    -> UnsafeMutablePointer<UInt8>
+  {
+    guard let block = realloc(block, capacity) else { fatalError("out of memory") }
+    return block.bindMemory(to: UInt8.self, capacity: capacity)
   }
 
   @inline(__always)
@@ -53,16 +67,41 @@ package final class ByteSink {
     count &+= length
   }
 
-  func append(_ text: StaticString) { append(text.utf8Start, text.utf8CodeUnitCount) }
-
-  func append(_ bytes: [UInt8]) {
-    bytes.withUnsafeBufferPointer { if let start = $0.baseAddress { append(start, $0.count) } }
+  @inline(__always)
+  func append(_ bytes: UnsafeBufferPointer<UInt8>) {
+    if let start = bytes.baseAddress, !bytes.isEmpty { append(start, bytes.count) }
   }
+
+  /// Appends `length` bytes, which `body` writes. It may overrun them by one word.
+  @inline(__always)
+  func append(count length: Int, _ body: (UnsafeMutablePointer<UInt8>) -> Void) {
+    reserve(length &+ 8)
+    body(memory + count)
+    count &+= length
+  }
+
+  func append(_ text: StaticString) { append(text.bytes) }
 
   func append(_ text: String) {
     var text = text
-    text.withUTF8 { if let start = $0.baseAddress { append(start, $0.count) } }
+    text.withUTF8 { append($0) }
   }
 
-  func append(_ other: ByteSink) { append(other.memory, other.count) }
+  @inline(__always)
+  func append(_ other: ByteSink) { append(other[...]) }
+
+  /// Appends bytes and returns their range.
+  func store(_ bytes: UnsafeBufferPointer<UInt8>) -> Range<Int> {
+    append(bytes)
+    return count - bytes.count..<count
+  }
+
+  func replace(at index: Int, with byte: UInt8) { memory[index] = byte }
+
+  /// Moves the bytes from `index` on back by `length`. The caller must replace those in the gap.
+  func insertGap(at index: Int, count length: Int) {
+    reserve(length)
+    (memory + index + length).update(from: memory + index, count: count - index)
+    count += length
+  }
 }

@@ -1,8 +1,8 @@
 /// Encodes scraped metric families in the format that the scraper requested, in chunks.
 ///
 /// For each family, call ``begin(_:)``, then ``append(_:from:)`` for each selection of scraped
-/// samples until it returns nil, then ``end()``. Call ``finish()`` last. Drain ``sink`` whenever
-/// ``isFull`` is true.
+/// samples until it returns nil, then ``end()`` until it returns true. Call ``finish()`` last.
+/// Drain ``sink`` whenever ``isFull`` is true.
 package struct FamilyWriter {
   /// The output that the caller has not drained yet.
   package let sink: ByteSink
@@ -12,11 +12,11 @@ package struct FamilyWriter {
   private var protobufWriter: ProtobufFamilyWriter
   private let chunk: Int
 
-  /// Creates a writer with an approximate chunk size in bytes. A protobuf message is never split.
+  /// Creates a writer with an approximate chunk size in bytes.
   package init(_ output: NegotiatedFormat, chunk: Int = 256 * 1024) {
     self.output = output
     self.chunk = chunk
-    sink = ByteSink(capacity: output.format == .protobuf ? 4096 : chunk + 8192)
+    sink = ByteSink(capacity: chunk + 8192)
     textWriter = TextWriter(output, sink: sink)
     protobufWriter = ProtobufFamilyWriter(output, sink: sink)
   }
@@ -46,8 +46,11 @@ package struct FamilyWriter {
     return next < selection.part.records.upperBound ? next : nil
   }
 
-  package mutating func end() {
-    if output.format == .protobuf { protobufWriter.end() }
+  /// Writes the rest of the family until the sink is full.
+  ///
+  /// - Returns: Whether the family is complete. If not, drain the sink and call this again.
+  package mutating func end() -> Bool {
+    output.format != .protobuf || protobufWriter.end(limit: chunk)
   }
 
   package mutating func finish() {

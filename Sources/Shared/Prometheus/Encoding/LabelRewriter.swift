@@ -20,10 +20,11 @@ struct LabelRewriter {
   /// The label to add, which identifies the scrape target.
   let sourceLabel: SeriesLabel?
 
+  /// Appends the fields of the message in `range` to `copy`.
   func copy(
-    _ range: Range<Int>, of bytes: UnsafeBufferPointer<UInt8>, as message: Message
-  ) -> ByteSink {
-    let copy = ByteSink(capacity: range.count + 256)
+    _ range: Range<Int>, of bytes: UnsafeBufferPointer<UInt8>, as message: Message,
+    to copy: ByteSink
+  ) {
     let hasLabels = message == .metric || message == .exemplar
     var labels: [SeriesLabel] = []
     var reader = ProtobufReader(bytes, range)
@@ -35,7 +36,7 @@ struct LabelRewriter {
       } else if case .bytes(let inner) = field.value,
         let child = message.message(in: field.number)
       {
-        copy.writeField(field.number, self.copy(inner, of: bytes, as: child))
+        copy.writeMessage(field.number) { self.copy(inner, of: bytes, as: child, to: copy) }
       } else if let base = bytes.baseAddress {
         copy.append(base + start, reader.position - start)
       }
@@ -43,8 +44,7 @@ struct LabelRewriter {
     }
     let added = message == .metric ? sourceLabel : nil
     for label in hasLabels ? rules.labels(labels, sourceLabel: added) : [] {
-      copy.writeLabel(1, label)
+      copy.writeLabel(label)
     }
-    return copy
   }
 }

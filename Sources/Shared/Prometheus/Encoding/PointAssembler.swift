@@ -1,173 +1,198 @@
-/// Assembles scraped text lines into points for protobuf output. A point holds all values of one
-/// series, such as a histogram with its buckets, sum and count.
+/// Assembles the scraped text lines of histograms or summaries for protobuf output. A point holds
+/// all values of one series at one time, and its lines can come in any order.
 ///
-/// Lines that fit no point are collected in ``ungrouped``.
+/// In a message, a missing field would be read as 0. So the lines of an incomplete point, and lines
+/// that fit no point, are written as separate values to ``ungrouped``.
 struct PointAssembler {
-  private struct Key: Hashable {
-    let labels: [SeriesLabel]
-    let timestamp: String?
+  private struct Point {
+    /// The length of the labels in the point's key, which ends with the timestamp.
+    let labelBytes: Int
+    let timestamp: Int64?
+    var sum: Double?
+    var count: Double?
+    /// The index of its latest bucket.
+    var lastBucket: UInt32?
   }
 
-  /// Complete only after ``finish()``.
-  private(set) var ungrouped = UngroupedSamples()
+  /// A bucket of a histogram or a quantile of a summary.
+  private struct Bucket {
+    let bound: Double
+    let value: Double
+    /// The index of the previous bucket of the same point.
+    let previous: UInt32?
+    /// The index in `details`, if it has any.
+    var details: UInt32?
+  }
 
-  /// The histograms or summaries so far. Their lines can come in any order.
-  private var points: [MetricPoint] = []
-  private var byKey: [Key: Int] = [:]
-  private var last: (key: Key, index: Int)?
-  private var created: [[SeriesLabel]: UnixTime] = [:]
+  /// The ranges of a bucket's ``SampleEncoder/spelling`` and ``SampleEncoder/exemplar`` in
+  /// `storage`.
+  private struct Details {
+    var spelling = 0..<0
+    var exemplar = 0..<0
+  }
 
-  /// The latest single-value point, which a neighbouring `_created` line may still complete.
-  private var pending: (point: MetricPoint, hasValue: Bool)?
+  /// Untyped `Metric` fields by the suffix of their name. Complete only after ``finish(to:)``.
+  private(set) var ungrouped: [SampleSuffix: ByteSink] = [:]
 
-  private let kind: FamilyKind
+  private var kind = FamilyKind.histogram
+  private var keys = LabelSetTable()
+  /// The points by the number of their key.
+  private var points: [Point] = []
+  private var buckets: [Bucket] = []
+  private var details: [Details] = []
+  private let storage = ByteSink()
+  private var createdSeries = LabelSetTable()
+  /// The creation times by the number of their series.
+  private var creationTimes: [Int: UnixTime] = [:]
+  private var spellings = BoundSpellings()
+  private let scratch = ByteSink(capacity: 256)
 
-  init(_ kind: FamilyKind) { self.kind = kind }
+  /// Starts a family of type `kind`.
+  mutating func begin(_ kind: FamilyKind) {
+    self.kind = kind
+    ungrouped = [:]
+  }
 
-  /// Adds a line, and returns a point if the line shows that it is complete.
-  ///
-  /// A `.created` line sets the creation time of a point and adds no sample. Timestamps are in
-  /// seconds if `isOpenMetrics` is true, otherwise in milliseconds.
-  mutating func add(
-    _ line: SampleLine, _ suffix: SampleSuffix, isOpenMetrics: Bool
-  ) -> MetricPoint? {
-    if kind.isSimple { return addSimple(line, suffix, isOpenMetrics) }
+  /// Adds a line. A `.created` line sets the creation time of a series and adds no sample.
+  mutating func add(_ sample: borrowing SampleEncoder, _ suffix: SampleSuffix) {
     if suffix == .created {
-      created[line.labels.sorted()] = UnixTime(line.value)
-    } else {
-      group(line, suffix, isOpenMetrics)
+      let series = createdSeries.number(of: EncodedLabels(bytes: sample.labels[...]))
+      creationTimes[series] = UnixTime(sample.valueText)
+      return
     }
-    return nil
-  }
-
-  /// Removes and returns the pending point. Call this before another scrape target's samples.
-  mutating func takePending() -> MetricPoint? {
-    defer { pending = nil }
-    return pending.flatMap { $0.hasValue ? $0.point : nil }
-  }
-
-  /// Returns the remaining points. Write ``ungrouped`` after them.
-  mutating func finish() -> [MetricPoint] {
-    var whole = takePending().map { [$0] } ?? []
-    for var point in points {
-      if !created.isEmpty, let time = created[point.labels.sorted()] { point.setCreated(time) }
-      if point.isEncodable { whole.append(point) } else { ungrouped.addSamples(point, of: kind) }
-    }
-    (points, byKey, last, created) = ([], [:], nil, [:])
-    return whole
-  }
-
-  private mutating func addSimple(
-    _ line: SampleLine, _ suffix: SampleSuffix, _ isOpenMetrics: Bool
-  ) -> MetricPoint? {
-    let isCreated = suffix == .created
-    let time = isCreated ? UnixTime(line.value) : nil
-    if var pending, isCreated || !pending.hasValue,
-      pending.point.labels.sorted() == line.labels.sorted()
-    {
-      if isCreated {
-        pending.point.setCreated(time)
-      } else {
-        let time = pending.point.created
-        pending = (value(line, isOpenMetrics), true)
-        pending.point.setCreated(time)
+    if suffix.hasBound, sample.bound == nil { return addUngrouped(sample, suffix) }
+    let index = point(of: sample)
+    if let bound = sample.bound {
+      var bucket = Bucket(bound: bound, value: sample.value, previous: points[index].lastBucket)
+      if sample.spelling.count > 0 || sample.exemplar.count > 0 {
+        bucket.details = UInt32(details.count)
+        details.append(
+          Details(
+            spelling: storage.store(sample.spelling[...]),
+            exemplar: storage.store(sample.exemplar[...])))
       }
-      self.pending = pending
-      return nil
+      points[index].lastBucket = UInt32(buckets.count)
+      buckets.append(bucket)
+    } else if suffix == .sum || suffix == .gaugeSum {
+      points[index].sum = sample.value
+    } else if suffix == .count, kind == .summary {
+      points[index].count = UInt64(exactly: sample.value).map { Double($0) }
+      if points[index].count == nil { addUngrouped(sample, suffix) }
+    } else if suffix == .count || suffix == .gaugeCount {
+      points[index].count = sample.value
     }
-    let done = takePending()
-    if isCreated {
-      let point = MetricPoint(
-        labels: line.labels, content: .value(0, exemplar: nil, created: time))
-      pending = (point, false)
+  }
+
+  /// Finds or creates the point with the labels and timestamp of a line.
+  private mutating func point(of sample: borrowing SampleEncoder) -> Int {
+    scratch.removeAll()
+    scratch.append(sample.labels)
+    if let timestamp = sample.timestampText { scratch.writeField(6, timestamp) }
+    let index = keys.number(of: EncodedLabels(bytes: scratch[...]))
+    if index == points.count {
+      points.append(Point(labelBytes: sample.labels.count, timestamp: sample.timestamp))
+    }
+    return index
+  }
+
+  /// Writes the complete points to `family`, and forgets all points.
+  mutating func finish(to family: ByteSink) {
+    var own: [Bucket] = []
+    for (index, point) in points.enumerated() {
+      own.removeAll(keepingCapacity: true)
+      var next = point.lastBucket
+      while let index = next {
+        own.append(buckets[Int(index)])
+        next = buckets[Int(index)].previous
+      }
+      own.reverse()
+      let labels = UnsafeBufferPointer(rebasing: keys[index].bytes[..<point.labelBytes])
+      guard let sum = point.sum, let count = point.count.flatMap(UInt64.init(exactly:)),
+        canEncode(own)
+      else {
+        addUngrouped(point, labels, own)
+        continue
+      }
+      // Readers add a +Inf bucket unless it is the last one.
+      if kind != .summary { own.sort { $0.bound < $1.bound } }
+      let created =
+        creationTimes.isEmpty
+        ? nil : creationTimes[createdSeries.number(of: EncodedLabels(bytes: labels))]
+      family.writeMetric(kind, labels: labels, timestamp: point.timestamp) {
+        family.writeField(1, count)
+        family.writeField(2, sum)
+        for bucket in own { family.writeMessage(3) { write(bucket, to: family) } }
+        if let created { family.writeField(kind == .summary ? 4 : 15, created) }
+      }
+    }
+    points.removeAll(keepingCapacity: true)
+    buckets.removeAll(keepingCapacity: true)
+    (details, creationTimes) = ([], [:])
+    keys.removeAll()
+    createdSeries.removeAll()
+    storage.removeAll()
+  }
+
+  private func details(of bucket: Bucket) -> Details {
+    bucket.details.map { details[Int($0)] } ?? Details()
+  }
+
+  /// Whether a message can represent these buckets exactly.
+  private func canEncode(_ buckets: [Bucket]) -> Bool {
+    guard buckets.allSatisfy({ details(of: $0).spelling.isEmpty }) else { return false }
+    return kind == .summary
+      || buckets.contains { $0.bound == .infinity }
+        && buckets.allSatisfy { UInt64(exactly: $0.value) != nil }
+  }
+
+  /// Writes the fields of a `Quantile` or `Bucket` message.
+  private func write(_ bucket: Bucket, to family: ByteSink) {
+    if kind == .summary {
+      family.writeField(1, bucket.bound)
+      family.writeField(2, bucket.value)
     } else {
-      pending = (value(line, isOpenMetrics), true)
+      family.writeField(1, UInt64(bucket.value))
+      family.writeField(2, bucket.bound)
+      let exemplar = details(of: bucket).exemplar
+      if !exemplar.isEmpty { family.writeField(3, storage[exemplar]) }
     }
-    return done
   }
 
-  private func value(_ line: SampleLine, _ isOpenMetrics: Bool) -> MetricPoint {
-    MetricPoint(
-      labels: line.labels, timestamp: line.milliseconds(isOpenMetrics),
-      content: .value(
-        Double(line.value) ?? .nan, exemplar: line.exemplar.map(MetricPoint.Exemplar.init),
-        created: nil))
+  private mutating func addUngrouped(_ sample: borrowing SampleEncoder, _ suffix: SampleSuffix) {
+    ungrouped(suffix).writeMetric(
+      .unknown, labels: sample.labels[...], timestamp: sample.timestamp, value: sample.value)
   }
 
-  private mutating func group(
-    _ line: SampleLine, _ suffix: SampleSuffix, _ isOpenMetrics: Bool
+  /// Adds each value that an incomplete point has.
+  private mutating func addUngrouped(
+    _ point: Point, _ labels: UnsafeBufferPointer<UInt8>, _ buckets: [Bucket]
   ) {
-    let number = Double(line.value) ?? .nan
-    var labels = line.labels
-    var bound: (value: Double, spelling: String?)?
-    if suffix == .bucket || suffix == .none {
-      bound = kind.boundLabel.flatMap { Self.take($0, from: &labels) }
-      guard bound != nil else { return ungrouped.add(suffix, value(line, isOpenMetrics)) }
-    }
-    let index = point(labels, line, isOpenMetrics)
-    switch points[index].content {
-    case .value: break
-    case .summary(var summary):
-      switch suffix {
-      case .sum: summary.sum = number
-      case .count:
-        summary.count = UInt64(exactly: number)
-        if summary.count == nil { ungrouped.add(suffix, value(line, isOpenMetrics)) }
-      default:
-        if let bound {
-          summary.quantiles.append(
-            .init(quantile: bound.value, value: number, spelling: bound.spelling))
-        }
+    let name: StaticString = kind == .summary ? "quantile" : "le"
+    let sink = ungrouped(kind == .summary ? .none : .bucket)
+    for bucket in buckets {
+      scratch.removeAll()
+      scratch.append(labels)
+      let spelling = details(of: bucket).spelling
+      if spelling.isEmpty {
+        spellings.withText(of: bucket.bound) { [scratch] in scratch.writeLabel(name.bytes, $0) }
+      } else {
+        scratch.writeLabel(name.bytes, storage[spelling])
       }
-      points[index].content = .summary(summary)
-    case .histogram(var histogram):
-      // Drop the second reference, or each append would copy the buckets.
-      points[index].content = .value(0, exemplar: nil, created: nil)
-      switch suffix {
-      case .sum, .gaugeSum: histogram.sum = number
-      case .count, .gaugeCount: histogram.count = number
-      default:
-        if let bound {
-          histogram.buckets.append(
-            .init(
-              upperBound: bound.value, count: number,
-              exemplar: line.exemplar.map(MetricPoint.Exemplar.init), spelling: bound.spelling))
-        }
-      }
-      points[index].content = .histogram(histogram)
+      sink.writeMetric(
+        .unknown, labels: scratch[...], timestamp: point.timestamp, value: bucket.value)
     }
+    func add(_ value: Double, _ suffix: SampleSuffix) {
+      ungrouped(suffix).writeMetric(
+        .unknown, labels: labels, timestamp: point.timestamp, value: value)
+    }
+    if let sum = point.sum { add(sum, kind == .gaugeHistogram ? .gaugeSum : .sum) }
+    if let count = point.count { add(count, kind == .gaugeHistogram ? .gaugeCount : .count) }
   }
 
-  /// Finds or creates the point with these labels. It is usually the point of the previous line.
-  private mutating func point(
-    _ labels: [SeriesLabel], _ line: SampleLine, _ isOpenMetrics: Bool
-  ) -> Int {
-    let key = Key(labels: labels, timestamp: line.timestamp)
-    if let last, last.key == key { return last.index }
-    let sorted = Key(labels: labels.sorted(), timestamp: key.timestamp)
-    if let index = byKey[sorted] {
-      last = (key, index)
-      return index
-    }
-    points.append(
-      MetricPoint(
-        labels: labels, timestamp: line.milliseconds(isOpenMetrics),
-        content: kind == .summary
-          ? .summary(MetricPoint.Summary()) : .histogram(MetricPoint.Histogram())))
-    byKey[sorted] = points.count - 1
-    last = (key, points.count - 1)
-    return points.count - 1
-  }
-
-  /// Removes the `le` or `quantile` label; `spelling` is set if protobuf would change the label's
-  /// value.
-  private static func take(
-    _ name: String, from labels: inout [SeriesLabel]
-  ) -> (value: Double, spelling: String?)? {
-    guard let index = labels.firstIndex(where: { $0.name == name }),
-      let bound = BoundLabel.value(of: labels[index].value), !bound.isNaN
-    else { return nil }
-    let text = labels.remove(at: index).value
-    return (value: bound, spelling: text == BoundLabel.text(of: bound) ? nil : text)
+  private mutating func ungrouped(_ suffix: SampleSuffix) -> ByteSink {
+    if let sink = ungrouped[suffix] { return sink }
+    let sink = ByteSink()
+    ungrouped[suffix] = sink
+    return sink
   }
 }

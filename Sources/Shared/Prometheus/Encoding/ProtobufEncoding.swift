@@ -1,5 +1,6 @@
 /// The protobuf wire format: https://protobuf.dev/programming-guides/encoding/.
 extension ByteSink {
+  @inline(__always)
   func writeVarint(_ value: UInt64) {
     var value = value
     while value >= 0x80 {
@@ -9,8 +10,13 @@ extension ByteSink {
     append(UInt8(truncatingIfNeeded: value))
   }
 
+  private static func varintLength(_ value: Int) -> Int {
+    value < 0x80 ? 1 : (Int.bitWidth - value.leadingZeroBitCount + 6) / 7
+  }
+
   /// Writes a field's tag. The wire `type` is 0 for a varint, 1 for 64 bits, 2 for
   /// length-delimited.
+  @inline(__always)
   private func writeKey(_ fieldNumber: UInt64, _ type: UInt64) {
     writeVarint(fieldNumber << 3 | type)
   }
@@ -20,121 +26,113 @@ extension ByteSink {
     writeVarint(value)
   }
 
+  @inline(__always)
   func writeField(_ fieldNumber: UInt64, _ value: Double) {
     writeKey(fieldNumber, 1)
-    for shift in 0..<8 { append(UInt8(truncatingIfNeeded: value.bitPattern >> (shift * 8))) }
+    withUnsafeBytes(of: value.bitPattern.littleEndian) {
+      append($0.assumingMemoryBound(to: UInt8.self))
+    }
   }
 
   func writeField(_ fieldNumber: UInt64, _ text: String) {
-    writeKey(fieldNumber, 2)
-    writeVarint(UInt64(text.utf8.count))
+    beginMessage(fieldNumber, count: text.utf8.count)
     append(text)
   }
 
-  func writeField(_ fieldNumber: UInt64, _ message: ByteSink) {
-    writeKey(fieldNumber, 2)
-    writeVarint(UInt64(message.count))
-    append(message)
+  @inline(__always)
+  func writeField(_ fieldNumber: UInt64, _ bytes: UnsafeBufferPointer<UInt8>) {
+    beginMessage(fieldNumber, count: bytes.count)
+    append(bytes)
   }
 
   /// Writes the key and length of an embedded message. The caller appends its `count` bytes.
+  @inline(__always)
   func beginMessage(_ fieldNumber: UInt64, count: Int) {
     writeKey(fieldNumber, 2)
     writeVarint(UInt64(count))
   }
+
+  /// Writes an embedded message whose length is not known until `body` has appended it.
+  ///
+  /// - Parameter minimum: A lower bound on the length. It can save moving the message.
+  @inline(__always)
+  func writeMessage(_ fieldNumber: UInt64, minimum: Int = 0, _ body: () -> Void) {
+    beginMessage(fieldNumber, count: minimum)
+    let (start, reserved) = (count, Self.varintLength(minimum))
+    body()
+    var (length, position) = (count - start, start - reserved)
+    let missing = Self.varintLength(length) - reserved
+    if missing > 0 { insertGap(at: start, count: missing) }
+    while length >= 0x80 {
+      replace(at: position, with: UInt8(truncatingIfNeeded: length) | 0x80)
+      length >>= 7
+      position += 1
+    }
+    replace(at: position, with: UInt8(truncatingIfNeeded: length))
+  }
 }
 
+/// The messages of Prometheus' `metrics.proto`, which defines the field numbers here.
 extension ByteSink {
-  /// Encodes an embedded message into its own buffer, because its length must be written first.
-  private static func message(_ body: (ByteSink) -> Void) -> ByteSink {
-    let sink = ByteSink(capacity: 256)
-    body(sink)
-    return sink
+  /// Writes a `LabelPair` field of a `Metric` or an `Exemplar`.
+  func writeLabel(_ name: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>) {
+    let lengths = Self.varintLength(name.count) + Self.varintLength(value.count)
+    beginMessage(1, count: 2 + lengths + name.count + value.count)
+    writeField(1, name)
+    writeField(2, value)
   }
 
-  func writeLabel(_ fieldNumber: UInt64, _ label: SeriesLabel) {
-    let name = label.name.utf8.count
-    let value = label.value.utf8.count
-    beginMessage(
-      fieldNumber,
-      count: 2 + Self.varintLength(name) + name + Self.varintLength(value) + value)
-    writeField(1, label.name)
-    writeField(2, label.value)
-  }
+  func writeLabel(_ label: SeriesLabel) { label.withUTF8(writeLabel) }
 
-  private static func varintLength(_ value: Int) -> Int {
-    max(1, (64 - UInt64(value).leadingZeroBitCount + 6) / 7)
-  }
-
-  /// Writes the labels and values of one series as a `Metric` message of Prometheus'
-  /// `metrics.proto`, which defines the field numbers here.
-  func writeMetric(_ point: MetricPoint, _ kind: FamilyKind) {
-    for label in point.labels { self.writeLabel(1, label) }
-    switch point.content {
-    case .value(let value, let exemplar, let created):
-      let message = Self.message { message in
-        message.writeField(1, value)
-        guard kind == .counter else { return }
-        if let exemplar { message.writeField(2, Self.exemplar(exemplar)) }
-        if let created { message.writeField(3, Self.time(created)) }
-      }
-      writeField(kind == .counter ? 3 : kind.protobufType == 1 ? 2 : 5, message)
-    case .summary(let summary): writeField(4, Self.summary(summary))
-    case .histogram(let histogram): writeField(7, Self.histogram(histogram))
-    }
-    if let timestamp = point.timestamp { writeField(6, UInt64(bitPattern: timestamp)) }
-  }
-
-  private static func summary(_ summary: MetricPoint.Summary) -> ByteSink {
-    message { message in
-      if let count = summary.count { message.writeField(1, count) }
-      if let sum = summary.sum { message.writeField(2, sum) }
-      for quantile in summary.quantiles {
-        message.writeField(
-          3,
-          Self.message {
-            $0.writeField(1, quantile.quantile)
-            $0.writeField(2, quantile.value)
-          })
-      }
-      if let created = summary.created { message.writeField(4, time(created)) }
+  /// Writes a label of a text line, with its escapes resolved.
+  @inline(__always)
+  func writeLabel(_ name: LineReader.Token, _ value: LineReader.Token) {
+    let length = name.bytes.count &+ value.bytes.count &+ 4
+    if name.hasEscapes || value.hasEscapes { return writeUnescapedLabel(name, value) }
+    if length >= 0x80 { return writeLabel(name.bytes, value.bytes) }
+    // Each key and each length takes one byte.
+    append(count: length &+ 2) { pair in
+      (pair[0], pair[1]) = (1 << 3 | 2, UInt8(truncatingIfNeeded: length))
+      (pair[2], pair[3]) = (1 << 3 | 2, UInt8(truncatingIfNeeded: name.bytes.count))
+      ByteWords.copy(name.bytes, to: pair + 4)
+      let rest = pair + 4 + name.bytes.count
+      (rest[0], rest[1]) = (2 << 3 | 2, UInt8(truncatingIfNeeded: value.bytes.count))
+      ByteWords.copy(value.bytes, to: rest + 2)
     }
   }
 
-  private static func histogram(_ histogram: MetricPoint.Histogram) -> ByteSink {
-    message { message in
-      if let count = histogram.count.flatMap({ UInt64(exactly: $0) }) {
-        message.writeField(1, count)
-      }
-      if let sum = histogram.sum { message.writeField(2, sum) }
-      // Readers add a +Inf bucket unless it is the last one.
-      for bucket in histogram.buckets.sorted(by: { $0.upperBound < $1.upperBound }) {
-        message.writeField(3, self.bucket(bucket))
-      }
-      if let created = histogram.created { message.writeField(15, time(created)) }
+  private func writeUnescapedLabel(_ name: LineReader.Token, _ value: LineReader.Token) {
+    writeMessage(1) {
+      writeMessage(1) { TextEscapes.unescape(name.bytes) { append($0) } }
+      writeMessage(2) { TextEscapes.unescape(value.bytes) { append($0) } }
     }
   }
 
-  private static func bucket(_ bucket: MetricPoint.Bucket) -> ByteSink {
-    message { message in
-      if let count = UInt64(exactly: bucket.count) { message.writeField(1, count) }
-      message.writeField(2, bucket.upperBound)
-      if let exemplar = bucket.exemplar { message.writeField(3, self.exemplar(exemplar)) }
+  /// Writes a `Metric` field of a family. `values` appends the fields of the message for `kind`.
+  @inline(__always)
+  func writeMetric(
+    _ kind: FamilyKind, labels: UnsafeBufferPointer<UInt8>, timestamp: Int64?, values: () -> Void
+  ) {
+    // Each kind of message has at least one `double`, which takes 11 bytes with the two keys.
+    writeMessage(4, minimum: labels.count + 11) {
+      append(labels)
+      writeMessage(kind.protobufField, values)
+      if let timestamp { writeField(6, UInt64(bitPattern: timestamp)) }
     }
   }
 
-  private static func exemplar(_ exemplar: MetricPoint.Exemplar) -> ByteSink {
-    message { message in
-      for label in exemplar.labels { message.writeLabel(1, label) }
-      message.writeField(2, exemplar.value)
-      if let timestamp = exemplar.timestamp { message.writeField(3, time(timestamp)) }
-    }
+  /// Writes a `Metric` field with a single value.
+  func writeMetric(
+    _ kind: FamilyKind, labels: UnsafeBufferPointer<UInt8>, timestamp: Int64?, value: Double
+  ) {
+    writeMetric(kind, labels: labels, timestamp: timestamp) { writeField(1, value) }
   }
 
-  private static func time(_ time: UnixTime) -> ByteSink {
-    message { message in
-      message.writeField(1, UInt64(bitPattern: time.seconds))
-      message.writeField(2, UInt64(UInt32(bitPattern: time.nanoseconds)))
+  /// Writes a `google.protobuf.Timestamp`.
+  func writeField(_ fieldNumber: UInt64, _ time: UnixTime) {
+    writeMessage(fieldNumber) {
+      writeField(1, UInt64(bitPattern: time.seconds))
+      writeField(2, UInt64(UInt32(bitPattern: time.nanoseconds)))
     }
   }
 }

@@ -6,46 +6,38 @@
 /// series.
 struct ProtobufFamilyWriter {
   private let rules: LabelRules
-  private let normalizesBounds: Bool
   private let sink: ByteSink
-  /// The current family, its encoded fields and its number of metrics.
+  /// The current family and its `Metric` fields.
   private var metadata = FamilyMetadata(name: "", kind: .unknown)
   private let family = ByteSink()
-  private var metrics = 0
-  /// Collects the family's text samples from all scrape targets.
-  private var assembler = PointAssembler(.unknown)
+  /// Convert and collect the family's text samples from all scrape targets.
+  private var sample: SampleEncoder
+  private var counters = CounterAssembler()
+  private var points = PointAssembler()
+  /// The pieces of finished messages that are not in the sink yet; nil until the family ends.
+  private var unsent: [ByteSink]?
+  /// How many bytes of the first piece are in the sink.
+  private var sentBytes = 0
 
   init(_ output: NegotiatedFormat, sink: ByteSink) {
     rules = LabelRules(escaping: output.escaping)
-    normalizesBounds = output.normalizesBounds
+    sample = SampleEncoder(output)
     self.sink = sink
   }
 
   mutating func begin(_ metadata: FamilyMetadata) {
-    assembler = PointAssembler(metadata.kind)
-    open(metadata, name: rules.escaping.escape(metric: metadata.name))
-  }
-
-  private mutating func open(_ metadata: FamilyMetadata, name: String) {
     self.metadata = metadata
-    if !metadata.hasUnit(
-      atEndOf: metadata.kind == .counter ? metadata.kind.stem(of: name) ?? name : name)
-    {
-      self.metadata.unit = ""
-    }
-    metrics = 0
     family.removeAll()
-    family.writeField(1, name)
-    if !metadata.help.isEmpty { family.writeField(2, metadata.help) }
-    family.writeField(3, metadata.kind.protobufType)
+    points.begin(metadata.kind)
+    unsent = nil
   }
 
   mutating func append(_ selection: SampleSelection) {
     let part = selection.part
     if selection.exposition.format != .protobuf {
-      return groupMetrics(selection)
+      return convertLines(selection)
     }
-    if let point = assembler.takePending() { append(point) }
+    counters.flush(to: family)
     if part.suffixes.isSubset(of: selection.suffixes),
       part.kind.protobufType == metadata.kind.protobufType
     {
@@ -55,42 +47,58 @@ struct ProtobufFamilyWriter {
     }
   }
 
-  mutating func end() {
-    for point in assembler.finish() { append(point) }
-    close()
-    // Samples that fit no message become untyped families of their own.
-    let (base, ungrouped) = (
-      metadata.kind.stem(of: metadata.name) ?? metadata.name, assembler.ungrouped
-    )
-    for suffix in SampleSuffix.allCases {
-      guard let points = ungrouped[suffix] else { continue }
-      let name = rules.escaping.escape(metric: base) + suffix.text
-      open(FamilyMetadata(name: name, kind: .unknown), name: name)
-      for point in points { append(point) }
-      close()
+  /// Writes the family until the sink holds `limit` bytes, and returns whether it is complete.
+  mutating func end(limit: Int) -> Bool {
+    var pieces = unsent ?? finishMessages()
+    while let piece = pieces.first, sink.count < limit {
+      let end = min(piece.count, sentBytes + limit - sink.count)
+      sink.append(piece[sentBytes..<end])
+      sentBytes = end == piece.count ? 0 : end
+      if end == piece.count { pieces.removeFirst() }
     }
-    assembler = PointAssembler(.unknown)
+    unsent = pieces
+    return pieces.isEmpty
   }
 
-  private func close() {
-    if metrics == 0 { return }
-    if !metadata.unit.isEmpty { family.writeField(5, metadata.unit) }
-    sink.writeVarint(UInt64(family.count))
-    sink.append(family)
+  private mutating func finishMessages() -> [ByteSink] {
+    counters.flush(to: family)
+    points.finish(to: family)
+    var pieces = message(metadata, name: rules.escaping.escape(metric: metadata.name), family)
+    if points.ungrouped.isEmpty { return pieces }
+    // Samples that fit no message become untyped families of their own.
+    for suffix in SampleSuffix.allCases {
+      guard let metrics = points.ungrouped[suffix] else { continue }
+      let name = rules.escaping.escape(metric: metadata.name) + suffix.text
+      pieces += message(FamilyMetadata(name: name, kind: .unknown), name: name, metrics)
+    }
+    return pieces
+  }
+
+  /// Returns the pieces of a length-delimited message, or none if there are no metrics.
+  private func message(_ metadata: FamilyMetadata, name: String, _ metrics: ByteSink) -> [ByteSink]
+  {
+    if metrics.count == 0 { return [] }
+    let stem = metadata.kind == .counter ? metadata.kind.stem(of: name) ?? name : name
+    if metadata.hasUnit(atEndOf: stem) { metrics.writeField(5, metadata.unit) }
+    let (length, head) = (ByteSink(capacity: 64), ByteSink(capacity: 256))
+    head.writeField(1, name)
+    if !metadata.help.isEmpty { head.writeField(2, metadata.help) }
+    head.writeField(3, metadata.kind.protobufType)
+    length.writeVarint(UInt64(head.count + metrics.count))
+    return [length, head, metrics]
   }
 
   /// Copies messages and adds the label that identifies the scrape target. Label order is
   /// irrelevant.
-  private mutating func copyMetrics(_ selection: SampleSelection) {
+  private func copyMetrics(_ selection: SampleSelection) {
     let exposition = selection.exposition
     let added = ByteSink(capacity: 256)
-    if let label = selection.sourceLabel { added.writeLabel(1, label) }
+    if let label = selection.sourceLabel { added.writeLabel(label) }
     var needsEncoding: SampleRecord.Flags = .reservedLabel
     if rules.escaping != .allowUTF8 { needsEncoding.insert(.quotedNames) }
     for index in selection.part.records {
       let record = exposition.records[index]
       if record.flags.contains(.duplicate) { continue }
-      metrics += 1
       guard record.flags.isDisjoint(with: needsEncoding) else {
         rewrite(record, selection)
         continue
@@ -109,37 +117,40 @@ struct ProtobufFamilyWriter {
   private func rewrite(_ record: SampleRecord, _ selection: SampleSelection) {
     let rewriter = LabelRewriter(rules: rules, sourceLabel: selection.sourceLabel)
     selection.exposition.bytes.withUnsafeBufferPointer { bytes in
-      family.writeField(4, rewriter.copy(record.range, of: bytes, as: .metric))
+      family.writeMessage(4) { rewriter.copy(record.range, of: bytes, as: .metric, to: family) }
     }
   }
 
-  private mutating func groupMetrics(_ selection: SampleSelection) {
-    let isOpenMetrics = selection.exposition.format == .openMetrics
-    for index in selection.part.records {
-      let record = selection.exposition.records[index]
-      // A `_created` line also sets the creation time in its own family, where it is not a sample.
-      let isCreationTime = record.suffix == .created && selection.part.kind == metadata.kind
-      guard !record.flags.contains(.duplicate),
-        isCreationTime || selection.suffixes.contains(record.suffix)
-      else { continue }
-      var line = selection.exposition.line(record)
-      if normalizesBounds, let name = selection.part.normalizedLabel {
-        BoundLabel.normalize(name, in: &line.labels)
+  private mutating func convertLines(_ selection: SampleSelection) {
+    let kind = metadata.kind
+    sample.select(selection, for: kind)
+    selection.exposition.bytes.withUnsafeBufferPointer { bytes in
+      guard let bytes = bytes.baseAddress else { return }
+      for record in selection.exposition.records[selection.part.records] {
+        // A `_created` line also sets the creation time in its own family, where it is not a sample.
+        let isCreationTime = record.suffix == .created && selection.part.kind == kind
+        guard !record.flags.contains(.duplicate),
+          isCreationTime || selection.suffixes.contains(record.suffix)
+        else { continue }
+        let suffix = record.suffix == .created && !isCreationTime ? .none : record.suffix
+        sample.read(record, in: bytes, takesBound: suffix.hasBound)
+        if kind == .counter {
+          counters.add(sample, isCreationTime: isCreationTime, to: family)
+        } else if kind.isSimple {
+          family.writeMetric(
+            kind, labels: sample.labels[...], timestamp: sample.timestamp, value: sample.value)
+        } else {
+          points.add(sample, suffix)
+        }
       }
-      line.labels = rules.labels(line.labels, sourceLabel: selection.sourceLabel)
-      if let exemplar = line.exemplar {
-        line.exemplar?.labels = rules.labels(exemplar.labels, sourceLabel: nil)
-      }
-      let isValue = record.suffix == .created && !isCreationTime
-      let suffix: SampleSuffix = isValue ? .none : record.suffix
-      let done = assembler.add(line, suffix, isOpenMetrics: isOpenMetrics)
-      if let done { append(done) }
     }
   }
 
   /// Writes samples as separate values. This is needed when only part of a histogram or summary is
   /// selected, or its type differs from the family's.
-  private mutating func appendAsScalars(_ selection: SampleSelection) {
+  private func appendAsScalars(_ selection: SampleSelection) {
+    let kind = metadata.kind.isSimple ? metadata.kind : .unknown
+    let fields = ByteSink(capacity: 256)
     for index in selection.part.records {
       let record = selection.exposition.records[index]
       guard !record.flags.contains(.duplicate),
@@ -147,21 +158,16 @@ struct ProtobufFamilyWriter {
       else { continue }
       for line in point.lines(of: selection.part)
       where selection.suffixes.contains(line.suffix) {
-        var single = point
+        var labels = point.labels
         if let (name, bound) = line.bound {
-          single.labels.append(SeriesLabel(name, BoundLabel.text(of: bound)))
+          labels.append(SeriesLabel(name, BoundLabel.text(of: bound)))
         }
-        single.content = .value(line.value, exemplar: nil, created: nil)
-        single.labels = rules.labels(single.labels, sourceLabel: selection.sourceLabel)
-        append(single)
+        fields.removeAll()
+        for label in rules.labels(labels, sourceLabel: selection.sourceLabel) {
+          fields.writeLabel(label)
+        }
+        family.writeMetric(kind, labels: fields[...], timestamp: point.timestamp, value: line.value)
       }
     }
-  }
-
-  private mutating func append(_ point: MetricPoint) {
-    let message = ByteSink(capacity: 512)
-    message.writeMetric(point, metadata.kind)
-    family.writeField(4, message)
-    metrics += 1
   }
 }

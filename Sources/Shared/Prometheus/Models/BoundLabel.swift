@@ -36,3 +36,18 @@ enum BoundLabel {
     labels[index].value = text(of: bound)
   }
 }
+
+/// Remembers formatted bounds, because all series of a family usually have the same ones.
+struct BoundSpellings {
+  /// A direct-mapped cache: each bound has one slot, which the upper bits of its hash select.
+  private var slots = Array(repeating: (bound: 0.0, text: "0.0"), count: 1 << 10)
+
+  /// Calls `body` with the bytes of ``BoundLabel/text(of:)``.
+  mutating func withText<Result>(
+    of bound: Double, _ body: (UnsafeBufferPointer<UInt8>) -> Result
+  ) -> Result {
+    let index = Int(SeriesHash.fold(0, bound.bitPattern.byteSwapped) >> 54)
+    if slots[index].bound != bound { slots[index] = (bound, BoundLabel.text(of: bound)) }
+    return slots[index].text.withUTF8(body)
+  }
+}

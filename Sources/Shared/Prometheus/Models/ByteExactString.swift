@@ -36,3 +36,19 @@ extension String {
     return isEqual.flatMap { $0 } ?? utf8.starts(with: start.utf8)
   }
 }
+
+extension StaticString {
+  var bytes: UnsafeBufferPointer<UInt8> {
+    UnsafeBufferPointer(start: utf8Start, count: utf8CodeUnitCount)
+  }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+  /// Returns whether both buffers hold the same bytes.
+  @inline(__always)
+  func equals(_ other: UnsafeBufferPointer<UInt8>) -> Bool {
+    guard count == other.count else { return false }
+    guard let one = baseAddress, let other = other.baseAddress else { return true }
+    return memcmp(one, other, count) == 0
+  }
+}

@@ -31,14 +31,26 @@ enum ByteWords {
     return prefix(load(one + offset) ^ load(other + offset), count &- offset) == 0
   }
 
-  /// Returns the index of the first newline from `position` on, or `end` if there is none.
+  /// Copies whole words, so it may write up to seven bytes more than `source` has.
   @inline(__always)
-  static func newline(
-    _ bytes: UnsafePointer<UInt8>, from position: Int, end: Int
+  static func copy(_ source: UnsafeBufferPointer<UInt8>, to target: UnsafeMutableRawPointer) {
+    guard let start = source.baseAddress else { return }
+    var offset = 0
+    while offset < source.count {
+      target.storeBytes(
+        of: load(start + offset).littleEndian, toByteOffset: offset, as: UInt64.self)
+      offset &+= 8
+    }
+  }
+
+  /// Returns the index of the first `byte` from `position` on, or `end` if there is none.
+  @inline(__always)
+  static func firstIndex(
+    of byte: UInt8, in bytes: UnsafePointer<UInt8>, from position: Int, end: Int
   ) -> Int {
     var position = position
     while position < end {
-      let found = matches(load(bytes + position), UInt8(ascii: "\n"))
+      let found = matches(load(bytes + position), byte)
       if found != 0 { return min(end, position &+ found.trailingZeroBitCount / 8) }
       position &+= 8
     }

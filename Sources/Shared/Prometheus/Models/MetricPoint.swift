@@ -1,6 +1,5 @@
 /// The values of one series at one time, such as a whole histogram. OpenMetrics calls this a
-/// MetricPoint, and protobuf a `Metric` message. Conversions between text and protobuf go through
-/// it.
+/// MetricPoint, and protobuf a `Metric` message. Conversions from protobuf to text go through it.
 struct MetricPoint: Sendable {
   struct Exemplar: Sendable {
     var labels: [SeriesLabel] = []
@@ -11,15 +10,12 @@ struct MetricPoint: Sendable {
   struct Quantile: Sendable {
     var quantile = 0.0
     var value = 0.0
-    /// The label value as it was scraped, if protobuf would change it.
-    var spelling: String?
   }
 
   struct Summary: Sendable {
     var count: UInt64?
     var sum: Double?
     var quantiles: [Quantile] = []
-    var created: UnixTime?
   }
 
   struct Bucket: Sendable {
@@ -27,22 +23,19 @@ struct MetricPoint: Sendable {
     /// The cumulative count.
     var count = 0.0
     var exemplar: Exemplar?
-    /// The label value as it was scraped, if protobuf would change it.
-    var spelling: String?
   }
 
   struct Histogram: Sendable {
     var count: Double?
     var sum: Double?
     var buckets: [Bucket] = []
-    var created: UnixTime?
     /// The exemplars of a native histogram, which do not belong to a bucket.
     var nativeExemplars: [Exemplar] = []
     var isNative = false
   }
 
   enum Content: Sendable {
-    case value(Double, exemplar: Exemplar?, created: UnixTime?)
+    case value(Double, exemplar: Exemplar?)
     case summary(Summary)
     case histogram(Histogram)
   }
@@ -52,17 +45,9 @@ struct MetricPoint: Sendable {
   var timestamp: Int64?
   var content: Content
 
-  var created: UnixTime? {
-    switch content {
-    case .value(_, _, let created): created
-    case .summary(let summary): summary.created
-    case .histogram(let histogram): histogram.created
-    }
-  }
-
   var exemplars: [Exemplar] {
     switch content {
-    case .value(_, let exemplar, _): exemplar.map { [$0] } ?? []
+    case .value(_, let exemplar): exemplar.map { [$0] } ?? []
     case .summary: []
     case .histogram(let histogram):
       histogram.buckets.compactMap(\.exemplar) + histogram.nativeExemplars
@@ -102,7 +87,7 @@ struct MetricPoint: Sendable {
   /// sum. Creation times are not samples in protobuf. `part` supplies the family's name.
   func lines(of part: ExpositionPart) -> [Line] {
     switch content {
-    case .value(let value, let exemplar, _):
+    case .value(let value, let exemplar):
       let isTotal = part.base.utf8.count < part.name.utf8.count
       // OpenMetrics allows an exemplar only on a `_total` or a bucket.
       return [isTotal ? Line(.total, value, exemplar: exemplar) : Line(.none, value)]
@@ -126,45 +111,9 @@ struct MetricPoint: Sendable {
       return lines
     }
   }
-
-  /// Whether a protobuf message can represent this point exactly, with no field left to its
-  /// default.
-  var isEncodable: Bool {
-    switch content {
-    case .value: true
-    case .summary(let summary):
-      summary.sum != nil && summary.count != nil
-        && summary.quantiles.allSatisfy { $0.spelling == nil }
-    case .histogram(let histogram):
-      histogram.sum != nil && histogram.hasInfinity
-        && histogram.count.flatMap { UInt64(exactly: $0) } != nil
-        && histogram.buckets.allSatisfy { UInt64(exactly: $0.count) != nil && $0.spelling == nil }
-    }
-  }
-
-  mutating func setCreated(_ time: UnixTime?) {
-    switch content {
-    case .value(let value, let exemplar, _):
-      content = .value(value, exemplar: exemplar, created: time)
-    case .summary(var summary):
-      summary.created = time
-      content = .summary(summary)
-    case .histogram(var histogram):
-      histogram.created = time
-      content = .histogram(histogram)
-    }
-  }
 }
 
 extension MetricPoint.Histogram {
   /// Whether there is a `+Inf` bucket.
   var hasInfinity: Bool { buckets.contains { $0.upperBound == .infinity } }
-}
-
-extension MetricPoint.Exemplar {
-  init(_ exemplar: SampleLine.Exemplar) {
-    labels = exemplar.labels
-    value = Double(exemplar.value) ?? .nan
-    timestamp = exemplar.timestamp.flatMap { UnixTime($0) }
-  }
 }

@@ -16,6 +16,9 @@ package enum SampleSuffix: UInt8, Hashable, Sendable, CaseIterable {
     case .gaugeCount: "_gcount"
     }
   }
+
+  /// Whether such a sample of a histogram or summary is a bucket or a quantile.
+  var hasBound: Bool { self == .bucket || self == .none }
 }
 
 /// A set of sample suffixes.

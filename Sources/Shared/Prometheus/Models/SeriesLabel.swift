@@ -8,6 +8,12 @@ package struct SeriesLabel: Hashable, Sendable, Comparable {
     self.value = value
   }
 
+  /// Calls `body` with the bytes of the name and the value.
+  func withUTF8(_ body: (UnsafeBufferPointer<UInt8>, UnsafeBufferPointer<UInt8>) -> Void) {
+    var (name, value) = (name, value)
+    name.withUTF8 { name in value.withUTF8 { body(name, $0) } }
+  }
+
   package static func == (lhs: SeriesLabel, rhs: SeriesLabel) -> Bool {
     ByteExactString(lhs.name) == ByteExactString(rhs.name)
       && ByteExactString(lhs.value) == ByteExactString(rhs.value)

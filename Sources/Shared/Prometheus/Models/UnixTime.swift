@@ -12,14 +12,19 @@ struct UnixTime: Hashable, Sendable {
   }
 
   /// Parses decimal seconds. Fails if the text is not a number or is out of range.
-  init?(_ text: String) {
-    guard let value = Double(text), abs(value) < Double(Self.endOfSeconds) else { return nil }
+  init?(_ text: UnsafeBufferPointer<UInt8>) {
+    guard let value = FloatSyntax.value(of: text), abs(value) < Double(Self.endOfSeconds) else {
+      return nil
+    }
     // Use the digits where possible: a `Double` cannot hold nine decimals of a current time.
-    let halves = text.split(separator: ".", omittingEmptySubsequences: false)
-    if halves.count == 2, let whole = Int64(halves[0]), value >= 0,
-      let fraction = Int32((halves[1] + "000000000").prefix(9)), fraction >= 0
+    let point = text.firstIndex(of: UInt8(ascii: ".")) ?? text.count
+    let fraction = text[point...].dropFirst().prefix(9)
+    if point < text.count, value >= 0, fraction.allSatisfy(\.isDigit),
+      let whole = Self.integer(UnsafeBufferPointer(rebasing: text[..<point]))
     {
-      self.init(seconds: whole, nanoseconds: fraction)
+      var nanoseconds = fraction.reduce(Int32(0)) { $0 * 10 + Int32($1 & 0xF) }
+      for _ in fraction.count..<9 { nanoseconds *= 10 }
+      self.init(seconds: whole, nanoseconds: nanoseconds)
     } else {
       let whole = value.rounded(.down)
       self.init(
@@ -31,6 +36,23 @@ struct UnixTime: Hashable, Sendable {
     let (quotient, remainder) = milliseconds.quotientAndRemainder(dividingBy: 1000)
     let (seconds, rest) = remainder < 0 ? (quotient - 1, remainder + 1000) : (quotient, remainder)
     self.init(seconds: seconds, nanoseconds: Int32(rest) * 1_000_000)
+  }
+
+  /// Parses the timestamp of a sample as Prometheus stores it: the seconds of OpenMetrics are
+  /// truncated to milliseconds.
+  static func milliseconds(_ text: UnsafeBufferPointer<UInt8>, isOpenMetrics: Bool) -> Int64? {
+    guard isOpenMetrics else { return integer(text) }
+    guard let seconds = FloatSyntax.value(of: text) else { return nil }
+    let whole = (seconds * 1000).rounded(.towardZero)
+    return Int64(exactly: whole) ?? (whole < 0 ? Int64.min : Int64.max)
+  }
+
+  private static func integer(_ text: UnsafeBufferPointer<UInt8>) -> Int64? {
+    // Eighteen digits cannot overflow.
+    guard (1...18).contains(text.count), text.allSatisfy(\.isDigit) else {
+      return Int64(String(decoding: text, as: UTF8.self))
+    }
+    return text.reduce(0) { $0 &* 10 &+ Int64($1 & 0xF) }
   }
 
   /// Seconds, with as many decimals as needed.

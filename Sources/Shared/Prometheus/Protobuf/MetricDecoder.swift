@@ -1,5 +1,5 @@
 /// Decodes and validates the `Metric` messages of a protobuf scrape response. Each becomes a
-/// ``MetricPoint``: the labels and values of one series.
+/// ``MetricPoint``: the labels and values of one series. Creation times are only validated.
 ///
 /// The field numbers are from
 /// https://github.com/prometheus/client_model/blob/master/io/prometheus/client/metrics.proto.
@@ -12,7 +12,7 @@ enum MetricDecoder {
     limits: ExpositionLimits
   ) throws(ProtobufError) -> MetricPoint {
     var reader = ProtobufReader(bytes, range)
-    var point = MetricPoint(content: .value(0, exemplar: nil, created: nil))
+    var point = MetricPoint(content: .value(0, exemplar: nil))
     var hasContent = false
     while let (fieldNumber, value) = try reader.next() {
       if let kind, (2...5).contains(fieldNumber) || fieldNumber == 7,
@@ -65,16 +65,15 @@ enum MetricDecoder {
     var reader = ProtobufReader(bytes, range)
     var result = 0.0
     var found: MetricPoint.Exemplar?
-    var created: UnixTime?
     while let (fieldNumber, value) = try reader.next() {
       switch fieldNumber {
       case 1: result = try value.double()
       case 2: found = try exemplar(bytes, value.range())
-      case 3: created = try time(bytes, value.range())
+      case 3: _ = try time(bytes, value.range())
       default: break
       }
     }
-    return .value(result, exemplar: found, created: created)
+    return .value(result, exemplar: found)
   }
 
   private static func summary(
@@ -94,7 +93,7 @@ enum MetricDecoder {
           if fieldNumber == 2 { quantile.value = try value.double() }
         }
         summary.quantiles.append(quantile)
-      case 4: summary.created = try time(bytes, value.range())
+      case 4: _ = try time(bytes, value.range())
       default: break
       }
     }
@@ -157,7 +156,7 @@ enum MetricDecoder {
         histogram.count = native.floatCount
       case 5...14: try native.read(fieldNumber, value, bytes)
       case 16: histogram.nativeExemplars.append(try exemplar(bytes, value.range()))
-      case 15: histogram.created = try time(bytes, value.range())
+      case 15: _ = try time(bytes, value.range())
       default: break
       }
     }

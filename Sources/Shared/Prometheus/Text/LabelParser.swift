@@ -188,7 +188,7 @@ struct LabelParser {
 
   private mutating func unescapedHash(_ value: UnsafeBufferPointer<UInt8>) -> UInt64 {
     unescaped.removeAll(keepingCapacity: true)
-    TextEscapes.unescape(value, into: &unescaped)
+    TextEscapes.unescape(value) { unescaped.append($0) }
     let count = unescaped.count
     unescaped.append(contentsOf: repeatElement(0, count: ByteWords.padding))
     return unescaped.withUnsafeBufferPointer { buffer in

@@ -23,28 +23,29 @@ enum TextEscapes {
     guard bytes.contains(UInt8(ascii: "\\")) else { return String(decoding: bytes, as: UTF8.self) }
     var result: [UInt8] = []
     result.reserveCapacity(bytes.count)
-    unescape(bytes, quotes: quotes, into: &result)
+    unescape(bytes, quotes: quotes) { result.append($0) }
     return String(decoding: result, as: UTF8.self)
   }
 
-  /// Appends the unescaped bytes to `result`.
+  /// Passes each byte of the unescaped text to `append`.
+  @inline(__always)
   static func unescape(
-    _ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true, into result: inout [UInt8]
+    _ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true, to append: (UInt8) -> Void
   ) {
     var index = 0
     while index < bytes.count {
       let byte = bytes[index]
       index += 1
       guard byte == UInt8(ascii: "\\"), index < bytes.count else {
-        result.append(byte)
+        append(byte)
         continue
       }
       switch bytes[index] {
-      case UInt8(ascii: "\\"): result.append(byte)
-      case UInt8(ascii: "\"") where quotes: result.append(UInt8(ascii: "\""))
-      case UInt8(ascii: "n"): result.append(UInt8(ascii: "\n"))
+      case UInt8(ascii: "\\"): append(byte)
+      case UInt8(ascii: "\"") where quotes: append(UInt8(ascii: "\""))
+      case UInt8(ascii: "n"): append(UInt8(ascii: "\n"))
       default:
-        result.append(byte)
+        append(byte)
         continue
       }
       index += 1

@@ -91,7 +91,8 @@ struct TextParser {
 
   /// Reads a line that starts with `#`, including its newline.
   private mutating func readComment() throws(ExpositionError) {
-    let newline = ByteWords.newline(scanner.bytes, from: scanner.position, end: scanner.end)
+    let newline = ByteWords.firstIndex(
+      of: UInt8(ascii: "\n"), in: scanner.bytes, from: scanner.position, end: scanner.end)
     var lineEnd = newline
     if !isOpenMetrics, lineEnd > scanner.position, scanner.bytes[lineEnd - 1] == UInt8(ascii: "\r")
     {

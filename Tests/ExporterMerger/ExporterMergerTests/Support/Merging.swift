@@ -28,7 +28,7 @@ func mergeBytes(
       var record: Int?
       repeat { record = writer.append(selection, from: record) } while record != nil
     }
-    writer.end()
+    #expect(writer.end() == true)
   }
   writer.finish()
   return (writer.sink.bytes, plan.conflicts)

@@ -28,7 +28,7 @@ func rewrite(
         take()
       } while record != nil
     }
-    writer.end()
+    while !writer.end() { take() }
   }
   writer.finish()
   take()
