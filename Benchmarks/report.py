@@ -12,7 +12,7 @@ FIGURES = {
     "share": "% of a core", "peak": "peak, MiB", "resident": "resident, MiB", "private": "private, MiB",
     "chromium": "Chromium, MiB", "size": "MB", "left": "left after 2 s", "leaked": "leaked",
     "overtaken": "out of order, %", "lost": "lost locks", "remaining": "least lease left, s",
-    "added": "added p99, ms", "growth": "memory per stream, KiB",
+    "added": "added p99, ms", "growth": "memory per stream, KiB", "conversion": "× the CPU of text",
 }
 HIGHER_IS_BETTER = ("rate", "throughput")
 HEAD = """\
