@@ -36,10 +36,24 @@ package struct JSONDocument: Sendable {
     storage = JSONStorage(bytes: bytes, tape: tape)
   }
 
+  /// Encodes `value`. The result is that of parsing ``JSONValue/encoded``, but costs less.
+  ///
+  /// - Parameters:
+  ///   - value: Its text must be shorter than 4 GiB.
+  ///   - capacity: The expected length of the text in bytes.
+  package init(encoding value: JSONValue, reserving capacity: Int = 256) {
+    var encoder = JSONDocumentEncoder(reserving: capacity)
+    encoder.encode(value)
+    storage = encoder.storage
+  }
+
   init(storage: JSONStorage) { self.storage = storage }
 
   /// The whole text, including any whitespace around the outermost value.
   package var bytes: [UInt8] { storage.bytes }
+
+  /// The number of keys and values, as ``Limits/values`` counts them.
+  package var valueCount: Int { storage.tape.count }
 
   /// The outermost value.
   package var root: JSONNode { JSONNode(storage: storage, index: 0) }
@@ -63,6 +77,21 @@ final class JSONStorage: Sendable {
     }
   }
 
+  /// Returns the tape index of the key `name` in the object at a tape index.
+  func key(_ name: String, inObjectAt object: Int) throws(JSONError) -> Int? {
+    var found: Int?
+    var key = object + 1
+    let end = Int(tape[object].next)
+    while key < end {
+      if isString(at: key, name) {
+        if found != nil { throw JSONError(.duplicateKey(name), at: Int(tape[key].start)) }
+        found = key
+      }
+      key = Int(tape[key + 1].next)
+    }
+    return found
+  }
+
   /// Whether the string at a tape index is `text`, however it is escaped.
   @inline(always)
   func isString(at index: Int, _ text: String) -> Bool {
@@ -71,11 +100,13 @@ final class JSONStorage: Sendable {
     return (entry.isEscaped || length == text.utf8.count) && compareString(at: index, to: text)
   }
 
+  /// - Precondition: The string is escaped, or as long as `text`.
   private func compareString(at index: Int, to text: String) -> Bool {
     let entry = tape[index]
     if entry.isEscaped { return string(at: index) == text }
     var text = text
-    return text.withUTF8 { text in withContents(of: entry) { $0.elementsEqual(text) } }
+    let start = Int(entry.start) + 1
+    return text.withUTF8 { text in text.indices.allSatisfy { text[$0] == bytes[start + $0] } }
   }
 
   private func withContents<Result>(
@@ -104,4 +135,7 @@ struct JSONTapeEntry: Sendable {
   var end: UInt32 = 0
   /// The tape index after the value and all its children.
   var next: UInt32 = 0
+
+  /// A small text has up to one value per six bytes. A large one is often mostly long strings.
+  static func expectedCount(forBytes count: Int) -> Int { min(count / 6 + 8, 2048) }
 }

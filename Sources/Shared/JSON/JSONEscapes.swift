@@ -97,27 +97,30 @@ enum JSONEscapes {
   /// Appends `text` with its quotes, backslashes and control characters escaped.
   static func escape(_ text: UnsafeBufferPointer<UInt8>, into bytes: inout [UInt8]) {
     // Appending to an array costs more than escaping a line, so pieces are escaped on the stack.
-    let pieceLength = 160
-    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: pieceLength * maximumLength) { buffer in
-      for start in stride(from: 0, to: text.count, by: pieceLength) {
-        let piece = text[start..<min(start + pieceLength, text.count)]
-        let count = escape(UnsafeBufferPointer(rebasing: piece), into: buffer)
-        bytes.append(contentsOf: UnsafeBufferPointer(rebasing: buffer[..<count]))
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 1024) { buffer in
+      var position = 0
+      while position < text.count {
+        let piece = escape(text, from: position, into: buffer)
+        bytes.append(contentsOf: UnsafeBufferPointer(rebasing: buffer[..<piece.count]))
+        position = piece.end
       }
     }
   }
 
-  /// Returns the number of bytes written. `output` must have room for an escape of every byte.
+  /// Escapes as much of `text` as `output` has room for.
+  ///
+  /// - Returns: The position in `text` at which it stopped, and the number of bytes written.
   private static func escape(
-    _ text: UnsafeBufferPointer<UInt8>, into output: UnsafeMutableBufferPointer<UInt8>
-  ) -> Int {
-    var position = 0
+    _ text: UnsafeBufferPointer<UInt8>, from start: Int,
+    into output: UnsafeMutableBufferPointer<UInt8>
+  ) -> (end: Int, count: Int) {
+    var position = start
     var count = 0
     func write(_ byte: UInt8) {
       output[count] = byte
       count += 1
     }
-    while position < text.count {
+    while position < text.count, count + ByteVector.count + maximumLength <= output.count {
       if position + ByteVector.count <= text.count {
         let vector = ByteVector(text, at: position)
         vector.store(in: output, at: count)
@@ -139,7 +142,7 @@ enum JSONEscapes {
         write(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
       }
     }
-    return count
+    return (position, count)
   }
 
   /// Returns the second character of the two-character escape for `byte`, if there is one.

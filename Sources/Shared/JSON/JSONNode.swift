@@ -21,14 +21,6 @@ package struct JSONNode: Sendable {
     storage.bytes[Int(entry.start)..<Int(entry.end)]
   }
 
-  /// ``rawBytes`` with escapes added, as the contents of a string that holds this value's JSON.
-  package var escapedRawBytes: [UInt8] {
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(byteCount + byteCount / 4)
-    rawBytes.withUnsafeBufferPointer { JSONEscapes.escape($0, into: &bytes) }
-    return bytes
-  }
-
   /// The length of ``rawBytes``.
   package var byteCount: Int { Int(entry.end - entry.start) }
 
@@ -37,21 +29,6 @@ package struct JSONNode: Sendable {
 
   /// The string with its escapes decoded; a lone surrogate becomes U+FFFD, as in Go.
   package var string: String? { entry.kind == .string ? storage.string(at: index) : nil }
-
-  /// The contents of a string as valid JSON, without decoding them where possible.
-  ///
-  /// Some parsers refuse a lone surrogate, so it becomes U+FFFD as in ``string``.
-  package var escapedString: [UInt8]? {
-    let entry = entry
-    guard entry.kind == .string else { return nil }
-    guard entry.hasUnpairedSurrogate else {
-      return Array(storage.bytes[Int(entry.start) + 1..<Int(entry.end) - 1])
-    }
-    var bytes: [UInt8] = []
-    var text = storage.string(at: index)
-    text.withUTF8 { JSONEscapes.escape($0, into: &bytes) }
-    return bytes
-  }
 
   /// Whether this is the string `text`, however it is escaped. It is cheaper than ``string``.
   package func isString(_ text: String) -> Bool {
@@ -72,11 +49,6 @@ package struct JSONNode: Sendable {
 
   /// The number of elements of an array; 0 for any other kind.
   package var elementCount: Int { children(of: .array).count { _ in true } }
-
-  /// The first value of an array; nil if it is empty, and for any other kind.
-  package var firstElement: JSONNode? {
-    isArray && Int(entry.next) > index + 1 ? JSONNode(storage: storage, index: index + 1) : nil
-  }
 
   /// The values of an array; empty for any other kind.
   package var elements: [JSONNode] {
@@ -112,14 +84,8 @@ package struct JSONNode: Sendable {
   /// - Throws: ``JSONError/Kind/duplicateKey(_:)`` if the name occurs twice. Parsers disagree on
   ///   which value wins, so a decision based on either would be unsafe.
   package func field(_ name: String) throws(JSONError) -> JSONNode? {
-    var found: Int?
-    for key in children(of: .object) where storage.isString(at: key, name) {
-      if found != nil {
-        throw JSONError(.duplicateKey(name), at: Int(storage.tape[key].start))
-      }
-      found = key + 1
-    }
-    return found.map { JSONNode(storage: storage, index: $0) }
+    guard isObject, let key = try storage.key(name, inObjectAt: index) else { return nil }
+    return JSONNode(storage: storage, index: key + 1)
   }
 
   /// Returns the value at a path of member names, or nil if one is missing.
@@ -130,6 +96,7 @@ package struct JSONNode: Sendable {
   }
 
   /// The tape indices of the elements or keys, if this value is of `kind`.
+  @inline(always)
   func children(of kind: JSONTapeEntry.Kind) -> JSONChildren {
     let entry = entry
     return JSONChildren(

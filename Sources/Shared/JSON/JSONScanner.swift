@@ -17,8 +17,7 @@ struct JSONScanner {
   init(bytes: UnsafeBufferPointer<UInt8>, limits: JSONDocument.Limits) {
     self.bytes = bytes
     self.limits = limits
-    // A small text has up to one value per six bytes. A large one is often mostly long strings.
-    tape.reserveCapacity(min(bytes.count / 6 + 8, 2048))
+    tape.reserveCapacity(JSONTapeEntry.expectedCount(forBytes: bytes.count))
   }
 
   mutating func scan() throws(JSONError) {

@@ -5,9 +5,8 @@ package enum JSONValue: Sendable, Hashable {
   /// A number, kept as text to avoid rounding.
   case number(String)
   case string(String)
-  /// A string in its escaped form, without the quotes. It is written as it is, so long text can be
-  /// passed on without decoding it. It equals the `string` that it stands for.
-  case escapedString([UInt8])
+  /// A string that is written without escaping it again. It equals the `string` that it stands for.
+  case escapedString(JSONString)
   case array([JSONValue])
   case object(JSONObject)
 
@@ -24,7 +23,7 @@ package enum JSONValue: Sendable, Hashable {
     case .bool: self = .bool(node.bool == true)
     case .number: self = .number(node.number ?? "0")
     case .string where keepsEscapes && node.byteCount > 64:
-      self = .escapedString(node.escapedString ?? [])
+      self = .escapedString(JSONString(node)?.copied ?? "")
     case .string: self = .string(storage.string(at: node.index))
     case .array:
       var elements: [JSONValue] = []
@@ -68,7 +67,7 @@ package enum JSONValue: Sendable, Hashable {
     case .bool(let value): writer.bool(value)
     case .number(let text): writer.raw(text.utf8)
     case .string(let text): writer.string(text)
-    case .escapedString(let contents): writer.ascii(contents)
+    case .escapedString(let text): writer.ascii(text.contents)
     case .array(let elements):
       writer.beginArray()
       for element in elements { element.write(to: &writer) }
@@ -86,7 +85,7 @@ package enum JSONValue: Sendable, Hashable {
   package var string: String? {
     switch self {
     case .string(let text): text
-    case .escapedString(let contents): contents.withUnsafeBufferPointer(JSONEscapes.unescape)
+    case .escapedString(let text): text.decoded
     default: nil
     }
   }
@@ -124,7 +123,8 @@ package enum JSONValue: Sendable, Hashable {
     case (.number(let left), .number(let right)): left == right
     case (.array(let left), .array(let right)): left == right
     case (.object(let left), .object(let right)): left == right
-    case (.escapedString(let left), .escapedString(let right)) where left == right: true
+    case (.escapedString(let left), .escapedString(let right)) where left.contents == right.contents:
+      true
     case (.string, _), (.escapedString, _): left.string == right.string
     default: false
     }

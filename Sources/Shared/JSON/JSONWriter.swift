@@ -18,6 +18,9 @@ package struct JSONWriter: Sendable {
   /// The output as text.
   package var string: String { String(decoding: bytes, as: UTF8.self) }
 
+  /// Where in `bytes` the next key or value will start.
+  var nextOffset: Int { bytes.count + (needsComma ? 1 : 0) }
+
   package mutating func beginObject() { open(UInt8(ascii: "{")) }
   package mutating func endObject() { close(UInt8(ascii: "}")) }
   package mutating func beginArray() { open(UInt8(ascii: "[")) }

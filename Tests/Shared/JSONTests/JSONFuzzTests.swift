@@ -12,6 +12,20 @@ import Testing
     }
   }
 
+  @Test func anEncodedDocumentEqualsItsParsedText() throws {
+    func ranges(_ node: JSONNode) -> [Range<Int>] {
+      [node.rawBytes.indices] + (node.elements + node.members.map(\.value)).flatMap(ranges)
+    }
+    var random = SeededRandom(seed: 7)
+    for _ in 0..<500 {
+      let value: JSONValue = [.random(depth: 4, using: &random), .escapedString("a\n")]
+      let document = JSONDocument(encoding: value)
+      #expect(document.bytes == value.encoded)
+      #expect(try JSONValue(document.root) == value)
+      #expect(try ranges(document.root) == ranges(JSONDocument(parsing: value.encoded).root))
+    }
+  }
+
   @Test func corruptInputNeverCrashes() {
     var random = SeededRandom(seed: 2)
     var accepted = 0

@@ -37,13 +37,23 @@ import Testing
     for _ in 0..<1000 {
       let node = try JSONDocument(parsing: Self.randomString(using: &random)).root
       let text = try #require(node.string)
-      let escaped = JSONValue.escapedString(try #require(node.escapedString))
+      let escaped = JSONValue.escapedString(try #require(JSONString(node)))
       #expect(node.isString(text))
       #expect(escaped == .string(text) && escaped.hashValue == JSONValue.string(text).hashValue)
       for value in [escaped, .string(text)] {
         #expect(try Self.codeUnits(in: value.encoded).units == Array(text.utf16))
       }
     }
+  }
+
+  @Test(arguments: [#""a/b,c\n""#, #""a\/b,c\u000a""#, #""\u0061/b,c\n""#])
+  func aStringIsInspectedHoweverItIsEscaped(text: String) throws {
+    let node = try JSONDocument(parsing: Array(text.utf8)).root
+    let string = try #require(JSONString(node))
+    #expect(string.hasPrefix("a/b") && !string.hasPrefix("a/c") && !string.hasPrefix("a/b,c\nd"))
+    let (head, tail) = string.splitAtComma()
+    #expect([tail, head].joined(separator: "\"").decoded == "c\n\"a/b")
+    #expect(JSONString(json: node).decoded == text)
   }
 
   private static func randomString(using random: inout SeededRandom) -> [UInt8] {

@@ -41,7 +41,7 @@ struct AgentHandler: APIHandler {
       let original = try GenerationRequest(parsing: bytes, as: api, limits: limits)
       let (body, translation) = try original.translatedBody(
         to: .chat, identity: ResponseIdentity(model: original.model ?? defaultModel))
-      return (try ChatCompletionRequest(parsing: body, limits: limits), translation)
+      return (try ChatCompletionRequest(parsing: body.bytes, limits: limits), translation)
     }
     guard request.choiceCount == 1 else {
       throw APIError.invalidRequest("n must be 1 with Cortex-Mode: true.", param: "n")

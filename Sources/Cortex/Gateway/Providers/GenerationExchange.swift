@@ -16,7 +16,6 @@ struct GenerationExchange: Sendable {
   private static let refusalStatuses: Set<Int> = [400, 404, 405, 422, 500, 501]
   private static let maximumAdaptations = 5
   private static let maximumErrorBytes = 1 << 20
-  private static let limits = JSONDocument.Limits(bytes: .max, depth: 256, values: 1 << 22)
 
   /// A request as it goes to one provider.
   private struct Prepared {
@@ -106,9 +105,8 @@ struct GenerationExchange: Sendable {
       if api == request.api {
         body = try request.forwardedBody(model: model, serviceTier: tier)
       } else {
-        let translated = try request.translatedBody(
+        (body, translation) = try request.translatedBody(
           to: api, model: model, serviceTier: tier, identity: identity)
-        (body, translation) = (try Self.parse(translated.body), translated.translation)
       }
       let repaired = try quirks.repair(
         body, api: api, isTranslated: translation != nil || receivesTranslations)
@@ -125,12 +123,6 @@ struct GenerationExchange: Sendable {
     var kept = Set(repaired.members.map(\.key))
     if !kept.isDisjoint(with: limits) { kept.formUnion(limits) }
     return original.members.map(\.key).filter { !kept.contains($0) }
-  }
-
-  private static func parse(_ body: [UInt8]) throws(APIError) -> JSONDocument {
-    do { return try JSONDocument(parsing: body, limits: limits) } catch {
-      throw .invalidJSON(error)
-    }
   }
 
   /// Sends the request, and reads the body of a response that may be a refusal.

@@ -122,7 +122,7 @@ struct ChatRequestDecoder {
 
   private func image(_ part: RequestField) throws(APIError) -> Attachment {
     let image = try part.required("image_url")
-    let url = try (image.node.isString ? image : image.object().required("url")).string()
+    let url = try (image.node.isString ? image : image.object().required("url")).text()
     return Attachment(
       kind: .image(detail: try image.field("detail")?.string()), source: .init(url: url),
       field: part.path)
@@ -134,7 +134,7 @@ struct ChatRequestDecoder {
       if let id = try file.field("file_id") {
         .fileID(try id.string())
       } else {
-        .init(fileData: try file.required("file_data").string())
+        .init(fileData: try file.required("file_data").text())
       }
     let name = try file.field("filename")?.string() ?? "document.pdf"
     return Attachment(kind: .document(filename: name), source: source, field: part.path)
@@ -145,7 +145,7 @@ struct ChatRequestDecoder {
     let function = try tool.required("function").object()
     return ModelRequest.Tool(
       clientName: ToolName(try function.required("name").string()),
-      description: try function.field("description")?.text(),
+      description: try function.field("description")?.text().copied,
       parameters: try function.field("parameters")?.object().value()
         ?? ["type": "object", "properties": [:]],
       isStrict: try function.field("strict")?.bool())

@@ -10,11 +10,12 @@ enum ChatRequestEncoder {
       request.ignoredFields.append(search.field)
     }
     var messages: [JSONValue] = []
+    messages.reserveCapacity(request.messages.count)
     for message in request.messages {
       switch message.role {
       case .system where message.parts.isEmpty: break
       case .system: messages.append(["role": "system", "content": try content(message.parts)])
-      case .user: messages += try userMessages(message.parts)
+      case .user: try appendUserMessages(message.parts, to: &messages)
       case .assistant: messages.append(try assistantMessage(message.parts))
       }
     }
@@ -43,8 +44,12 @@ enum ChatRequestEncoder {
 
   /// Tool results become separate messages and come first, because they must directly follow their
   /// calls. A tool message holds only text, so its attachments go into the user message.
-  private static func userMessages(_ parts: [ModelMessage.Part]) throws(APIError) -> [JSONValue] {
-    var messages: [JSONValue] = []
+  private static func appendUserMessages(
+    _ parts: [ModelMessage.Part], to messages: inout [JSONValue]
+  ) throws(APIError) {
+    guard parts.contains(where: \.isToolResult) else {
+      return messages.append(["role": "user", "content": try content(parts)])
+    }
     var attached: [ModelMessage.Part] = []
     var own: [ModelMessage.Part] = []
     for part in parts {
@@ -63,17 +68,16 @@ enum ChatRequestEncoder {
         "content": (isError ? ["Error:", text].joined(separator: " ") : text).value,
       ])
     }
-    if messages.isEmpty || !(attached.isEmpty && own.isEmpty) {
+    if !(attached.isEmpty && own.isEmpty) {
       messages.append(["role": "user", "content": try content(attached + own)])
     }
-    return messages
   }
 
   private static func assistantMessage(_ parts: [ModelMessage.Part]) throws(APIError) -> JSONValue {
-    var reasoning = RawText()
+    var reasoning: [JSONString] = []
     var extensions = ChatExtensions()
     for case .reasoning(let text, let signature) in parts {
-      reasoning.append(text)
+      if !text.isEmpty { reasoning.append(text) }
       if let signature, let carried = ChatExtensions(signature) { extensions = carried }
     }
     var calls: [JSONValue] = []
@@ -85,13 +89,14 @@ enum ChatRequestEncoder {
     var message = JSONObject(reserving: 4)
     message["role"] = "assistant"
     message["content"] = texts.isEmpty && !calls.isEmpty ? .null : try content(texts)
-    if !reasoning.isEmpty { message["reasoning_content"] = reasoning.value }
+    if !reasoning.isEmpty { message["reasoning_content"] = reasoning.joined().value }
     if !calls.isEmpty { message["tool_calls"] = .array(calls) }
     return .object(message.adding(extensions.ofMessage))
   }
 
   /// Uses a string where possible, because not every compatible server accepts lists.
   private static func content(_ parts: [ModelMessage.Part]) throws(APIError) -> JSONValue {
+    if parts.count == 1, let text = parts[0].text { return text.value }
     let texts = parts.compactMap(\.text)
     if texts.count == parts.count { return texts.joined(separator: "\n\n").value }
     var list: [JSONValue] = []
@@ -103,7 +108,7 @@ enum ChatRequestEncoder {
   }
 
   private static func encode(_ attachment: Attachment) throws(APIError) -> JSONValue {
-    let url = attachment.source.url.map(JSONValue.string)
+    let url = attachment.source.url?.value
     switch (attachment.kind, attachment.source) {
     case (.image(let detail), .base64), (.image(let detail), .url):
       let image = JSONValue.compact(["url": url, "detail": detail.map(JSONValue.string)])

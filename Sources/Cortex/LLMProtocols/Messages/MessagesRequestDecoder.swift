@@ -70,7 +70,7 @@ struct MessagesRequestDecoder {
     }
     return parts.compactMap(\.text).flatMap { text -> [ModelMessage.Part] in
       guard text.hasPrefix(Self.billingHeader) else { return .text(text) }
-      return .text(RawText(String(text.decoded.drop { !$0.isNewline }.drop(while: \.isNewline))))
+      return .text(JSONString(String(text.decoded.drop { !$0.isNewline }.drop(while: \.isNewline))))
     }
   }
 
@@ -96,13 +96,13 @@ struct MessagesRequestDecoder {
         .toolCall(
           id: ToolCallID(carried: try block.required("id").string()),
           name: ToolName(try block.required("name").string()).upstream,
-          arguments: RawText(json: input))
+          arguments: JSONString(json: input))
       ]
     case "thinking":
       let carried = try block.field("signature")?.string() ?? ""
       let signature = ReasoningSignature(carried: carried, native: .thinking)
       if let signature, signature.kind == .text, let text = Base64URL.decode(signature.value) {
-        return [.reasoning(RawText(String(decoding: text, as: UTF8.self)), nil)]
+        return [.reasoning(JSONString(String(decoding: text, as: UTF8.self)), nil)]
       }
       return [.reasoning(try block.required("thinking").text(), signature)]
     case "redacted_thinking":
@@ -139,9 +139,9 @@ struct MessagesRequestDecoder {
     switch try source.required("type").string() {
     case "text":
       let text = try source.required("data").text()
-      return .text(title.isEmpty ? text : [RawText(title), text].joined(separator: "\n"))
+      return .text(title.isEmpty ? text : [JSONString(title), text].joined(separator: "\n"))
     case "content":
-      return try .text(RawText(title)) + parts(source.required("content"), contentParts)
+      return try .text(JSONString(title)) + parts(source.required("content"), contentParts)
     default:
       let name = title.hasSuffix(".pdf") ? title : (title.isEmpty ? "document" : title) + ".pdf"
       return [try attachment(.document(filename: name), in: block)]
@@ -155,8 +155,8 @@ struct MessagesRequestDecoder {
     let type = try field.required("type")
     let source: Attachment.Source =
       switch try type.string() {
-      case "base64": try .base64(mediaType: mediaType(field), data: field.required("data").string())
-      case "url": .url(try field.required("url").string())
+      case "base64": try .base64(mediaType: mediaType(field), data: field.required("data").text())
+      case "url": .url(try field.required("url").text())
       case "file": .fileID(try field.required("file_id").string())
       default: throw type.typeMismatch("'base64', 'url' or 'file'")
       }
@@ -184,7 +184,7 @@ struct MessagesRequestDecoder {
         request.tools.append(
           ModelRequest.Tool(
             clientName: ToolName(try tool.required("name").string()),
-            description: try tool.field("description")?.text(),
+            description: try tool.field("description")?.text().copied,
             parameters: try tool.required("input_schema").object().value(),
             isStrict: try tool.field("strict")?.bool()))
       case let type where type.hasPrefix("web_search_"):

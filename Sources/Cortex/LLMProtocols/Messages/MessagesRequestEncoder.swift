@@ -146,9 +146,9 @@ enum MessagesRequestEncoder {
       case .base64(let type, let data):
         [
           "type": "base64", "media_type": type == "image/jpg" ? "image/jpeg" : .string(type),
-          "data": .string(data),
+          "data": data.value,
         ]
-      case .url(let url): ["type": "url", "url": .string(url)]
+      case .url(let url): ["type": "url", "url": url.value]
       case .fileID(let id): ["type": "file", "file_id": .string(id)]
       }
     guard case .document(let name) = attachment.kind else {

@@ -15,7 +15,7 @@ struct ResponsesInputDecoder {
   mutating func decode(_ body: RequestField) throws(APIError) {
     add(.text(try body.field("instructions")?.text() ?? ""), as: .system)
     let input = try body.required("input")
-    if let text = RawText(complete: input.node) {
+    if let text = JSONString(input.node) {
       add(.text(text), as: .user)
     } else if input.node.isArray {
       for item in try input.elements(atMost: limits.messages) { try addItem(item.object()) }
@@ -53,7 +53,7 @@ struct ResponsesInputDecoder {
       let arguments = try item.required("arguments").value()
       try addCall(
         item, to: .toolSearch,
-        arguments: arguments.string.map { RawText($0) } ?? Self.json(arguments))
+        arguments: arguments.string.map { JSONString($0) } ?? Self.json(arguments))
     case "tool_search_output":
       let names = try tools.add(item.required("tools"))
       guard try Self.isClientSearch(item) else { return }
@@ -68,7 +68,7 @@ struct ResponsesInputDecoder {
   }
 
   private mutating func addReasoning(_ item: RequestField) throws(APIError) {
-    var texts: [RawText] = []
+    var texts: [JSONString] = []
     for name in ["content", "summary"] where texts.isEmpty {
       for part in try item.field(name)?.elements(atMost: limits.messages) ?? [] {
         let text = try part.object().required("text").text()
@@ -82,7 +82,7 @@ struct ResponsesInputDecoder {
   }
 
   private mutating func addCall(
-    _ item: RequestField, to tool: ToolName, arguments: RawText
+    _ item: RequestField, to tool: ToolName, arguments: JSONString
   ) throws(APIError) {
     let id = ToolCallID(carried: try item.required("call_id").string())
     add([.toolCall(id: id, name: tool.upstream, arguments: arguments)], as: .assistant)
@@ -117,7 +117,7 @@ struct ResponsesInputDecoder {
       if let id = try part.field("file_id") {
         .fileID(try id.string())
       } else {
-        .init(url: try part.required("image_url").string())
+        .init(url: try part.required("image_url").text())
       }
     // Only the Responses API has `original`.
     let detail = try part.field("detail")?.string()
@@ -131,9 +131,9 @@ struct ResponsesInputDecoder {
     if let id = try part.field("file_id") {
       source = .fileID(try id.string())
     } else if let url = try part.field("file_url") {
-      source = .init(url: try url.string())
+      source = .init(url: try url.text())
     } else {
-      source = .init(fileData: try part.required("file_data").string())
+      source = .init(fileData: try part.required("file_data").text())
     }
     let filename = try part.field("filename")?.string() ?? "document.pdf"
     return Attachment(kind: .document(filename: filename), source: source, field: part.path)
@@ -153,7 +153,7 @@ struct ResponsesInputDecoder {
     return try item.field("execution")?.string() != "server"
   }
 
-  private static func json(_ value: JSONValue) -> RawText {
-    RawText(String(decoding: value.encoded, as: UTF8.self))
+  private static func json(_ value: JSONValue) -> JSONString {
+    JSONString(String(decoding: value.encoded, as: UTF8.self))
   }
 }

@@ -85,7 +85,7 @@ enum ResponsesRequestEncoder {
 
   /// Returns nil for reasoning that a provider of another API has signed.
   private static func reasoning(
-    _ text: RawText, _ signature: ReasoningSignature?, id: String
+    _ text: JSONString, _ signature: ReasoningSignature?, id: String
   ) -> JSONValue? {
     guard let signature else {
       guard !text.isEmpty else { return nil }
@@ -118,7 +118,7 @@ enum ResponsesRequestEncoder {
   }
 
   private static func encode(_ attachment: Attachment) -> JSONValue {
-    let url = attachment.source.url.map(JSONValue.string)
+    let url = attachment.source.url?.value
     switch (attachment.kind, attachment.source) {
     case (.image(let detail), .fileID(let id)):
       return ["type": "input_image", "file_id": .string(id), "detail": .string(detail ?? "auto")]

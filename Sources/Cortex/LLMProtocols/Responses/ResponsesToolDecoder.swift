@@ -38,7 +38,7 @@ struct ResponsesToolDecoder {
         }
       case "tool_search" where try tool.field("execution")?.string() == "client":
         let search = try ModelRequest.Tool(
-          clientName: .toolSearch, description: tool.field("description")?.text(),
+          clientName: .toolSearch, description: tool.field("description")?.text().copied,
           parameters: Self.parameters(of: tool))
         names.append(try add(search, from: tool))
       // The model sees deferred tools from the start, so the server has nothing to search for.
@@ -154,7 +154,7 @@ struct ResponsesToolDecoder {
     if name.isCustom { paragraphs.append(try inputDescription(tool.field("format")?.object())) }
     let description = paragraphs.compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: "\n\n")
     return try ModelRequest.Tool(
-      clientName: name, description: description.isEmpty ? nil : RawText(description),
+      clientName: name, description: description.isEmpty ? nil : JSONString(description),
       parameters: name.isCustom ? customParameters : parameters(of: tool),
       isStrict: tool.field("strict")?.bool())
   }

@@ -5,6 +5,9 @@ package import JSON
 /// Only the fields that the gateway needs are parsed here. The rest is validated only if the
 /// request has to be translated; otherwise that is up to the provider.
 package struct GenerationRequest: Sendable {
+  /// A translation can have more values than its original, whose tool arguments are strings.
+  private static let maximumTranslatedValues = 1 << 22
+
   package let api: ModelAPI
   package let root: JSONNode
   /// The estimated prompt size. It excludes any stored response that the request continues.
@@ -96,7 +99,7 @@ package struct GenerationRequest: Sendable {
   package func translatedBody(
     to provider: ModelAPI, model: String? = nil, serviceTier: String? = nil,
     identity: ResponseIdentity
-  ) throws(APIError) -> (body: [UInt8], translation: Translation) {
+  ) throws(APIError) -> (body: JSONDocument, translation: Translation) {
     var request = try api.codec.decodeRequest(RequestField(body: root), limits: limits)
     guard request.messages.contains(where: { $0.role != .system || api != .messages }) else {
       let field = api == .responses ? "input" : "messages"
@@ -109,14 +112,17 @@ package struct GenerationRequest: Sendable {
     var sent = request
     sent.model = model ?? self.model
     // A translation is rarely much longer than its original.
-    var body = JSONWriter(reserving: root.byteCount + root.byteCount / 4 + 256)
-    try provider.codec.encode(&sent).write(to: &body)
+    let body = JSONDocument(
+      encoding: try provider.codec.encode(&sent), reserving: root.byteCount * 5 / 4 + 256)
+    guard body.valueCount <= Self.maximumTranslatedValues else {
+      throw .invalidJSON(JSONError(.tooManyValues(limit: Self.maximumTranslatedValues), at: 0))
+    }
     request.ignoredFields = sent.ignoredFields
     request.messages = []
     let context = ResponseContext(
       id: identity.id, created: identity.created, promptTokens: estimatedPromptTokens,
       request: request)
-    return (body.bytes, Translation(provider: provider, context: context))
+    return (body, Translation(provider: provider, context: context))
   }
 
   private func streamOptionsWithUsage() throws(APIError) -> [UInt8] {

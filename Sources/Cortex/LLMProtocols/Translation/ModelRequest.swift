@@ -50,7 +50,8 @@ struct ModelRequest: Sendable {
     /// The name for the provider; see ``ToolName/upstream``.
     var name: String { clientName.upstream }
     var clientName: ToolName
-    var description: RawText?
+    /// A copy, because tools are kept during the response and the request body is not.
+    var description: JSONString?
     /// A JSON Schema of type `object`.
     var parameters: JSONValue
     var isStrict: Bool?
@@ -105,15 +106,15 @@ struct ModelMessage: Sendable {
 
   /// Text stays in its escaped form, because most of it is only copied to the provider's request.
   enum Part: Sendable {
-    case text(RawText)
+    case text(JSONString)
     case attachment(Attachment)
-    case reasoning(RawText, ReasoningSignature?)
+    case reasoning(JSONString, ReasoningSignature?)
     /// `name` is the name for the provider. `arguments` is JSON text, unless the model erred.
-    case toolCall(id: ToolCallID, name: String, arguments: RawText)
+    case toolCall(id: ToolCallID, name: String, arguments: JSONString)
     /// `content` has only text and attachments.
     case toolResult(id: ToolCallID, content: [Part], isError: Bool)
 
-    var text: RawText? {
+    var text: JSONString? {
       if case .text(let text) = self { text } else { nil }
     }
 
@@ -132,35 +133,34 @@ struct Attachment: Sendable {
   }
 
   enum Source: Sendable {
-    case base64(mediaType: String, data: String)
-    case url(String)
+    case base64(mediaType: String, data: JSONString)
+    case url(JSONString)
     /// A file that was uploaded to the provider.
     case fileID(String)
 
     /// Parses a URL, which may be a base64 `data:` URL (RFC 2397).
-    init(url: String) {
-      let header = url.utf8.prefix(256).prefix { $0 != UInt8(ascii: ",") }
-      let text = String(decoding: header, as: UTF8.self)
-      guard text.hasPrefix("data:"), text.hasSuffix(";base64") else {
-        self = .url(url)
-        return
-      }
-      self = .base64(
-        mediaType: String(text.dropFirst("data:".count).prefix { $0 != ";" }),
-        data: String(decoding: url.utf8.dropFirst(header.count + 1), as: UTF8.self))
+    init(url: JSONString) {
+      self = .url(url)
+      guard url.hasPrefix("data:") else { return }
+      // The client may have escaped the comma.
+      let isEscaped = url.contents.prefix(256).contains(UInt8(ascii: "\\"))
+      let (header, data) = (isEscaped ? JSONString(url.decoded) : url).splitAtComma()
+      guard header.contents.count <= 256, header.decoded.hasSuffix(";base64") else { return }
+      let mediaType = header.decoded.dropFirst("data:".count).prefix { $0 != ";" }
+      self = .base64(mediaType: String(mediaType), data: data)
     }
 
     /// Parses OpenAI's `file_data`: a `data:` URL, or the base64 of a PDF.
-    init(fileData data: String) {
+    init(fileData data: JSONString) {
       self =
         data.hasPrefix("data:")
         ? Self(url: data) : .base64(mediaType: "application/pdf", data: data)
     }
 
     /// The URL or `data:` URL, or nil for an uploaded file.
-    var url: String? {
+    var url: JSONString? {
       switch self {
-      case .base64(let mediaType, let data): "data:\(mediaType);base64,\(data)"
+      case .base64(let mediaType, let data): ["data:\(mediaType);base64,", data].joined()
       case .url(let url): url
       case .fileID: nil
       }
@@ -175,7 +175,7 @@ struct Attachment: Sendable {
 
 extension [ModelMessage.Part] {
   /// One text part, or none if the text is empty.
-  static func text(_ text: RawText) -> Self { text.isEmpty ? [] : [.text(text)] }
+  static func text(_ text: JSONString) -> Self { text.isEmpty ? [] : [.text(text)] }
 }
 
 extension [ModelMessage] {

@@ -60,8 +60,8 @@ struct RequestField {
   }
 
   /// Returns a string without decoding it, for text that is only passed on.
-  func text() throws(APIError) -> RawText {
-    guard let text = RawText(complete: node) else { throw typeMismatch("a string") }
+  func text() throws(APIError) -> JSONString {
+    guard let text = JSONString(node) else { throw typeMismatch("a string") }
     return text
   }
 
@@ -124,12 +124,13 @@ struct RequestField {
     of noun: String, atMost limit: Int,
     _ decode: (RequestField, String) throws(APIError) -> [ModelMessage.Part]
   ) throws(APIError) -> [ModelMessage.Part] {
-    if let text = RawText(complete: node) { return .text(text) }
+    if let text = JSONString(node) { return .text(text) }
     guard node.isArray else { throw typeMismatch("a string or a list of \(noun)") }
     var parts: [ModelMessage.Part] = []
     for part in try elements(atMost: limit) {
       let type = try part.object().required("type").string()
-      parts += type == "text" ? .text(try part.required("text").text()) : try decode(part, type)
+      let new = type == "text" ? .text(try part.required("text").text()) : try decode(part, type)
+      if parts.isEmpty { parts = new } else { parts += new }
     }
     return parts
   }

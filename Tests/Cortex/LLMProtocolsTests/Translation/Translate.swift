@@ -12,7 +12,7 @@ func translate(
   let (translated, translation) = try request.translatedBody(
     to: provider, model: model,
     identity: ResponseIdentity(id: "1", model: request.model, created: 7))
-  return (try JSONValue(parsing: translated), translation)
+  return (try JSONValue(parsing: translated.bytes), translation)
 }
 
 extension Translation {
