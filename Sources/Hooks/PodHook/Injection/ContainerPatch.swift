@@ -95,13 +95,13 @@ struct ContainerPatch {
     let mounts = try node.field("volumeMounts")
     let elements = mounts?.elements ?? []
     let directory = identity.leaseDirectory
-    let leaseMount = SidecarContainer.leaseMount(ofSidecar: identity.containerName)
+    let leaseMount = identity.volumes.readOnlyLeaseMount
     var isMissing = plan.isSupervised || plan.isDependentSidecar
     var stale: [Int] = []
     for (index, mount) in elements.enumerated() {
       let path = try mount.field("mountPath")?.string ?? ""
       guard
-        try mount.field("name")?.string == identity.leaseVolumeName || path == directory
+        try mount.field("name")?.string == identity.volumes.leaseName || path == directory
           || path.hasPrefix(directory + "/")
       else { continue }
       if isMissing, try JSONValue(mount) == leaseMount {

@@ -141,11 +141,10 @@ struct PodManifest {
     for port in try container.field("ports")?.elements ?? [] {
       if let number = try port.field("containerPort")?.integer { ports.insert(number) }
     }
-    for probe in probes ?? ["startupProbe", "livenessProbe", "readinessProbe"] {
+    for name in probes ?? ["startupProbe", "livenessProbe", "readinessProbe"] {
+      guard let probe = try container.field(name) else { continue }
       for action in ["httpGet", "tcpSocket", "grpc"] {
-        if let number = try container.field(probe, action, "port")?.integer {
-          ports.insert(number)
-        }
+        if let number = try probe.field(action, "port")?.integer { ports.insert(number) }
       }
     }
     let arguments = try container.strings("args")

@@ -21,18 +21,8 @@ struct SidecarContainer {
   /// The Pod's termination grace period in seconds.
   let gracePeriod: Int
 
-  /// The name of the file in the volume that provides the sidecar's `/etc/resolv.conf`.
-  static let resolverFileName = "resolv.conf"
   /// Names a lease directory that must be valid for a sidecar to hold its own lock or permit.
   static let prerequisiteOption = "--prerequisite-directory"
-
-  /// The read-only mount of a sidecar's lease volume in another container.
-  static func leaseMount(ofSidecar name: String) -> JSONValue {
-    [
-      "name": .string(HookIdentity.leaseVolumeName(ofSidecar: name)),
-      "mountPath": .string(HookIdentity.leaseRoot + name), "readOnly": true,
-    ]
-  }
 
   private var isSupervised: Bool { plan.fence == .supervisor }
 
@@ -105,31 +95,11 @@ struct SidecarContainer {
 
   private var mounts: [JSONValue] {
     var mounts: [JSONValue] = []
-    if template.secret != nil {
-      mounts.append([
-        "name": .string(identity.secretVolumeName),
-        "mountPath": .string(SidecarTemplate.secretPath), "readOnly": true,
-      ])
-    }
-    if template.storeRoute != nil {
-      mounts.append([
-        "name": .string(identity.tokenVolumeName),
-        "mountPath": .string(StoreRoute.tokenDirectory), "readOnly": true,
-      ])
-    }
-    if isSupervised {
-      mounts.append([
-        "name": .string(identity.leaseVolumeName), "mountPath": .string(identity.leaseDirectory),
-      ])
-    }
-    mounts += plan.prerequisites.map(Self.leaseMount(ofSidecar:))
-    if plan.resolverConfiguration != nil {
-      mounts.append([
-        "name": .string(identity.resolverVolumeName),
-        "mountPath": .string(SidecarTemplate.resolverPath),
-        "subPath": .string(Self.resolverFileName), "readOnly": true,
-      ])
-    }
+    if template.secret != nil { mounts.append(identity.volumes.secretMount) }
+    if template.storeRoute != nil { mounts.append(identity.volumes.tokenMount) }
+    if isSupervised { mounts.append(identity.volumes.writableLeaseMount) }
+    mounts += plan.prerequisites.map(SidecarVolumes.leaseMount(ofSidecar:))
+    if plan.resolverConfiguration != nil { mounts.append(identity.volumes.resolverMount) }
     return mounts
   }
 

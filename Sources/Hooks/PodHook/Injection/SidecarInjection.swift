@@ -195,9 +195,7 @@ struct SidecarInjection {
         if present != required {
           patch.replace(JSONPointer("spec", "volumes", String(index)), required.write)
         }
-      } else if [identity.leaseVolumeName, identity.resolverVolumeName, identity.tokenVolumeName]
-        .contains(name)
-      {
+      } else if identity.volumes.removableNames.contains(name) {
         stale.append(index)
       }
     }
@@ -206,40 +204,10 @@ struct SidecarInjection {
 
   private var requiredVolumes: [JSONValue] {
     var volumes: [JSONValue] = []
-    if let secret = template.secret {
-      volumes.append([
-        "name": .string(identity.secretVolumeName), "secret": ["secretName": .string(secret)],
-      ])
-    }
-    if let route = template.storeRoute {
-      // The kubelet cannot renew the token during an outage of the API server, so it lasts long.
-      let token: JSONValue = [
-        "audience": .string(route.serverName), "expirationSeconds": 86_400,
-        "path": .string(StoreRoute.tokenFileName),
-      ]
-      volumes.append([
-        "name": .string(identity.tokenVolumeName),
-        "projected": ["defaultMode": 0o644, "sources": [["serviceAccountToken": token]]],
-      ])
-    }
-    if plan.fence == .supervisor {
-      // A volume on disk can be mounted with `noexec`.
-      volumes.append([
-        "name": .string(identity.leaseVolumeName),
-        "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"],
-      ])
-    }
-    if plan.resolverConfiguration != nil {
-      let field = "metadata.annotations['\(identity.resolverAnnotation)']"
-      let item: JSONValue = [
-        "path": .string(SidecarContainer.resolverFileName),
-        "fieldRef": ["apiVersion": "v1", "fieldPath": .string(field)],
-      ]
-      volumes.append([
-        "name": .string(identity.resolverVolumeName),
-        "downwardAPI": ["defaultMode": 0o644, "items": [item]],
-      ])
-    }
+    if let secret = template.secret { volumes.append(identity.volumes.secret(secret)) }
+    if let route = template.storeRoute { volumes.append(identity.volumes.token(for: route)) }
+    if plan.fence == .supervisor { volumes.append(identity.volumes.lease) }
+    if plan.resolverConfiguration != nil { volumes.append(identity.volumes.resolver) }
     return volumes
   }
 

@@ -3,8 +3,9 @@ import LeaseFile
 /// The annotation, label and container names that one installation of the lock or semaphore
 /// admission webhook uses.
 ///
-/// Each name includes the variant, so that several installations can share a cluster.
-package struct HookIdentity: Sendable, Hashable {
+/// Each name includes the variant, so that several installations can share a cluster. Every
+/// admission reads most of the names, so they are composed once and shared.
+package final class HookIdentity: Sendable {
   /// The annotation prefix, without the variant.
   package let domain: String
   /// The name of the opt-in annotation, without the prefix.
@@ -15,6 +16,65 @@ package struct HookIdentity: Sendable, Hashable {
   package let executable: String
   /// A DNS label that identifies the installation; `nil` for the default one.
   package let variant: String?
+
+  package let containerName: String
+  /// Where the sidecar and the supervised containers mount the lease volume.
+  let leaseDirectory: String
+  let supervisorPath: String
+  let volumes: SidecarVolumes
+
+  package let guardAnnotation: String
+  package let keyAnnotation: String
+  package let lengthAnnotation: String
+  package let expirationAnnotation: String
+  package let policyAnnotation: String
+  let fenceAnnotation: String
+  let unguardedContainersAnnotation: String
+  let imageCommandsAnnotation: String
+  /// Records the commands that the webhook took from an image or from `image-commands`.
+  let resolvedCommandsAnnotation: String
+  /// Contains the sidecar's `/etc/resolv.conf` in a Pod that does not use cluster DNS.
+  let resolverAnnotation: String
+  package let fencingTokenAnnotation: String
+  /// Whether a Pod that waits reports Ready: `ready` or `unready`.
+  package let standbyAnnotation: String
+  /// Is `true` on a Pod with `standby: ready` while it holds its lock or permit.
+  package let holderLabel: String
+  package let managedLabel: String
+  package let lockIDLabel: String
+
+  /// The start of each annotation and label, up to and including the slash.
+  private let prefix: String
+
+  init(
+    domain: String, guardName: String, sidecarName: String, executable: String, variant: String?
+  ) {
+    self.domain = domain
+    self.guardName = guardName
+    self.sidecarName = sidecarName
+    self.executable = executable
+    self.variant = variant
+    prefix = variant.map { "\($0).\(domain)/" } ?? "\(domain)/"
+    guardAnnotation = prefix + guardName
+    keyAnnotation = prefix + "key"
+    lengthAnnotation = prefix + "length"
+    expirationAnnotation = prefix + "expiration"
+    policyAnnotation = prefix + "policy"
+    fenceAnnotation = prefix + "fence"
+    unguardedContainersAnnotation = prefix + "unguarded-containers"
+    imageCommandsAnnotation = prefix + "image-commands"
+    resolvedCommandsAnnotation = prefix + "resolved-commands"
+    resolverAnnotation = prefix + "resolv-conf"
+    fencingTokenAnnotation = prefix + "fencing-token"
+    standbyAnnotation = prefix + "standby"
+    holderLabel = prefix + "holder"
+    managedLabel = prefix + "managed"
+    lockIDLabel = prefix + "lock-id"
+    containerName = variant.map { "\(sidecarName)-\($0)" } ?? sidecarName
+    leaseDirectory = Self.leaseRoot + containerName
+    supervisorPath = Self.supervisorPath(ofSidecar: containerName)
+    volumes = SidecarVolumes(sidecar: containerName, resolverAnnotation: resolverAnnotation)
+  }
 
   package static func exactlyOne(variant: String?) -> HookIdentity {
     HookIdentity(
@@ -31,27 +91,15 @@ package struct HookIdentity: Sendable, Hashable {
   }
 
   /// The full name of an annotation or label.
-  package func name(_ short: String) -> String {
-    variant.map { "\($0).\(domain)/\(short)" } ?? "\(domain)/\(short)"
-  }
+  package func name(_ short: String) -> String { prefix + short }
 
   /// The name of the executable, which is also the default namespace.
   package var hookName: String { String(executable.dropFirst()) }
   /// The default name of the webhook's Service.
   package var serviceName: String { variant.map { "\(hookName)-\($0)" } ?? hookName }
-  package var containerName: String { variant.map { "\(sidecarName)-\($0)" } ?? sidecarName }
-  package var secretVolumeName: String { "\(containerName)-secret" }
-  var leaseVolumeName: String { Self.leaseVolumeName(ofSidecar: containerName) }
-  var tokenVolumeName: String { "\(containerName)-token" }
-  var resolverVolumeName: String { "\(containerName)-dns" }
 
   /// The directory under which every hook mounts its lease volume.
   static let leaseRoot = "/.hippocampus/"
-  /// Where the sidecar and the supervised containers mount the lease volume.
-  var leaseDirectory: String { Self.leaseRoot + containerName }
-  var supervisorPath: String { Self.supervisorPath(ofSidecar: containerName) }
-
-  static func leaseVolumeName(ofSidecar name: String) -> String { "\(name)-lease" }
 
   static func supervisorPath(ofSidecar name: String) -> String {
     SupervisorDirectory(path: leaseRoot + name).programPath
@@ -60,24 +108,4 @@ package struct HookIdentity: Sendable, Hashable {
   /// The names of both hooks' sidecars, without a variant.
   static let sidecarNames = [exactlyOne(variant: nil), atLeastSemaphore(variant: nil)]
     .map(\.sidecarName)
-
-  package var guardAnnotation: String { name(guardName) }
-  package var keyAnnotation: String { name("key") }
-  package var lengthAnnotation: String { name("length") }
-  package var expirationAnnotation: String { name("expiration") }
-  package var policyAnnotation: String { name("policy") }
-  var fenceAnnotation: String { name("fence") }
-  var unguardedContainersAnnotation: String { name("unguarded-containers") }
-  var imageCommandsAnnotation: String { name("image-commands") }
-  /// Records the commands that the webhook took from an image or from `image-commands`.
-  var resolvedCommandsAnnotation: String { name("resolved-commands") }
-  /// Contains the sidecar's `/etc/resolv.conf` in a Pod that does not use cluster DNS.
-  var resolverAnnotation: String { name("resolv-conf") }
-  package var fencingTokenAnnotation: String { name("fencing-token") }
-  /// Whether a Pod that waits reports Ready: `ready` or `unready`.
-  package var standbyAnnotation: String { name("standby") }
-  /// Is `true` on a Pod with `standby: ready` while it holds its lock or permit.
-  package var holderLabel: String { name("holder") }
-  package var managedLabel: String { name("managed") }
-  package var lockIDLabel: String { name("lock-id") }
 }

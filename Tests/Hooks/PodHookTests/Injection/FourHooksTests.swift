@@ -131,7 +131,7 @@ import Testing
       #expect(pod.label(identity.lockIDLabel) == tokens[hook]?.publicID)
       let fencingToken = pod.annotation(identity.fencingTokenAnnotation)
       #expect(fencingToken == (hook.rawValue < 2 ? "1" : nil))
-      #expect(sidecar["volumeMounts"]?[0]?["name"] == .string(identity.secretVolumeName))
+      #expect(sidecar["volumeMounts"]?[0]?["name"] == .string(identity.volumes.secretName))
     }
     #expect(ports.count == 4)
     #expect(pod["metadata"]?["labels"]?.object?.members.count == 9)
