@@ -20,13 +20,21 @@ package struct Token: Sendable, Hashable {
   /// A non-secret ID for Pod labels and the URL paths of kubelet probes: the first 64 bits of the
   /// token's SHA-256.
   package var publicID: String {
-    Self.hex(
-      SHA256.hash(data: Array(text.utf8)).prefix(8).reduce(0 as UInt64) { $0 << 8 | UInt64($1) })
+    let digest = SHA256.hash(data: Array(text.utf8))
+    return Self.hex(digest.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self).bigEndian })
   }
 
   private static func hex(_ bits: UInt64) -> String {
-    let digits = String(bits, radix: 16)
-    return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+    String(unsafeUninitializedCapacity: 16) { text in
+      for index in 0..<16 { text[index] = hexDigit(bits >> (60 - 4 * index)) }
+      return 16
+    }
+  }
+
+  /// The lowercase ASCII digit for the lowest four bits.
+  private static func hexDigit(_ bits: UInt64) -> UInt8 {
+    let digit = UInt8(bits & 15)
+    return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
   }
 
   /// Creates a version 4 UUID (RFC 9562, section 5.4), the permit format that other implementations
@@ -51,8 +59,7 @@ package struct Token: Sendable, Hashable {
             }
             for _ in 0..<digits {
               shift -= 4
-              let digit = UInt8(truncatingIfNeeded: bits >> shift) & 15
-              text[length] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+              text[length] = hexDigit(bits >> shift)
               length += 1
             }
           }

@@ -50,7 +50,7 @@ package struct AdmissionResponse: Sendable {
         if let patch {
           response.field("patchType", "JSONPatch")
           response.key("patch")
-          response.ascii(Data(patch).base64EncodedData())
+          response.ascii(Data(patch).base64EncodedString().utf8)
         }
         if let denial { Self.write(denial, to: &response) }
         if !warnings.isEmpty {

@@ -7,17 +7,25 @@ package struct JSONPointer: Sendable, Hashable, CustomStringConvertible {
 
   /// The escaped form: `~` becomes `~0` and `/` becomes `~1`.
   package var description: String {
-    var text: [UInt8] = []
-    for token in tokens {
-      text.append(UInt8(ascii: "/"))
-      for byte in token.utf8 {
-        switch byte {
-        case UInt8(ascii: "~"): text.append(contentsOf: "~0".utf8)
-        case UInt8(ascii: "/"): text.append(contentsOf: "~1".utf8)
-        default: text.append(byte)
+    let capacity = tokens.reduce(0) { $0 + 1 + 2 * $1.utf8.count }
+    return String(unsafeUninitializedCapacity: capacity) { text in
+      var length = 0
+      func append(_ byte: UInt8) {
+        text[length] = byte
+        length += 1
+      }
+      for token in tokens {
+        append(UInt8(ascii: "/"))
+        for byte in token.utf8 {
+          if byte == UInt8(ascii: "~") || byte == UInt8(ascii: "/") {
+            append(UInt8(ascii: "~"))
+            append(UInt8(ascii: byte == UInt8(ascii: "~") ? "0" : "1"))
+          } else {
+            append(byte)
+          }
         }
       }
+      return length
     }
-    return String(decoding: text, as: UTF8.self)
   }
 }

@@ -1,5 +1,4 @@
 import Coordination
-import Core
 import JSON
 import Kubernetes
 
@@ -69,7 +68,7 @@ struct GuardedPodAdmission {
     AdmissionResponse(
       patch: patch.isEmpty ? nil : patch.bytes,
       warnings: (plan.warnings + warnings).map {
-        String($0.prefix(bytes: PodAdmission.maximumWarningBytes))
+        $0.truncated(toBytes: PodAdmission.maximumWarningBytes)
       })
   }
 

@@ -1,5 +1,4 @@
 import Coordination
-import Core
 import JSON
 import Kubernetes
 
@@ -95,7 +94,7 @@ struct PodAdmission: Sendable {
         deadline: deadline
       ).plan().warnings
       if let weakness = template.fenceWarning { warnings.append(weakness) }
-      return warnings.map { String($0.prefix(bytes: Self.maximumWarningBytes)) }
+      return warnings.map { $0.truncated(toBytes: Self.maximumWarningBytes) }
     } catch let error as PodRefusal {
       return ["\(webhook) \(error.isTemporary ? "may" : "will") refuse the Pods: \(error.message)"]
     } catch {
@@ -142,9 +141,9 @@ struct GuardedPod {
     self.manifest = manifest
     self.annotations = annotations
     let (name, isGenerated) = try manifest.name()
-    self.name = String(name.prefix(bytes: Self.maximumNameBytes))
+    self.name = name.truncated(toBytes: Self.maximumNameBytes)
     isGeneratedName = isGenerated
-    owner = try manifest.owner().map { String($0.prefix(bytes: Self.maximumNameBytes)) }
+    owner = try manifest.owner().map { $0.truncated(toBytes: Self.maximumNameBytes) }
   }
 
   var displayName: String { isGeneratedName ? name + "…" : name }

@@ -1,5 +1,4 @@
 import Coordination
-import Core
 import Kubernetes
 import Synchronization
 
@@ -18,13 +17,13 @@ final class RecentEvents: Sendable {
   /// Adds an event. A repeat for the same Pod and key increments the existing entry's count.
   func add(_ event: OperatorPage.Event) {
     var event = event
-    event.pod = String(event.pod.prefix(bytes: Self.textLimit))
-    event.key = String(event.key.prefix(bytes: Self.textLimit))
-    event.reason = event.reason.map { String($0.prefix(bytes: Self.textLimit)) }
+    event.pod = event.pod.truncated(toBytes: Self.textLimit)
+    event.key = event.key.truncated(toBytes: Self.textLimit)
+    event.reason = event.reason.map { $0.truncated(toBytes: Self.textLimit) }
     events.withLock { events in
       // Controllers retry refused Pods constantly.
       let repeatIndex = events.firstIndex {
-        $0.kind == event.kind && $0.pod == event.pod && $0.key == event.key
+        $0.key == event.key && $0.pod == event.pod && $0.kind == event.kind
       }
       if let repeatIndex { event.count += events.remove(at: repeatIndex).count }
       events.insert(event, at: 0)

@@ -123,14 +123,14 @@ struct WebhookEndpoint: Sendable {
     guard request.method == .post else {
       throw HTTPError(status: .methodNotAllowed, message: "only POST is allowed")
     }
-    let type = request.headers[.contentType] ?? ""
+    let type = request.headers.value(of: .contentType) ?? ""
     guard
       type == "application/json"
         || type.prefix(while: { $0 != ";" }).lowercased() == "application/json"
     else {
       throw HTTPError(status: .badRequest, message: "content type must be application/json")
     }
-    guard let length = request.headers[.contentLength].flatMap({ Int($0) }) else {
+    guard let length = request.headers.value(of: .contentLength).flatMap({ Int($0) }) else {
       return Self.bodyLimit
     }
     guard length <= Self.bodyLimit else { throw Self.tooLarge }
@@ -254,6 +254,14 @@ struct WebhookEndpoint: Sendable {
   }
 }
 
+extension HTTPFields {
+  /// The same as `self[name]`, which builds a new string even if the header occurs only once.
+  fileprivate func value(of name: HTTPField.Name) -> String? {
+    let fields = self[fields: name]
+    return fields.count == 1 ? fields[0].value : self[name]
+  }
+}
+
 /// Extracts the trace context from request headers.
 private struct HTTPFieldsExtractor: Extractor {
   func extract(key: String, from fields: HTTPFields) -> String? {
@@ -264,25 +272,24 @@ private struct HTTPFieldsExtractor: Extractor {
 /// The admission metrics. They are created up front, so that a request only updates them.
 private struct WebhookMetrics: Sendable {
   let malformed = Counter(label: "admission_malformed_requests_total")
-  private let admissions: [AdmissionOutcome: Counter]
-  private let duration: [AdmissionOutcome: Timer]
+  private let byOutcome: [AdmissionOutcome: (admissions: Counter, duration: Timer)]
 
   init() {
-    var admissions: [AdmissionOutcome: Counter] = [:]
-    var duration: [AdmissionOutcome: Timer] = [:]
+    var byOutcome: [AdmissionOutcome: (admissions: Counter, duration: Timer)] = [:]
     for outcome in AdmissionOutcome.allCases {
       let dimensions = [("outcome", outcome.rawValue)]
-      admissions[outcome] = Counter(
+      let admissions = Counter(
         label: "admissions_total",
         dimensions: dimensions + [("allowed", outcome.isAllowed ? "true" : "false")])
-      duration[outcome] = Timer(label: "admission_duration_seconds", dimensions: dimensions)
+      let duration = Timer(label: "admission_duration_seconds", dimensions: dimensions)
+      byOutcome[outcome] = (admissions, duration)
     }
-    self.admissions = admissions
-    self.duration = duration
+    self.byOutcome = byOutcome
   }
 
   func record(_ outcome: AdmissionOutcome, _ time: Duration) {
-    admissions[outcome]?.increment()
-    duration[outcome]?.record(duration: time)
+    guard let metrics = byOutcome[outcome] else { return }
+    metrics.admissions.increment()
+    metrics.duration.record(duration: time)
   }
 }

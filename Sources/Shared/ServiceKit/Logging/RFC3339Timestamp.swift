@@ -1,8 +1,13 @@
 import FoundationEssentials
 import Glibc
+import Synchronization
 
 /// Formats times as RFC 3339 in UTC with milliseconds: `2026-11-21T09:00:00.123Z`.
 package enum RFC3339Timestamp {
+  /// The last second that was formatted. A calendar calculation costs more than the rest of a log
+  /// line.
+  private static let lastSecond = Mutex<(seconds: Int, text: String)?>(nil)
+
   package static func now() -> String {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)
@@ -14,9 +19,15 @@ package enum RFC3339Timestamp {
   ///   - milliseconds: From 0 to 999.
   package static func text(seconds: Int, milliseconds: Int) -> String {
     // The fraction is appended separately because a `Date` cannot hold it exactly.
-    var text = Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601)
-    text.removeLast()
-    text += ".\(String(1000 + milliseconds).dropFirst())Z"
+    let separator = milliseconds < 10 ? ".00" : milliseconds < 100 ? ".0" : "."
+    return dateAndTime(seconds) + (separator + String(milliseconds) + "Z")
+  }
+
+  /// The text up to the seconds, without a time zone.
+  private static func dateAndTime(_ seconds: Int) -> String {
+    if let last = lastSecond.withLock({ $0 }), last.seconds == seconds { return last.text }
+    let text = String(Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601).dropLast())
+    lastSecond.withLock { $0 = (seconds, text) }
     return text
   }
 }

@@ -37,6 +37,15 @@ import Testing
     #expect(Token.random() != Token.random())
   }
 
+  @Test func aTokenShowsAllItsBits() {
+    var (random, reference) = (SeededRandom(seed: 2), SeededRandom(seed: 2))
+    for _ in 0..<1000 {
+      let text = Token.random(using: &random).text
+      #expect(UInt64(text.prefix(16), radix: 16) == reference.next())
+      #expect(UInt64(text.dropFirst(16), radix: 16) == reference.next())
+    }
+  }
+
   @Test func thePublicIDIsAPrefixOfTheDigest() {
     #expect(Token("abc").publicID == "ba7816bf8f01cfea")
     #expect(Token("").publicID == "e3b0c44298fc1c14")

@@ -81,6 +81,13 @@ import Testing
     #expect(result == wanted)
   }
 
+  @Test(arguments: [
+    ([], ""), ([""], "/"), (["~1", "é"], "/~01/é"), (["~/~/~/~/", "/"], "/~0~1~0~1~0~1~0~1/~1"),
+  ])
+  func escapesPointers(tokens: [String], text: String) {
+    #expect(JSONPointer(tokens: tokens).description == text)
+  }
+
   @Test(arguments: ["a", "/~", "/~2", "a/b"])
   func rejectsInvalidPointers(text: String) { #expect(JSONPointer(parsing: text) == nil) }
 }

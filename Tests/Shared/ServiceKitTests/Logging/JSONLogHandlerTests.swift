@@ -72,6 +72,7 @@ import Testing
     (0, 0, "1970-01-01T00:00:00.000Z"), (1_795_251_600, 123, "2026-11-21T09:00:00.123Z"),
     (951_782_399, 999, "2000-02-28T23:59:59.999Z"), (951_782_400, 0, "2000-02-29T00:00:00.000Z"),
     (4_107_542_399, 5, "2100-02-28T23:59:59.005Z"), (-1, 0, "1969-12-31T23:59:59.000Z"),
+    (0, 10, "1970-01-01T00:00:00.010Z"), (0, 100, "1970-01-01T00:00:00.100Z"),
   ])
   func timesAreUTC(seconds: Int, milliseconds: Int, expected: String) {
     #expect(RFC3339Timestamp.text(seconds: seconds, milliseconds: milliseconds) == expected)

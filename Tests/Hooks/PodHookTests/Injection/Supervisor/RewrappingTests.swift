@@ -158,7 +158,7 @@ import Testing
     let mounts = sidecars.map {
       ($0["volumeMounts"]?.array ?? []).filter { $0["readOnly"] == true }
     }
-    let lease = isExpected ? [SidecarContainer.leaseMount(ofSidecar: first)] : []
+    let lease = isExpected ? [SidecarVolumes.leaseMount(ofSidecar: first)] : []
     #expect(mounts == [[], lease], sourceLocation: sourceLocation)
   }
 
