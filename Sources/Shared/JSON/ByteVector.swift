@@ -61,6 +61,11 @@ struct ByteVector {
   var controlCharacters: Matches { below(0x20) }
   var nonASCII: Matches { atLeast(0x80) }
 
+  /// `controlCharacters` and `nonASCII` in one comparison, in which the latter are negative.
+  var unprintable: Matches {
+    Matches(lanes: unsafeBitCast(bytes, to: SIMD16<Int8>.self) .< SIMD16(repeating: 0x20))
+  }
+
   /// The bytes that a JSON string can contain only as an escape.
   var needingEscape: Matches { matches("\"") | matches("\\") | controlCharacters }
 

@@ -12,24 +12,42 @@ struct JSONDocumentEncoder {
 
   mutating func encode(_ value: JSONValue) {
     let index = tape.count
-    // `isEscaped` may be true without an escape. The string is then only slower to read.
-    tape.append(JSONTapeEntry(kind: value.kind, isEscaped: true, start: UInt32(writer.nextOffset)))
+    let start = writer.nextOffset
+    func begin(_ kind: JSONTapeEntry.Kind) {
+      tape.append(JSONTapeEntry(kind: kind, start: UInt32(start)))
+    }
     switch value {
+    case .null:
+      begin(.null)
+      writer.null()
+    case .bool(let value):
+      begin(.bool)
+      writer.bool(value)
+    case .number(let text):
+      begin(.number)
+      writer.raw(text.utf8)
+    case .string(let text):
+      begin(.string)
+      writer.string(text)
+      tape[index].isEscaped = writer.bytes.count - start > text.utf8.count + 2
+    case .escapedString(let text):
+      begin(.string)
+      writer.string(escaped: text)
+      // If it has no escape after all, it is only slower to read.
+      tape[index].isEscaped = true
     case .array(let elements):
+      begin(.array)
       writer.beginArray()
       for element in elements { encode(element) }
       writer.endArray()
     case .object(let object):
+      begin(.object)
       writer.beginObject()
       for (key, value) in object.members {
         encode(key: key)
         encode(value)
       }
       writer.endObject()
-    case .string(let text):
-      writer.string(text)
-      tape[index].isEscaped = writer.bytes.count - Int(tape[index].start) > text.utf8.count + 2
-    default: value.write(to: &writer)
     }
     tape[index].end = UInt32(writer.bytes.count)
     tape[index].next = UInt32(tape.count)
@@ -43,18 +61,5 @@ struct JSONDocumentEncoder {
       JSONTapeEntry(
         kind: .string, isEscaped: colon - start > key.utf8.count + 2, start: UInt32(start),
         end: UInt32(colon), next: UInt32(tape.count + 1)))
-  }
-}
-
-extension JSONValue {
-  fileprivate var kind: JSONTapeEntry.Kind {
-    switch self {
-    case .null: .null
-    case .bool: .bool
-    case .number: .number
-    case .string, .escapedString: .string
-    case .array: .array
-    case .object: .object
-    }
   }
 }

@@ -70,6 +70,21 @@ package struct JSONNode: Sendable {
     return members
   }
 
+  /// Returns at most the first `count` values of an array.
+  package func firstElements(_ count: Int) -> [JSONNode] {
+    children(of: .array).prefix(count).map { JSONNode(storage: storage, index: $0) }
+  }
+
+  /// Whether a value of an array satisfies `predicate`. Unlike ``elements``, it allocates nothing.
+  package func containsElement(where predicate: (JSONNode) -> Bool) -> Bool {
+    children(of: .array).contains { predicate(JSONNode(storage: storage, index: $0)) }
+  }
+
+  /// Adds up `term` for the values of an array. Unlike ``elements``, it allocates nothing.
+  package func sumOfElements(_ term: (JSONNode) -> Int) -> Int {
+    children(of: .array).reduce(0) { $0 + term(JSONNode(storage: storage, index: $1)) }
+  }
+
   /// Whether a member of an object satisfies `predicate`. Unlike ``members``, it allocates nothing.
   package func containsMember(
     where predicate: (_ key: JSONNode, _ value: JSONNode) -> Bool

@@ -28,7 +28,7 @@ package struct JSONObject: Sendable, Hashable {
   }
 
   /// Adds a member whose key the object does not have yet.
-  mutating func append(_ key: String, _ value: JSONValue) {
+  package mutating func append(_ key: String, _ value: JSONValue) {
     positions?[key] = members.count
     members.append((key, value))
     guard positions == nil, members.count > Self.maximumUnindexedCount else { return }

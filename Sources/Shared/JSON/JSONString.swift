@@ -53,7 +53,13 @@ package struct JSONString: Sendable {
   /// The same string, without a reference to its document.
   package var copied: JSONString { JSONString(escaped: Array(contents)) }
 
-  package var decoded: String { contents.withUnsafeBufferPointer(JSONEscapes.unescape) }
+  package var decoded: String { withContents(JSONEscapes.unescape) }
+
+  func withContents<Result>(_ body: (UnsafeBufferPointer<UInt8>) -> Result) -> Result {
+    text.withUnsafeBufferPointer {
+      body(UnsafeBufferPointer(rebasing: $0[Int(range.lowerBound)..<Int(range.upperBound)]))
+    }
+  }
 
   /// Whether the string starts with `prefix`. It is decoded only if an escape could hide a match.
   ///

@@ -7,6 +7,8 @@ struct JSONStringBlock {
   static let count = 64
 
   private let vectors: (ByteVector, ByteVector, ByteVector, ByteVector)
+  private let backslashes: UInt64
+  private let quotes: UInt64
   /// The bytes that follow the backslash of an escape.
   let escaped: UInt64
   /// Whether the last byte is the backslash of an escape.
@@ -21,35 +23,43 @@ struct JSONStringBlock {
       ByteVector(text, at: position &+ 32), ByteVector(text, at: position &+ 48)
     )
     let carried: UInt64 = startsInEscape ? 1 : 0
-    let backslashes = Self.bits(of: vectors) { $0.matches("\\") } & ~carried
+    backslashes = Self.bits(of: vectors) { $0.matches("\\") }
+    quotes = Self.bits(of: vectors) { $0.matches("\"") }
     // In a run of backslashes, every second one starts an escape. The subtraction borrows through
     // each run. It marks those backslashes, and the byte after the run if that is escaped.
     let oddBits: UInt64 = 0xAAAA_AAAA_AAAA_AAAA
-    let marks = ((backslashes << 1 | oddBits) &- backslashes) ^ oddBits
+    let runs = backslashes & ~carried
+    let marks = ((runs << 1 | oddBits) &- runs) ^ oddBits
     escaped = marks ^ (backslashes | carried)
     endsInEscape = (marks & backslashes) >> 63 == 1
   }
 
-  /// The bytes that the string cannot continue past: unescaped quotes and control characters.
-  @inline(always)
-  var terminators: UInt64 { bits { $0.matches("\"") | $0.controlCharacters } & ~escaped }
+  /// The unescaped quotes.
+  var closingQuotes: UInt64 { quotes & ~escaped }
 
+  /// Whether the block has neither control characters nor other bytes than ASCII.
   @inline(always)
-  var isASCII: Bool {
-    (vectors.0.nonASCII | vectors.1.nonASCII | vectors.2.nonASCII | vectors.3.nonASCII).bits == 0
+  var isPrintableASCII: Bool {
+    let first = vectors.0.unprintable | vectors.1.unprintable
+    return (first | vectors.2.unprintable | vectors.3.unprintable).bits == 0
   }
+
+  /// The control characters, except those after a backslash, which are invalid escapes.
+  @inline(always)
+  var controlCharacters: UInt64 { bits { $0.controlCharacters } & ~escaped }
 
   /// Those of `escaped` that have to be checked one by one: invalid and rare escapes, those that
   /// may be surrogates, and those that continue in the next block.
   @inline(always)
   var uncheckedEscapes: UInt64 {
-    let common = bits { $0.matches("n") | $0.matches("t") | $0.matches("\"") | $0.matches("\\") }
+    let common = quotes | backslashes | bits { $0.matches("n") | $0.matches("t") }
     let others = escaped & ~common
     if others == 0 { return 0 }
     let digits = bits { $0.hexDigits }
     let firstDigits = digits & ~bits { $0.matches("d") | $0.matches("D") }
     let beforeDigits = firstDigits >> 1 & digits >> 2 & digits >> 3 & digits >> 4
-    return others & ~(bits { $0.matches("u") } & beforeDigits)
+    let codeUnits = bits { $0.matches("u") } & beforeDigits
+    return others & ~(codeUnits | bits { $0.matches("r") })
   }
 
   @inline(always)

@@ -33,7 +33,7 @@ struct JSONStringScanner {
     defer { self.position = position }
     while position + ByteVector.count <= bytes.count {
       let vector = ByteVector(bytes, at: position)
-      let stops = vector.needingEscape | vector.nonASCII
+      let stops = vector.matches("\"") | vector.matches("\\") | vector.unprintable
       if stops.bits != 0 { return position += stops.firstIndex }
       position += ByteVector.count
     }
@@ -56,16 +56,19 @@ struct JSONStringScanner {
     }
   }
 
-  /// Moves to the first terminator, or until less than a block of the text is left.
+  /// Moves to the closing quote or a control character, or until less than a block is left.
   private mutating func skipBlocks() throws(JSONError) {
     var start = position
     var isInEscape = false
     while start + JSONStringBlock.count <= bytes.count {
       let block = JSONStringBlock(bytes, at: start, startsInEscape: isInEscape)
-      let terminators = block.terminators
+      var terminators = block.closingQuotes
+      if !block.isPrintableASCII {
+        terminators |= block.controlCharacters
+        isASCII = false
+      }
       let contents = (terminators &- 1) & ~terminators
       if block.escaped & contents != 0 { isEscaped = true }
-      if !block.isASCII { isASCII = false }
       var unchecked = block.uncheckedEscapes & contents
       while unchecked != 0 {
         _ = try scanEscape(at: start + unchecked.trailingZeroBitCount - 1)

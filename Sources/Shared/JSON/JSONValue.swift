@@ -67,7 +67,7 @@ package enum JSONValue: Sendable, Hashable {
     case .bool(let value): writer.bool(value)
     case .number(let text): writer.raw(text.utf8)
     case .string(let text): writer.string(text)
-    case .escapedString(let text): writer.ascii(text.contents)
+    case .escapedString(let text): writer.string(escaped: text)
     case .array(let elements):
       writer.beginArray()
       for element in elements { element.write(to: &writer) }

@@ -40,6 +40,14 @@ package struct JSONWriter: Sendable {
     needsComma = true
   }
 
+  mutating func string(escaped value: JSONString) {
+    separate()
+    bytes.append(UInt8(ascii: "\""))
+    value.withContents { bytes.append(contentsOf: $0) }
+    bytes.append(UInt8(ascii: "\""))
+    needsComma = true
+  }
+
   /// Writes a string without escaping. The caller must know that none is needed.
   @specialized(where Bytes == [UInt8])
   @specialized(where Bytes == ArraySlice<UInt8>)

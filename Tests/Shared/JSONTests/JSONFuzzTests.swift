@@ -26,6 +26,20 @@ import Testing
     }
   }
 
+  @Test func iteratingAgreesWithElementsAndMembers() {
+    var random = SeededRandom(seed: 8)
+    for _ in 0..<500 {
+      let node = JSONDocument(encoding: .random(depth: 2, using: &random)).root
+      let elements = node.elements
+      #expect(node.elementCount == elements.count)
+      #expect(node.firstElements(2).map(\.offset) == elements.prefix(2).map(\.offset))
+      #expect(node.sumOfElements { $0.byteCount } == elements.flatMap(\.rawBytes).count)
+      #expect(node.containsElement { $0.isNull } == elements.contains { $0.isNull })
+      let found = node.containsMember { key, value in key.isString("") && value.isNull }
+      #expect(found == node.members.contains { $0.key.isEmpty && $0.value.isNull })
+    }
+  }
+
   @Test func corruptInputNeverCrashes() {
     var random = SeededRandom(seed: 2)
     var accepted = 0

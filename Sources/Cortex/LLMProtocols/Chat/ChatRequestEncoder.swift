@@ -14,7 +14,7 @@ enum ChatRequestEncoder {
     for message in request.messages {
       switch message.role {
       case .system where message.parts.isEmpty: break
-      case .system: messages.append(["role": "system", "content": try content(message.parts)])
+      case .system: messages.append(try self.message("system", message.parts))
       case .user: try appendUserMessages(message.parts, to: &messages)
       case .assistant: messages.append(try assistantMessage(message.parts))
       }
@@ -42,13 +42,22 @@ enum ChatRequestEncoder {
     ])
   }
 
+  private static func message(
+    _ role: JSONValue, _ parts: [ModelMessage.Part]
+  ) throws(APIError) -> JSONValue {
+    var message = JSONObject(reserving: 2)
+    message.append("role", role)
+    message.append("content", try content(parts))
+    return .object(message)
+  }
+
   /// Tool results become separate messages and come first, because they must directly follow their
   /// calls. A tool message holds only text, so its attachments go into the user message.
   private static func appendUserMessages(
     _ parts: [ModelMessage.Part], to messages: inout [JSONValue]
   ) throws(APIError) {
     guard parts.contains(where: \.isToolResult) else {
-      return messages.append(["role": "user", "content": try content(parts)])
+      return messages.append(try message("user", parts))
     }
     var attached: [ModelMessage.Part] = []
     var own: [ModelMessage.Part] = []
@@ -69,11 +78,12 @@ enum ChatRequestEncoder {
       ])
     }
     if !(attached.isEmpty && own.isEmpty) {
-      messages.append(["role": "user", "content": try content(attached + own)])
+      messages.append(try message("user", attached + own))
     }
   }
 
   private static func assistantMessage(_ parts: [ModelMessage.Part]) throws(APIError) -> JSONValue {
+    if parts.allSatisfy({ $0.text != nil }) { return try self.message("assistant", parts) }
     var reasoning: [JSONString] = []
     var extensions = ChatExtensions()
     for case .reasoning(let text, let signature) in parts {

@@ -4,7 +4,11 @@ extension String {
   func containsBytes(of text: String) -> Bool {
     var (string, text) = (self, text)
     return string.withUTF8 { bytes in
-      text.withUTF8 { pattern in bytes.indices.contains { bytes[$0...].starts(with: pattern) } }
+      text.withUTF8 { pattern in
+        stride(from: 0, through: bytes.count - pattern.count, by: 1).contains { start in
+          pattern.indices.allSatisfy { bytes[start + $0] == pattern[$0] }
+        }
+      }
     }
   }
 }

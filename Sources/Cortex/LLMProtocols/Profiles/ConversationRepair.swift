@@ -13,7 +13,7 @@ enum ConversationRepair {
 
   /// Joins the system messages at the start of a Chat Completions request.
   static func mergeLeadingSystemMessages(in request: inout RequestDraft) {
-    let roles = request.messageNodes.prefix(2).map { $0.member("role")?.string }
+    let roles = request.conversation?.firstElements(2).map { $0.member("role")?.string }
     guard request.api == .chat, roles == ["system", "system"] else { return }
     request.editMessages { mergeLeading(&$0) }
   }

@@ -65,7 +65,7 @@ enum ReasoningRepair {
   }
 
   private static func hasMessage(with name: String, _ request: RequestDraft) -> Bool {
-    request.messageNodes.contains { $0.nonNullMember(name) != nil }
+    request.conversation?.containsElement { $0.nonNullMember(name) != nil } == true
   }
 
   // MARK: Reasoning from another provider

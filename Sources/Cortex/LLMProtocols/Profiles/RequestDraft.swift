@@ -46,6 +46,9 @@ struct RequestDraft {
   /// The messages or input items, before any changes.
   var messageNodes: [JSONNode] { nodes(conversationField) }
 
+  /// The value that holds `messageNodes`.
+  var conversation: JSONNode? { root.member(conversationField) }
+
   /// The role of each of `messageNodes`, or an empty string.
   var roles: [String] { messageNodes.map { $0.member("role")?.string ?? "" } }
 

@@ -19,22 +19,27 @@ struct RequestField {
   }
 
   let node: JSONNode
+  /// The path of this value, or that of its object if `name` is set.
   private let location: Path
+  /// Set for a member that has no children, so that it needs no allocation for its path.
+  private let name: String?
 
   /// The whole request, whose path is empty.
   init(body: JSONNode) { self.init(body, at: .body) }
 
-  private init(_ node: JSONNode, at location: Path) {
+  private init(_ node: JSONNode, at location: Path, name: String? = nil) {
     self.node = node
     self.location = location
+    self.name = name
   }
 
-  var path: String { location.steps.joined(separator: ".") }
+  var path: String { (location.steps + [name].compactMap { $0 }).joined(separator: ".") }
 
   /// Returns a member, or nil if it is missing or null.
   func field(_ name: String) throws(APIError) -> RequestField? {
     do {
       guard let value = try node.field(name), !value.isNull else { return nil }
+      guard value.isArray || value.isObject else { return Self(value, at: location, name: name) }
       return RequestField(value, at: .member(name, of: location))
     } catch {
       throw .invalidJSON(error)

@@ -32,7 +32,7 @@ package enum TokenEstimate {
   /// Estimates the messages and tools of a chat completions request.
   package static func prompt(messages: JSONNode?, tools: JSONNode? = nil) -> Int {
     let tokens = TokenEstimate.tokens(utf8Bytes: tools?.byteCount ?? 0)
-    return (messages?.elements ?? []).reduce(tokens) { $0 + message($1) }
+    return tokens + (messages?.sumOfElements(message) ?? 0)
   }
 
   package static func message(_ message: JSONNode) -> Int {
@@ -40,16 +40,14 @@ package enum TokenEstimate {
     tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.byteCount ?? 0)
     guard let content = message.member("content") else { return tokens }
     tokens += self.tokens(utf8Bytes: content.rawContentsCount)
-    return content.elements.reduce(tokens) { $0 + partTokens($1) }
+    return tokens + content.sumOfElements(partTokens)
   }
 
   /// Estimates a content part in the format of any endpoint.
   private static func partTokens(_ part: JSONNode) -> Int {
     // A tool result has nested content: a string or an array of parts.
     guard let inner = part.member("content") else { return unnestedPartTokens(part) }
-    return inner.elements.reduce(tokens(utf8Bytes: inner.rawContentsCount)) {
-      $0 + unnestedPartTokens($1)
-    }
+    return tokens(utf8Bytes: inner.rawContentsCount) + inner.sumOfElements(unnestedPartTokens)
   }
 
   private static func unnestedPartTokens(_ part: JSONNode) -> Int {

@@ -101,7 +101,7 @@ extension Affinity {
   }
 
   private static func refersToFile(_ node: JSONNode) -> Bool {
-    node.elements.contains(where: refersToFile)
+    node.containsElement(where: refersToFile)
       || node.containsMember { name, value in
         if referenceFields.contains(where: name.isString) { return !value.isNull }
         guard value.isArray || value.isObject else { return false }
