@@ -87,6 +87,15 @@ import Testing
     }
   }
 
+  /// Go's client library writes creation and exemplar times like this.
+  @Test func aTimeMayHaveAnExponent() throws {
+    func counter(at time: String) throws -> [UInt8] {
+      try convert(
+        "# TYPE c counter\nc_total 1 # {} 1 \(time)\nc_created \(time)\n# EOF\n", .openMetrics)
+    }
+    #expect(try counter(at: "1.7000000005e+09") == counter(at: "1700000000.5"))
+  }
+
   @Test func aLargeFamilyIsWrittenInChunks() throws {
     let text = (0..<100).map { "g{a=\"\($0)\"} 1\n" }.joined()
     let exposition = try Exposition(parsing: Array(text.utf8), format: .text)

@@ -19,7 +19,7 @@ struct UnixTime: Hashable, Sendable {
     // Use the digits where possible: a `Double` cannot hold nine decimals of a current time.
     let point = text.firstIndex(of: UInt8(ascii: ".")) ?? text.count
     let fraction = text[point...].dropFirst().prefix(9)
-    if point < text.count, value >= 0, fraction.allSatisfy(\.isDigit),
+    if point < text.count, value >= 0, text[point...].dropFirst().allSatisfy(\.isDigit),
       let whole = Self.integer(UnsafeBufferPointer(rebasing: text[..<point]))
     {
       var nanoseconds = fraction.reduce(Int32(0)) { $0 * 10 + Int32($1 & 0xF) }
