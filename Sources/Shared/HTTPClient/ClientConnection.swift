@@ -6,7 +6,7 @@ import NIOTLS
 /// It is confined to the event loop of its `ConnectionPool`.
 final class ClientConnection: ChannelInboundHandler {
   typealias InboundIn = HTTPClientResponsePart
-  typealias OutboundOut = HTTPClientRequestPart
+  typealias OutboundOut = ByteBuffer
 
   private enum Phase {
     case opening
@@ -33,8 +33,12 @@ final class ClientConnection: ChannelInboundHandler {
   private let configuration: HTTPUpstreamConfiguration
   private let socket: SocketProgressHandler
   private let responseProgress: ResponseProgressHandler
-  private let waitsForTLS: Bool
+  private let decoder: HTTPResponseDecoder
+  private let bodyIdleTimeout: TimeAmount
   private var context: ChannelHandlerContext?
+  /// Where requests are written as bytes. That is below the decoder, which accepts only NIO's
+  /// request parts, each boxed and cast on its way.
+  private var output: ChannelHandlerContext?
   private var phase = Phase.opening
   /// When the current wait times out.
   private(set) var deadline: NIODeadline?
@@ -61,15 +65,16 @@ final class ClientConnection: ChannelInboundHandler {
   private var closeError: (any Error)?
 
   init(
-    pool: ConnectionPool, configuration: HTTPUpstreamConfiguration, socket: SocketProgressHandler,
-    responseProgress: ResponseProgressHandler,
-    waitsForTLS: Bool
+    pool: ConnectionPool, socket: SocketProgressHandler, responseProgress: ResponseProgressHandler,
+    decoder: HTTPResponseDecoder, output: ChannelHandlerContext
   ) {
     self.pool = pool
-    self.configuration = configuration
+    configuration = pool.configuration
+    bodyIdleTimeout = TimeAmount(configuration.bodyIdleTimeout)
     self.socket = socket
     self.responseProgress = responseProgress
-    self.waitsForTLS = waitsForTLS
+    self.decoder = decoder
+    self.output = output
   }
 
   private func setTimeout(waitingFor what: String, within timeout: Duration) {
@@ -77,14 +82,19 @@ final class ClientConnection: ChannelInboundHandler {
     deadline = pool.eventLoop.now + TimeAmount(timeout)
   }
 
+  private func expectMoreOfTheResponse() {
+    waitDescription = "more of the response"
+    deadline = .now() + bodyIdleTimeout
+  }
+
   // MARK: Opening
 
   func handlerAdded(context: ChannelHandlerContext) { self.context = context }
-  func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
+  func handlerRemoved(context: ChannelHandlerContext) { (self.context, output) = (nil, nil) }
 
   func channelActive(context: ChannelHandlerContext) {
     pool.add(self)
-    if waitsForTLS {
+    if configuration.origin.usesTLS {
       setTimeout(waitingFor: "TLS", within: configuration.connectTimeout)
     } else {
       becomeReady(context)
@@ -122,7 +132,7 @@ final class ClientConnection: ChannelInboundHandler {
 
   /// Starts an exchange. Returns `false` if it is already finished or the connection is closed.
   func start(_ exchange: ClientExchange) -> Bool {
-    guard case .idle = phase, let context, context.channel.isActive,
+    guard case .idle = phase, let context, let output, context.channel.isActive,
       exchange.attach(
         to: NIOLoopBound(self, eventLoop: pool.eventLoop), isNew: !isReused)
     else { return false }
@@ -132,7 +142,9 @@ final class ClientConnection: ChannelInboundHandler {
     pausedSince = nil
     let sent = context.eventLoop.makePromise(of: Void.self)
     sent.futureResult.assumeIsolated().whenSuccess { [self] in isHeadSent = true }
-    context.write(wrapOutboundOut(.head(exchange.head)), promise: sent)
+    // The method tells the decoder whether the response has a body.
+    decoder.write(data: .head(.init(version: .http1_1, method: exchange.request.method, uri: "")))
+    output.write(wrapOutboundOut(exchange.head), promise: sent)
     sendMore()
     return true
   }
@@ -150,20 +162,31 @@ final class ClientConnection: ChannelInboundHandler {
       }
       switch exchange.takeOutgoing(upTo: Self.maximumChunkBytes) {
       case .part(let part):
-        context.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(part))), promise: nil)
+        write(part, asChunk: exchange.request.isChunked)
+        if !context.channel.isWritable { output?.flush() }
       case .pending:
         deadline = nil
-        return context.flush()
+        output?.flush()
+        return
       case .end:
         isRequestSent = true
         setTimeout(
           waitingFor:
             "a response", within: exchange.request.responseTimeout ?? configuration.responseTimeout)
         if let limit = exchange.request.deadline { deadline = min(deadline ?? limit, limit) }
-        context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
+        if exchange.request.isChunked { write(ByteBuffer(), asChunk: true) }
+        output?.flush()
         requestEnd = socket.writtenBytes
       }
     }
+  }
+
+  /// An empty chunk ends a chunked body (RFC 9112, section 7.1).
+  private func write(_ part: ByteBuffer, asChunk: Bool) {
+    func write(_ bytes: ByteBuffer) { output?.write(wrapOutboundOut(bytes), promise: nil) }
+    if asChunk { write(ByteBuffer(string: String(part.readableBytes, radix: 16) + "\r\n")) }
+    write(part)
+    if asChunk { write(ByteBuffer(staticString: "\r\n")) }
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
@@ -178,7 +201,7 @@ final class ClientConnection: ChannelInboundHandler {
     case (.head(let head), .busy(let exchange)) where !hasResponseHead: receive(head, exchange)
     case (.body(let part), .busy(let exchange)) where hasResponseHead:
       remainingBodyBytes? -= part.readableBytes
-      setTimeout(waitingFor: "more of the response", within: configuration.bodyIdleTimeout)
+      expectMoreOfTheResponse()
       wantsRead = exchange.receive(part)
       if !wantsRead {
         deadline = nil
@@ -214,7 +237,7 @@ final class ClientConnection: ChannelInboundHandler {
         "got a body of unknown length, whose truncation could not be detected")
     }
     keepsAlive = head.isKeepAlive && isRequestSent && hasFraming
-    setTimeout(waitingFor: "more of the response", within: configuration.bodyIdleTimeout)
+    expectMoreOfTheResponse()
     exchange.receive(head)
   }
 
@@ -233,6 +256,7 @@ final class ClientConnection: ChannelInboundHandler {
   }
 
   func channelReadComplete(context: ChannelHandlerContext) {
+    if case .busy(let exchange) = phase { exchange.readComplete() }
     // Requesting the read before the event loop moves on saves a system call.
     if wantsRead { context.read() }
     context.fireChannelReadComplete()
@@ -242,7 +266,7 @@ final class ClientConnection: ChannelInboundHandler {
     guard case .busy(let current) = phase, current === exchange, !wantsRead else { return }
     wantsRead = true
     pausedSince = nil
-    setTimeout(waitingFor: "more of the response", within: configuration.bodyIdleTimeout)
+    expectMoreOfTheResponse()
     context?.read()
   }
 

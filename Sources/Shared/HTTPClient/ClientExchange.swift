@@ -18,32 +18,39 @@ final class ClientExchange: Sendable {
     /// The request body, for as long as a retry is possible.
     var retainedBody: [ByteBuffer] = []
 
-    var outgoing = CircularBuffer<ByteBuffer>()
+    var outgoing = CircularBuffer<ByteBuffer>(initialCapacity: 2)
     /// Whether `outgoing` holds the entire rest of the request.
     var isOutgoingComplete = true
-    var writer: CheckedContinuation<Void, Never>?
+    var writer: UnsafeContinuation<Void, Never>?
 
     var head: HTTPResponseHead?
-    var responseChunks = CircularBuffer<ByteBuffer>()
+    var responseChunks = CircularBuffer<ByteBuffer>(initialCapacity: 2)
     var bufferedBytes = 0
     /// Whether the connection has stopped reading for backpressure.
     var isPaused = false
     var isEnded = false
     var failure: HTTPUpstreamError?
-    var reader: CheckedContinuation<Void, Never>?
+    var reader: UnsafeContinuation<Void, Never>?
+    /// Takes the body in place of the suspended reader, until it returns `false`.
+    var consumer: Consumer?
 
     var isFinished: Bool { isEnded || failure != nil }
 
+    mutating func takeWaiters() -> Waiters { Waiters(reader: reader.take(), writer: writer.take()) }
+
     mutating func dropRequest() {
-      outgoing = []
+      outgoing.removeAll(keepingCapacity: true)
       retainedBody = []
     }
 
     /// Returns the next part of the response body, and whether the connection must resume reading.
-    mutating func take(limit: Int) -> (ReadResult, Bool) {
+    ///
+    /// - Parameter joining: Whether to return all buffered parts as one.
+    mutating func take(limit: Int, joining: Bool) -> (ReadResult, Bool) {
       // Data received before a failure is still delivered, unless the caller cancelled.
       if let failure, failure.kind == .cancelled { return (.failure(failure), false) }
-      if let part = responseChunks.popFirst() {
+      if var part = responseChunks.popFirst() {
+        while joining, let more = responseChunks.popFirst() { part.writeImmutableBuffer(more) }
         bufferedBytes -= part.readableBytes
         let resumes = isPaused && bufferedBytes <= limit / 2
         if resumes { isPaused = false }
@@ -54,6 +61,25 @@ final class ClientExchange: Sendable {
     }
   }
 
+  /// Unchecked, because it is set, called and released on the pool's event loop only.
+  private struct Consumer: @unchecked Sendable {
+    let consume: (ByteBuffer) -> Bool
+  }
+
+  private struct Waiters {
+    let reader: UnsafeContinuation<Void, Never>?
+    let writer: UnsafeContinuation<Void, Never>?
+
+    func resume() {
+      reader?.resume()
+      writer?.resume()
+    }
+  }
+
+  private enum Role {
+    case reader, writer
+  }
+
   private enum ReadResult {
     case part(ByteBuffer)
     case end
@@ -61,22 +87,23 @@ final class ClientExchange: Sendable {
     case pending
   }
 
-  /// The request without its body, which is released early because a response may stream for hours.
+  /// The request without its headers and body, which are released early because a response may stream for hours.
   let request: HTTPUpstreamRequest
-  let head: HTTPRequestHead
+  let head: ByteBuffer
   private let pool: ConnectionPool
   /// The bytes buffered in each direction before backpressure applies.
   private let limit: Int
   private let state: Mutex<State>
 
   init(_ request: HTTPUpstreamRequest, pool: ConnectionPool, limit: Int) {
-    head = request.head(for: pool.configuration.origin)
+    head = request.serializedHead(host: pool.authority)
     var request = request
+    request.headers = HTTPHeaders()
     var state = State()
     switch request.body {
     case .none: break
     case .bytes(let buffers):
-      state.outgoing = CircularBuffer(buffers)
+      state.outgoing.append(contentsOf: buffers)
       state.retainedBody = buffers
       request.body = .none
     case .stream: state.isOutgoingComplete = false
@@ -133,7 +160,7 @@ final class ClientExchange: Sendable {
   /// Waits for buffer space. Returns `false` if no more of the body is needed.
   private func waitForCapacity() async -> Bool {
     let limit = limit
-    await wait(with: \.writer) { state in
+    await wait(as: .writer) { state in
       state.isFinished || state.head != nil
         || state.outgoing.reduce(0) { $0 + $1.readableBytes } < limit
     }
@@ -190,7 +217,7 @@ final class ClientExchange: Sendable {
 
   func takeOutgoing(upTo count: Int) -> Outgoing {
     let (outgoing, writer) = state.withLock {
-      state -> (Outgoing, CheckedContinuation<Void, Never>?) in
+      state -> (Outgoing, UnsafeContinuation<Void, Never>?) in
       guard var part = state.outgoing.popFirst() else {
         return (state.isOutgoingComplete && state.failure == nil ? .end : .pending, nil)
       }
@@ -213,22 +240,58 @@ final class ClientExchange: Sendable {
       // A response that failed after its head is still returned; reading its body throws.
       if let failure, head == nil || failure.kind == .cancelled { throw failure }
       if let head { return head }
-      await wait(with: \.reader) { $0.head != nil || $0.failure != nil }
+      await wait(as: .reader) { $0.head != nil || $0.failure != nil }
     }
   }
 
   func next() async throws(HTTPUpstreamError) -> ByteBuffer? {
     while true {
-      let (outcome, resumes) = state.withLock { $0.take(limit: limit) }
-      if resumes { withConnection { $0.resumeReading(for: self) } }
-      switch outcome {
+      switch take(joining: false) {
       case .part(let part): return part
       case .end: return nil
       case .failure(let error): throw error
-      case .pending: break
+      case .pending: await waitForBody()
       }
-      await wait(with: \.reader) { !$0.responseChunks.isEmpty || $0.isFinished }
     }
+  }
+
+  func read(while consume: (ByteBuffer) -> Bool) async throws(HTTPUpstreamError) -> Bool {
+    while true {
+      switch take(joining: true) {
+      case .part(let part): guard consume(part) else { return true }
+      case .end: return false
+      case .failure(let error): throw error
+      case .pending where !pool.eventLoop.inEventLoop: await waitForBody()
+      case .pending: guard await lend(consume) else { return true }
+      }
+    }
+  }
+
+  /// Lets the connection call `consume` while the task is suspended. Both run on the same event
+  /// loop, so the task cannot resume during a call.
+  ///
+  /// - Returns: `false` if `consume` did, and `true` if the exchange has finished.
+  private func lend(
+    _ consume: (ByteBuffer) -> Bool, isolation: isolated (any Actor)? = #isolation
+  ) async -> Bool {
+    await withoutActuallyEscaping(consume) { consume in
+      // Capturing the isolation tells the compiler that `consume` stays with its caller.
+      _ = isolation
+      let consumer = Consumer(consume: consume)
+      state.withLock { $0.consumer = consumer }
+      await wait(as: .reader) { $0.consumer == nil || $0.isFinished }
+      return state.withLock { $0.consumer.take() != nil }
+    }
+  }
+
+  private func take(joining: Bool) -> ReadResult {
+    let (result, resumes) = state.withLock { $0.take(limit: limit, joining: joining) }
+    if resumes { withConnection { $0.resumeReading(for: self) } }
+    return result
+  }
+
+  private func waitForBody() async {
+    await wait(as: .reader) { !$0.responseChunks.isEmpty || $0.isFinished }
   }
 
   // MARK: Receiving: the connection
@@ -237,46 +300,52 @@ final class ClientExchange: Sendable {
     state.withLock { state in
       state.head = head
       state.dropRequest()
-      defer { (state.reader, state.writer) = (nil, nil) }
-      return [state.reader, state.writer]
-    }.forEach { $0?.resume() }
+      return state.takeWaiters()
+    }.resume()
   }
 
   /// - Returns: Whether the buffer has space left. If not, `resumeReading` is called when it has.
   func receive(_ part: ByteBuffer) -> Bool {
     let (reader, hasCapacity) = state.withLock { state in
-      guard !state.isFinished else { return (nil as CheckedContinuation<Void, Never>?, true) }
+      guard !state.isFinished else { return (nil as UnsafeContinuation<Void, Never>?, true) }
       state.responseChunks.append(part)
       state.bufferedBytes += part.readableBytes
       state.isPaused = state.bufferedBytes >= limit
-      defer { state.reader = nil }
-      return (state.reader, !state.isPaused)
+      return (state.consumer == nil ? state.reader.take() : nil, !state.isPaused)
     }
     reader?.resume()
     return hasCapacity
+  }
+
+  /// Passes what one socket read has brought to the consumer, if there is one.
+  func readComplete() {
+    guard let consumer = state.withLock({ $0.consumer }),
+      case .part(let part) = take(joining: true), !consumer.consume(part)
+    else { return }
+    state.withLock { state in
+      state.consumer = nil
+      return state.reader.take()
+    }?.resume()
   }
 
   func receiveEnd() {
     state.withLock { state in
       state.connection = nil
       if state.failure == nil { state.isEnded = true }
-      defer { (state.reader, state.writer) = (nil, nil) }
-      return [state.reader, state.writer]
-    }.forEach { $0?.resume() }
+      return state.takeWaiters()
+    }.resume()
   }
 
   // MARK: Ending, from either side
 
   /// Fails the exchange, unless it is already finished.
   func fail(_ error: HTTPUpstreamError) {
-    let waiting = state.withLock { state -> [CheckedContinuation<Void, Never>?] in
-      guard !state.isFinished else { return [] }
+    state.withLock { state -> Waiters? in
+      guard !state.isFinished else { return nil }
       state.failure = error
       state.dropRequest()
-      defer { (state.reader, state.writer) = (nil, nil) }
-      return [state.reader, state.writer]
-    }
-    for continuation in waiting { continuation?.resume() }
+      return state.takeWaiters()
+    }?.resume()
   }
 
   /// Fails the exchange and closes its connection.
@@ -287,8 +356,8 @@ final class ClientExchange: Sendable {
 
   /// Discards the rest of the response.
   func abandon(_ policy: ClientConnection.DrainPolicy = .drainIfShort) {
-    fail(error(.cancelled, "was cancelled"))
-    state.withLock { $0.responseChunks.removeAll() }
+    if !isFinished { fail(error(.cancelled, "was cancelled")) }
+    state.withLock { $0.responseChunks.removeAll(keepingCapacity: true) }
     detachReader(policy)
   }
 
@@ -309,15 +378,15 @@ final class ClientExchange: Sendable {
   }
 
   /// Suspends unless `isReady`, which runs under the lock. Task cancellation fails the exchange.
-  private func wait(
-    with continuationPath: sending WritableKeyPath<State, CheckedContinuation<Void, Never>?>,
-    until isReady: @Sendable (State) -> Bool
-  ) async {
+  private func wait(as role: Role, until isReady: @Sendable (State) -> Bool) async {
     await withTaskCancellationHandler {
-      await withCheckedContinuation { continuation in
+      await withUnsafeContinuation { continuation in
         let isReady = state.withLock { state in
           if isReady(state) { return true }
-          state[keyPath: continuationPath] = continuation
+          switch role {
+          case .reader: state.reader = continuation
+          case .writer: state.writer = continuation
+          }
           return false
         }
         if isReady { continuation.resume() }

@@ -27,12 +27,15 @@ final class ConnectionPool: Sendable {
   private static let idleSweepInterval = TimeAmount.seconds(1)
 
   let eventLoop: any EventLoop
+  /// The value of the `Host` header.
+  let authority: String
   private let connector: HTTPConnector
   private let state: NIOLoopBoundBox<State>
 
   init(_ connector: HTTPConnector, on eventLoop: any EventLoop) {
     self.connector = connector
     self.eventLoop = eventLoop
+    authority = connector.configuration.origin.authority
     state = NIOLoopBoundBox.makeBoxSendingValue(State(), eventLoop: eventLoop)
   }
 

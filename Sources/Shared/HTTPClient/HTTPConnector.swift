@@ -104,19 +104,14 @@ struct HTTPConnector: Sendable {
           var limits = NIOHTTPDecoderLimitConfiguration()
           limits.maxHeaderFieldSize = configuration.maximumHeadBytes
           limits.maxHeaderListSize = configuration.maximumHeadBytes
-          var encoding = HTTPRequestEncoder.Configuration()
-          encoding.automaticallySetFramingHeaders = false
-          try pipeline.addHandler(HTTPRequestEncoder(configuration: encoding))
-          try pipeline.addHandler(
-            ByteToMessageHandler(
-              HTTPResponseDecoder(
-                leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop,
-                limitConfiguration: limits)))
+          let decoder = HTTPResponseDecoder(
+            leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop,
+            limitConfiguration: limits)
+          try pipeline.addHandler(ByteToMessageHandler(decoder))
           try pipeline.addHandler(
             ClientConnection(
-              pool: pool, configuration: configuration, socket: socket,
-              responseProgress: responseProgress,
-              waitsForTLS: tls != nil))
+              pool: pool, socket: socket, responseProgress: responseProgress, decoder: decoder,
+              output: pipeline.context(handler: responseProgress)))
         }
       }
     let (host, port) =

@@ -39,25 +39,39 @@ package struct HTTPUpstreamRequest: Sendable {
     self.headers = headers
     self.body = body
     self.isIdempotent =
-      isIdempotent ?? [.GET, .HEAD, .PUT, .DELETE, .OPTIONS, .TRACE].contains(method)
+      switch method {
+      case .GET, .HEAD, .PUT, .DELETE, .OPTIONS, .TRACE: isIdempotent ?? true
+      default: isIdempotent ?? false
+      }
     self.deadline = deadline
     self.responseTimeout = responseTimeout
   }
 
-  func head(for origin: HTTPOrigin) -> HTTPRequestHead {
-    var headers = headers
-    if !headers.contains(name: "host") { headers.add(name: "Host", value: origin.authority) }
+  var isChunked: Bool { if case .stream(nil) = body { true } else { false } }
+
+  /// Returns the request line and headers (RFC 9112, section 3).
+  func serializedHead(host: String) -> ByteBuffer {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(512)
+    for part in [method.rawValue, " ", target, " HTTP/1.1\r\n"] { bytes += part.utf8 }
+    func add(_ name: String, _ value: String) {
+      bytes += name.utf8
+      bytes += ": ".utf8
+      bytes += value.utf8
+      bytes += "\r\n".utf8
+    }
+    for (name, value) in headers { add(name, value) }
+    if !headers.contains(name: "host") { add("Host", host) }
     switch body {
-    case .none where method == .PUT || method == .POST:
-      headers.add(name: "Content-Length", value: "0")
+    case .none where method == .PUT || method == .POST: add("Content-Length", "0")
     case .none: break
     case .bytes(let buffers):
-      let length = buffers.reduce(0) { $0 + $1.readableBytes }
-      headers.add(name: "Content-Length", value: String(length))
-    case .stream(let length?): headers.add(name: "Content-Length", value: String(length))
-    case .stream(nil): headers.add(name: "Transfer-Encoding", value: "chunked")
+      add("Content-Length", String(buffers.reduce(0) { $0 + $1.readableBytes }))
+    case .stream(let length?): add("Content-Length", String(length))
+    case .stream(nil): add("Transfer-Encoding", "chunked")
     }
-    return HTTPRequestHead(version: .http1_1, method: method, uri: target, headers: headers)
+    bytes += "\r\n".utf8
+    return ByteBuffer(bytes: bytes)
   }
 }
 

@@ -24,6 +24,17 @@ package final class HTTPUpstreamResponse: Sendable {
   /// - Throws: If the body is truncated or times out.
   package func next() async throws(HTTPUpstreamError) -> ByteBuffer? { try await exchange.next() }
 
+  /// Passes the body to `consume` as it arrives, until that returns `false` or the body ends.
+  ///
+  /// For a task on the connection's event loop this is much cheaper than ``next()``: the task stays
+  /// suspended, and the connection calls `consume` once per read. Chunks of one read are joined.
+  ///
+  /// - Returns: `false` at the end of the body.
+  /// - Throws: As ``next()`` does.
+  package func read(while consume: (ByteBuffer) -> Bool) async throws(HTTPUpstreamError) -> Bool {
+    try await exchange.read(while: consume)
+  }
+
   /// Returns the rest of the body.
   ///
   /// - Throws: An error of kind `malformed` if it exceeds `limit` bytes.

@@ -90,6 +90,6 @@ import Testing
     head.add(name: "bad\r\nname", "x")
     head.add(name: "", "x")
     #expect(
-      String(buffer: head.bytes) == "HTTP/1.1 200 OK\r\nx-model: a  b: c\r\n")
+      String(buffer: head.serialized()) == "HTTP/1.1 200 OK\r\nx-model: a  b: c\r\n\r\n")
   }
 }

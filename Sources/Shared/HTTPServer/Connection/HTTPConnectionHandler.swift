@@ -41,9 +41,9 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private var hasPendingRead = false
   /// Whether the previous response is still being flushed while the task waits for a request.
   private var isDraining = false
-  private var requestWaiter: CheckedContinuation<HTTPRequestHead?, Never>?
-  private var bodyWaiter: CheckedContinuation<ByteBuffer?, any Error>?
-  private var writeWaiter: CheckedContinuation<Void, any Error>?
+  private var requestWaiter: UnsafeContinuation<HTTPRequestHead?, Never>?
+  private var bodyWaiter: UnsafeContinuation<ByteBuffer?, any Error>?
+  private var writeWaiter: UnsafeContinuation<Void, any Error>?
 
   init(
     _ channel: any Channel, limits: HTTPServerLimits, registryEntry: ConnectionRegistry.Entry,
@@ -144,7 +144,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     let action = state.nextRequest(isReceivingHead: meter.start != nil)
     guard case .wait = action else { return perform(action) }
     resumeInput()
-    return await withCheckedContinuation {
+    return await withUnsafeContinuation {
       requestWaiter = $0
       markIdleOnceFlushed()
     }
@@ -165,7 +165,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
       timeouts.recordRead(at: now)
       registryEntry.markStalled(since: now)
       defer { registryEntry.clearStalled() }
-      return try await withCheckedThrowingContinuation { bodyWaiter = $0 }
+      return try await withUnsafeThrowingContinuation { bodyWaiter = $0 }
     }
   }
 
@@ -235,7 +235,6 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
 
   /// Writes a chunk of the body and waits until the channel is writable.
   func write(_ chunk: ByteBuffer) async throws {
-    heartbeat?.lastWrite = .now()
     try writeWithoutWaiting(chunk)
     try await waitUntilWritable()
   }
@@ -270,7 +269,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     if hasPendingRead { channel.read() }
   }
 
-  private func writeWithoutWaiting(_ chunk: ByteBuffer) throws {
+  func writeWithoutWaiting(_ chunk: ByteBuffer) throws {
+    heartbeat?.lastWrite = .now()
     switch try closingOnLengthMismatch({ try state.write(chunk) }) {
     case .none: break
     case .one(let bytes): writeAndFlush(bytes)
@@ -293,7 +293,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     if channel.isWritable || state.isClosed { return }
     markWriteStalled()
     defer { registryEntry.clearStalled() }
-    try await withCheckedThrowingContinuation { writeWaiter = $0 }
+    try await withUnsafeThrowingContinuation { writeWaiter = $0 }
   }
 
   private func markWriteStalled() {

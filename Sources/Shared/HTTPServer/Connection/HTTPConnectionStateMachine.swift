@@ -282,9 +282,9 @@ struct HTTPConnectionStateMachine {
       !isClosed
     else { throw .closed }
     beginClosing()
-    var bytes = head.bytes
-    bytes.writeStaticString("connection: upgrade\r\n\r\n")
-    return bytes
+    var head = head
+    head.add("connection", "upgrade")
+    return head.serialized()
   }
 
   // MARK: Closing

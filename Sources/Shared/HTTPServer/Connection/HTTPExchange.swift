@@ -40,6 +40,14 @@ package struct HTTPExchange {
   /// Writes a chunk of the body, and suspends while the client is not keeping up.
   package func write(_ chunk: ByteBuffer) async throws { try await connection.write(chunk) }
 
+  /// Whether the client is keeping up, so that ``write(_:)`` would probably not suspend.
+  package var isWritable: Bool { connection.channel.isWritable }
+
+  /// Writes a chunk of the body without backpressure. The caller must observe ``isWritable``.
+  package func writeWithoutWaiting(_ chunk: [UInt8]) throws {
+    try connection.writeWithoutWaiting(ByteBuffer(bytes: chunk))
+  }
+
   package func finish() async throws { try await connection.finishResponse() }
 
   /// Writes `bytes` whenever the response has been silent for `interval`, so that proxies do not

@@ -41,16 +41,14 @@ struct ResponseEncoder {
     _ head: HTTPServerResponseHead, length: Int?, method: HTTPMethod, version: HTTPVersion,
     closesConnection: inout Bool
   ) {
-    var bytes = head.bytes
+    var head = head
     if head.status == .noContent || head.status == .notModified {
       framing = .noBody
     } else if let length {
-      bytes.writeStaticString("content-length: ")
-      bytes.writeString(String(length))
-      bytes.writeStaticString("\r\n")
+      head.add("content-length", length)
       framing = .contentLength(remaining: length)
     } else if version == .http1_1 {
-      bytes.writeStaticString("transfer-encoding: chunked\r\n")
+      head.add("transfer-encoding", "chunked")
       framing = .chunked
     } else {
       closesConnection = true
@@ -58,14 +56,13 @@ struct ResponseEncoder {
     }
     if method == .HEAD { framing = .noBody }
     if closesConnection {
-      bytes.writeStaticString("connection: close\r\n")
+      head.add("connection", "close")
     } else if version != .http1_1 {
-      bytes.writeStaticString("connection: keep-alive\r\n")
+      head.add("connection", "keep-alive")
     }
-    bytes.writeStaticString("date: ")
-    bytes.writeString(currentDate())
-    bytes.writeStaticString("\r\n\r\n")
-    heldBytes = bytes
+    head.add("date", currentDate())
+    let isCoalesced = length ?? 0 <= Self.coalescedBytes
+    heldBytes = head.serialized(bodyBytes: isCoalesced ? length ?? 0 : 0)
   }
 
   /// Frames a chunk of the body.
@@ -82,13 +79,18 @@ struct ResponseEncoder {
       return output(chunk, completesBody: count == remaining)
     case .closeDelimited: return output(chunk, completesBody: false)
     case .chunked:
-      var prefix = heldBytes.take() ?? ByteBuffer()
-      prefix.writeString(String(count, radix: 16))
-      prefix.writeStaticString("\r\n")
-      heldBytes = consume prefix
-      var chunk = chunk
-      chunk.writeStaticString("\r\n")
-      return output(chunk, completesBody: false)
+      let isCopied = count <= Self.coalescedBytes
+      var bytes =
+        heldBytes.take() ?? ByteBufferAllocator().buffer(capacity: isCopied ? count + 16 : 16)
+      bytes.writeChunkSize(count)
+      guard isCopied else {
+        var chunk = chunk
+        chunk.writeStaticString("\r\n")
+        return .two(bytes, chunk)
+      }
+      bytes.writeImmutableBuffer(chunk)
+      bytes.writeStaticString("\r\n")
+      return .one(bytes)
     }
   }
 
@@ -116,8 +118,7 @@ struct ResponseEncoder {
     if status == .methodNotAllowed, let allowedMethods { head.add("allow", allowedMethods) }
     head.add("connection", "close")
     head.add("date", currentDate())
-    var bytes = head.bytes
-    bytes.writeStaticString("\r\n")
+    var bytes = head.serialized()
     if includesBody { bytes.writeString(body) }
     return bytes
   }
@@ -135,5 +136,20 @@ struct ResponseEncoder {
     let second = HTTPDate.now
     if cachedDate.second != second { cachedDate = (second, HTTPDate.text(second)) }
     return cachedDate.text
+  }
+}
+
+extension ByteBuffer {
+  /// Writes the line that begins a chunk. It avoids a `String`, because streams have many chunks.
+  fileprivate mutating func writeChunkSize(_ size: Int) {
+    let digits = (Int.bitWidth - size.leadingZeroBitCount + 3) / 4
+    writeWithUnsafeMutableBytes(minimumWritableBytes: digits + 2) { line in
+      for index in 0..<digits {
+        let digit = UInt8(size >> (4 * (digits - 1 - index)) & 15)
+        line[index] = digit + (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
+      }
+      (line[digits], line[digits + 1]) = (UInt8(ascii: "\r"), UInt8(ascii: "\n"))
+      return digits + 2
+    }
   }
 }

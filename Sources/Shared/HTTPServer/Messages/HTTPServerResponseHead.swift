@@ -7,47 +7,59 @@ package import NIOHTTP1
 /// The connection adds `date`, `connection`, and `content-length` or `transfer-encoding`.
 package struct HTTPServerResponseHead: Sendable {
   package let status: HTTPResponseStatus
-  var bytes: ByteBuffer
+  private var bytes: [UInt8] = []
 
   package init(_ status: HTTPResponseStatus) {
     self.status = status
-    bytes = ByteBufferAllocator().buffer(capacity: 512)
+    bytes.reserveCapacity(512)
     switch status {
-    case .ok: bytes.writeStaticString("HTTP/1.1 200 OK\r\n")
-    case .partialContent: bytes.writeStaticString("HTTP/1.1 206 Partial Content\r\n")
-    case .notModified: bytes.writeStaticString("HTTP/1.1 304 Not Modified\r\n")
-    case .notFound: bytes.writeStaticString("HTTP/1.1 404 Not Found\r\n")
-    default: bytes.writeString("HTTP/1.1 \(status.code) \(status.reasonPhrase)\r\n")
+    case .ok: bytes += "HTTP/1.1 200 OK\r\n".utf8
+    case .partialContent: bytes += "HTTP/1.1 206 Partial Content\r\n".utf8
+    case .notModified: bytes += "HTTP/1.1 304 Not Modified\r\n".utf8
+    case .notFound: bytes += "HTTP/1.1 404 Not Found\r\n".utf8
+    default: bytes += "HTTP/1.1 \(status.code) \(status.reasonPhrase)\r\n".utf8
     }
   }
 
   /// Adds a header. Control characters in the value become spaces, which prevents header injection.
   package mutating func add(_ name: StaticString, _ value: String) {
-    bytes.writeStaticString(name)
+    name.withUTF8Buffer { bytes += $0 }
     add(value: value)
   }
 
   /// Adds a header with an untrusted name. It is dropped if the name is not an HTTP token.
   package mutating func add(name: String, _ value: String) {
-    guard !name.isEmpty, name.utf8.allSatisfy(\.isHTTPTokenByte) else { return }
-    bytes.writeString(name)
-    add(value: value)
+    var name = name
+    name.withUTF8 { name in
+      guard !name.isEmpty, name.allSatisfy(\.isHTTPTokenByte) else { return }
+      bytes += name
+      add(value: value)
+    }
   }
 
   private mutating func add(value: String) {
-    bytes.writeStaticString(": ")
-    if value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f }) {
-      bytes.writeString(value)
-    } else {
-      bytes.writeBytes(value.utf8.map { $0 >= 0x20 && $0 != 0x7f ? $0 : 0x20 })
+    bytes.append(UInt8(ascii: ":"))
+    bytes.append(UInt8(ascii: " "))
+    var value = value
+    value.withUTF8 { value in
+      bytes += value
+      for index in value.indices where value[index] < 0x20 || value[index] == 0x7f {
+        bytes[bytes.count - value.count + index] = UInt8(ascii: " ")
+      }
     }
-    bytes.writeStaticString("\r\n")
+    bytes.append(UInt8(ascii: "\r"))
+    bytes.append(UInt8(ascii: "\n"))
   }
 
   package mutating func add(_ name: StaticString, _ value: Int) {
-    bytes.writeStaticString(name)
-    bytes.writeStaticString(": ")
-    bytes.writeString(String(value))
-    bytes.writeStaticString("\r\n")
+    add(name, String(value))
+  }
+
+  /// Returns the complete head, with room for `bodyBytes` more.
+  consuming func serialized(bodyBytes: Int = 0) -> ByteBuffer {
+    bytes += "\r\n".utf8
+    var buffer = ByteBufferAllocator().buffer(capacity: bytes.count + bodyBytes)
+    buffer.writeBytes(bytes)
+    return buffer
   }
 }
