@@ -3,11 +3,13 @@ package import ServiceLifecycle
 /// Buffers streamed responses in memory or Redis, so that clients can reconnect and resume them.
 ///
 /// A stream has one writer and any number of readers, on any replica that shares the store. Its
-/// *entries* (encrypted events and an end marker) are numbered from 1 without gaps, and a reader's
+/// *entries* (events and an end marker) are numbered from 1 without gaps, and a reader's
 /// *position* is the last number it has received. A store evicts only a stream's oldest entries.
 package protocol EntryStore: Service {
   /// Creates a stream without blocking. Entries may be stored asynchronously.
-  func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink
+  ///
+  /// - Parameter stream: Names the stream and its owner, and encrypts what leaves the process.
+  func open(_ stream: StreamCipher) -> any EntrySink
 
   /// Pins the entries after `position`, so that a full store evicts them last.
   ///
@@ -21,10 +23,9 @@ package protocol EntryStore: Service {
   /// Returns one page of entries after `position`, and records reader activity.
   ///
   /// - Throws: ``ResumeError/gone`` if the stream is unknown or the next entry was evicted; also
-  ///   ``ResumeError/wrongOwner``, ``ResumeError/unavailable(_:)`` and ``ResumeError/cancelled``.
-  func read(
-    _ name: StreamName, owner: OwnerTag, after position: UInt32
-  ) async throws(ResumeError) -> EntryPage
+  ///   ``ResumeError/wrongOwner``, ``ResumeError/unreadable``, ``ResumeError/unavailable(_:)`` and
+  ///   ``ResumeError/cancelled``.
+  func read(_ stream: StreamCipher, after position: UInt32) async throws(ResumeError) -> EntryPage
 
   /// Waits for an entry after `position`, or until `deadline`. May return spuriously.
   ///
@@ -48,13 +49,14 @@ package protocol ReaderPin: AnyObject, Sendable {
 /// The write side of a stream in a store. Writes never block or fail.
 package protocol EntrySink: Sendable {
   /// Appends an entry. Numbers must ascend; a gap evicts all earlier entries.
-  func append(_ entry: SealedEntry)
+  func append(_ entry: Entry)
 
   /// Marks the stream as complete.
   func finish()
 
-  /// Waits until a finished stream is stored or dropped, the store fails, or the task is cancelled.
-  func waitUntilStored() async
+  /// Waits until a finished stream is stored or dropped, the store fails, `limit` has passed, or the
+  /// task is cancelled.
+  func waitUntilStored(within limit: Duration) async
 
   /// The time since the last read on any replica, or since the stream began. May be stale by the
   /// readers' poll interval.
@@ -76,6 +78,6 @@ package struct EntryPage: Sendable {
     case ended
   }
 
-  let entries: [SealedEntry]
+  let entries: [Entry]
   let writer: Writer
 }

@@ -21,8 +21,7 @@ package final class ResumableStreams: Service {
   package func begin(
     owner: String, using generator: inout some RandomNumberGenerator
   ) -> StreamWriter {
-    let cipher = StreamCipher(.random(using: &generator))
-    return StreamWriter(cipher: cipher, owner: cipher.ownerTag(of: owner), store: store)
+    StreamWriter(.random(using: &generator), owner: owner, store: store)
   }
 
   /// Returns the stored and future events after the client's `Last-Event-ID`.
@@ -39,9 +38,7 @@ package final class ResumableStreams: Service {
     guard let id = EventID(id) else { throw .invalidID }
     // No event can have a higher number.
     guard id.number < .max else { throw .gone }
-    let cipher = StreamCipher(id.secret)
-    var cursor = StreamCursor(
-      store: store, cipher: cipher, owner: cipher.ownerTag(of: owner), position: id.number)
+    var cursor = StreamCursor(after: id, owner: owner, store: store)
     try await cursor.begin()
     return ResumedEvents(cursor: cursor)
   }

@@ -1,7 +1,6 @@
 import Synchronization
 
-/// Encrypts a streamed response's events and writes them to the store (memory or Redis) for
-/// resuming.
+/// Writes a streamed response's events to the store (memory or Redis) for resuming.
 ///
 /// Appending never waits for the store. During an outage, events queue up to the per-stream limit;
 /// then the oldest are dropped and can no longer be resumed from. Releasing an unfinished writer
@@ -12,23 +11,27 @@ package final class StreamWriter: Sendable {
     var isOpen = true
   }
 
-  private let cipher: StreamCipher
-  private let owner: OwnerTag
+  private let ids: EventIDEncoder
+  private let name: StreamName
   private let store: any EntryStore
   private let sink: any EntrySink
   private let state = Mutex(State())
 
-  init(cipher: StreamCipher, owner: OwnerTag, store: any EntryStore) {
-    self.cipher = cipher
-    self.owner = owner
+  init(_ secret: StreamSecret, owner: String, store: any EntryStore) {
+    let cipher = StreamCipher(secret, owner: owner)
+    ids = EventIDEncoder(secret)
+    name = cipher.name
     self.store = store
-    sink = store.open(cipher.name, owner: owner)
+    sink = store.open(cipher)
   }
 
   deinit { abandon() }
 
   /// The ID that resumes the stream from its first event.
-  package var startID: String { cipher.id(0) }
+  package var startID: String { ids.id(0) }
+
+  /// The ID of the latest event.
+  package var lastID: String { ids.id(state.withLock { $0.last }) }
 
   /// The time since a resumed client last read on any replica, or since the stream began. It may be
   /// stale by ten seconds. The original client and stalled clients do not count.
@@ -44,7 +47,7 @@ package final class StreamWriter: Sendable {
   ///
   /// - Returns: A token to keep until the client has started reading or disconnects.
   package func pin() -> (any ReaderPin)? {
-    store.pin(in: cipher.name, after: state.withLock { $0.last })
+    store.pin(in: name, after: state.withLock { $0.last })
   }
 
   /// How many bytes such a client may lag behind. Apply backpressure beyond that to prevent event
@@ -52,16 +55,16 @@ package final class StreamWriter: Sendable {
   package var availableBytes: Int { store.availableBytes }
 
   /// Appends an event and returns the ID to send with it.
-  package func append(_ payload: some Collection<UInt8>) -> String {
+  package func append(_ payload: [UInt8]) -> String {
     let number = state.withLock { state in
       // The last number is reserved for the end marker.
       guard state.isOpen, state.last < .max - 1 else { return state.last }
       state.last += 1
       // Holding the lock preserves order. Sinks only take short locks and never call back.
-      put(.event, payload, state.last)
+      sink.append(Entry(number: state.last, payload: payload))
       return state.last
     }
-    return cipher.id(number)
+    return ids.id(number)
   }
 
   /// Marks the stream as complete.
@@ -70,27 +73,18 @@ package final class StreamWriter: Sendable {
   /// Waits up to `limit` for a finished stream to be stored, so that it can be resumed even if this
   /// process exits. Returns early if the store is unavailable.
   package func waitUntilStored(within limit: Duration) async {
-    await withTaskGroup(of: Void.self) { group in
-      group.addTask { [sink] in await sink.waitUntilStored() }
-      group.addTask { try? await Task.sleep(for: limit) }
-      await group.next()
-      group.cancelAll()
-    }
+    await sink.waitUntilStored(within: limit)
   }
 
   /// Ends the stream as incomplete. Readers get ``ResumeError/gone``.
   package func abandon() { close(.abandoned) }
 
-  private func close(_ kind: EntryKind) {
+  private func close(_ kind: Entry.Kind) {
     state.withLock { state in
       guard state.isOpen else { return }
       state.isOpen = false
-      put(kind, [], state.last + 1)
+      sink.append(Entry(number: state.last + 1, kind: kind, payload: []))
       sink.finish()
     }
-  }
-
-  private func put(_ kind: EntryKind, _ payload: some Collection<UInt8>, _ number: UInt32) {
-    if let entry = cipher.seal(kind, payload, number: number, owner: owner) { sink.append(entry) }
   }
 }

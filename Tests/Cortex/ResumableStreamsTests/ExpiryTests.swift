@@ -90,27 +90,6 @@ import Testing
     #expect(store.statistics.openStreams == 0)
   }
 
-  @Test func memoryHoldsNoPlaintext() throws {
-    let store = MemoryEntryStore()
-    let streams = ResumableStreams(store: store)
-    let writer = streams.begin(owner: "ann-the-owner")
-    let id = writer.append("what was said in private")
-    writer.finish()
-    let secret = try #require(EventID(id)).secret
-    let slots = store.buffer.withLock { buffer in
-      buffer.contents.flatMap { stream in
-        [Array(stream.name.text.utf8), stream.owner.bytes] + stream.entries.map(\.bytes)
-      }
-    }
-    #expect(slots.count == 4)
-    for bytes in slots {
-      for plain in [
-        Array("what was said in private".utf8), Array("private".utf8),
-        Array("ann-the-owner".utf8), secret.key, secret.identifier, Array(id.utf8.prefix(20)),
-      ] { #expect(!bytes.contains(plain)) }
-    }
-  }
-
   @Test func readersAreWokenByEventsAlone() async throws {
     // The clock never advances, so a reader that misses a wakeup hangs.
     let streams = ResumableStreams(store: MemoryEntryStore(clock: ManualClock()))

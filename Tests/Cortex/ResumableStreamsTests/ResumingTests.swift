@@ -112,15 +112,15 @@ import Testing
       #expect(try await endpoints.reading.resumeError(of: id, owner: "bob") == .wrongOwner)
       #expect(try await endpoints.reading.resumeError(of: id, owner: "") == .wrongOwner)
       var random = SeededRandom(seed: 9)
-      let unknown = StreamCipher(.random(using: &random))
+      let unknown = EventIDEncoder(.random(using: &random))
       let start = ContinuousClock.now
       #expect(try await endpoints.reading.resumeError(of: unknown.id(1)) == .gone)
       // An ID may arrive before the first batch of its stream, so the read is retried.
       if backend != .memory { #expect(start.duration(to: .now) >= .milliseconds(500)) }
       // Valid IDs beyond the end of the stream.
-      let cipher = StreamCipher(try #require(EventID(id)).secret)
+      let ids = EventIDEncoder(try #require(EventID(id)).secret)
       for number in [2, 3, 1000, UInt32.max - 1, .max] {
-        #expect(try await endpoints.reading.resumeError(of: cipher.id(number)) == .gone)
+        #expect(try await endpoints.reading.resumeError(of: ids.id(number)) == .gone)
       }
     }
   }

@@ -1,14 +1,15 @@
 /// The ID of a server-sent event, sent in its `id:` line and returned in `Last-Event-ID`.
 ///
-/// It is 76 characters of base64url: a version byte, the stream's identifier (12 bytes) and key
-/// (32), the event number (4, big-endian) and a truncated HMAC (8) under a key derived from both.
-/// The HMAC distinguishes a malformed ID from an unknown stream without a store lookup.
+/// It has 76 characters. The first 60 are base64url: a version byte, and the stream's identifier
+/// (12 bytes) and key (32). The event number and a checksum follow, as 8 hexadecimal digits each.
+/// The checksum distinguishes a malformed ID from an unknown stream without a store lookup.
 ///
 /// An ID is a secret: it lets the stream's owner decrypt the stream.
 struct EventID: Sendable, Hashable {
-  static let version: UInt8 = 1
+  static let version: UInt8 = 2
   /// The length of an ID in characters.
   static let length = 76
+  private static let prefixLength = 60
 
   let secret: StreamSecret
   /// Starts at 1; 0 is the position before the first event.
@@ -16,17 +17,22 @@ struct EventID: Sendable, Hashable {
 
   /// Parses an ID. Returns nil if it is malformed.
   init?(_ text: String) {
-    guard text.utf8.count == Self.length, let bytes = [UInt8](base64URL: text),
-      bytes[0] == Self.version
-    else { return nil }
+    guard text.utf8.count == Self.length, let bytes = [UInt8](base64URL: text) else { return nil }
     let identifierEnd = 1 + StreamSecret.identifierLength
     let keyEnd = identifierEnd + StreamSecret.keyLength
-    let numberEnd = keyEnd + 4
     secret = StreamSecret(
       identifier: Array(bytes[1..<identifierEnd]), key: Array(bytes[identifierEnd..<keyEnd]))
-    number = bytes[keyEnd..<numberEnd].reduce(0) { $0 << 8 | UInt32($1) }
-    let checksum = Array(bytes[numberEnd...])
-    guard StreamCipher(secret).checksum(of: number) == checksum else { return nil }
+    if bytes[0] == 1 {
+      // A stream that began before a rolling upgrade: base64url of the number and a truncated HMAC.
+      number = bytes[keyEnd..<keyEnd + 4].reduce(0) { $0 << 8 | UInt32($1) }
+      let checksum = StreamCipher.version1Checksum(of: number, secret: secret)
+      guard checksum.elementsEqual(bytes[(keyEnd + 4)...]) else { return nil }
+    } else {
+      guard let parsed = UInt32(text.dropFirst(Self.prefixLength).prefix(8), radix: 16),
+        EventIDEncoder(secret).id(parsed) == text
+      else { return nil }
+      number = parsed
+    }
   }
 }
 
@@ -35,8 +41,36 @@ extension EventID: CustomStringConvertible {
   var description: String { "event \(number) of a stream" }
 }
 
-extension UInt32 {
-  var bigEndianBytes: [UInt8] {
-    [24, 16, 8, 0].map { UInt8(truncatingIfNeeded: self >> $0) }
+/// Formats the ``EventID``s of one stream.
+///
+/// The checksum is FNV-1a (RFC 9923) of the characters before it. It need not be cryptographic,
+/// because the holder of one ID may read the whole stream.
+struct EventIDEncoder: Sendable {
+  private let prefix: [UInt8]
+  private let prefixChecksum: UInt32
+
+  init(_ secret: StreamSecret) {
+    prefix = Array(([EventID.version] + secret.identifier + secret.key).base64URL.utf8)
+    prefixChecksum = prefix.reduce(0x811C_9DC5, Self.addToChecksum)
+  }
+
+  func id(_ number: UInt32) -> String {
+    String(unsafeUninitializedCapacity: EventID.length) { text in
+      var count = text.initialize(fromContentsOf: prefix)
+      func appendDigits(of value: UInt32) {
+        for shift in stride(from: 28, through: 0, by: -4) {
+          let digit = UInt8(value >> shift & 15)
+          text[count] = digit + (digit < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10)
+          count += 1
+        }
+      }
+      appendDigits(of: number)
+      appendDigits(of: text[prefix.count..<count].reduce(prefixChecksum, Self.addToChecksum))
+      return count
+    }
+  }
+
+  private static func addToChecksum(_ checksum: UInt32, _ byte: UInt8) -> UInt32 {
+    (checksum ^ UInt32(byte)) &* 0x0100_0193
   }
 }

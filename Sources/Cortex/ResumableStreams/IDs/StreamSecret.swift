@@ -19,7 +19,9 @@ struct StreamSecret: Sendable, Hashable {
   private static func bytes(
     _ count: Int, using generator: inout some RandomNumberGenerator
   ) -> [UInt8] {
-    (0..<count).map { _ in UInt8.random(in: .min ... .max, using: &generator) }
+    // Each call of the system's generator is a system call, so use all of its 8 bytes.
+    let words = stride(from: 0, to: count, by: 8).map { _ in generator.next() }
+    return words.withUnsafeBytes { Array($0.prefix(count)) }
   }
 }
 

@@ -3,7 +3,7 @@ import NIOCore
 /// The state and eviction policy of the in-memory buffer from which clients resume streamed
 /// responses. It has no lock or clock of its own.
 ///
-/// An *entry* is an encrypted event. It is *pinned* while a connected reader has yet to receive it.
+/// An *entry* is an event. It is *pinned* while a connected reader has yet to receive it.
 /// A reader's *position* is the number of the last entry it has received.
 struct MemoryBuffer {
   private let limits: BufferLimits
@@ -20,8 +20,8 @@ struct MemoryBuffer {
 
   init(limits: BufferLimits) { self.limits = limits }
 
-  /// All stored data, for tests that check it for plaintext.
-  var contents: [(name: StreamName, owner: OwnerTag, entries: [SealedEntry])] {
+  /// All stored data, for tests.
+  var contents: [(name: StreamName, owner: OwnerTag, entries: [Entry])] {
     streams.map { ($0.key, $0.value.owner, $0.value.entries) }
   }
 
@@ -39,9 +39,16 @@ struct MemoryBuffer {
     evictIfNeeded(for: name)
   }
 
-  mutating func append(_ entry: SealedEntry, to name: StreamName) {
-    update(name) { [limits] in $0.append(entry, limits) }
+  /// - Returns: Whether the stream has readers, which may be waiting for the entry.
+  @discardableResult
+  mutating func append(_ entry: Entry, to name: StreamName) -> Bool {
+    var hasReaders = false
+    update(name) { [limits] stream in
+      stream.append(entry, limits)
+      hasReaders = stream.hasReaders
+    }
     evictIfNeeded(for: name)
+    return hasReaders
   }
 
   mutating func finish(_ name: StreamName, at now: Duration) {
@@ -54,14 +61,10 @@ struct MemoryBuffer {
   /// Mutates a stream and updates the totals.
   private mutating func update(_ name: StreamName, _ body: (inout MemoryStream) -> Void) {
     guard let index = streams.index(forKey: name) else { return }
-    func count(_ sign: Int) {
-      cost += sign * streams.values[index].cost
-      pinnedBytes += sign * streams.values[index].pinnedBytes
-      lostEvents += sign * streams.values[index].lostEvents
-    }
-    count(-1)
-    body(&streams.values[index])
-    count(1)
+    let change = streams.values[index].measureChange(body)
+    cost += change.cost
+    pinnedBytes += change.pinnedBytes
+    lostEvents += change.lostEvents
   }
 
   // MARK: Eviction
@@ -142,5 +145,16 @@ struct MemoryBuffer {
     return EntryPage(
       entries: stream.page(after: position, limits),
       writer: stream.isOpen ? .running(pollInterval: pollInterval) : .ended)
+  }
+}
+
+extension MemoryStream {
+  /// Runs `body`, and returns how much the stream's totals have grown.
+  fileprivate mutating func measureChange(
+    _ body: (inout Self) -> Void
+  ) -> (cost: Int, pinnedBytes: Int, lostEvents: Int) {
+    let before = (cost: cost, pinnedBytes: pinnedBytes, lostEvents: lostEvents)
+    body(&self)
+    return (cost - before.cost, pinnedBytes - before.pinnedBytes, lostEvents - before.lostEvents)
   }
 }

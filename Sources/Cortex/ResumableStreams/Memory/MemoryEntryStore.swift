@@ -1,18 +1,18 @@
 import ServiceLifecycle
 import Synchronization
 
-/// Buffers the encrypted events (entries) of streamed responses in memory, so that clients can
-/// resume them. They are local to one replica and lost when it exits.
+/// Buffers the events (entries) of streamed responses in memory, so that clients can resume them.
+/// They are not encrypted, because they never leave the process. They are lost when it exits.
 package final class MemoryEntryStore: EntryStore {
   private struct Sink: EntrySink {
     let name: StreamName
     let store: MemoryEntryStore
 
-    func append(_ entry: SealedEntry) { store.append(entry, to: name) }
+    func append(_ entry: Entry) { store.append(entry, to: name) }
 
     func finish() { store.finish(name) }
 
-    func waitUntilStored() async {}
+    func waitUntilStored(within limit: Duration) async {}
 
     var timeSinceReader: Duration { store.timeSinceReader(of: name) }
     func pollReaderPosition() -> UInt32 { store.buffer.withLock { $0.readPosition(of: name) } }
@@ -80,14 +80,14 @@ package final class MemoryEntryStore: EntryStore {
 
   // MARK: Writing
 
-  package func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink {
-    buffer.withLock { $0.open(name, owner: owner, at: clock.now) }
-    return Sink(name: name, store: self)
+  package func open(_ stream: StreamCipher) -> any EntrySink {
+    buffer.withLock { $0.open(stream.name, owner: stream.owner, at: clock.now) }
+    return Sink(name: stream.name, store: self)
   }
 
-  private func append(_ entry: SealedEntry, to name: StreamName) {
-    buffer.withLock { $0.append(entry, to: name) }
-    waiters.wake(name, upTo: entry.number)
+  private func append(_ entry: Entry, to name: StreamName) {
+    let hasReaders = buffer.withLock { $0.append(entry, to: name) }
+    if hasReaders { waiters.wake(name, upTo: entry.number) }
   }
 
   private func finish(_ name: StreamName) {
@@ -108,12 +108,12 @@ package final class MemoryEntryStore: EntryStore {
   }
 
   package func read(
-    _ name: StreamName, owner: OwnerTag, after position: UInt32
+    _ stream: StreamCipher, after position: UInt32
   ) async throws(ResumeError) -> EntryPage {
     let now = clock.now
     return try buffer.withLock { buffer throws(ResumeError) in
       try buffer.read(
-        name, owner: owner, after: position, pollInterval: Self.pollInterval, at: now)
+        stream.name, owner: stream.owner, after: position, pollInterval: Self.pollInterval, at: now)
     }
   }
 

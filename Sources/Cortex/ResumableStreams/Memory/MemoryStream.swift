@@ -1,6 +1,4 @@
-import NIOCore
-
-/// The encrypted events (entries) of one streamed response in memory, and its readers' progress.
+/// The events (entries) of one streamed response in memory, and its readers' progress.
 ///
 /// An entry's *cost* is its size in bytes, including bookkeeping. It is *pinned*, and so evicted
 /// last, while a connected reader has yet to receive it.
@@ -8,18 +6,8 @@ struct MemoryStream {
   /// The bytes charged for an empty stream.
   static let overhead = 512
 
-  private struct StoredEntry {
-    let entry: SealedEntry
-    /// The total cost of all earlier entries, including evicted ones.
-    let start: Int
-  }
-
   let owner: OwnerTag
-  private var storedEntries = CircularBuffer<StoredEntry>()
-  /// The number of the oldest entry that is kept, or of the next one.
-  private(set) var first: UInt32 = 1
-  /// The total cost of all entries, including evicted ones.
-  private var end = 0
+  private var log = EntryLog(startingAt: 1)
   /// The last entry that each connected reader has received, by reader ID.
   private var readerPositions: [UInt64: UInt32] = [:]
   /// The cost of the entries that a connected reader has not received yet.
@@ -38,28 +26,25 @@ struct MemoryStream {
   }
 
   var isOpen: Bool { expiry == nil }
-  var next: UInt32 { first + UInt32(storedEntries.count) }
-  private var bytes: Int { end - (storedEntries.first?.start ?? end) }
-  var cost: Int { Self.overhead + bytes }
-  var unpinnedBytes: Int { bytes - pinnedBytes }
+  /// The number of the oldest entry that is kept, or of the next one.
+  var first: UInt32 { log.first }
+  var next: UInt32 { log.next }
+  var cost: Int { Self.overhead + log.cost }
+  var unpinnedBytes: Int { log.cost - pinnedBytes }
   var hasReaders: Bool { !readerPositions.isEmpty }
-  var entries: [SealedEntry] { storedEntries.map(\.entry) }
+  var entries: [Entry] { Array(log.entries(after: first - 1)) }
 
   // MARK: Writing
 
   /// Appends an entry and evicts the oldest ones beyond the per-stream limits.
-  mutating func append(_ entry: SealedEntry, _ limits: BufferLimits) {
+  mutating func append(_ entry: Entry, _ limits: BufferLimits) {
     guard isOpen, entry.number >= next else { return }
     if entry.number > next {
-      lostEvents += storedEntries.count + Int(entry.number - next)
-      storedEntries.removeAll(keepingCapacity: false)
-      first = entry.number
+      lostEvents += log.count + Int(entry.number - next)
+      log = EntryLog(startingAt: entry.number)
     }
-    storedEntries.append(StoredEntry(entry: entry, start: end))
-    end += entry.cost
-    while cost > limits.streamBytes || storedEntries.count > limits.streamEvents,
-      !storedEntries.isEmpty
-    {
+    log.append(entry)
+    while cost > limits.streamBytes || log.count > limits.streamEvents, log.count > 0 {
       dropFirst()
     }
     updatePinnedBytes()
@@ -68,15 +53,15 @@ struct MemoryStream {
   // MARK: Eviction
 
   private mutating func dropFirst() {
-    guard storedEntries.popFirst() != nil else { return }
-    first += 1
+    guard log.count > 0 else { return }
+    log.removeFirst()
     lostEvents += 1
   }
 
   /// Evicts the oldest unpinned entries until `bytes` are freed.
   mutating func evictUnpinned(_ bytes: Int) {
-    let target = max(self.bytes - bytes, pinnedBytes)
-    while self.bytes > target { dropFirst() }
+    let target = max(log.cost - bytes, pinnedBytes)
+    while log.cost > target { dropFirst() }
   }
 
   /// Evicts the oldest entry. A reader that had not received it no longer pins anything.
@@ -88,11 +73,11 @@ struct MemoryStream {
   // MARK: Reading
 
   /// Returns a page of entries after `position`, which must be at least `first - 1`.
-  func page(after position: UInt32, _ limits: BufferLimits) -> [SealedEntry] {
-    var entries: [SealedEntry] = []
+  func page(after position: UInt32, _ limits: BufferLimits) -> [Entry] {
+    var entries: [Entry] = []
     var bytes = 0
-    for entry in storedEntries.dropFirst(Int(position + 1 - first)).lazy.map(\.entry) {
-      bytes += entry.bytes.count
+    for entry in log.entries(after: position) {
+      bytes += entry.payload.count
       if !entries.isEmpty, bytes > limits.pageBytes || entries.count == limits.pageEvents { break }
       entries.append(entry)
     }
@@ -106,10 +91,9 @@ struct MemoryStream {
   }
 
   private mutating func updatePinnedBytes() {
+    guard hasReaders else { return pinnedBytes = 0 }
     // A reader that missed an entry cannot continue.
     let position = readerPositions.values.lazy.filter { [first] in $0 + 1 >= first }.min()
-    guard let position, position + 1 < next else { return pinnedBytes = 0 }
-    let oldest = storedEntries.index(storedEntries.startIndex, offsetBy: Int(position + 1 - first))
-    pinnedBytes = end - storedEntries[oldest].start
+    pinnedBytes = position.map(log.cost(after:)) ?? 0
   }
 }

@@ -1,6 +1,6 @@
 import Core
 
-/// Reads and decrypts the buffered events (entries) of a streamed response for a resuming client.
+/// Reads the buffered events (entries) of a streamed response for a resuming client.
 /// It fetches them in pages, and retries while the store (Redis) is unavailable.
 struct StreamCursor: Sendable {
   /// How long to retry before the response has started.
@@ -13,20 +13,20 @@ struct StreamCursor: Sendable {
 
   private let store: any EntryStore
   private let cipher: StreamCipher
-  private let owner: OwnerTag
+  private let ids: EventIDEncoder
   /// Protects the unread entries from eviction.
   private let pin: (any ReaderPin)?
   /// The number of the last entry returned.
   private var position: UInt32
-  private var page: ArraySlice<SealedEntry> = []
+  private var page: ArraySlice<Entry> = []
   private var isExhausted = false
   private var leaseExpiredAt: Duration?
 
-  init(store: any EntryStore, cipher: StreamCipher, owner: OwnerTag, position: UInt32) {
+  init(after id: EventID, owner: String, store: any EntryStore) {
     self.store = store
-    self.cipher = cipher
-    self.owner = owner
-    self.position = position
+    cipher = StreamCipher(id.secret, owner: owner)
+    ids = EventIDEncoder(id.secret)
+    position = id.number
     pin = store.pin(in: cipher.name, after: position)
   }
 
@@ -38,9 +38,7 @@ struct StreamCursor: Sendable {
       try await store.wait(for: cipher.name, after: position, until: now + Self.leaseGracePeriod)
     }
     // Fail now rather than after the response has started.
-    if let next = page.first, let (kind, _) = cipher.open(next, owner: owner), kind == .abandoned {
-      throw .gone
-    }
+    if page.first?.kind == .abandoned { throw .gone }
   }
 
   /// The next event; nil at the end, and after an error.
@@ -48,7 +46,7 @@ struct StreamCursor: Sendable {
     do throws(ResumeError) {
       while !isExhausted {
         if let entry = page.popFirst() {
-          if let event = try open(entry) { return event }
+          if let event = try advance(to: entry) { return event }
           continue
         }
         try await fetch()
@@ -61,13 +59,12 @@ struct StreamCursor: Sendable {
     }
   }
 
-  /// Decrypts an entry. Returns nil for the end marker.
-  private mutating func open(_ entry: SealedEntry) throws(ResumeError) -> StoredEvent? {
+  /// Returns nil for the end marker.
+  private mutating func advance(to entry: Entry) throws(ResumeError) -> StoredEvent? {
     guard entry.number == position + 1 else { throw .gone }
-    guard let (kind, payload) = cipher.open(entry, owner: owner) else { throw .unreadable }
     position = entry.number
-    switch kind {
-    case .event: return StoredEvent(id: cipher.id(entry.number), payload: payload)
+    switch entry.kind {
+    case .event: return StoredEvent(id: ids.id(entry.number), payload: entry.payload)
     case .abandoned: throw .gone
     case .end:
       isExhausted = true
@@ -123,7 +120,7 @@ struct StreamCursor: Sendable {
     while true {
       let delay = backoff.next()
       do throws(ResumeError) {
-        return try await store.read(cipher.name, owner: owner, after: position)
+        return try await store.read(cipher, after: position)
       } catch {
         guard case .unavailable = error, now - start + delay < retryTimeout else { throw error }
       }

@@ -1,7 +1,7 @@
 import Core
 import NIOCore
 
-/// Batches the encrypted events (entries) of one streamed response until Redis has stored them.
+/// Batches the events (entries) of one streamed response until Redis has stored them.
 ///
 /// One batch is in flight at a time, which preserves order. A failed batch is retried; the append
 /// script is idempotent.
@@ -28,7 +28,7 @@ struct AppendQueue {
   struct Batch: Sendable {
     /// The number of the first entry, or of the next one if there is none.
     let first: UInt32
-    let entries: [SealedEntry]
+    let entries: [Entry]
     let isLast: Bool
   }
 
@@ -41,7 +41,7 @@ struct AppendQueue {
   }
 
   private let configuration: Configuration
-  private var entries = CircularBuffer<SealedEntry>()
+  private var entries = CircularBuffer<Entry>()
   private(set) var bytes = 0
   private(set) var lostEvents = 0
   /// The number of the last entry that Redis has confirmed.
@@ -73,7 +73,7 @@ struct AppendQueue {
     entries.isEmpty ? .zero : now - (waitingSince ?? now)
   }
 
-  mutating func append(_ entry: SealedEntry, at now: Duration) {
+  mutating func append(_ entry: Entry, at now: Duration) {
     guard !isDone, finishedAt == nil, entry.number >= next else { return }
     if entry.number > next {
       lostEvents += Int(entry.number - next)
@@ -137,7 +137,7 @@ struct AppendQueue {
   private mutating func nextBatch(at now: Duration) -> Batch {
     isSending = true
     sentAt = now
-    var batch: [SealedEntry] = []
+    var batch: [Entry] = []
     var length = 0
     for entry in entries {
       length += entry.cost

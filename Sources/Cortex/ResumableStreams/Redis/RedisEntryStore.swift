@@ -89,11 +89,10 @@ package final class RedisEntryStore: EntryStore {
 
   // MARK: Writing
 
-  package func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink {
+  package func open(_ stream: StreamCipher) -> any EntrySink {
     let sink = RedisSink(
-      name: name, owner: owner, configuration: queueConfiguration, clock: clock, outbox: outbox
-    )
-    sinks.withLock { $0[name] = sink }
+      cipher: stream, configuration: queueConfiguration, clock: clock, outbox: outbox)
+    sinks.withLock { $0[stream.name] = sink }
     outbox.schedule(sink)
     return sink
   }
@@ -110,16 +109,16 @@ package final class RedisEntryStore: EntryStore {
       let reply = try await append(batch, of: sink)
       record(isUnavailable: false)
       sink.confirm(batch, readerIdleTime: reply)
-      waiters.wake(sink.name, upTo: sink.stored)
+      waiters.wake(sink.cipher.name, upTo: sink.stored)
     } catch {
       if error.kind != .cancelled { record(isUnavailable: true, error) }
       sink.fail()
     }
     outbox.settle(sink)
     if sink.isDone {
-      sinks.withLock { $0[sink.name] = nil }
+      sinks.withLock { $0[sink.cipher.name] = nil }
       // Remaining readers must now wait on Redis instead of the local sink.
-      waiters.wake(sink.name)
+      waiters.wake(sink.cipher.name)
     }
   }
 
@@ -143,7 +142,7 @@ package final class RedisEntryStore: EntryStore {
     .milliseconds(100), .milliseconds(400),
   ]
 
-  /// Stores a batch. Returns the time since the last read, or nil if there was none.
+  /// Encrypts and stores a batch. Returns the time since the last read, or nil if there was none.
   private func append(
     _ batch: AppendQueue.Batch, of sink: RedisSink
   ) async throws(RedisError) -> Duration? {
@@ -151,14 +150,17 @@ package final class RedisEntryStore: EntryStore {
     let timeToLive =
       batch.isLast ? limits.timeToLive : max(limits.timeToLive, configuration.lease)
     var arguments: [RESPArgument] = [
-      .bytes(ByteBuffer(bytes: sink.owner.bytes)),
+      .bytes(ByteBuffer(bytes: sink.cipher.owner.bytes)),
       .integer(timeToLive.milliseconds), .integer(configuration.lease.milliseconds),
       .integer(Int64(limits.streamBytes)), .integer(Int64(limits.streamEvents)),
       .integer(batch.isLast ? 1 : 0), .integer(Int64(batch.first)),
     ]
-    for entry in batch.entries { arguments.append(.bytes(ByteBuffer(bytes: entry.bytes))) }
+    for entry in batch.entries {
+      // An entry that cannot be encrypted keeps its number, and readers find it unreadable.
+      arguments.append(.bytes(ByteBuffer(bytes: sink.cipher.seal(entry) ?? [])))
+    }
     let reply = try await client.evaluate(
-      RedisStreamScripts.append, keys: keys.both(sink.name), arguments: arguments,
+      RedisStreamScripts.append, keys: keys.both(sink.cipher.name), arguments: arguments,
       timeout: configuration.commandTimeout)
     guard let readerIdleTime = reply.array?.last?.integer, readerIdleTime >= 0 else { return nil }
     sink.record(readerPosition: UInt32(clamping: reply.array?.first?.integer ?? 0))
@@ -171,20 +173,21 @@ package final class RedisEntryStore: EntryStore {
   package var availableBytes: Int { .max }
 
   package func read(
-    _ name: StreamName, owner: OwnerTag, after position: UInt32
+    _ stream: StreamCipher, after position: UInt32
   ) async throws(ResumeError) -> EntryPage {
     for pause in Self.unknownStreamRetryDelays {
-      if let page = try await readPage(name, owner: owner, after: position) { return page }
+      if let page = try await readPage(stream, after: position) { return page }
       do { try await clock.sleep(until: clock.now + pause) } catch { throw .cancelled }
     }
-    guard let page = try await readPage(name, owner: owner, after: position) else { throw .gone }
+    guard let page = try await readPage(stream, after: position) else { throw .gone }
     return page
   }
 
   /// Reads a page. Returns nil if neither Redis nor this process knows the stream.
   private func readPage(
-    _ name: StreamName, owner: OwnerTag, after position: UInt32
+    _ stream: StreamCipher, after position: UInt32
   ) async throws(ResumeError) -> EntryPage? {
+    let (name, owner) = (stream.name, stream.owner)
     let sink = sinks.withLock { $0[name] }
     // Read before the request: if the reply lacks an entry confirmed by now, Redis lost it.
     let stored = sink?.stored ?? 0
@@ -204,7 +207,7 @@ package final class RedisEntryStore: EntryStore {
     }
     switch status {
     case "open":
-      let page = try self.page(parts)
+      let page = try self.page(parts, of: stream)
       // Redis restarted with older data.
       if page.entries.isEmpty, position < stored { throw .gone }
       return page
@@ -212,23 +215,29 @@ package final class RedisEntryStore: EntryStore {
     case "gone": throw .gone
     default:
       guard let sink else { return nil }
-      guard sink.owner == owner else { throw .wrongOwner }
+      guard sink.cipher.owner == owner else { throw .wrongOwner }
       guard position >= stored else { throw .gone }
       // The writer is local and its first batch has not reached Redis yet.
       return EntryPage(entries: [], writer: .running(pollInterval: .milliseconds(100)))
     }
   }
 
-  private func page(_ parts: [RESPValue]) throws(ResumeError) -> EntryPage {
+  private func page(_ parts: [RESPValue], of stream: StreamCipher) throws(ResumeError) -> EntryPage
+  {
     guard parts.count >= 3, let ended = parts[1].integer, let lease = parts[2].integer else {
       throw .unavailable("unexpected reply from Redis")
     }
-    var entries: [SealedEntry] = []
+    var entries: [Entry] = []
     for index in stride(from: 3, to: parts.count - 1, by: 2) {
       guard let number = parts[index].string.flatMap(Self.number(ofEntry:)),
-        let bytes = parts[index + 1].bytes
-      else { throw .unreadable }
-      entries.append(SealedEntry(number: number, bytes: Array(bytes.readableBytesView)))
+        let bytes = parts[index + 1].bytes,
+        let entry = stream.open(Array(bytes.readableBytesView), number: number)
+      else {
+        // The entries before it are still delivered.
+        if entries.isEmpty { throw .unreadable }
+        break
+      }
+      entries.append(entry)
     }
     let writer: EntryPage.Writer =
       if ended == 1 {

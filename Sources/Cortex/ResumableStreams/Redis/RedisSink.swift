@@ -1,11 +1,10 @@
 import Core
 import Synchronization
 
-/// Queues the encrypted events (entries) of one streamed response for Redis. It is a thread-safe
+/// Queues the events (entries) of one streamed response for Redis. It is a thread-safe
 /// `AppendQueue` that tells `outbox`, the scheduler of all such queues, when it has data to send.
 final class RedisSink: EntrySink {
-  let name: StreamName
-  let owner: OwnerTag
+  let cipher: StreamCipher
   private let queue: Mutex<AppendQueue>
   private let clock: any StreamClock
   private let outbox: RedisOutbox
@@ -14,21 +13,23 @@ final class RedisSink: EntrySink {
   private let readerPosition = Atomic<UInt32>(0)
 
   init(
-    name: StreamName, owner: OwnerTag, configuration: AppendQueue.Configuration,
-    clock: any StreamClock,
+    cipher: StreamCipher, configuration: AppendQueue.Configuration, clock: any StreamClock,
     outbox: RedisOutbox
   ) {
-    self.name = name
-    self.owner = owner
+    self.cipher = cipher
     self.clock = clock
     self.outbox = outbox
     queue = Mutex(AppendQueue(configuration: configuration, now: clock.now))
   }
 
-  func append(_ entry: SealedEntry) {
-    update { [clock] in $0.append(entry, at: clock.now) }
+  func append(_ entry: Entry) {
+    let wasEmpty = update { [clock] queue in
+      defer { queue.append(entry, at: clock.now) }
+      return queue.bytes == 0
+    }
     if outbox.isOverLimit { update { $0.dropAll() } }
-    outbox.schedule(self)
+    // Otherwise it is already scheduled, or will be when its batch in flight ends.
+    if wasEmpty { outbox.schedule(self) }
   }
 
   func finish() {
@@ -36,9 +37,8 @@ final class RedisSink: EntrySink {
     outbox.schedule(self)
   }
 
-  func waitUntilStored() async {
-    // Throws only on cancellation.
-    _ = try? await isSettled.first { $0 ? true : nil }
+  func waitUntilStored(within limit: Duration) async {
+    _ = try? await withDeadline(.now + limit) { try await self.isSettled.first { $0 ? true : nil } }
   }
 
   var timeSinceReader: Duration { queue.withLock { clock.now - $0.readAt } }
@@ -78,17 +78,18 @@ final class RedisSink: EntrySink {
   func fail() { update { [clock] in $0.fail(at: clock.now) } }
 
   /// Mutates the queue and updates the outbox's totals.
-  private func update(_ body: @Sendable (inout AppendQueue) -> Void) {
-    let (bytes, lost, isSettled) = queue.withLock { queue -> (Int, Int, Bool?) in
+  private func update<Result: Sendable>(_ body: @Sendable (inout AppendQueue) -> Result) -> Result {
+    let (result, bytes, lost, isSettled) = queue.withLock { queue -> (Result, Int, Int, Bool?) in
       let before = (queue.bytes, queue.lostEvents, queue.isSettled)
-      body(&queue)
+      let result = body(&queue)
       return (
-        queue.bytes - before.0, queue.lostEvents - before.1,
+        result, queue.bytes - before.0, queue.lostEvents - before.1,
         queue.isSettled == before.2 ? nil : queue.isSettled
       )
     }
     outbox.record(bytes: bytes, lostEvents: lost)
     // Safe outside the lock: only a batch's outcome changes this, and one batch is in flight.
     if let isSettled { self.isSettled.update { $0 = isSettled } }
+    return result
   }
 }

@@ -48,7 +48,7 @@ enum RedisStreamScripts {
         if number > last then
           redis.call('XADD', entries, string.format('%.0f-0', number), 'e', ARGV[index])
           last = number
-          bytes = bytes + #ARGV[index] + \(SealedEntry.overhead)
+          bytes = bytes + #ARGV[index] + \(Entry.bookkeepingBytes)
         end
       end
       local maxBytes, maxCount = tonumber(ARGV[4]), tonumber(ARGV[5])
@@ -56,7 +56,7 @@ enum RedisStreamScripts {
         local oldest = redis.call('XRANGE', entries, '-', '+', 'COUNT', 1)[1]
         if not oldest then break end
         redis.call('XDEL', entries, oldest[1])
-        bytes = bytes - #oldest[2][2] - \(SealedEntry.overhead)
+        bytes = bytes - #oldest[2][2] - \(Entry.bookkeepingBytes)
         first = first + 1
       end
       local lease = 0

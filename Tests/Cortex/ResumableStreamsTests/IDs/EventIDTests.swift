@@ -4,27 +4,38 @@ import Testing
 @testable import ResumableStreams
 
 @Suite struct EventIDTests {
-  private static func cipher(_ seed: UInt64) -> (StreamSecret, StreamCipher) {
+  private static func ids(_ seed: UInt64) -> (StreamSecret, EventIDEncoder) {
     var random = SeededRandom(seed: seed)
     let secret = StreamSecret.random(using: &random)
-    return (secret, StreamCipher(secret))
+    return (secret, EventIDEncoder(secret))
   }
 
   @Test func idsRoundTrip() throws {
     for (seed, number) in [0, 1, 2, 255, 256, 65_536, UInt32.max].enumerated() {
-      let (secret, cipher) = Self.cipher(UInt64(seed))
-      let text = cipher.id(number)
+      let (secret, ids) = Self.ids(UInt64(seed))
+      let text = ids.id(number)
       let id = try #require(EventID(text))
       #expect(id.number == number)
       #expect(id.secret == secret)
-      #expect(StreamCipher(id.secret).name == cipher.name)
     }
   }
 
+  /// Replicas with version 1 of the ID share Redis with newer ones during a rolling upgrade.
+  @Test func streamsOfTheFirstVersionCanBeResumed() throws {
+    let id = try #require(
+      EventID("AQABAgMEBQYHCAkKC2RlZmdoaWprbG1ub3BxcnN0dXZ3eHl6e3x9fn-AgYKDAAAAB9syvVInnW0o"))
+    let cipher = StreamCipher(id.secret, owner: "ann")
+    #expect(id.number == 7)
+    #expect(cipher.name.text == "idvg_S6EBGSBdtLBiTjHIw3Y")
+    let entry = cipher.open(
+      try #require([UInt8](base64URL: "rdISs_vqQG67Yg5gM7kuD27GxvPc8mVV2h1Fgf1c")), number: 8)
+    #expect(entry == Entry(number: 8, payload: Array("data: hello\n\n".utf8)))
+  }
+
   @Test func idsFitInHeadersAndLines() {
-    let (_, cipher) = Self.cipher(1)
+    let (_, ids) = Self.ids(1)
     for number in 0..<1000 as Range<UInt32> {
-      let text = cipher.id(number)
+      let text = ids.id(number)
       #expect(text.utf8.count == EventID.length)
       #expect(
         text.utf8.allSatisfy { byte in
@@ -36,8 +47,8 @@ import Testing
   }
 
   @Test func anIDWithOneChangedCharacterIsRejected() {
-    let (_, cipher) = Self.cipher(2)
-    let text = Array(cipher.id(7).utf8)
+    let (_, ids) = Self.ids(2)
+    let text = Array(ids.id(7).utf8)
     let alphabet = Array("ABCXYZabcxyz0189-_=+/ \n".utf8)
     for index in text.indices {
       let isRefused = alphabet.filter { $0 != text[index] }.allSatisfy { character in
@@ -51,8 +62,8 @@ import Testing
 
   @Test func arbitraryStringsAreRejected() {
     var random = SeededRandom(seed: 3)
-    let (_, cipher) = Self.cipher(3)
-    let id = cipher.id(1)
+    let (_, ids) = Self.ids(3)
+    let id = ids.id(1)
     var texts = ["", "0", "evt_42", id + "=", id + id, String(id.dropLast()), " " + id, "\u{0}"]
     texts.append(String(repeating: "é", count: EventID.length / 2))
     for _ in 0..<Soak.size(1000, soaking: 5000) {
@@ -60,9 +71,9 @@ import Testing
         Bool.random(using: &random) ? EventID.length : Int.random(in: 0..<200, using: &random)
       let bytes = (0..<length).map { _ in UInt8.random(in: 0...255, using: &random) }
       texts.append(String(decoding: bytes, as: UTF8.self))
-      // Valid length, alphabet and version, but a random HMAC.
+      // Valid length, alphabet and version, but a random number and checksum.
       let wellFormed = (0..<57).map { index in
-        index == 0 ? EventID.version : UInt8.random(in: 0...255, using: &random)
+        index == 0 ? .random(in: 1...2, using: &random) : UInt8.random(in: 0...255, using: &random)
       }
       texts.append(wellFormed.base64URL)
     }
@@ -70,21 +81,21 @@ import Testing
   }
 
   @Test func splicedIDsAreRejected() {
-    let (_, one) = Self.cipher(4)
-    let (_, other) = Self.cipher(5)
+    let (_, one) = Self.ids(4)
+    let (_, other) = Self.ids(5)
     let (first, second) = (one.id(1), other.id(2))
     for length in 1..<EventID.length {
       let mixed = String(first.prefix(length) + second.dropFirst(length))
       // Both IDs start with the version, so a short prefix changes nothing.
-      if mixed != second { #expect(EventID(mixed) == nil) }
+      if mixed != second, mixed != one.id(2) { #expect(EventID(mixed) == nil) }
     }
-    // The HMAC covers the event number.
-    #expect(EventID(String(one.id(1).prefix(66) + one.id(2).suffix(10))) == nil)
+    // The checksum covers the event number.
+    #expect(EventID(String(one.id(1).prefix(68) + one.id(2).suffix(8))) == nil)
   }
 
   @Test func descriptionsOmitTheSecret() throws {
-    let (secret, cipher) = Self.cipher(6)
-    let text = cipher.id(9)
+    let (secret, ids) = Self.ids(6)
+    let text = ids.id(9)
     let id = try #require(EventID(text))
     var dumped = ""
     dump(id, to: &dumped)
@@ -95,10 +106,10 @@ import Testing
   }
 
   @Test func theNameInTheStoreIsNotInTheID() {
-    let (secret, cipher) = Self.cipher(7)
-    let text = cipher.id(9)
-    #expect(!text.contains(cipher.name.text))
-    #expect(!cipher.name.text.contains(secret.identifier.base64URL))
+    let (secret, ids) = Self.ids(7)
+    let name = StreamCipher(secret, owner: "ann").name
+    #expect(!ids.id(9).contains(name.text))
+    #expect(!name.text.contains(secret.identifier.base64URL))
   }
 
   @Test func base64HasOneTextForEachValue() {

@@ -8,8 +8,8 @@ import Testing
   private static let second = Duration.seconds(1)
 
   /// An entry charged at 1000 bytes.
-  private static func entry(_ number: UInt32) -> SealedEntry {
-    SealedEntry(number: number, bytes: [UInt8](repeating: 7, count: 1000 - SealedEntry.overhead))
+  private static func entry(_ number: UInt32) -> Entry {
+    Entry(number: number, payload: [UInt8](repeating: 7, count: 1000 - Entry.overhead))
   }
 
   private static func limits(total: Int, stream: Int) -> BufferLimits {
@@ -83,7 +83,7 @@ import Testing
     var buffer = MemoryBuffer(limits: Self.limits(total: 1 << 20, stream: 5600))
     let name = StreamName(text: "long")
     add(name, 3, to: &buffer)
-    buffer.append(SealedEntry(number: 4, bytes: [UInt8](repeating: 0, count: 9000)), to: name)
+    buffer.append(Entry(number: 4, payload: [UInt8](repeating: 0, count: 9000)), to: name)
     #expect(throws: ResumeError.gone) { try numbers(&buffer, name, after: 3) }
     #expect(try numbers(&buffer, name, after: 4) == [])
     buffer.append(Self.entry(5), to: name)
@@ -106,7 +106,7 @@ import Testing
     var buffer = MemoryBuffer(limits: limits)
     let name = StreamName(text: "paged")
     add(name, 6, to: &buffer)
-    buffer.append(SealedEntry(number: 7, bytes: [UInt8](repeating: 0, count: 9000)), to: name)
+    buffer.append(Entry(number: 7, payload: [UInt8](repeating: 0, count: 9000)), to: name)
     #expect(try numbers(&buffer, name) == [1, 2])
     #expect(try numbers(&buffer, name, after: 5) == [6])
     #expect(try numbers(&buffer, name, after: 6) == [7])
@@ -199,7 +199,7 @@ import Testing
       default:
         let length = Int.random(in: 0..<3000, using: &random)
         buffer.append(
-          SealedEntry(number: next[stream], bytes: [UInt8](repeating: 0, count: length)), to: name)
+          Entry(number: next[stream], payload: [UInt8](repeating: 0, count: length)), to: name)
         next[stream] += 1
       }
       #expect(buffer.cost <= 60_000)

@@ -9,8 +9,8 @@ import Testing
     readerTimeout: .seconds(15), heartbeatInterval: .seconds(5), retryTimeout: .seconds(30))
 
   /// An entry charged at `cost` bytes.
-  private static func entry(_ number: UInt32, cost: Int = 1000) -> SealedEntry {
-    SealedEntry(number: number, bytes: [UInt8](repeating: 0, count: cost - SealedEntry.overhead))
+  private static func entry(_ number: UInt32, cost: Int = 1000) -> Entry {
+    Entry(number: number, payload: [UInt8](repeating: 0, count: cost - Entry.overhead))
   }
 
   /// A queue whose first batch has been confirmed.

@@ -31,7 +31,7 @@ import Testing
       #expect(rest.texts == ["two"])
       #expect(rest.error == .gone)
       let last = try #require(EventID(id)).secret
-      #expect(try await replicas[0].streams.resumeError(of: StreamCipher(last).id(2)) == .gone)
+      #expect(try await replicas[0].streams.resumeError(of: EventIDEncoder(last).id(2)) == .gone)
     }
   }
 
@@ -92,15 +92,15 @@ import Testing
       writer.append(String(repeating: "y", count: 9000))
       try await replicas[0].waitUntilStored()
       let id = try #require(EventID(writer.startID))
-      let cipher = StreamCipher(id.secret)
+      let cipher = StreamCipher(id.secret, owner: "ann")
       for position in [0, 50, 99] as [UInt32] {
         let page = try await replicas[0].store.read(
-          cipher.name, owner: cipher.ownerTag(of: "ann"), after: position)
+          cipher, after: position)
         #expect(page.entries.first?.number == position + 1)
-        #expect(page.entries.reduce(0) { $0 + $1.bytes.count } <= 5000)
+        #expect(page.entries.reduce(0) { $0 + $1.payload.count } <= 5000)
       }
       let long = try await replicas[0].store.read(
-        cipher.name, owner: cipher.ownerTag(of: "ann"), after: 100)
+        cipher, after: 100)
       #expect(long.entries.map(\.number) == [101])
       writer.finish()
     }

@@ -39,7 +39,7 @@ extension StoredEvent {
 
 extension StreamWriter {
   @discardableResult
-  func append(_ text: String) -> String { append(text.utf8) }
+  func append(_ text: String) -> String { append(Array(text.utf8)) }
 }
 
 extension ResumableStreams {

@@ -39,7 +39,7 @@ struct Replica: Sendable {
   /// only 500 ms.
   func begin(owner: String) async throws -> StreamWriter {
     let writer = streams.begin(owner: owner)
-    let name = StreamCipher(try #require(EventID(writer.startID)).secret).name
+    let name = StreamCipher(try #require(EventID(writer.startID)).secret, owner: owner).name
     let keys = store.keys.both(name)
     try await waitUntil("the stream exists in Redis") {
       (try? await client.command("EXISTS", .string(keys[0]), .string(keys[1])).integer) ?? 0 > 0
