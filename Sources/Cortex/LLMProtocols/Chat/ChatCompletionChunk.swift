@@ -12,6 +12,22 @@ package struct ChatCompletionChunk: Sendable {
     package let finishReason: String?
     package let node: JSONNode
 
+    /// Whether the delta names a role, as the first of each choice does.
+    var hasRole: Bool { delta?.member("role").map { $0.isString && !$0.isString("") } ?? false }
+
+    /// Calls `body` with each member of the delta that holds generated text.
+    func forEachText(_ body: (JSONNode) -> Void) {
+      guard let delta else { return }
+      for name in ["content", "refusal", "reasoning_content", "reasoning"] {
+        delta.member(name).map(body)
+      }
+      for call in delta.member("tool_calls")?.elements ?? [] {
+        guard let function = call.member("function") else { continue }
+        function.member("name").map(body)
+        function.member("arguments").map(body)
+      }
+    }
+
     /// The failure that OpenRouter, Mistral and vLLM report as a finish reason.
     var error: ErrorObject? {
       guard finishReason == "error" else { return nil }

@@ -45,8 +45,7 @@ package struct ChunkRewriter: Sendable {
     of chunk: ChatCompletionChunk, in edits: inout JSONObjectEdits
   ) {
     var repeated: [Int] = []
-    for (position, choice) in chunk.choices.enumerated()
-    where choice.delta?.member("role")?.string?.isEmpty == false {
+    for (position, choice) in chunk.choices.enumerated() where choice.hasRole {
       if choicesWithRole.contains(choice.index) {
         repeated.append(position)
       } else if choicesWithRole.count < ChatCompletionChunk.maximumChoices {
@@ -64,11 +63,13 @@ package struct ChunkRewriter: Sendable {
     of chunk: ChatCompletionChunk, in edits: inout JSONObjectEdits
   ) {
     // Azure's first chunk, which is about the prompt, has an empty id.
-    guard let chunkID = chunk.id, !chunkID.isEmpty else { return }
+    guard let chunkID = chunk.root.member("id"), chunkID.isString, !chunkID.isString("") else {
+      return
+    }
     if let id {
-      if chunkID != id { edits.set("id", to: id) }
+      if !chunkID.isString(id) { edits.set("id", to: id) }
     } else {
-      id = chunkID
+      id = chunkID.string
     }
     guard let chunkCreated = chunk.created else { return }
     if let created {

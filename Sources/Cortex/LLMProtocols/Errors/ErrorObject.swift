@@ -100,7 +100,7 @@ extension ErrorObject {
       } else {
         return nil
       }
-    } else if body.member("object")?.string == "error" {
+    } else if body.member("object")?.isString("error") == true {
       self.init(fields: body)
     } else if let text = body.member("detail").flatMap(Self.text) {
       self.init(providerMessage: text)

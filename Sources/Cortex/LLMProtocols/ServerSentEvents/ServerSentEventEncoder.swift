@@ -56,7 +56,8 @@ package enum ServerSentEventEncoder {
     _ prefix: StaticString, bytes text: UnsafeBufferPointer<UInt8>, to output: inout [UInt8]
   ) {
     append(prefix, to: &output)
-    guard text.contains(where: isLineEnd) else {
+    let hasLineFeed = text.span.firstIndex(ofByte: UInt8(ascii: "\n")) != nil
+    guard hasLineFeed || text.span.firstIndex(ofByte: UInt8(ascii: "\r")) != nil else {
       output.append(contentsOf: text)
       output.append(UInt8(ascii: "\n"))
       return

@@ -51,26 +51,21 @@ package struct ServerSentEventParser: Sendable {
   package mutating func parse(
     _ bytes: some Sequence<UInt8>
   ) throws(ServerSentEventError) -> [ServerSentElement] {
-    var failure: ServerSentEventError?
-    let contiguous = bytes.withContiguousStorageIfAvailable { parse(Bytes($0), &failure) }
-    let elements =
-      contiguous ?? Array(bytes).withUnsafeBufferPointer { parse(Bytes($0), &failure) }
-    if let failure { throw failure }
+    var elements: [ServerSentElement] = []
+    let bytes = Array(bytes)
+    try parse(bytes.span.bytes) { elements.append($0) }
     return elements
   }
 
-  private mutating func parse(
-    _ bytes: Bytes, _ failure: inout ServerSentEventError?
-  ) -> [ServerSentElement] {
-    var elements: [ServerSentElement] = []
-    do throws(ServerSentEventError) {
-      var rest = bytes
+  /// Parses the next bytes, and calls `receive` with each element that they complete.
+  package mutating func parse(
+    _ bytes: RawSpan, receive: (ServerSentElement) -> Void
+  ) throws(ServerSentEventError) {
+    try bytes.withUnsafeBytes { bytes throws(ServerSentEventError) in
+      var rest = Bytes(bytes.assumingMemoryBound(to: UInt8.self))
       if bomLength != nil { try skipByteOrderMark(&rest) }
-      while !rest.isEmpty { try parseLine(&rest, into: &elements) }
-    } catch {
-      failure = error
+      while !rest.isEmpty { try parseLine(&rest, receive) }
     }
-    return elements
   }
 
   /// Skips one U+FEFF at the start of the stream.
@@ -92,7 +87,7 @@ package struct ServerSentEventParser: Sendable {
 
   /// Consumes input up to the end of a line, or all of it if the line continues.
   private mutating func parseLine(
-    _ rest: inout Bytes, into elements: inout [ServerSentElement]
+    _ rest: inout Bytes, _ receive: (ServerSentElement) -> Void
   ) throws(ServerSentEventError) {
     if ignoresLineFeed {
       ignoresLineFeed = false
@@ -114,7 +109,7 @@ package struct ServerSentEventParser: Sendable {
       if piece.count > limits.lineBytes, !isUnwantedComment(piece) {
         throw .lineTooLong(limit: limits.lineBytes)
       }
-      return try endLine(piece, &elements)
+      return try endLine(piece, receive)
     }
     try keep(piece)
     if isDroppingComment {
@@ -124,7 +119,7 @@ package struct ServerSentEventParser: Sendable {
     var complete: [UInt8] = []
     swap(&complete, &line)
     try complete.withUnsafeBufferPointer { bytes throws(ServerSentEventError) in
-      try endLine(Bytes(bytes), &elements)
+      try endLine(Bytes(bytes), receive)
     }
   }
 
@@ -146,21 +141,21 @@ package struct ServerSentEventParser: Sendable {
   }
 
   private mutating func endLine(
-    _ line: Bytes, _ elements: inout [ServerSentElement]
+    _ line: Bytes, _ receive: (ServerSentElement) -> Void
   ) throws(ServerSentEventError) {
     guard !line.isEmpty else {
-      if let event = builder.finish() { elements.append(.event(event)) }
+      if let event = builder.finish() { receive(.event(event)) }
       return
     }
-    let colon = line.firstColon ?? line.count
+    let colon = line.firstIndex(of: ":") ?? line.count
     var value = line.dropFirst(colon + 1)
     if colon == 0 {
-      if reportsComments { elements.append(.comment(Array(value.buffer))) }
+      if reportsComments { receive(.comment(Array(value.buffer))) }
       return
     }
     if value.first == UInt8(ascii: " ") { value = value.dropFirst(1) }
     if let retry = builder.add(line.prefix(colon).buffer, value.buffer) {
-      elements.append(.retry(milliseconds: retry))
+      receive(.retry(milliseconds: retry))
     }
     guard builder.bytes <= limits.eventBytes else {
       throw .eventTooLong(limit: limits.eventBytes)
@@ -182,11 +177,21 @@ private struct Bytes {
   func prefix(_ count: Int) -> Bytes { Bytes(.init(rebasing: buffer.prefix(count))) }
   func dropFirst(_ count: Int) -> Bytes { Bytes(.init(rebasing: buffer.dropFirst(count))) }
 
+  /// Searches a window at a time, because either byte may be absent from a long input.
   var lineEnd: Int? {
-    buffer.firstIndex { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }
+    for start in stride(from: 0, to: count, by: 512) {
+      let window = dropFirst(start).prefix(512)
+      let lineFeed = window.firstIndex(of: "\n")
+      if let end = window.prefix(lineFeed ?? window.count).firstIndex(of: "\r") ?? lineFeed {
+        return start + end
+      }
+    }
+    return nil
   }
 
-  var firstColon: Int? { buffer.firstIndex(of: UInt8(ascii: ":")) }
+  func firstIndex(of byte: Unicode.Scalar) -> Int? {
+    buffer.span.firstIndex(ofByte: UInt8(ascii: byte))
+  }
 }
 
 /// An event stream exceeded a limit. The parser must not be used again.

@@ -16,67 +16,64 @@ package struct UsageMeter: Sendable {
     }
   }
 
+  /// The number and total size of pieces of generated text.
+  struct GeneratedText {
+    var pieces = 0
+    var bytes = 0
+
+    mutating func add(byteCount: Int) {
+      if byteCount > 0 { pieces += 1 }
+      bytes += byteCount
+    }
+  }
+
   /// The latest report. Providers that report in every chunk send running totals.
   package private(set) var reported: TokenUsage?
   /// Whether the report may predate some of the output.
   private var isReportPartial = false
   private var messagesUsage = MessagesUsage()
-  private var deltas = 0
-  private var generatedBytes = 0
+  private var generated = GeneratedText()
 
   package init() {}
 
   package mutating func observe(_ chunk: ChatCompletionChunk) {
     if let usage = chunk.usage { reported = usage }
-    for choice in chunk.choices {
-      guard let delta = choice.delta else { continue }
-      observe(delta: delta)
-    }
+    for choice in chunk.choices { choice.forEachText { count($0) } }
+  }
+
+  mutating func observe(_ text: GeneratedText) {
+    generated.pieces += text.pieces
+    generated.bytes += text.bytes
   }
 
   package mutating func observe(_ event: ResponsesEvent) {
     if let usage = event.usage { reported = usage }
-    if let text = event.delta { count(text.rawContents.count) }
+    if let text = event.delta { count(text) }
   }
 
   package mutating func observe(_ event: MessagesEvent) {
     if let usage = messagesUsage.add(event) {
       (reported, isReportPartial) = (usage, event.type == "message_start")
     }
-    if let text = event.delta { count(text.rawContents.count) }
+    if let text = event.delta { count(text) }
   }
 
   mutating func observe(_ event: ModelEvent) {
     switch event {
     case .usage(let usage): (reported, isReportPartial) = (usage, true)
-    case .delta(let text): count(text.bytes.count)
+    case .delta(let text): generated.add(byteCount: text.bytes.count)
     case .stop: isReportPartial = false
     case .partStart, .partEnd: break
     }
   }
 
-  private mutating func observe(delta: JSONNode) {
-    for name in ["content", "refusal", "reasoning_content", "reasoning"] {
-      if let text = delta.member(name) { count(text.rawContents.count) }
-    }
-    for call in delta.member("tool_calls")?.elements ?? [] {
-      guard let function = call.member("function") else { continue }
-      count(function.member("name")?.rawContents.count ?? 0)
-      count(function.member("arguments")?.rawContents.count ?? 0)
-    }
-  }
-
-  private mutating func count(_ bytes: Int) {
-    guard bytes > 0 else { return }
-    deltas += 1
-    generatedBytes += bytes
-  }
+  private mutating func count(_ text: JSONNode) { generated.add(byteCount: text.rawContentsCount) }
 
   /// Returns the usage so far. `promptTokens` is the estimate to use if none was reported.
   package func reading(promptTokens: Int) -> Reading {
     if let reported, !isReportPartial { return Reading(usage: reported, isEstimate: false) }
     // Most providers send one token per chunk, but some send several.
-    let output = max(deltas, TokenEstimate.tokens(utf8Bytes: generatedBytes))
+    let output = max(generated.pieces, TokenEstimate.tokens(utf8Bytes: generated.bytes))
     let known = reported ?? TokenUsage(input: promptTokens)
     return Reading(
       usage: known + TokenUsage(output: max(0, output - known.output)), isEstimate: true)
