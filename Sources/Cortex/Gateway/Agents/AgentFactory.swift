@@ -9,7 +9,7 @@ import WebTools
 
 /// Builds an agent (a model that calls tools in a loop) for each request with the header
 /// `Cortex-Mode: true`.
-struct AgentFactory: Sendable {
+final class AgentFactory: Sendable {
   let remoteTools: RemoteTools
   /// Nil unless a search server is configured.
   let search: SearchTool?

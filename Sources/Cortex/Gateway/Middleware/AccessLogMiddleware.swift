@@ -20,7 +20,7 @@ struct AccessLogMiddleware: Middleware {
     var metadata: Logger.Metadata = [
       "request": "\(context.id)", "endpoint": "\(context.endpoint.rawValue)",
       "status": "\(context.writer.status ?? 0)",
-      "seconds": "\((.now - context.start) / .seconds(1))",
+      "seconds": "\((monotonicTime() - context.start) / .seconds(1))",
     ]
     if context.endpoint != .other { metadata["user"] = "\(entry.user)" }
     if let model = entry.model { metadata["model"] = "\(model.prefix(128))" }

@@ -17,7 +17,6 @@ struct AuthenticationMiddleware: Middleware {
   let rejectsBrowserOrigins: Bool
 
   func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
-    var context = context
     context.caller = try caller(
       of: context.endpoint == .realtime
         ? RealtimeSubprotocols.credentials(context.headers) : context.headers)

@@ -13,19 +13,26 @@ struct BudgetMiddleware: Sendable {
   func handle<Handler: APIHandler>(
     _ context: RequestContext, next handler: Handler
   ) async throws -> Handler.Output {
-    var context = context
     let (request, cost) = try await handler.parse(context)
+    guard context.expectsStream else { return try await execute(request, cost, context, handler) }
+    return try await withTemporaryStack { try await execute(request, cost, context, handler) }
+  }
+
+  @inline(never)
+  private func execute<Handler: APIHandler>(
+    _ request: Handler.Request, _ cost: RequestCost, _ context: RequestContext, _ handler: Handler
+  ) async throws -> Handler.Output {
     switch cost {
     case .unchecked: break
-    case .free(let model): try authorize(model, &context)
+    case .free(let model): try authorize(model, context)
     case .metered(let model, let promptTokens, let outputTokens):
-      try authorize(model, &context)
-      try await reserve(TokenUsage(input: promptTokens, output: outputTokens), &context)
+      try authorize(model, context)
+      try await reserve(TokenUsage(input: promptTokens, output: outputTokens), context)
     }
     return try await handler.execute(request, context: context)
   }
 
-  private func authorize(_ model: String?, _ context: inout RequestContext) throws(APIError) {
+  private func authorize(_ model: String?, _ context: RequestContext) throws(APIError) {
     context.call.model = model
     context.log.model = model
     guard context.caller.mayUse(model) else {
@@ -35,7 +42,7 @@ struct BudgetMiddleware: Sendable {
     }
   }
 
-  private func reserve(_ expected: TokenUsage, _ context: inout RequestContext) async throws {
+  private func reserve(_ expected: TokenUsage, _ context: RequestContext) async throws {
     let hold = try await spend.admit(context.caller, model: context.call.model, expected: expected)
     let admission: TokenLimiter.Admission
     do {

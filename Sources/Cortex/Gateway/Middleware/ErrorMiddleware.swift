@@ -13,19 +13,24 @@ struct ErrorMiddleware: Middleware {
     do {
       try await next(context)
     } catch {
-      context.body.release()
-      guard let failure = apiError(for: error, context) else {
-        context.log.clientDisconnected = true
-        throw HTTPServerError.closed
-      }
-      guard context.exchange.discardUnsentResponse() else {
-        context.log.failure = "truncated: \(failure.error.message)"
-        throw error
-      }
-      context.log.failure = failure.logLabel
-      try await context.writer.send(
-        .error(failure, headers: headers(for: failure, context.path), context: context))
+      try await context.writer.send(response(to: error, context))
     }
+  }
+
+  /// Not inlined, to keep its variables out of the stack of every connection's task.
+  @inline(never)
+  private func response(to error: any Error, _ context: RequestContext) throws -> Response {
+    context.body.release()
+    guard let failure = apiError(for: error, context) else {
+      context.log.clientDisconnected = true
+      throw HTTPServerError.closed
+    }
+    guard context.exchange.discardUnsentResponse() else {
+      context.log.failure = "truncated: \(failure.error.message)"
+      throw error
+    }
+    context.log.failure = failure.logLabel
+    return .error(failure, headers: headers(for: failure, context.path), context: context)
   }
 
   /// Returns `nil` if the client has disconnected.

@@ -9,7 +9,6 @@ struct TracingMiddleware: Middleware {
   let tracer: OTLPTracer?
 
   func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
-    var context = context
     context.tracer = tracer
     try await tracing.run(context.call.method, context.headers) {
       try await next(context)

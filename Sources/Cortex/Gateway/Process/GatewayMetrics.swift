@@ -16,12 +16,28 @@ final class GatewayMetrics: Sendable {
   /// user for the model `other`.
   static let maximumSeries = 4 * (maximumPairs + maximumUsers + 1)
 
-  private struct ModelSeries: Sendable {
+  private final class ModelSeries: Sendable {
     let duration: Timer
     let failed: Timer
     let firstToken: Timer
     let input: Recorder
     let output: Recorder
+
+    init(_ endpoint: Endpoint, model: String) {
+      let common = [("gen_ai_operation_name", endpoint.operation), ("gen_ai_request_model", model)]
+      func usage(_ kind: String) -> Recorder {
+        Recorder(
+          label: "gen_ai_client_token_usage", dimensions: common + [("gen_ai_token_type", kind)])
+      }
+      func timer(error: String) -> Timer {
+        Timer(
+          label: "gen_ai_server_request_duration_seconds",
+          dimensions: common + [("error_type", error)])
+      }
+      (duration, failed) = (timer(error: ""), timer(error: "failed"))
+      firstToken = Timer(label: "gen_ai_server_time_to_first_token_seconds", dimensions: common)
+      (input, output) = (usage("input"), usage("output"))
+    }
   }
 
   private struct ResponseKey: Hashable {
@@ -37,13 +53,23 @@ final class GatewayMetrics: Sendable {
   }
 
   /// `processed_tokens_total` of one user and model.
-  private struct TokenCounters: Sendable {
+  private final class TokenCounters: Sendable {
     /// The model and the user, within the cardinality limits.
     let labels: [(String, String)]
     let input: Counter
     let cached: Counter
     let output: Counter
     let reasoning: Counter
+
+    init(user: String, model: String) {
+      let labels = [("model", model), ("user", user)]
+      func counter(_ usage: String) -> Counter {
+        Counter(label: "processed_tokens_total", dimensions: [("usage", usage)] + labels)
+      }
+      self.labels = labels
+      (input, cached) = (counter("input"), counter("cached_input"))
+      (output, reasoning) = (counter("output"), counter("reasoning"))
+    }
   }
 
   private let requests: [Endpoint: [Counter]]
@@ -103,9 +129,9 @@ final class GatewayMetrics: Sendable {
   func record(_ record: UsageRecord) {
     guard record.providerFailed || record.usage != nil else { return }
     let (series, tokens) = series(record)
-    if record.providerFailed { series.failed.record(duration: .now - record.start) }
+    if record.providerFailed { series.failed.record(duration: monotonicTime() - record.start) }
     guard let usage = record.usage?.usage else { return }
-    if !record.providerFailed { series.duration.record(duration: .now - record.start) }
+    if !record.providerFailed { series.duration.record(duration: monotonicTime() - record.start) }
     if let first = record.firstToken { series.firstToken.record(duration: first - record.start) }
     series.input.record(usage.input)
     series.output.record(usage.output)
@@ -168,14 +194,19 @@ final class GatewayMetrics: Sendable {
     let isConfirmed =
       record.firstToken != nil || record.usage.map { !$0.isEstimate || $0.usage.output > 0 } == true
     return table.withLock { table in
+      if let tokens = table.users[record.user]?[record.model],
+        let series = table.models[record.model]?[endpoint]
+      {
+        return (series, tokens)
+      }
       var model = Self.label(record.model, table.models.keys, isConfirmed ? Self.maximumModels : 0)
       let user = Self.label(record.user, table.users.keys, isConfirmed ? Self.maximumUsers : 0)
       if table.users[user]?[model] == nil {
         if table.pairs < Self.maximumPairs { table.pairs += 1 } else { model = Self.other }
       }
-      let series = table.models[model]?[endpoint] ?? Self.makeSeries(endpoint, model)
+      let series = table.models[model]?[endpoint] ?? ModelSeries(endpoint, model: model)
       table.models[model, default: [:]][endpoint] = series
-      let tokens = table.users[user]?[model] ?? Self.makeTokenCounters(user, model)
+      let tokens = table.users[user]?[model] ?? TokenCounters(user: user, model: model)
       table.users[user, default: [:]][model] = tokens
       return (series, tokens)
     }
@@ -186,36 +217,5 @@ final class GatewayMetrics: Sendable {
   ) -> String {
     if labels.contains(name) { return name }
     return labels.count < limit && (1...128).contains(name.utf8.count) ? name : other
-  }
-
-  private static func makeSeries(_ endpoint: Endpoint, _ model: String) -> ModelSeries {
-    let common = [
-      ("gen_ai_operation_name", endpoint.operation), ("gen_ai_request_model", model),
-    ]
-    func usage(_ kind: String) -> Recorder {
-      Recorder(
-        label: "gen_ai_client_token_usage", dimensions: common + [("gen_ai_token_type", kind)])
-    }
-    func duration(_ error: String) -> Timer {
-      Timer(
-        label: "gen_ai_server_request_duration_seconds",
-        dimensions: common + [("error_type", error)])
-    }
-    return ModelSeries(
-      duration: duration(""), failed: duration("failed"),
-      firstToken: Timer(label: "gen_ai_server_time_to_first_token_seconds", dimensions: common),
-      input: usage("input"), output: usage("output"))
-  }
-
-  private static func makeTokenCounters(_ user: String, _ model: String) -> TokenCounters {
-    func counter(_ usage: String) -> Counter {
-      Counter(
-        label: "processed_tokens_total",
-        dimensions: [("usage", usage), ("model", model), ("user", user)])
-    }
-    return TokenCounters(
-      labels: [("model", model), ("user", user)], input: counter("input"),
-      cached: counter("cached_input"), output: counter("output"),
-      reasoning: counter("reasoning"))
   }
 }

@@ -83,8 +83,7 @@ package struct GatewayProcess: Sendable {
       throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     let streamer = EventStreamer(
-      streams: streams, generations: generations, unattended: unattended,
-      bufferLimits: configuration.buffer, keepAliveInterval: configuration.keepAliveInterval,
+      configuration, streams: streams, generations: generations, unattended: unattended,
       metrics: metrics)
     let service = GatewayService(
       tracing: TracingMiddleware(

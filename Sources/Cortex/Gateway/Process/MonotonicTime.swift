@@ -1,4 +1,7 @@
 /// The time since shortly before the first call. It never goes backward.
+///
+/// Per-request values store this instead of a `ContinuousClock.Instant`. The size of that type is
+/// known only at run time, which makes every copy of a value that contains one slow.
 func monotonicTime() -> Duration { origin.duration(to: .now) }
 
 private let origin = ContinuousClock.now - .seconds(1)

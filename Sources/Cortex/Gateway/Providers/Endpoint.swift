@@ -14,7 +14,7 @@ enum Endpoint: String, CaseIterable, Sendable {
   case other
 
   /// - Parameter path: The path after `/v1/`.
-  init(path: Substring) {
+  init(path: String) {
     self =
       switch path {
       case "chat/completions": .chat

@@ -13,16 +13,23 @@ import NIOHTTP1
 struct GenerationExchange: Sendable {
   /// The statuses with which providers refuse the form of a request. llama-server reports errors
   /// of its chat template as 500.
-  private static let refusalStatuses: Set<Int> = [400, 404, 405, 422, 500, 501]
+  private static let refusalStatuses = [400, 404, 405, 422, 500, 501]
   private static let maximumAdaptations = 5
   private static let maximumErrorBytes = 1 << 20
 
   /// A request as it goes to one provider.
-  private struct Prepared {
+  private final class Prepared {
     let api: ModelAPI
     let body: JSONDocument
     let translation: Translation?
     let ignoredFields: [String]
+
+    init(api: ModelAPI, body: JSONDocument, translation: Translation?, ignoredFields: [String]) {
+      self.api = api
+      self.body = body
+      self.translation = translation
+      self.ignoredFields = ignoredFields
+    }
   }
 
   var call: ProviderCall
@@ -31,8 +38,7 @@ struct GenerationExchange: Sendable {
   /// The client's name for the model, and the ID of a translated response.
   private let identity: ResponseIdentity
   private let headers: HTTPHeaders
-  /// The headers that only a forwarded Messages request gets.
-  private let anthropicOptions: HTTPHeaders
+  private let clientHeaders: HTTPHeaders
   /// The service tier that replaces the client's, if any.
   private let tier: String?
   private let providers: ProviderPool
@@ -46,7 +52,7 @@ struct GenerationExchange: Sendable {
     self.tier = tier
     self.providers = providers
     account = context.caller.account
-    anthropicOptions = ForwardedHeaders.anthropicOptions(in: context.headers)
+    clientHeaders = context.headers
     identity = ResponseIdentity(model: call.model)
   }
 
@@ -64,9 +70,23 @@ struct GenerationExchange: Sendable {
     let provider = sender.provider
     let model = provider.upstreamName(of: call.model)
     let known = provider.learned.quirks(for: model, account: account)
-    var quirks = known
-    var prepared = try await prepare(request, model: model, quirks)
-    var reply = try await send(prepared, with: sender)
+    let prepared = try await prepare(request, model: model, known)
+    let reply = try await send(prepared, with: sender)
+    guard reply.errorBody == nil else {
+      return try await adapt(request, refused: (known, prepared, reply), with: sender)
+    }
+    reply.repairsResponsesEvents = known.repairsResponsesEvents
+    return reply
+  }
+
+  /// Repairs and repeats a request for as long as the provider's errors show how.
+  private func adapt(
+    _ request: GenerationRequest, refused: (ProviderQuirks, Prepared, ProviderReply),
+    with sender: ProviderSender
+  ) async throws -> ProviderReply {
+    var (quirks, prepared, reply) = refused
+    let (provider, known) = (sender.provider, quirks)
+    let model = provider.upstreamName(of: call.model)
     for _ in 0..<Self.maximumAdaptations {
       guard let body = reply.errorBody else { break }
       let error = APIError(providerStatus: reply.response.status, body: body)
@@ -134,10 +154,10 @@ struct GenerationExchange: Sendable {
     if request.translation != nil {
       call.query = nil
     } else if request.api == .messages {
-      headers.add(contentsOf: anthropicOptions)
+      headers.add(contentsOf: ForwardedHeaders.anthropicOptions(in: clientHeaders))
     }
     let body = ByteBuffer(bytes: request.body.bytes)
-    var reply = try await sender.send(call, headers: headers, body: body)
+    let reply = try await sender.send(call, headers: headers, body: body)
     (reply.translation, reply.ignoredFields) = (request.translation, request.ignoredFields)
     reply.serviceTier = request.body.root.member("service_tier")?.string
     if Self.refusalStatuses.contains(reply.response.status) {

@@ -114,7 +114,8 @@ final class Provider: Sendable {
   /// Returns the path and query to request.
   func target(of call: ProviderCall) -> String {
     guard configuration.style == .azure else {
-      return "\(basePath)/\(call.path)" + (call.query.map { "?\($0)" } ?? "")
+      let path = "\(basePath)/\(call.path)"
+      return call.query.map { "\(path)?\($0)" } ?? path
     }
     let version = configuration.apiVersion ?? Self.azureVersion
     // Dated versions have Responses only from 2025-03-01-preview on. The v1 API needs no version

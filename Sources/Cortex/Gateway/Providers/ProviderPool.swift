@@ -143,7 +143,7 @@ final class ProviderPool: Sendable {
   private func routes(for call: ProviderCall, among candidates: [Provider]) -> [LoadBalancer.Route]
   {
     // Stored state is created at the first route, and found there unless a session leads elsewhere.
-    let seed = call.affinity.key ?? (call.usesStoredState ? nil : .random(in: 0...UInt64.max))
+    let seed = call.affinity.key ?? (call.usesStoredState ? nil : RandomID().bits.x)
     let routes = LoadBalancer.routes(
       among: candidates.map(\.configuration), model: call.model, seed: seed)
     if call.usesStoredState { return routes }

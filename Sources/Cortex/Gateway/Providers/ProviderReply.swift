@@ -3,7 +3,7 @@ import LLMProtocols
 import NIOCore
 
 /// A response whose head has arrived, and the provider that sends it.
-struct ProviderReply: Sendable {
+final class ProviderReply {
   let provider: Provider
   let response: HTTPUpstreamResponse
   /// The client's name for the model, if the provider uses a different one.

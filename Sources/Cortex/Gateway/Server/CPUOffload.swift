@@ -7,9 +7,17 @@ enum CPUOffload {
   static func run<Result, Failure: Error>(
     byteCount: Int, _ work: () throws(Failure) -> Result
   ) async throws(Failure) -> Result {
-    if byteCount <= maximumInlineBytes { return try work() }
+    if byteCount <= maximumInlineBytes { return try call(work) }
     return try await withTaskExecutorPreference(globalConcurrentExecutor) {
-      () async throws(Failure) in try work()
+      () async throws(Failure) in try call(work)
     }
+  }
+
+  /// Inlining would move the work's variables into the task's stack, which never shrinks.
+  @inline(never)
+  private static func call<Result, Failure: Error>(
+    _ work: () throws(Failure) -> Result
+  ) throws(Failure) -> Result {
+    try work()
   }
 }

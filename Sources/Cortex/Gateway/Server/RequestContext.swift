@@ -7,11 +7,12 @@ import OTLP
 
 /// One request, as middleware and handlers see it. Confined to the request's task.
 ///
-/// The context is a value: a middleware adds what it has learned to the copy that it passes on.
-struct RequestContext {
+/// Each middleware adds what it has learned. It is a class, because a copy in every layer's stack
+/// frame would cost time for each request and memory for each open stream.
+final class RequestContext {
   let exchange: HTTPExchange
   let id: String
-  let start = ContinuousClock.now
+  let start = monotonicTime()
   let path: RequestPath
   /// Whether the client expects Anthropic's format. On paths that both APIs share, the
   /// `anthropic-version` header decides.
@@ -30,6 +31,8 @@ struct RequestContext {
   var caller = Caller.anonymous
   /// The tokens that this request may use in total, or `nil` if unknown. Set by `BudgetMiddleware`.
   var availableTokens: Int?
+  /// Whether the client has asked for a stream of generated events. Set by `GenerationHandler`.
+  var expectsStream = false
 
   init(_ exchange: HTTPExchange, bodyLimits: RequestBodyLimits, usage: UsageTracker, logger: Logger)
   {
@@ -41,8 +44,7 @@ struct RequestContext {
     path = RequestPath(request.uri)
     if case .api(let path, let query) = path {
       call = ProviderCall(
-        method: request.method, endpoint: Endpoint(path: path), path: String(path),
-        query: query.map(String.init))
+        method: request.method, endpoint: Endpoint(path: path), path: path, query: query)
     } else {
       call = ProviderCall(method: request.method, endpoint: .other, path: "")
     }

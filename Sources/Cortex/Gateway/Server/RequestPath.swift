@@ -4,19 +4,23 @@ import NIOHTTP1
 /// The route that a request target selects.
 enum RequestPath: Equatable {
   /// The normalized path after `/v1/`, and the query string without its `?`.
-  case api(Substring, query: Substring?)
+  case api(String, query: String?)
   case health
   case readiness
   case openAPIDocument
   case unknown
 
   init(_ target: String) {
-    let path = target.prefix { $0 != "?" && $0 != "#" }
-    var query: Substring?
-    if path.endIndex < target.endIndex, target[path.endIndex] == "?" {
-      query = target[target.index(after: path.endIndex)...].prefix { $0 != "#" }
-    }
+    let beforeFragment = target.utf8.prefix { $0 != UInt8(ascii: "#") }
+    let pathBytes = beforeFragment.prefix { $0 != UInt8(ascii: "?") }
+    let rest = beforeFragment[pathBytes.endIndex...]
+    let query = rest.isEmpty ? nil : String(Substring(rest.dropFirst()))
+    let path = String(Substring(pathBytes))
     switch path {
+    case "/v1/chat/completions": self = .api("chat/completions", query: query)
+    case "/v1/responses": self = .api("responses", query: query)
+    case "/v1/messages": self = .api("messages", query: query)
+    case "/v1/embeddings": self = .api("embeddings", query: query)
     case "/healthz": self = .health
     case "/readyz": self = .readiness
     case "/openapi.json": self = .openAPIDocument
@@ -44,14 +48,9 @@ enum RequestPath: Equatable {
 
   /// Returns the canonical form of a path, or `nil` if a provider could read it as a different path
   /// or as a traversal out of its base path.
-  private static func normalized(_ path: Substring) -> Substring? {
+  private static func normalized(_ path: Substring) -> String? {
     var parts: [Substring] = []
     for part in path.split(separator: "/", omittingEmptySubsequences: false) {
-      // Fast path: a segment of lower-case letters, such as `chat`, needs no decoding.
-      if !part.isEmpty, part.utf8.allSatisfy((UInt8(ascii: "a")...UInt8(ascii: "z")).contains) {
-        parts.append(part)
-        continue
-      }
       guard let decoded = PercentEncoding.decodeText(part.utf8), !decoded.contains("\\"),
         // Only model names may contain an escaped slash. Elsewhere it could select another path.
         !decoded.contains("/") || parts.first == "models",
@@ -65,6 +64,6 @@ enum RequestPath: Equatable {
     if let first = parts.first?.lowercased(), ["deployments", "engines"].contains(first) {
       return nil
     }
-    return Substring(parts.joined(separator: "/"))
+    return parts.joined(separator: "/")
   }
 }

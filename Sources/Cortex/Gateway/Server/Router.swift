@@ -3,7 +3,7 @@ import NIOHTTP1
 import WebSocket
 
 /// Selects the handler for an authenticated request under `/v1/`.
-struct Router: Sendable {
+final class Router: Sendable {
   private let budget: BudgetMiddleware
   private let chat: GenerationHandler
   private let responses: GenerationHandler
@@ -65,6 +65,7 @@ struct Router: Sendable {
     }
   }
 
+  @inline(never)
   private func run(_ handler: some APIHandler, _ context: RequestContext) async throws -> Response {
     let output = try await budget.handle(context, next: handler)
     context.body.release()

@@ -20,23 +20,53 @@ struct EventReader: Sendable {
   ///
   /// - Throws: `APIError` if the stream is truncated, stalled or malformed, or `CancellationError`.
   mutating func next() async throws -> [ServerSentEvent]? {
+    var events: [ServerSentEvent]?
+    _ = try await read {
+      events = $0
+      return false
+    }
+    return events
+  }
+
+  /// Passes the events of each read to `consume`, until that returns `false` or the body ends. The
+  /// task stays suspended meanwhile; see `HTTPUpstreamResponse.read(while:)`.
+  ///
+  /// - Returns: `false` at the end of the body.
+  /// - Throws: What `next()` and `consume` throw.
+  mutating func read(while consume: ([ServerSentEvent]) throws -> Bool) async throws -> Bool {
+    var failure: (any Error)?
+    let hasMore: Bool
     do {
-      guard let bytes = try await response.next() else { return nil }
-      return try parser.parse(bytes.readableBytesView).compactMap { element in
-        guard case .event(let event) = element, !event.isHeartbeat else { return nil }
-        span?.recordResponse(event.data)
-        return event
+      hasMore = try await response.read { [span] bytes in
+        do { return try consume(Self.parse(bytes, with: &parser, span)) } catch { failure = error }
+        return false
       }
-    } catch let error as HTTPUpstreamError {
+    } catch {
       switch error.kind {
       case .cancelled: throw CancellationError()
       case .timedOut: throw APIError(.stalledStream)
       case .shutDown: throw APIError.stopping
       default: throw APIError(.truncatedStream)
       }
+    }
+    if let failure { throw failure }
+    return hasMore
+  }
+
+  private static func parse(
+    _ bytes: ByteBuffer, with parser: inout ServerSentEventParser, _ span: GenAISpan?
+  ) throws(APIError) -> [ServerSentEvent] {
+    var events: [ServerSentEvent] = []
+    do {
+      try parser.parse(bytes.readableBytesSpan) { element in
+        guard case .event(let event) = element, !event.isHeartbeat else { return }
+        span?.recordResponse(event.data)
+        events.append(event)
+      }
     } catch {
       throw APIError(.malformedStream)
     }
+    return events
   }
 }
 

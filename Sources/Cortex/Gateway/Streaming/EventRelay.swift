@@ -2,10 +2,21 @@ import HTTPClient
 import LLMProtocols
 
 /// Relays a provider's events through a translator, each as soon as it arrives.
-struct EventRelay<Translator: EventTranslator>: EventSource {
+///
+/// While the client keeps up, events go from the provider's socket to the client's within one turn
+/// of the event loop. The task wakes only for the first event, for backpressure and at the end.
+///
+/// The synchronous steps are not inlined, because their variables would stay in the task's stack
+/// for as long as the stream is open.
+final class EventRelay<Translator: EventTranslator>: EventSource {
   private var reader: EventReader
   private var translator: Translator
   private let promptTokens: Int
+  /// Translated events that the sink has yet to take.
+  private var ready: [ServerSentEvent] = []
+  /// The events that end the response. They wait until the usage is charged.
+  private var last: [ServerSentEvent] = []
+  private var failure: ErrorObject?
 
   /// - Parameter promptTokens: The estimate to use if the provider reports no usage.
   init(_ reply: ProviderReply, _ translator: Translator, promptTokens: Int) {
@@ -14,44 +25,69 @@ struct EventRelay<Translator: EventTranslator>: EventSource {
     self.promptTokens = promptTokens
   }
 
-  var usage: UsageMeter.Reading { translator.usage(promptTokens: promptTokens) }
+  var usage: UsageMeter.Reading {
+    @inline(never) get { translator.usage(promptTokens: promptTokens) }
+  }
 
-  mutating func run(
+  func run(
     to sink: inout some EventSink, willFinish: (UsageMeter.Reading) async -> Void
   ) async throws -> APIError? {
-    var events: [ServerSentEvent] = []
-    var failure: ErrorObject?
     do {
-      while let batch = try await reader.next() {
-        for event in batch {
-          guard translator.translate(event, into: &events) else { throw APIError(.malformedStream) }
+      var (hasMore, hasEnded) = (true, false)
+      while hasMore, !hasEnded {
+        hasMore = try await reader.read { events in
+          hasEnded = translate(events)
+          guard try ready.isEmpty || sink.trySend(ready) else { return false }
+          ready.removeAll(keepingCapacity: true)
+          return !hasEnded
         }
-        if translator.isFinished { break }
-        if !events.isEmpty { try await sink.send(events) }
-        events.removeAll(keepingCapacity: true)
+        if !ready.isEmpty { try await sink.send(exchange(&ready, with: [])) }
       }
     } catch let error as APIError {
       failure = error.error
     }
+    let reported = try conclude(isUnsent: sink.isUnsent)
+    await willFinish(usage)
+    if !last.isEmpty {
+      if reported == nil { try await sink.send(last) } else { try await sink.send(failure: last) }
+    }
+    return reported
+  }
+
+  /// Translates events up to the final or a malformed one, and returns whether there was one.
+  private func translate(_ events: [ServerSentEvent]) -> Bool {
+    for event in events {
+      let count = ready.count
+      guard translator.translate(event, into: &ready) else {
+        failure = .malformedStream
+        return true
+      }
+      guard translator.isFinished else { continue }
+      last = Array(ready[count...])
+      ready.removeLast(last.count)
+      return true
+    }
+    return false
+  }
+
+  /// Completes `last`, and returns the failure that it reports.
+  ///
+  /// - Throws: The failure, if it can still become the HTTP status.
+  @inline(never)
+  private func conclude(isUnsent: Bool) throws(APIError) -> APIError? {
     if translator.isFinished {
       reader.response.finish()
-    } else if failure == nil, !translator.finish(into: &events) {
+    } else if failure == nil, !translator.finish(into: &last) {
       failure = .truncatedStream
     }
     if let failure {
-      if events.isEmpty, sink.isUnsent { throw APIError(failure) }
-      translator.fail(failure, into: &events)
+      if last.isEmpty, isUnsent { throw APIError(failure) }
+      translator.fail(failure, into: &last)
+      return APIError(failure)
     }
-    await willFinish(usage)
     // Use fixed texts instead of the provider's, because they end up in logs and metric labels.
-    let reported: ErrorObject? = translator.failure.map {
-      $0.isClientError ? .providerRejectedRequest : .providerError
+    return translator.failure.map {
+      APIError($0.isClientError ? .providerRejectedRequest : .providerError)
     }
-    guard let failure = failure ?? reported else {
-      if !events.isEmpty { try await sink.send(events) }
-      return nil
-    }
-    if !events.isEmpty { try await sink.send(failure: events) }
-    return APIError(failure)
   }
 }

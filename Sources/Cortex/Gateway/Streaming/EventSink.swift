@@ -10,6 +10,9 @@ protocol EventSink {
   /// Sends events, suspending for backpressure.
   mutating func send(_ events: [ServerSentEvent]) async throws
 
+  /// Sends events if that needs no waiting. Otherwise it sends none and returns `false`.
+  mutating func trySend(_ events: [ServerSentEvent]) throws -> Bool
+
   /// Sends the last events of a failed response. They do not count as its first token.
   mutating func send(failure events: [ServerSentEvent]) async throws
 
@@ -28,10 +31,20 @@ struct ConnectionSink: EventSink {
   var isUnsent: Bool { exchange.isResponseUnsent }
 
   mutating func send(_ events: [ServerSentEvent]) async throws {
+    try await exchange.write(ByteBuffer(bytes: Self.encode(events)))
+  }
+
+  mutating func trySend(_ events: [ServerSentEvent]) throws -> Bool {
+    guard exchange.isWritable else { return false }
+    try exchange.writeWithoutWaiting(Self.encode(events))
+    return true
+  }
+
+  private static func encode(_ events: [ServerSentEvent]) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(events.reduce(0) { $0 + $1.data.count + $1.name.utf8.count + 32 })
     for event in events { ServerSentEventEncoder.append(event, to: &bytes) }
-    try await exchange.write(ByteBuffer(bytes: bytes))
+    return bytes
   }
 
   mutating func send(comment: String) async throws {
@@ -49,6 +62,10 @@ struct FirstEventObserver<Sink: EventSink>: EventSink {
   mutating func send(_ events: [ServerSentEvent]) async throws {
     await onFirstEvent.take()?()
     try await sink.send(events)
+  }
+
+  mutating func trySend(_ events: [ServerSentEvent]) throws -> Bool {
+    try onFirstEvent == nil && sink.trySend(events)
   }
 
   mutating func send(failure events: [ServerSentEvent]) async throws { try await sink.send(events) }

@@ -1,7 +1,7 @@
 import LLMProtocols
 
 /// Produces the server-sent events of one response.
-protocol EventSource: Sendable {
+protocol EventSource: SendableMetatype {
   /// The tokens used so far.
   var usage: UsageMeter.Reading { get }
 

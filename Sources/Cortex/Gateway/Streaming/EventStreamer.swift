@@ -6,22 +6,34 @@ import ResumableStreams
 
 /// Sends server-sent events to clients: directly, or also into a buffer from which a client that
 /// reconnects with `Last-Event-ID` can resume.
-struct EventStreamer: Sendable {
+final class EventStreamer: Sendable {
   /// `x-accel-buffering` stops nginx from buffering the events.
   private static let defaultHeaders: HeaderList = [
     ("content-type", "text/event-stream; charset=utf-8"), ("cache-control", "no-cache"),
     ("x-accel-buffering", "no"),
   ]
 
-  let streams: ResumableStreams
+  private let streams: ResumableStreams
   /// Runs the tasks that produce resumable responses.
-  let generations: GenerationRunner
+  private let generations: GenerationRunner
   /// Limits how many of those continue after their client disconnects.
-  let unattended: UnattendedStreams
-  let bufferLimits: BufferLimits
+  private let unattended: UnattendedStreams
+  private let bufferLimits: BufferLimits
   /// How long a stream may be idle before the client gets a keep-alive.
-  let keepAliveInterval: Duration
-  let metrics: GatewayMetrics
+  private let keepAliveInterval: Duration
+  private let metrics: GatewayMetrics
+
+  init(
+    _ configuration: GatewayConfiguration, streams: ResumableStreams, generations: GenerationRunner,
+    unattended: UnattendedStreams, metrics: GatewayMetrics
+  ) {
+    self.streams = streams
+    self.generations = generations
+    self.unattended = unattended
+    self.metrics = metrics
+    bufferLimits = configuration.buffer
+    keepAliveInterval = configuration.keepAliveInterval
+  }
 
   /// A response with the events of `source`. It is resumable if the endpoint supports that and the
   /// client has not sent `Cortex-Resumable: false`.
@@ -30,7 +42,7 @@ struct EventStreamer: Sendable {
     context: RequestContext
   ) -> Response {
     let optsOut = context.headers.first(name: "cortex-resumable")?.lowercased() == "false"
-    return response(status: status, headers: headers ?? Self.defaultHeaders, context) {
+    return response(status: status, headers: headers ?? Self.defaultHeaders, context) { [self] in
       startKeepAlive(context)
       if context.endpoint.isResumable, !optsOut {
         try await sendResumable(source, context)
@@ -42,7 +54,7 @@ struct EventStreamer: Sendable {
 
   /// A response with the events that follow the one with the given ID.
   func resumedResponse(after id: String, context: RequestContext) -> Response {
-    response(status: 200, headers: Self.defaultHeaders, context) {
+    response(status: 200, headers: Self.defaultHeaders, context) { [self] in
       try await replay(after: id, feed: nil, context)
     }
   }
@@ -51,7 +63,7 @@ struct EventStreamer: Sendable {
     status: Int, headers: HeaderList, _ context: RequestContext,
     write: @escaping () async throws -> Void
   ) -> Response {
-    let body = Response.Body.stream(length: nil) {
+    let body = Response.Body.stream(length: nil) { [metrics] in
       metrics.streamBegan()
       defer { metrics.streamEnded() }
       try await write()
@@ -98,8 +110,8 @@ struct EventStreamer: Sendable {
     let owner = context.caller.budgetKey
     let usage = context.usage
     let generation = Generation(
-      source: source, writer: streams.begin(owner: owner), feed: feed, usage: usage,
-      resumeTimeout: bufferLimits.timeToLive, maximumLag: bufferLimits.streamBytes / 2)
+      source, writer: streams.begin(owner: owner), feed: feed, limits: bufferLimits,
+      context: context)
     let hasStarted = generations.start(on: context.exchange.channel.eventLoop) { [self] in
       let cause = await generation.run()
       if feed.wasUnattended { unattended.release(owner) }
@@ -109,19 +121,13 @@ struct EventStreamer: Sendable {
     guard hasStarted else { throw APIError.stopping }
     usage.detach()
     defer { feed.disconnect { unattended.acquire(owner) } }
-    while true {
-      let delivery: LiveFeed.Delivery
-      do {
-        delivery = try await feed.next()
-      } catch let error as APIError where !context.exchange.isResponseUnsent {
-        // A keep-alive has sent the head, so the error can no longer become the status.
-        return try await sendErrorEvent(error, context)
-      }
-      switch delivery {
-      case .bytes(let bytes): try await context.exchange.write(ByteBuffer(bytes: bytes))
-      case .behind(let id): return try await replay(after: id, feed: feed, context)
-      case .end: return
-      }
+    switch try await feed.waitForOutcome() {
+    case .complete: break
+    case .behind(let id): try await replay(after: id, feed: feed, context)
+    case .failed(let error):
+      if context.exchange.isResponseUnsent { throw error }
+      // A keep-alive has sent the head, so the error can no longer become the status.
+      try await sendErrorEvent(error, context)
     }
   }
 

@@ -30,6 +30,8 @@ protocol EventTranslator: Sendable {
 struct ChatEventForwarder: EventTranslator {
   private var rewriter: ChunkRewriter
   private var meter = UsageMeter()
+  /// Describes the latest chunk, if the next one is likely to repeat it.
+  private var template: ChunkTemplate?
   private var unfinishedChoices: Set<Int> = []
   private var hasChoices = false
   private(set) var isFinished = false
@@ -41,6 +43,11 @@ struct ChatEventForwarder: EventTranslator {
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
     guard !isFinished else { return true }
+    if let data = template?.apply(to: event.data, meter: &meter) {
+      output.append(ServerSentEvent(name: event.name, data: data))
+      return true
+    }
+    template = nil
     guard let payload = try? ChatStreamPayload(parsing: event.data) else { return false }
     switch payload {
     case .chunk(let chunk):
@@ -48,6 +55,7 @@ struct ChatEventForwarder: EventTranslator {
       trackChoices(chunk.choices)
       if let data = rewriter.rewrite(chunk, data: event.data) {
         output.append(ServerSentEvent(name: event.name, data: data))
+        template = ChunkTemplate(chunk, forwardedAs: data)
       }
     case .error(let error):
       // At most `[DONE]` can follow.

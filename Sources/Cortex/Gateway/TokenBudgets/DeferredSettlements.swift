@@ -73,7 +73,7 @@ final class DeferredSettlements: Service {
 
   private func settle(_ item: Item) async {
     var item = item
-    let deadline = ContinuousClock.now + retryTimeout
+    let deadline = monotonicTime() + retryTimeout
     while true {
       do throws(BudgetError) {
         try await store.settle(item.reservation, used: item.used)
@@ -81,7 +81,7 @@ final class DeferredSettlements: Service {
       } catch {
         if error.kind == .cancelled { return drop("the process is stopping") }
         item.reservation = error.reservation
-        let now = ContinuousClock.now
+        let now = monotonicTime()
         let end = max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
         guard error.isRepeatable, now < end else { return drop(error.message) }
         guard (try? await Task.sleep(for: retryDelay)) != nil else {

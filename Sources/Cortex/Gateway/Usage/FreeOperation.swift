@@ -10,7 +10,7 @@ enum FreeOperation {
     // Files and similar resources have no model. Generation is never free: single-model servers
     // accept it without a model, and some servers ignore the media type or the case of a path.
     let path = path.lowercased()
-    return model == nil && Endpoint(path: path[...]) == .other && !path.hasSuffix("completions")
+    return model == nil && Endpoint(path: path) == .other && !path.hasSuffix("completions")
       && path != "responses/compact"
   }
 }

@@ -8,7 +8,8 @@ struct UsageRecord: Sendable {
   /// The client's name for the model; empty if the request names none.
   let model: String
   let user: String
-  let start: ContinuousClock.Instant
+  /// A `monotonicTime()`, like `firstToken`.
+  let start: Duration
   /// Ends with the record, which for a resumable stream can be after the request.
   var span: GenAISpan?
   /// The estimated size of the prompt.
@@ -16,7 +17,7 @@ struct UsageRecord: Sendable {
   /// `nil` if nothing was generated.
   var usage: UsageMeter.Reading?
   /// When the first part of the response was ready.
-  var firstToken: ContinuousClock.Instant?
+  var firstToken: Duration?
   /// Whether the provider failed to deliver a complete response.
   var providerFailed = false
   /// Whether the client or the gateway gave up first, which says nothing about the provider.

@@ -30,7 +30,7 @@ final class UsageTracker: Sendable {
   }
 
   var record: UsageRecord? { state.withLock { $0.record } }
-  var promptTokens: Int { record?.promptTokens ?? 0 }
+  var promptTokens: Int { read(\.promptTokens) ?? 0 }
   /// Whether requests are priced, which requires their model to be known.
   var isPriced: Bool { spend.currency != nil }
 
@@ -40,18 +40,21 @@ final class UsageTracker: Sendable {
     state.withLock { $0 = State(record: record, reservation: reservation, hold: hold) }
   }
 
+  /// Not inlined, like `read`: copies of the record would enlarge every task's stack.
+  @inline(never)
   func update(_ change: (inout UsageRecord) -> Void) {
-    state.withLock { state in
-      guard var record = state.record.take() else { return }
-      change(&record)
-      state.record = record
-    }
+    state.withLock { $0.record?.apply(change) }
+  }
+
+  @inline(never)
+  private func read<Value: Sendable>(_ field: (UsageRecord) -> Value?) -> Value? {
+    state.withLock { $0.record.flatMap(field) }
   }
 
   /// Runs `body`. If the request is the half-open circuit breaker's single trial call (its
   /// *probe*), the lease that keeps other calls out is renewed meanwhile.
   func withProbeLease<Result>(_ body: () async throws -> Result) async rethrows -> Result {
-    guard let flex = record?.flex else { return try await body() }
+    guard let flex = read(\.flex) else { return try await body() }
     return try await breaker.withProbeLease(flex.ticket, body)
   }
 
@@ -60,7 +63,7 @@ final class UsageTracker: Sendable {
   /// Settles now, unless the usage is known only once the body has been streamed.
   func willSend(_ response: Response) async {
     if let usage = response.usage {
-      update { ($0.usage, $0.firstToken) = (usage, .now) }
+      update { ($0.usage, $0.firstToken) = (usage, monotonicTime()) }
       await settle(usage)
     } else if case .bytes = response.body {
       await settle(nil)
@@ -78,10 +81,10 @@ final class UsageTracker: Sendable {
       let failure = try await withProbeLease {
         try await source.run(to: &sink) { await settle($0) }
       }
-      if let failure { record?.span?.recordFailure(failure) }
+      if let failure { read(\.span)?.recordFailure(failure) }
       return failure
     } catch {
-      record?.span?.recordFailure(error)
+      read(\.span)?.recordFailure(error)
       throw error
     }
   }
@@ -89,9 +92,11 @@ final class UsageTracker: Sendable {
   /// A probe reports its success at the first event. The rest of a stream can take minutes, during
   /// which the breaker would admit no other call.
   private func recordFirstEvent() async {
-    update { $0.firstToken = .now }
-    guard let record, let flex = record.flex, flex.ticket.isProbe else { return }
-    await breaker.report(flex.ticket, record.outcome(as: flex.kind))
+    update { $0.firstToken = monotonicTime() }
+    guard let flex = read(\.flex), flex.ticket.isProbe,
+      let outcome = read({ $0.outcome(as: flex.kind) })
+    else { return }
+    await breaker.report(flex.ticket, outcome)
   }
 
   /// Settles each response of a realtime session as it completes, and reserves again for the next.
@@ -131,12 +136,13 @@ final class UsageTracker: Sendable {
     guard !state.withLock({ $0.isDetached }) else { return }
     if let error {
       update { $0.recordThrown(error) }
-      record?.span?.recordFailure(error)
+      read(\.span)?.recordFailure(error)
     }
     await close()
   }
 
   /// Records metrics and the span, settles if that is due, and reports to the circuit breaker.
+  @inline(never)
   func close() async {
     guard let record = state.withLock({ $0.record.take() }) else { return }
     metrics.record(record)
@@ -146,6 +152,7 @@ final class UsageTracker: Sendable {
   }
 
   /// - Parameter closing: The record, if `close()` has already taken it.
+  @inline(never)
   private func settle(_ reading: UsageMeter.Reading?, closing: UsageRecord? = nil) async {
     let (reservation, hold) = state.withLock { ($0.reservation.take(), $0.hold.take()) }
     if let reservation {
@@ -157,4 +164,8 @@ final class UsageTracker: Sendable {
     record.usage = reading
     metrics.recordCost(await spend.settle(hold, usage: reading.usage, record: record), of: record)
   }
+}
+
+extension UsageRecord {
+  fileprivate mutating func apply(_ change: (inout Self) -> Void) { change(&self) }
 }

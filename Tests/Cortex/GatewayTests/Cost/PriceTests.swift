@@ -71,7 +71,7 @@ extension PriceTable {
         {"model":"m","upstream":"b","input":10,"output":0}
         """)
     let quote = Quote(table, model: "m", upstreams: [("a", "m"), ("b", "m"), ("c", "m")])
-    var record = UsageRecord(endpoint: .chat, model: "m", user: "u", start: .now, promptTokens: 0)
+    var record = UsageRecord(endpoint: .chat, model: "m", user: "u", start: .zero, promptTokens: 0)
     let total = TokenUsage(input: 4_000_000)
     #expect(quote.cost(of: total, record)?.description == "40")
     for (round, name) in ["a", "b", "a", "a"].enumerated() {

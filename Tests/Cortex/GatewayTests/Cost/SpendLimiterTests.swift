@@ -10,7 +10,7 @@ import Testing
   private static let start: Int64 = 1_835_308_800
   private let clock = FakeClock()
   private let record = UsageRecord(
-    endpoint: .chat, model: "m", user: "anonymous", start: .now, promptTokens: 0)
+    endpoint: .chat, model: "m", user: "anonymous", start: .zero, promptTokens: 0)
 
   /// A budget of 10, at a price of 1 per token.
   private func limiter(per period: Period.Length) throws -> SpendLimiter {

@@ -91,7 +91,7 @@ import Testing
     let provider = try Provider(
       configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
     let call = ProviderCall(
-      method: .POST, endpoint: Endpoint(path: path[...]), path: path, query: query,
+      method: .POST, endpoint: Endpoint(path: path), path: path, query: query,
       model: "my model")
     #expect(provider.target(of: call) == target)
   }

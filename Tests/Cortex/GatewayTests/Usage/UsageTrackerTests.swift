@@ -21,7 +21,7 @@ import Testing
       limiter: limiter, spend: spend, breaker: CircuitBreaker(logger: .silent),
       metrics: GatewayMetrics(providers: []))
     tracker.begin(
-      UsageRecord(endpoint: .chat, model: "m", user: "ann", start: .now, promptTokens: 100),
+      UsageRecord(endpoint: .chat, model: "m", user: "ann", start: .zero, promptTokens: 100),
       reservation: try await limiter.admit(.anonymous, estimate: 100).reservation)
     return tracker
   }

@@ -58,6 +58,7 @@ struct LoadBalancer {
   /// Moves the routes that are cooling down to the end, with the one that recovers first in front.
   /// They remain a last resort, so a cooldown alone never fails a request.
   func applyingCooldowns(to routes: [Route], at now: Duration) -> [Route] {
+    if cooldownEnds.isEmpty { return routes }
     var ready: [Route] = []
     var cooling: [(route: Route, end: Duration)] = []
     for var route in routes {

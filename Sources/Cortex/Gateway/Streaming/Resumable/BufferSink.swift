@@ -1,44 +1,92 @@
+import HTTPServer
 import LLMProtocols
 import NIOCore
 import ResumableStreams
 
-/// Writes a streamed response's events to the buffer from which clients resume, and to the *live
-/// feed*, the direct queue to the original client, while that client is connected.
-struct BufferSink: EventSink {
-  let writer: StreamWriter
-  let feed: LiveFeed
+/// The response body of a connected client.
+protocol ClientWriter {
+  /// Whether the client keeps up.
+  var isWritable: Bool { get }
+
+  /// - Throws: If the client has disconnected.
+  func writeWithoutWaiting(_ chunk: [UInt8]) throws
+}
+
+extension HTTPExchange: ClientWriter {}
+
+/// Writes a streamed response's events to the buffer from which clients resume, and to the original
+/// client for as long as it is connected and keeps up.
+struct BufferSink<Client: ClientWriter>: EventSink {
+  /// A client with more bytes pending switches to the buffer.
+  private static var maximumPendingBytes: Int { 128 << 10 }
+
+  /// `nil` once the client has fallen behind or disconnected.
+  private var client: Client?
+  private let writer: StreamWriter
+  private let feed: LiveFeed
   private let maximumLag: Int
   private(set) var isUnsent = true
+  /// The bytes of the events that were written since the connection stopped being writable.
+  private var pendingBytes = 0
   /// The buffered size of each event since the disconnect that no client is known to have read.
   private var unread = CircularBuffer<Int>(initialCapacity: 0)
   private var unreadBytes = 0
 
-  init(writer: StreamWriter, feed: LiveFeed, maximumLag: Int) {
+  init(client: Client, writer: StreamWriter, feed: LiveFeed, maximumLag: Int) {
+    self.client = client
     self.writer = writer
     self.feed = feed
     self.maximumLag = maximumLag
   }
 
-  mutating func send(_ events: [ServerSentEvent]) async throws {
-    isUnsent = false
+  mutating func trySend(_ events: [ServerSentEvent]) -> Bool {
+    guard client?.isWritable == true else { return false }
+    (isUnsent, pendingBytes) = (false, 0)
+    var bytes: [UInt8] = []
     for event in events {
       let payload = ResumableEvent.payload(event)
-      feed.willAppend(payload.count) { writer.pin() }
-      feed.offer(writer.append(payload), payload)
-      await feed.waitForReader(min(maximumLag, writer.availableBytes))
-      if feed.timeSinceDisconnect != nil {
-        try await waitForResumingReader(LiveFeed.cost(payload.count))
-      }
+      ResumableEvent.append(writer.append(payload), payload, to: &bytes)
+    }
+    write(bytes)
+    return true
+  }
+
+  mutating func send(_ events: [ServerSentEvent]) async throws {
+    if !trySend(events) {
+      isUnsent = false
+      for event in events { try await sendToSlowClient(ResumableEvent.payload(event)) }
     }
     // Observe cancellation before reading more from the provider.
     try Task.checkCancellation()
   }
 
+  private mutating func sendToSlowClient(_ payload: [UInt8]) async throws {
+    // One event of any size is always written, because it may not fit into the buffer.
+    if client != nil, pendingBytes > 0, pendingBytes + payload.count > Self.maximumPendingBytes {
+      feed.fallBehind(after: writer.lastID, pin: writer.pin())
+      client = nil
+    }
+    let id = writer.append(payload)
+    if client != nil {
+      var bytes: [UInt8] = []
+      ResumableEvent.append(id, payload, to: &bytes)
+      pendingBytes += bytes.count
+      return write(bytes)
+    }
+    feed.addLag(LiveFeed.cost(payload.count))
+    await feed.waitForReader(min(maximumLag, writer.availableBytes))
+    if feed.timeSinceDisconnect != nil { try await waitForResumingReader() }
+  }
+
+  private mutating func write(_ bytes: [UInt8]) {
+    do { try client?.writeWithoutWaiting(bytes) } catch { client = nil }
+  }
+
   /// Applies backpressure to the provider while the buffer is close to evicting events that a
   /// resuming client still needs. Only a reader's progress or cancellation ends the wait.
-  private mutating func waitForResumingReader(_ cost: Int) async throws {
-    // The bytes that the client had not received are needed until this event is read.
-    let cost = cost + feed.takeUndeliveredBytes()
+  private mutating func waitForResumingReader() async throws {
+    // The bytes that the client had not received are needed until the latest event is read.
+    let cost = feed.takeUndeliveredBytes() + exchange(&pendingBytes, with: 0)
     unread.append(cost)
     unreadBytes += cost
     while unreadBytes > maximumLag {
@@ -48,9 +96,12 @@ struct BufferSink: EventSink {
     }
   }
 
+  /// Drops the comment unless the client is connected and keeps up.
   mutating func send(comment: String) async throws {
     isUnsent = false
-    feed.offer(comment: ServerSentEventEncoder.comment(comment))
+    if client?.isWritable == true {
+      write(ServerSentEventEncoder.comment(comment))
+    }
     try Task.checkCancellation()
   }
 }

@@ -1,16 +1,34 @@
+import HTTPServer
 import LLMProtocols
+import NIOCore
 import ResumableStreams
 
-/// A streamed response that keeps being generated while its client may still reconnect.
-struct Generation<Source: EventSource>: Sendable {
-  let source: Source
-  let writer: StreamWriter
-  let feed: LiveFeed
-  let usage: UsageTracker
+/// A streamed response that keeps being generated while its client may still reconnect. It runs on
+/// the event loop of that client's connection.
+final class Generation<Source: EventSource>: Sendable {
+  private let source: NIOLoopBound<Source>
+  private let client: NIOLoopBound<HTTPExchange>
+  private let writer: StreamWriter
+  private let feed: LiveFeed
+  private let usage: UsageTracker
   /// How long to continue without any reader.
-  let resumeTimeout: Duration
+  private let resumeTimeout: Duration
   /// How many bytes a reader may lag behind; fewer if the buffer has less space.
-  let maximumLag: Int
+  private let maximumLag: Int
+
+  init(
+    _ source: Source, writer: StreamWriter, feed: LiveFeed, limits: BufferLimits,
+    context: RequestContext
+  ) {
+    let eventLoop = context.exchange.channel.eventLoop
+    self.source = NIOLoopBound(source, eventLoop: eventLoop)
+    client = NIOLoopBound(context.exchange, eventLoop: eventLoop)
+    self.writer = writer
+    self.feed = feed
+    usage = context.usage
+    resumeTimeout = limits.timeToLive
+    maximumLag = limits.streamBytes / 2
+  }
 
   private enum Event {
     case finished(failure: APIError?)
@@ -22,14 +40,12 @@ struct Generation<Source: EventSource>: Sendable {
   /// - Returns: Why the response is incomplete, or `nil` if it is complete.
   func run() async -> StreamFailureCause? {
     await withTaskGroup(of: Event.self) { group in
-      group.addTask { .finished(failure: await relay()) }
-      group.addTask {
-        await waitForResumeTimeout()
-        return .abandoned
-      }
-      group.addTask {
-        await feed.waitUntilAbandoned()
-        return .abandoned
+      group.addTask { .finished(failure: await self.relay()) }
+      if await feed.waitForDisconnect() {
+        group.addTask { [self] in
+          if feed.wasUnattended { await waitForResumeTimeout() }
+          return .abandoned
+        }
       }
       defer { group.cancelAll() }
       var isAbandoned = false
@@ -50,8 +66,9 @@ struct Generation<Source: EventSource>: Sendable {
 
   private func relay() async -> APIError? {
     do {
-      let sink = BufferSink(writer: writer, feed: feed, maximumLag: maximumLag)
-      let failure = try await usage.meter(source, to: sink)
+      let sink = BufferSink(
+        client: client.value, writer: writer, feed: feed, maximumLag: maximumLag)
+      let failure = try await usage.meter(source.value, to: sink)
       writer.finish()
       // The client already has every event; only the end of its response waits for the store.
       await writer.waitUntilStored(within: .milliseconds(500))

@@ -1,0 +1,19 @@
+/// Runs `body` in a child task, whose stack is freed when it returns.
+///
+/// A task's stack never shrinks. Without this, every open stream would keep the 20 KiB or so that
+/// sending its request took. The child runs on the caller's executor while the caller is suspended,
+/// so they may share values that are not `Sendable`.
+func withTemporaryStack<Result>(
+  isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result
+) async throws -> Result {
+  try await withoutActuallyEscaping(body) { body in
+    _ = isolation
+    let work = Transfer(value: body)
+    async let result = Transfer(value: work.value())
+    return try await result.value
+  }
+}
+
+private struct Transfer<Value>: @unchecked Sendable {
+  let value: Value
+}
