@@ -2,7 +2,7 @@ package import JSON
 
 /// A builder for a JSON Patch (RFC 6902). It writes values directly into the encoded patch.
 package struct JSONPatch: Sendable {
-  private var writer = JSONWriter(reserving: 2048)
+  private var writer = JSONWriter(reserving: 4096)
   package private(set) var isEmpty = true
 
   package init() { writer.beginArray() }

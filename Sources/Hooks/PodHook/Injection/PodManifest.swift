@@ -13,11 +13,17 @@ struct PodManifest {
     let index: Int
     let node: JSONNode
     let name: String
-
     /// Whether this is the sidecar of either hook, in any variant.
-    var isHookSidecar: Bool {
-      HookIdentity.sidecarNames.contains { name == $0 || name.hasPrefix($0 + "-") }
-        && (try? node.strings("args").first) == "sidecar"
+    let isHookSidecar: Bool
+
+    init(list: List, index: Int, node: JSONNode, name: String) {
+      self.list = list
+      self.index = index
+      self.node = node
+      self.name = name
+      isHookSidecar =
+        (try? node.strings("args").first) == "sidecar"
+        && HookIdentity.sidecarNames.contains { name == $0 || name.hasPrefix($0 + "-") }
     }
 
     /// Whether this is a hook's sidecar that publishes a lease for supervisors.

@@ -52,7 +52,8 @@ struct AdmissionServer: Service {
         server = Self.server(channel, configuration, isListening, serverLogger)
       } else {
         let channel = try TLSChannel(
-          HTTP1Channel(responder: respond, configuration: http1), tlsConfiguration: tls)
+          WriteCoalescingChannel(HTTP1Channel(responder: respond, configuration: http1)),
+          tlsConfiguration: tls)
         server = Self.server(channel, configuration, isListening, serverLogger)
       }
     } catch {
