@@ -113,20 +113,25 @@ struct AppendQueue {
   // MARK: Sending
 
   /// When the next batch is due; nil if one is in flight or the stream is done.
-  var due: Duration? {
+  ///
+  /// - Parameter minimumDelay: Extends ``Configuration/delay``.
+  func due(minimumDelay: Duration = .zero) -> Duration? {
     if isDone || isSending { return nil }
     if let retryAt { return retryAt }
     if !isCreated || finishedAt != nil || bytes >= configuration.batchBytes { return .zero }
     if let waitingSince {
       return hasActiveReader
-        ? sentAt + configuration.activeReaderDelay : waitingSince + configuration.delay
+        ? sentAt + configuration.activeReaderDelay
+        : waitingSince + max(configuration.delay, minimumDelay)
     }
     return sentAt + configuration.heartbeatInterval
   }
 
   /// Returns the next action. Report a batch's outcome with `confirm` or `fail`.
-  mutating func take(at now: Duration, canSend: Bool = true) -> Decision {
-    guard let due else { return .nothing }
+  mutating func take(at now: Duration, canSend: Bool = true, minimumDelay: Duration = .zero)
+    -> Decision
+  {
+    guard let due = due(minimumDelay: minimumDelay) else { return .nothing }
     guard due <= now else {
       let isIdle = isCreated && retryAt == nil && entries.isEmpty && finishedAt == nil
       return isIdle ? .nothing : .later

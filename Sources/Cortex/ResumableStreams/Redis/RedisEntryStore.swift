@@ -8,9 +8,10 @@ import Synchronization
 /// reader) can resume on any replica. With persistence, they survive a Redis restart.
 ///
 /// **Writing.** Each stream has a bounded local queue; ``BufferLimits/totalBytes`` bounds their
-/// sum. Batches are sent at most every 20 ms while the stream has a reader, and otherwise every 200
-/// ms or when full. During an outage, batches are retried and a full queue drops its oldest
-/// entries. The stream continues and can be resumed from later events.
+/// sum. Batches are sent at most every 20 ms while the stream has a reader, and otherwise when
+/// full or after 200 ms. With hundreds of streams that delay grows, up to a second. During an outage,
+/// batches are retried and a full queue drops its oldest entries. The stream continues and can be
+/// resumed from later events.
 ///
 /// **Reading.** Readers fetch pages over the shared connection. A reader that has caught up waits
 /// for the next confirmed batch if the writer is local. Otherwise one `XREAD BLOCK` on a dedicated

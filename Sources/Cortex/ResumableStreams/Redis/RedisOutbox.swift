@@ -54,10 +54,14 @@ final class RedisOutbox: Sendable {
       defer { state.scheduled = [:] }
       return (state.scheduled, maximumBatches - state.batchesInFlight)
     }
+    // A command costs far more than an entry. So with many streams, batches grow instead of
+    // becoming more frequent: about 1,000 are sent per second, until each covers a second.
+    let minimumDelay = min(.milliseconds(sinks.count), Duration.seconds(1))
     var batches: [(RedisSink, AppendQueue.Batch)] = []
     var later: [ObjectIdentifier: RedisSink] = [:]
     for (id, sink) in sinks {
-      switch sink.take(at: now, canSend: batches.count < batchCapacity) {
+      switch sink.take(at: now, canSend: batches.count < batchCapacity, minimumDelay: minimumDelay)
+      {
       case .send(let batch): batches.append((sink, batch))
       case .later: later[id] = sink
       case .nothing: break

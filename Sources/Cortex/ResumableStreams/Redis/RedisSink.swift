@@ -62,13 +62,13 @@ final class RedisSink: EntrySink {
 
   // MARK: Sending
 
-  func take(at now: Duration, canSend: Bool) -> AppendQueue.Decision {
-    queue.withLock { $0.take(at: now, canSend: canSend) }
+  func take(at now: Duration, canSend: Bool, minimumDelay: Duration) -> AppendQueue.Decision {
+    queue.withLock { $0.take(at: now, canSend: canSend, minimumDelay: minimumDelay) }
   }
 
   /// Whether a batch or heartbeat is due.
   func isDue(at now: Duration) -> Bool {
-    queue.withLock { queue in queue.due.map { $0 <= now } ?? false }
+    queue.withLock { queue in queue.due().map { $0 <= now } ?? false }
   }
 
   func confirm(_ batch: AppendQueue.Batch, readerIdleTime: Duration?) {

@@ -38,11 +38,24 @@ import Testing
     let batch = try #require(queue.take(at: .milliseconds(210)).batch)
     #expect(batch.entries.map(\.number) == [1, 2])
     queue.append(Self.entry(3, cost: 100), at: .milliseconds(211))
-    #expect(queue.due == nil)
+    #expect(queue.due() == nil)
     queue.confirm(batch, readerIdleTime: nil, at: .milliseconds(220))
     #expect(queue.stored == 2)
     #expect(queue.bytes == 100)
-    #expect(queue.due == .milliseconds(420))
+    #expect(queue.due() == .milliseconds(420))
+  }
+
+  @Test func aLongerDelayAppliesOnlyToRoutineBatches() throws {
+    var queue = try Self.createdQueue()
+    queue.append(Self.entry(1, cost: 100), at: .zero)
+    #expect(queue.due(minimumDelay: .milliseconds(50)) == .milliseconds(200))
+    #expect(queue.take(at: .milliseconds(999), minimumDelay: .seconds(1)).isLater)
+    let batch = try #require(queue.take(at: .seconds(1), minimumDelay: .seconds(1)).batch)
+    queue.confirm(batch, readerIdleTime: .zero, at: .seconds(1))
+    queue.append(Self.entry(2, cost: 100), at: .seconds(1))
+    #expect(queue.due(minimumDelay: .seconds(1)) == .milliseconds(1020))
+    queue.finish(at: .seconds(1))
+    #expect(queue.due(minimumDelay: .seconds(1)) == .zero)
   }
 
   @Test func batchesAreSentSoonerWithAReader() throws {
@@ -139,7 +152,7 @@ import Testing
     #expect(last.entries.map(\.number) == [5, 6])
     queue.confirm(last, readerIdleTime: nil, at: .zero)
     #expect(queue.isDone)
-    #expect(queue.due == nil)
+    #expect(queue.due() == nil)
   }
 
   @Test func theFinalBatchIsDroppedAfterTheRetryTimeout() throws {
@@ -158,7 +171,7 @@ import Testing
 
   @Test func anIdleWriterSendsHeartbeats() throws {
     var queue = try Self.createdQueue()
-    #expect(queue.due == .seconds(5))
+    #expect(queue.due() == .seconds(5))
     #expect(queue.take(at: .seconds(4)).isNothing)
     #expect(queue.take(at: .seconds(5)).batch?.entries.isEmpty == true)
   }
