@@ -61,6 +61,9 @@ final class ClientConnection: ChannelInboundHandler {
   /// `nil` if the length is unknown.
   private var remainingBodyBytes: Int?
   private var keepsAlive = false
+  /// Whether to return to the pool after the current read. If the next request started earlier, it
+  /// would take any surplus bytes of that read for its response.
+  private var isReleasePending = false
   /// The error that is closing the connection, if any.
   private var closeError: (any Error)?
 
@@ -247,7 +250,7 @@ final class ClientConnection: ChannelInboundHandler {
     if keepsAlive, context?.channel.isActive == true {
       becomeIdle()
       notify()
-      pool.release(self)
+      isReleasePending = true
     } else {
       phase = .closed
       notify()
@@ -257,6 +260,7 @@ final class ClientConnection: ChannelInboundHandler {
 
   func channelReadComplete(context: ChannelHandlerContext) {
     if case .busy(let exchange) = phase { exchange.readComplete() }
+    if exchange(&isReleasePending, with: false), isAvailable { pool.release(self) }
     // Requesting the read before the event loop moves on saves a system call.
     if wantsRead { context.read() }
     context.fireChannelReadComplete()

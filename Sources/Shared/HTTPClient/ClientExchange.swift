@@ -87,7 +87,8 @@ final class ClientExchange: Sendable {
     case pending
   }
 
-  /// The request without its headers and body, which are released early because a response may stream for hours.
+  /// The request without its headers and body. The body is released early, because a response may
+  /// stream for hours.
   let request: HTTPUpstreamRequest
   let head: ByteBuffer
   private let pool: ConnectionPool
@@ -270,7 +271,7 @@ final class ClientExchange: Sendable {
   /// Lets the connection call `consume` while the task is suspended. Both run on the same event
   /// loop, so the task cannot resume during a call.
   ///
-  /// - Returns: `false` if `consume` did, and `true` if the exchange has finished.
+  /// - Returns: `false` if `consume` did, and `true` if the task must continue to read.
   private func lend(
     _ consume: (ByteBuffer) -> Bool, isolation: isolated (any Actor)? = #isolation
   ) async -> Bool {
@@ -279,7 +280,7 @@ final class ClientExchange: Sendable {
       _ = isolation
       let consumer = Consumer(consume: consume)
       state.withLock { $0.consumer = consumer }
-      await wait(as: .reader) { $0.consumer == nil || $0.isFinished }
+      await wait(as: .reader) { $0.consumer == nil || $0.isFinished || !$0.responseChunks.isEmpty }
       return state.withLock { $0.consumer.take() != nil }
     }
   }

@@ -1,6 +1,7 @@
 import Core
 import HTTPClient
 import NIOCore
+import NIOHTTP1
 import NIOPosix
 import Testing
 

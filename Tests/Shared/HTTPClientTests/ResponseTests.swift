@@ -1,6 +1,8 @@
+import Core
 import HTTPClient
 import NIOCore
 import NIOHTTP1
+import NIOPosix
 import Synchronization
 import TestSupport
 import Testing
@@ -38,6 +40,36 @@ struct ResponseTests {
         #expect(end == nil)
         #expect(try await upstream.get() == "200 last")
         #expect(server.connectionCount == 1)
+      }
+    }
+  }
+
+  @Test("A surplus response does not reach the request that waits for the connection")
+  func surplusResponse() async throws {
+    let isQueued = Signal()
+    try await ScriptedServer.with { connection in
+      while try await connection.head() != nil {
+        await isQueued.wait()
+        try await connection.send(
+          "HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nown"
+            + "HTTP/1.1 200 OK\r\nContent-Length: 7\r\n\r\nsurplus")
+      }
+    } _: { server in
+      let loop = MultiThreadedEventLoopGroup.singleton.next()
+      try await withUpstream(server.port, on: loop, { $0.maximumConnections = 1 }) { upstream in
+        // Tasks on the event loop run in order, so both requests are submitted before the signal.
+        let executor = EventLoopTaskExecutor(loop)
+        try await withThrowingTaskGroup(of: Void.self) { group in
+          for _ in 0..<2 {
+            group.addTask(executorPreference: executor) {
+              let response = try await upstream.get()
+              #expect(response == "200 own")
+            }
+          }
+          group.addTask(executorPreference: executor) { isQueued.send() }
+          try await group.waitForAll()
+        }
+        #expect(server.connectionCount == 2)
       }
     }
   }
