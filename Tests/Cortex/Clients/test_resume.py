@@ -221,6 +221,16 @@ class Slow(ResumeCase):
         self.assertFalse(self.provider.request().disconnected.is_set())
         self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
 
+    def test_slow_client_gets_events_that_exceed_the_buffer(self):
+        words = [f"{number} " + "x" * 1_200_000 for number in range(10)]
+        self.provider.enqueue(shapes.stream(
+            *(shapes.event(shapes.chunk(STREAM, {"content": word})) for word in words)))
+        wire = self.wire(self.gateway)
+        wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+        wire.post(CHAT, STREAM)
+        self.assertEqual(wire.head(), 200)
+        self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
+
     def test_resumed_client_reads_more_than_the_buffer_holds(self):
         self.resume_slowly(self.gateway, self.gateway)
 

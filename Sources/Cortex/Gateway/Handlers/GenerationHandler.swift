@@ -13,7 +13,6 @@ struct GenerationHandler: APIHandler {
   func parse(_ context: RequestContext) async throws -> (GenerationRequest, RequestCost) {
     try await context.parseBody { bytes, limits throws(APIError) in
       let request = try GenerationRequest(parsing: bytes, as: api, limits: limits)
-      context.expectsStream = request.isStreaming
       // A background response is fetched later, so its usage is not seen here.
       if request.isBackground, !allowsUncounted {
         throw UncountedOperation.error(param: "background")
@@ -43,18 +42,10 @@ struct GenerationHandler: APIHandler {
       return try await responder.translated(reply, translation, context: context)
     }
     guard reply.isEventStream else { return try await responder.buffered(reply, context: context) }
-    return forwardedStream(reply, includesUsage: output.includesUsage, context: context)
-  }
-
-  /// Not inlined, to keep its variables out of the stack of the stream's task.
-  @inline(never)
-  private func forwardedStream(
-    _ reply: ProviderReply, includesUsage: Bool, context: RequestContext
-  ) -> Response {
     let model = reply.modelAlias
     let forwarder: any EventTranslator =
       switch api {
-      case .chat: ChatEventForwarder(hidesUsage: !includesUsage, model: model)
+      case .chat: ChatEventForwarder(hidesUsage: !output.includesUsage, model: model)
       case .responses: ResponsesEventForwarder(model: model, repairs: reply.repairsResponsesEvents)
       case .messages: MessagesEventForwarder(model: model)
       }

@@ -15,6 +15,7 @@ struct AccessLogMiddleware: Middleware {
     try await next(context)
   }
 
+  @inline(never)
   private func metadata(for context: RequestContext) -> Logger.Metadata {
     let entry = context.log
     var metadata: Logger.Metadata = [

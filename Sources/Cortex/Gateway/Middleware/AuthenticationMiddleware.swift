@@ -17,11 +17,16 @@ struct AuthenticationMiddleware: Middleware {
   let rejectsBrowserOrigins: Bool
 
   func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
+    try authenticate(context)
+    try await next(context)
+  }
+
+  @inline(never)
+  private func authenticate(_ context: RequestContext) throws {
     context.caller = try caller(
       of: context.endpoint == .realtime
         ? RealtimeSubprotocols.credentials(context.headers) : context.headers)
     context.log.user = context.caller.name
-    try await next(context)
   }
 
   private func caller(of headers: HTTPHeaders) throws(APIError) -> Caller {

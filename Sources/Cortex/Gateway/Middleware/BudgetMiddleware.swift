@@ -14,14 +14,6 @@ struct BudgetMiddleware: Sendable {
     _ context: RequestContext, next handler: Handler
   ) async throws -> Handler.Output {
     let (request, cost) = try await handler.parse(context)
-    guard context.expectsStream else { return try await execute(request, cost, context, handler) }
-    return try await withTemporaryStack { try await execute(request, cost, context, handler) }
-  }
-
-  @inline(never)
-  private func execute<Handler: APIHandler>(
-    _ request: Handler.Request, _ cost: RequestCost, _ context: RequestContext, _ handler: Handler
-  ) async throws -> Handler.Output {
     switch cost {
     case .unchecked: break
     case .free(let model): try authorize(model, context)

@@ -17,7 +17,6 @@ struct ErrorMiddleware: Middleware {
     }
   }
 
-  /// Not inlined, to keep its variables out of the stack of every connection's task.
   @inline(never)
   private func response(to error: any Error, _ context: RequestContext) throws -> Response {
     context.body.release()

@@ -1,4 +1,7 @@
 /// One layer of the request pipeline. `GatewayService` lists the layers in order.
+///
+/// The variables of `handle`, and of everything inlined into it, take memory for as long as a
+/// connection is open. So synchronous helpers with many variables are `@inline(never)`.
 protocol Middleware: Sendable {
   /// What the inner layers return: `Void` if they send the response themselves.
   associatedtype Output

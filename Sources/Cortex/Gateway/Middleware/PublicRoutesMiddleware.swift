@@ -10,24 +10,27 @@ struct PublicRoutesMiddleware: Middleware {
   let readiness: Readiness
 
   func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
-    let request = context.exchange.request
     try checkMethod(context)
+    if case .api = context.path { return try await next(context) }
+    try await withTemporaryStack { try await context.writer.send(response(to: context)) }
+  }
+
+  private func response(to context: RequestContext) async throws(APIError) -> Response {
     switch context.path {
-    case .api: try await next(context)
-    case .openAPIDocument: try await context.writer.send(.json(Array(OpenAPIDocument.text.utf8)))
-    case .health: try await context.writer.send(text("OK"))
+    case .openAPIDocument: return .json(Array(OpenAPIDocument.text.utf8))
+    case .health: return text("OK")
     case .readiness:
-      switch await readiness.health() {
-      case .healthy: try await context.writer.send(text("OK"))
-      case .unhealthy(let reason): try await context.writer.send(text(reason, status: 503))
-      }
-    case .unknown:
-      throw APIError.unknownPath(
+      guard case .unhealthy(let reason) = await readiness.health() else { return text("OK") }
+      return text(reason, status: 503)
+    case .api, .unknown:
+      let request = context.exchange.request
+      throw .unknownPath(
         method: request.method.rawValue,
         path: String(request.uri.prefix { $0 != "?" }.prefix(200)))
     }
   }
 
+  @inline(never)
   private func checkMethod(_ context: RequestContext) throws(APIError) {
     let (method, allowed) = (context.call.method, context.path.allowedMethods)
     if allowed.contains(method) || context.path == .unknown { return }

@@ -118,8 +118,12 @@ struct GenerationExchange: Sendable {
   private func prepare(
     _ request: GenerationRequest, model: String?, _ quirks: ProviderQuirks
   ) async throws(APIError) -> Prepared {
-    try await CPUOffload.run(byteCount: request.root.byteCount) { () throws(APIError) in
-      let api = quirks.api(for: request.api, request: request.root)
+    let api = quirks.api(for: request.api, request: request.root)
+    // A translation to Messages also parses the arguments of tool calls, which are inside strings.
+    let size = max(
+      request.root.byteCount * (api == .messages && request.api != api ? 4 : 1),
+      request.root.document.valueCount * CPUOffload.bytesPerValue)
+    return try await CPUOffload.run(byteCount: size) { () throws(APIError) in
       let body: JSONDocument
       var translation: Translation?
       if api == request.api {

@@ -24,7 +24,9 @@ struct GatewayService: Sendable {
         try await errors.handle(context) { context in
           try await publicRoutes.handle(context) { context in
             try await authentication.handle(context) { context in
-              try await usage.handle(context) { try await router.respond(to: $0) }
+              try await usage.handle(context) { context in
+                try await withTemporaryStack { try await router.respond(to: context) }
+              }
             }
           }
         }

@@ -31,8 +31,6 @@ final class RequestContext {
   var caller = Caller.anonymous
   /// The tokens that this request may use in total, or `nil` if unknown. Set by `BudgetMiddleware`.
   var availableTokens: Int?
-  /// Whether the client has asked for a stream of generated events. Set by `GenerationHandler`.
-  var expectsStream = false
 
   init(_ exchange: HTTPExchange, bodyLimits: RequestBodyLimits, usage: UsageTracker, logger: Logger)
   {

@@ -74,9 +74,7 @@ final class ResponseWriter {
 
   func send(_ response: Response) async throws {
     status = response.status
-    var head = HTTPServerResponseHead(HTTPResponseStatus(statusCode: response.status))
-    for (name, value) in commonHeaders { head.add(name: name, value) }
-    for (name, value) in response.headers { head.add(name: name, value) }
+    let head = head(of: response)
     switch response.body {
     case .bytes(let bytes): try await exchange.respond(head, bytes)
     case .stream(let length, let write):
@@ -84,5 +82,13 @@ final class ResponseWriter {
       try await write()
     case .upgrade(let upgrade): try await upgrade(head)
     }
+  }
+
+  @inline(never)
+  private func head(of response: Response) -> HTTPServerResponseHead {
+    var head = HTTPServerResponseHead(HTTPResponseStatus(statusCode: response.status))
+    for (name, value) in commonHeaders { head.add(name: name, value) }
+    for (name, value) in response.headers { head.add(name: name, value) }
+    return head
   }
 }

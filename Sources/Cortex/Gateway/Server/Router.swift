@@ -65,7 +65,6 @@ final class Router: Sendable {
     }
   }
 
-  @inline(never)
   private func run(_ handler: some APIHandler, _ context: RequestContext) async throws -> Response {
     let output = try await budget.handle(context, next: handler)
     context.body.release()

@@ -140,7 +140,9 @@ final class EventStreamer: Sendable {
       events = try await streams.events(after: id, owner: context.caller.budgetKey)
         .makeAsyncIterator()
     } catch {
-      throw try Self.apiError(for: error)
+      let failure = try Self.apiError(for: error)
+      if context.exchange.isResponseUnsent { throw failure }
+      return try await sendErrorEvent(failure, context)
     }
     startKeepAlive(context)
     if feed == nil {

@@ -13,17 +13,24 @@ package struct ChunkTemplate: Sendable {
     let isGenerated: Bool
   }
 
+  /// A stream keeps its template, so large chunks get none.
+  private static let maximumBytes = 4096
+
   private let input: [UInt8]
   /// Nil if the chunk is forwarded unchanged.
   private let output: [UInt8]?
   private let gaps: [Gap]
 
-  /// Returns nil unless the chunk only continues its choices.
+  /// Returns nil unless the chunk only continues its choices, and the next is likely to match.
   ///
   /// - Parameter output: What ``ChunkRewriter`` has made of the chunk.
   package init?(_ chunk: ChatCompletionChunk, forwardedAs output: [UInt8]) {
-    let isContinuation = chunk.choices.allSatisfy { $0.finishReason == nil && !$0.hasRole }
-    guard chunk.usage == nil, isContinuation else { return nil }
+    let isContinuation = chunk.choices.allSatisfy {
+      $0.finishReason == nil && !$0.hasRole && $0.node.nonNullMember("logprobs") == nil
+    }
+    guard chunk.usage == nil, isContinuation, chunk.root.byteCount <= Self.maximumBytes else {
+      return nil
+    }
     input = chunk.root.document.bytes
     self.output = output == input ? nil : output
     let before = Self.strings(in: chunk)

@@ -17,6 +17,8 @@ import Testing
       writes.append(String(decoding: chunk, as: UTF8.self))
     }
 
+    func waitUntilWritable() { writes.append("wait") }
+
     var ids: [String] {
       writes.joined().split(separator: "\n").filter { $0.hasPrefix("id: ") }
         .map { String($0.dropFirst(4)) }
@@ -78,11 +80,13 @@ import Testing
     #expect(try await feed.waitForOutcome() == .complete)
   }
 
-  @Test mutating func oneEventOfAnySizeIsWritten() async throws {
-    try await sink.send(comment: "reading")
+  @Test mutating func eventsThatTheBufferCannotHoldWaitForTheClient() async throws {
     client.isWritable = false
-    try await sink.send([.init(data: String(repeating: "x", count: 2 << 20))])
-    #expect(client.writes.map(\.utf8.count) == [10, (2 << 20) + 89])
+    let image = ServerSentEvent(data: String(repeating: "x", count: 2 << 20))
+    try await sink.send([image, Self.large, Self.large, image])
+    feed.finish()
+    #expect(client.writes.map { $0.prefix(4) } == (0..<4).flatMap { _ in ["wait", "id: "] })
+    #expect(try await feed.waitForOutcome() == .complete)
   }
 
   @Test mutating func eventsAreBufferedAfterADisconnect() async throws {

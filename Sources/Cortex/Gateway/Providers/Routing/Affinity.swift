@@ -61,7 +61,8 @@ extension Affinity {
     return names.compactMap { $0 }.first { !$0.isEmpty }
   }
 
-  /// A string and a list of text blocks with the same text give the same hash.
+  /// A string and a list of text blocks with the same text give the same hash, unless the text is
+  /// long and split or escaped differently.
   private static func add(content: JSONNode, to hash: inout StableHash) {
     for block in content.isArray ? content.elements : [content] {
       if let text = block.isString ? block : block.member("text"), text.isString {

@@ -10,9 +10,14 @@ protocol ClientWriter {
 
   /// - Throws: If the client has disconnected.
   func writeWithoutWaiting(_ chunk: [UInt8]) throws
+
+  /// - Throws: If the client has disconnected. The server closes a connection that stalls.
+  func waitUntilWritable() async throws
 }
 
-extension HTTPExchange: ClientWriter {}
+extension HTTPExchange: ClientWriter {
+  func waitUntilWritable() async throws { try await write(ByteBuffer()) }
+}
 
 /// Writes a streamed response's events to the buffer from which clients resume, and to the original
 /// client for as long as it is connected and keeps up.
@@ -28,6 +33,9 @@ struct BufferSink<Client: ClientWriter>: EventSink {
   private(set) var isUnsent = true
   /// The bytes of the events that were written since the connection stopped being writable.
   private var pendingBytes = 0
+  /// Whether the stream has events that the buffer may not hold, such as images. A slow client then
+  /// holds up the provider instead of switching to the buffer, where it would miss them.
+  private var hasOversizedEvents = false
   /// The buffered size of each event since the disconnect that no client is known to have read.
   private var unread = CircularBuffer<Int>(initialCapacity: 0)
   private var unreadBytes = 0
@@ -44,7 +52,7 @@ struct BufferSink<Client: ClientWriter>: EventSink {
     (isUnsent, pendingBytes) = (false, 0)
     var bytes: [UInt8] = []
     for event in events {
-      let payload = ResumableEvent.payload(event)
+      let payload = self.payload(of: event)
       ResumableEvent.append(writer.append(payload), payload, to: &bytes)
     }
     write(bytes)
@@ -54,17 +62,26 @@ struct BufferSink<Client: ClientWriter>: EventSink {
   mutating func send(_ events: [ServerSentEvent]) async throws {
     if !trySend(events) {
       isUnsent = false
-      for event in events { try await sendToSlowClient(ResumableEvent.payload(event)) }
+      for event in events { try await sendToSlowClient(payload(of: event)) }
     }
     // Observe cancellation before reading more from the provider.
     try Task.checkCancellation()
   }
 
+  private mutating func payload(of event: ServerSentEvent) -> [UInt8] {
+    let payload = ResumableEvent.payload(event)
+    if LiveFeed.cost(payload.count) > maximumLag { hasOversizedEvents = true }
+    return payload
+  }
+
   private mutating func sendToSlowClient(_ payload: [UInt8]) async throws {
-    // One event of any size is always written, because it may not fit into the buffer.
+    if hasOversizedEvents {
+      do { try await client?.waitUntilWritable() } catch { client = nil }
+      pendingBytes = 0
+    }
     if client != nil, pendingBytes > 0, pendingBytes + payload.count > Self.maximumPendingBytes {
       feed.fallBehind(after: writer.lastID, pin: writer.pin())
-      client = nil
+      (client, pendingBytes) = (nil, 0)
     }
     let id = writer.append(payload)
     if client != nil {
