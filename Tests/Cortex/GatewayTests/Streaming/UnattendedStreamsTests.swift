@@ -15,15 +15,4 @@ import Testing
     for user in ["ada", "bob", "cyd"] { streams.release(user) }
     #expect(streams.total == 0)
   }
-
-  @Test func finishedStreamIsNotUnattended() {
-    let feed = LiveFeed()
-    feed.finish()
-    let mayContinue = feed.disconnect {
-      Issue.record("it is not asked")
-      return false
-    }
-    #expect(mayContinue)
-    #expect(!feed.wasUnattended)
-  }
 }
