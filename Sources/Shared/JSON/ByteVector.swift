@@ -16,12 +16,17 @@ struct ByteVector {
       #if arch(x86_64)
         UInt64(truncatingIfNeeded: _mm_movemask_epi8(unsafeBitCast(lanes, to: SIMD2<Int64>.self)))
       #else
-        // The multiplication moves the top bit of each byte into the top byte.
-        let halves = unsafeBitCast(lanes, to: (UInt64, UInt64).self)
-        let low = (halves.0 & 0x8080_8080_8080_8080) &* 0x0002_0408_1020_4081
-        let high = (halves.1 & 0x8080_8080_8080_8080) &* 0x0002_0408_1020_4081
-        return low >> 56 | (high >> 56) << 8
+        portableBits
       #endif
+    }
+
+    /// ``bits`` without a special instruction. It is compiled everywhere, so that tests cover it.
+    var portableBits: UInt64 {
+      // The multiplication moves the top bit of each byte into the top byte.
+      let halves = unsafeBitCast(lanes, to: (UInt64, UInt64).self)
+      let low = (halves.0 & 0x8080_8080_8080_8080) &* 0x0002_0408_1020_4081
+      let high = (halves.1 & 0x8080_8080_8080_8080) &* 0x0002_0408_1020_4081
+      return low >> 56 | (high >> 56) << 8
     }
 
     /// The index of the first match, or ``ByteVector/count`` if there is none.

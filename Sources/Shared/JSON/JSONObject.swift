@@ -29,6 +29,7 @@ package struct JSONObject: Sendable, Hashable {
 
   /// Adds a member whose key the object does not have yet.
   package mutating func append(_ key: String, _ value: JSONValue) {
+    assert(position(of: key) == nil)
     positions?[key] = members.count
     members.append((key, value))
     guard positions == nil, members.count > Self.maximumUnindexedCount else { return }

@@ -68,7 +68,7 @@ package struct JSONString: Sendable {
     guard let (byte, _) = zip(contents, prefix.utf8).first(where: { $0 != $1 }) else {
       return range.count >= prefix.utf8.count
     }
-    return byte == UInt8(ascii: "\\") && decoded.hasPrefix(prefix)
+    return byte == UInt8(ascii: "\\") && decoded.utf8.starts(with: prefix.utf8)
   }
 
   /// Returns the parts before and after the first unescaped comma. Without one, `tail` is empty.

@@ -5,7 +5,8 @@ package enum JSONValue: Sendable, Hashable {
   /// A number, kept as text to avoid rounding.
   case number(String)
   case string(String)
-  /// A string that is written without escaping it again. It equals the `string` that it stands for.
+  /// A string that is written without escaping it again. It equals the `string` that it stands for,
+  /// but does not match a `case .string` pattern: read it with the `string` property.
   case escapedString(JSONString)
   case array([JSONValue])
   case object(JSONObject)

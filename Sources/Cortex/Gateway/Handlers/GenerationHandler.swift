@@ -43,12 +43,16 @@ struct GenerationHandler: APIHandler {
     }
     guard reply.isEventStream else { return try await responder.buffered(reply, context: context) }
     let model = reply.modelAlias
-    let forwarder: any EventTranslator =
-      switch api {
-      case .chat: ChatEventForwarder(hidesUsage: !output.includesUsage, model: model)
-      case .responses: ResponsesEventForwarder(model: model, repairs: reply.repairsResponsesEvents)
-      case .messages: MessagesEventForwarder(model: model)
-      }
-    return responder.streamed(reply, forwarder, context: context)
+    // A concrete type in each case lets the compiler specialise the relay.
+    switch api {
+    case .chat:
+      let forwarder = ChatEventForwarder(hidesUsage: !output.includesUsage, model: model)
+      return responder.streamed(reply, forwarder, context: context)
+    case .responses:
+      let forwarder = ResponsesEventForwarder(model: model, repairs: reply.repairsResponsesEvents)
+      return responder.streamed(reply, forwarder, context: context)
+    case .messages:
+      return responder.streamed(reply, MessagesEventForwarder(model: model), context: context)
+    }
   }
 }

@@ -98,7 +98,8 @@ package final class ByteSink {
 
   func replace(at index: Int, with byte: UInt8) { memory[index] = byte }
 
-  /// Moves the bytes from `index` on back by `length`. The caller must replace those in the gap.
+  /// Moves the bytes from `index` on towards the end by `length`.
+  /// The caller must replace those in the gap.
   func insertGap(at index: Int, count length: Int) {
     reserve(length)
     (memory + index + length).update(from: memory + index, count: count - index)

@@ -62,6 +62,7 @@ extension ByteSink {
     body()
     var (length, position) = (count - start, start - reserved)
     let missing = Self.varintLength(length) - reserved
+    assert(missing >= 0, "the message is shorter than its minimum")
     if missing > 0 { insertGap(at: start, count: missing) }
     while length >= 0x80 {
       replace(at: position, with: UInt8(truncatingIfNeeded: length) | 0x80)
