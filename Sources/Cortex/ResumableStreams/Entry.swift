@@ -17,6 +17,8 @@ package struct Entry: Sendable, Hashable {
     case end = 1
     /// The writer stopped before the stream was complete.
     case abandoned = 2
+    /// Stands for a stored entry that failed to decrypt.
+    case corrupt = 3
   }
 
   /// The bookkeeping bytes charged per entry, in addition to those that encryption adds.

@@ -66,6 +66,7 @@ struct StreamCursor: Sendable {
     switch entry.kind {
     case .event: return StoredEvent(id: ids.id(entry.number), payload: entry.payload)
     case .abandoned: throw .gone
+    case .corrupt: throw .unreadable
     case .end:
       isExhausted = true
       return nil

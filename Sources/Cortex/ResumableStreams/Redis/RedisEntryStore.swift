@@ -231,14 +231,10 @@ package final class RedisEntryStore: EntryStore {
     var entries: [Entry] = []
     for index in stride(from: 3, to: parts.count - 1, by: 2) {
       guard let number = parts[index].string.flatMap(Self.number(ofEntry:)),
-        let bytes = parts[index + 1].bytes,
-        let entry = stream.open(Array(bytes.readableBytesView), number: number)
-      else {
-        // The entries before it are still delivered.
-        if entries.isEmpty { throw .unreadable }
-        break
-      }
-      entries.append(entry)
+        let bytes = parts[index + 1].bytes
+      else { throw .unreadable }
+      let entry = stream.open(Array(bytes.readableBytesView), number: number)
+      entries.append(entry ?? Entry(number: number, kind: .corrupt, payload: []))
     }
     let writer: EntryPage.Writer =
       if ended == 1 {
