@@ -14,6 +14,7 @@ func withTemporaryStack<Result>(
   }
 }
 
+/// Safe because the parent task only waits while the child uses the value.
 private struct Transfer<Value>: @unchecked Sendable {
   let value: Value
 }
