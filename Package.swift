@@ -158,7 +158,7 @@ let support: [Target] = [
   tool("Benchmarks/admission-constant", [.hummingbirdCore, .hummingbirdTLS, .unixSignals]),
   tool("Benchmarks/exposition-parse", ["Prometheus"]),
   tool("Benchmarks/provider-constant", [.nioCore, .nioPosix]),
-  tool("Benchmarks/s3-constant", [.nioHTTP1, .nioPosix]),
+  tool("Benchmarks/s3-constant", [.nioCore, .nioPosix]),
 ]
 
 // MARK: - The package

@@ -37,7 +37,7 @@ def wait_for_port(port, process, limit=20):
 
 def install(*commands):
     """Installs any of the commands that are missing."""
-    os.environ["PATH"] += ":/usr/sbin:/usr/local/sbin"
+    os.environ["PATH"] += f":/usr/sbin:/usr/local/sbin:{ROOT}/.build/tools"
     if not all(map(shutil.which, commands)):
         subprocess.run([ROOT / "scripts/install", *commands], check=True)
 

@@ -1,20 +1,16 @@
 import NIOCore
-import NIOHTTP1
 import NIOPosix
 
 /// A fast, stateless fake S3 server for benchmarks. It validates nothing.
 ///
-/// Usage: `s3-constant PORT [small|large]`
+/// It returns the same 1 KiB object for every request without a body.
 ///
-/// `small` returns the same 1 KiB object for every request without a body. `large` serves 1 GiB
-/// objects and accepts uploads, including multipart uploads.
+/// Usage: `s3-constant PORT`
 @main
 struct S3Constant {
   static func main() async throws {
-    let arguments = CommandLine.arguments.dropFirst()
-    let kind = arguments.count > 1 ? arguments.last : "small"
-    guard let port = arguments.first.flatMap({ Int($0) }), ["small", "large"].contains(kind) else {
-      print("usage: s3-constant PORT [small|large]")
+    guard let port = CommandLine.arguments.dropFirst().first.flatMap({ Int($0) }) else {
+      print("usage: s3-constant PORT")
       return
     }
     let server = try await ServerBootstrap(group: MultiThreadedEventLoopGroup(numberOfThreads: 1))
@@ -23,10 +19,7 @@ struct S3Constant {
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          let pipeline = channel.pipeline.syncOperations
-          if kind == "small" { return try pipeline.addHandler(SmallObjects()) }
-          try pipeline.configureHTTPServerPipeline()
-          try pipeline.addHandler(LargeObjects())
+          try channel.pipeline.syncOperations.addHandler(SmallObjects())
         }
       }
       .bind(host: "127.0.0.1", port: port).get()
