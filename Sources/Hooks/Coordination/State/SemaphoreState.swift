@@ -52,7 +52,8 @@ package struct SemaphoreState: KeyState {
       permit.renewal.expiresAt < now
         && !context.outages.contains { $0.explainsMissedHeartbeats(staleAfter: permit.renewal.ttl) }
     }
-    let stale = inFlight.filter(isDead)
+    // As in Redis, the permit that expired first is the first to count as retaken.
+    let stale = inFlight.filter(isDead).sorted { $0.renewal.expiresAt < $1.renewal.expiresAt }
     if stale.isEmpty { return }
     inFlight.removeAll(where: isDead)
     tombstones += stale.map { Tombstone(token: $0.token, reclaimedAt: Timestamp(now: now)) }

@@ -6,8 +6,11 @@ import Testing
 extension StoreContractTests {
   /// With random operations, a store matches the in-memory store and never exceeds the length.
   @Suite(.sharedSemaphoreServers) struct SemaphoreModelTests {
-    /// With one client, every result equals that of the in-memory store.
-    @Test(arguments: SemaphoreKind.redisVersions, [UInt64.random(in: 0 ... .max)])
+    /// With one client, every result equals that of the in-memory store. The fixed seed reclaims
+    /// permits together that expired in another order than they were taken.
+    @Test(
+      arguments: SemaphoreKind.redisVersions,
+      [UInt64.random(in: 0 ... .max), 15_274_151_203_728_902_402])
     func redisMatchesTheInMemoryModel(kind: SemaphoreKind, seed: UInt64) async throws {
       let queue = try #require(SharedSemaphoreServers.queues[kind])
       var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
