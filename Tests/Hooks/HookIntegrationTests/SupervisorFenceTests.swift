@@ -36,8 +36,8 @@ import Testing
       pod.applicationOutput.compactMap { Int32($0) }.first
     }
     try await pod.killNode()
-    // A zombie has no executable.
-    #expect(access("/proc/\(child)/exe", F_OK) != 0)
+    // The watchdog kills the child only after the supervisor has died. A zombie has no executable.
+    try await waitUntil("the child is gone") { access("/proc/\(child)/exe", F_OK) != 0 }
   }
 
   /// The kubelet does this for `kubectl set image` on the sidecar.
