@@ -15,7 +15,7 @@ struct EventReader: Sendable {
     span = reply.span
   }
 
-  /// Returns the events that the next chunk completes, without comments and heartbeats, or `nil` at
+  /// Returns the events that the next read completes, without comments and heartbeats, or `nil` at
   /// the end of the body.
   ///
   /// - Throws: `APIError` if the stream is truncated, stalled or malformed, or `CancellationError`.

@@ -45,7 +45,8 @@ package final class ByteSink {
     memory = Self.resize(memory, to: capacity)
   }
 
-  /// Uses `realloc`, which extends a large block without copying it.
+  /// Uses `realloc`, which extends a large block without copying it. Like every allocation in
+  /// Swift, it ends the process if no memory is left.
   private static func resize(_ block: UnsafeMutableRawPointer?, to capacity: Int)
     -> UnsafeMutablePointer<UInt8>
   {
