@@ -199,8 +199,10 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     return states
   }
 
-  package func watch(_ key: NamespacedKey, onWakeup: @escaping @Sendable () -> Void) async {
-    await cache.wakeups.watch(key, onWakeup)
+  package func watch(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
+  ) async {
+    await cache.wakeups.watch(key, waiter, state: { cache[key]?.state }, onWakeup: onWakeup)
   }
 
   private func fetch(_ key: NamespacedKey) async throws(KubernetesError) -> Entry? {

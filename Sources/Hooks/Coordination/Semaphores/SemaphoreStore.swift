@@ -45,7 +45,9 @@ package protocol SemaphoreStore: CoordinationStore {
     async throws(StoreError)
 
   /// Calls `onWakeup` when a permit may be available to this waiter, until the task is cancelled.
-  /// Notifications can be lost, so waiters must also poll.
+  ///
+  /// A release just before this call also causes a wakeup. Wakeups can be spurious, and are lost if
+  /// a connection fails, so waiters must also poll.
   func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 

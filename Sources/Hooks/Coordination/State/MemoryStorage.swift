@@ -48,8 +48,10 @@ package final class MemoryStorage<State: KeyState>: StateStorage {
     states.withLock { $0 }
   }
 
-  package func watch(_ key: NamespacedKey, onWakeup: @escaping @Sendable () -> Void) async {
-    await wakeups.watch(key, onWakeup)
+  package func watch(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
+  ) async {
+    await wakeups.watch(key, waiter, state: { states.withLock { $0[key] } }, onWakeup: onWakeup)
   }
 
   package func check(deadline: Duration) async throws(StoreError) {}

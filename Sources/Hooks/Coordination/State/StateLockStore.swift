@@ -28,7 +28,7 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   package func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await storage.watch(key, onWakeup: onWakeup)
+    await storage.watch(key, waiter, onWakeup: onWakeup)
   }
 
   package func extend(

@@ -45,7 +45,7 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
   package func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await storage.watch(key, onWakeup: onWakeup)
+    await storage.watch(key, waiter, onWakeup: onWakeup)
   }
 
   package func waiters(

@@ -40,7 +40,8 @@ package protocol StateStorage<State>: CoordinationStore {
   func readAll(deadline: Duration) async throws(StoreError) -> [NamespacedKey: State]
 
   /// Calls `onWakeup` when ``KeyState/nextInQueue`` changes to a value, until the task is cancelled.
-  func watch(_ key: NamespacedKey, onWakeup: @escaping @Sendable () -> Void) async
+  /// Also calls it at the start, if `waiter` may already acquire.
+  func watch(_ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 }
 
 extension StateStorage {

@@ -11,10 +11,17 @@ final class WakeupRegistry: Sendable {
   }
 
   /// Calls `onWakeup` after each later signal, until the task is cancelled. Signals may coalesce.
-  func watch(_ key: NamespacedKey, _ onWakeup: @Sendable () -> Void) async {
+  ///
+  /// - Parameter state: Reads the key's current state. If `waiter` may already acquire, it is woken
+  ///   at once, because the signal preceded this call.
+  func watch(
+    _ key: NamespacedKey, _ waiter: Waiter, state: () -> (some KeyState)?,
+    onWakeup: @Sendable () -> Void
+  ) async {
     let (signals, watcher) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
     let id = Token.random()
     watchers.withLock { $0[key, default: [:]][id] = watcher }
+    if state()?.nextInQueue?.contains(waiter.id) == true { watcher.yield() }
     for await _ in signals { onWakeup() }
     watchers.withLock { watchers in
       watchers[key]?[id] = nil

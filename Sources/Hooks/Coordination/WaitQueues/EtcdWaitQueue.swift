@@ -63,14 +63,15 @@ final class EtcdWaitQueue: Sendable {
     try await etcd.transact(then: [.delete(.key(etcdKey))], deadline: deadline)
   }
 
-  /// Calls `onWakeup` for matching changes under `prefix`, until the task is cancelled.
+  /// Calls `onWakeup` for matching changes under `prefix`, until the task is cancelled. Also calls
+  /// it whenever the watch starts, because earlier changes are not reported.
   func watch(
     _ prefix: String, for matches: @escaping @Sendable (EtcdEvent) -> Bool,
     onWakeup: @escaping @Sendable () -> Void
   ) async {
     while !Task.isCancelled {
       // Waiters also poll, so a failed watch is simply restarted.
-      try? await etcd.client.watch(.prefix(prefix)) { events in
+      try? await etcd.client.watch(.prefix(prefix), onStart: onWakeup) { events in
         if events.contains(where: matches) { onWakeup() }
         return true
       }

@@ -1,6 +1,4 @@
 import Coordination
-import Core
-import LocalServers
 import Redis
 import TestSupport
 import Testing
@@ -78,24 +76,13 @@ extension StoreContractTests {
     func aReleaseWakesTheFirstWaiter(kind: StoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "wakeup")
-      let turns = Observed(0)
-      try await withThrowingTaskGroup(of: Void.self) { group in
-        defer { group.cancelAll() }
-        group.addTask {
-          await store.watchWaitQueue(key, Waiter(id: "a1")) { turns.update { $0 += 1 } }
-        }
-        try await withDeadline(.seconds(60), "the first waiter is woken") {
-          // A release before the watch has started may be missed, so repeat it.
-          while turns.current == 0 {
-            let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
-            let waiter = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
-            _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
-            try? await withDeadline(.seconds(1), "a turn") {
-              try await turns.first { $0 > 0 ? () : nil }
-            }
-            try await store.leaveWaitQueue(key, waiter, deadline: later)
-          }
-        }
+      try await expectWakeups(of: Waiter(id: "a1")) { waiter, onWakeup in
+        await store.watchWaitQueue(key, waiter, onWakeup: onWakeup)
+      } after: { waiter in
+        try await store.leaveWaitQueue(key, waiter, deadline: later)
+        let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
+        _ = try await store.enqueue(key, waiter, expecting: 0)
+        _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
       }
     }
 

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import LocalServers
 import Testing
 
@@ -51,6 +52,27 @@ extension LockStore {
 
   func isFree(_ key: NamespacedKey) async throws -> Bool {
     try await inspect(key, podUID: nil, deadline: later).owner == nil
+  }
+}
+
+/// Expects one wakeup for a release before the watch starts, and another for a release after that.
+func expectWakeups(
+  of waiter: Waiter,
+  from watch: @escaping @Sendable (Waiter, @escaping @Sendable () -> Void) async -> Void,
+  after release: (Waiter) async throws -> Void
+) async throws {
+  let wakeups = Observed(0)
+  try await release(waiter)
+  try await withThrowingTaskGroup(of: Void.self) { group in
+    defer { group.cancelAll() }
+    group.addTask { await watch(waiter) { wakeups.update { $0 += 1 } } }
+    let earlier = try await withDeadline(.seconds(60), "a wakeup for the earlier release") {
+      try await wakeups.first { $0 > 0 ? $0 : nil }
+    }
+    try await release(waiter)
+    try await withDeadline(.seconds(60), "a wakeup for the later release") {
+      try await wakeups.first { $0 > earlier ? () : nil }
+    }
   }
 }
 

@@ -22,10 +22,11 @@ import Testing
 
         first.store.memory.releaseInBackground(
           LockSidecarFixture.key, token: other, podUID: "other-uid")
-        while !first.isReady { await Task.yield() }
-        #expect(!second.isHeld)
+        try await first.sidecar.status.waitForGate()
+        #expect(first.isReady && !second.isHeld)
         await firstGroup.triggerGracefulShutdown()
-        while !second.isReady { await Task.yield() }
+        try await second.sidecar.status.waitForGate()
+        #expect(second.isReady)
         await secondGroup.triggerGracefulShutdown()
       }
     }

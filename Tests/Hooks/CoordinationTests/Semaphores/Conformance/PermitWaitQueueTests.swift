@@ -1,6 +1,4 @@
 import Coordination
-import Core
-import LocalServers
 import Testing
 
 extension StoreContractTests {
@@ -36,24 +34,13 @@ extension StoreContractTests {
     func aFreePermitWakesAWaiter(kind: SemaphoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "wakeup")
-      let turns = Observed(0)
-      try await withThrowingTaskGroup(of: Void.self) { group in
-        defer { group.cancelAll() }
-        group.addTask {
-          await store.watchWaitQueue(key, Waiter(id: "a1")) { turns.update { $0 += 1 } }
-        }
-        try await withDeadline(.seconds(60), "the waiter is woken") {
-          // A release before the watch has started may be missed, so repeat it.
-          while turns.current == 0 {
-            let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
-            let waiter = try await store.join(key, "a1", expecting: 0)
-            #expect(try await store.release(key, token, "x"))
-            try? await withDeadline(.seconds(1), "a turn") {
-              try await turns.first { $0 > 0 ? () : nil }
-            }
-            try await store.leaveWaitQueue(key, waiter, deadline: later)
-          }
-        }
+      try await expectWakeups(of: Waiter(id: "a1")) { waiter, onWakeup in
+        await store.watchWaitQueue(key, waiter, onWakeup: onWakeup)
+      } after: { waiter in
+        try await store.leaveWaitQueue(key, waiter, deadline: later)
+        let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
+        _ = try await store.join(key, waiter.id, expecting: 0)
+        #expect(try await store.release(key, token, "x"))
       }
     }
   }
