@@ -30,6 +30,9 @@ class Workloads(Case):
         self.assertIn(running.name, text)
 
         self.cluster.kubectl("scale", f"deployment/{blue}", "--replicas=0", namespace=self.namespace_a)
+        # Until then the ReplicaSet would replace the Pod, and the replacement would take the lock.
+        poll(lambda: "deletionTimestamp" in self.api.read("pods", self.namespace_a, running.name)["metadata"],
+             "the first Pod is deleted")
         running.end()
         self.run_pod(self.pods(f"app={green}")[0])
         self.assertEqual(self.api.items("pods", self.namespace_a, labelSelector=f"app={blue}"), [])
