@@ -116,7 +116,8 @@ extension LeaseTests {
         let kept = try await cluster.leases().compactMap {
           $0["metadata"]?["annotations"]?[LeaseLayout<LockState>.keyAnnotation]?.string
         }
-        #expect(kept.sorted() == ["team/held", "team/started"])
+        // A late heartbeat also starts the store's periodic probe, which has a Lease of its own.
+        #expect(kept.filter { $0 != "_check/writes" }.sorted() == ["team/held", "team/started"])
       }
     }
 
