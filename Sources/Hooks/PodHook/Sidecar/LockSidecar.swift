@@ -172,11 +172,12 @@ package final class LockSidecar: PodSidecar {
 
   /// Makes a new or renewed lease visible to the supervisors, the probes and a restarted sidecar.
   private func publish(_ lease: LockLease) {
-    supervisors?.publish(timing.localLease(lease))
     let giveUpAt = timing.giveUpTime(lease)
     status.hold(
       lease.token,
       .init(fencingToken: lease.fencingToken, validUntil: lease.validUntil, giveUpAt: giveUpAt))
+    // This starts the application, which may read `/lock` at once.
+    supervisors?.publish(timing.localLease(lease))
     if status.isGateOpen { marker?.write(giveUpAt: giveUpAt) }
   }
 
