@@ -18,6 +18,8 @@ final class PodAuthenticator: Sendable {
     var reviewsPerAddress = 8
     /// How long a rejected token keeps its review slot. This limits the rate of rejections.
     var rejectionDelay = Duration.milliseconds(250)
+    /// How long a request waits for a review if it can fall back to an earlier one.
+    var staleWait = Duration.milliseconds(250)
   }
 
   private static let maximumTokenBytes = 8 << 10
@@ -25,8 +27,6 @@ final class PodAuthenticator: Sendable {
   private static let lifetime = Duration.seconds(270)
   /// How long a valid token is accepted while it cannot be reviewed again.
   private static let staleLifetime = Duration.seconds(3600)
-  /// How long a request waits for a review if it can fall back to an earlier one.
-  private static let staleWait = Duration.milliseconds(250)
   /// How long a valid token is accepted after its first rejection. The API server also rejects a token
   /// if it fails to read the token's Pod or service account.
   private static let revocationDelay = Duration.seconds(30)
@@ -78,7 +78,7 @@ final class PodAuthenticator: Sendable {
       if let entry, now < entry.freshUntil { return .success(entry.pod) }
       let task = startReview(token, digest, address)
       if let entry, now < entry.usableUntil {
-        guard case .success(let pod) = await task?.value(within: Self.staleWait) else {
+        guard case .success(let pod) = await task?.value(within: limits.staleWait) else {
           return .success(entry.pod)
         }
         return .success(pod)

@@ -21,7 +21,7 @@ import Testing
 
   init() {
     let limits = PodAuthenticator.Limits(
-      entries: 4, reviews: 3, reviewsPerAddress: 2, rejectionDelay: .zero)
+      entries: 4, reviews: 3, reviewsPerAddress: 2, rejectionDelay: .zero, staleWait: .seconds(100))
     authenticator = PodAuthenticator(limits: limits, time: time) { [reviewer] token in
       reviewer.update { $0.reviews += 1 }
       let state = try await reviewer.first { $0.isBlocked ? nil : $0 }
