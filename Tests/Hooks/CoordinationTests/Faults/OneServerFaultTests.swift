@@ -86,7 +86,8 @@ import Testing
             key, as: .pod("b-\(contender)"), ttl: .seconds(90), deadline: later)
           #expect(result.owner?.record.token == lease.token)
         }
-        // The contender's vote on that server is released.
+        // The contender's vote on that server may arrive late, and is then released.
+        #expect(await cluster.stores[1].reachesAllServers())
         try await waitUntil("the empty server is free again") {
           try await cluster.values(of: key)[node] == nil
         }
