@@ -80,6 +80,8 @@ struct AppendQueue {
       dropAll()
     }
     next = entry.number + 1
+    // A reader that has the end marker must find the stream ended, so they share a batch.
+    if entry.kind != .event { finishedAt = now }
     entries.append(entry)
     bytes += entry.cost
     if waitingSince == nil { waitingSince = now }

@@ -155,6 +155,13 @@ import Testing
     #expect(queue.due() == nil)
   }
 
+  @Test func theBatchWithTheEndMarkerIsTheLast() throws {
+    var queue = try Self.createdQueue()
+    queue.append(Entry(number: 1, kind: .end, payload: []), at: .zero)
+    let batch = try #require(queue.take(at: .seconds(1)).batch)
+    #expect(batch.isLast)
+  }
+
   @Test func theFinalBatchIsDroppedAfterTheRetryTimeout() throws {
     var queue = try Self.createdQueue()
     queue.append(Self.entry(1), at: .zero)
