@@ -10,18 +10,18 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct RedisStreamTests {
   @Test func nothingInRedisCanBeReadWithoutTheID() async throws {
     try await withReplicas(2) { _, replicas in
-      let writer = try await replicas[0].begin(owner: "ann-the-owner")
+      let writer = try await replicas[0].begin(owner: "annabel-the-owner")
       var ids: [String] = []
       for number in 0..<50 { ids.append(writer.append("what was said in private \(number)")) }
-      async let texts = replicas[1].streams.texts(after: writer.startID, owner: "ann-the-owner")
+      async let texts = replicas[1].streams.texts(after: writer.startID, owner: "annabel-the-owner")
       try await replicas[0].waitUntilStored()
       writer.finish()
       #expect(try await texts.count == 50)
       let secret = try #require(EventID(ids[0])).secret
       let plain =
         [
-          "what was said in private", "private", "ann-the-owner", "ann", String(ids[0].prefix(24)),
-          String(ids[0].dropFirst(8).prefix(24)),
+          "what was said in private", "private", "annabel-the-owner", "annabel",
+          String(ids[0].prefix(24)), String(ids[0].dropFirst(8).prefix(24)),
         ].map { Array($0.utf8) } + [secret.key, secret.identifier]
       let client = replicas[1].client
       var checked = 0
