@@ -187,6 +187,7 @@ class Upstreams(UpstreamsCase):
         self.second.enqueue(BUSY)
         self.assertEqual(self.call_api(gateway)[0], 200)
         self.assertEqual((len(self.provider.requests), len(self.second.requests)), (1, 2))
+        eventually(lambda: gateway.metrics()["cortex_requests_in_flight"] == 0, "it is over")
         tokens = [value for name, value in gateway.metrics().items()
                   if name.startswith("processed_tokens_total") and '"input"' in name]
         self.assertEqual(tokens, [shapes.USAGE["prompt_tokens"]])
