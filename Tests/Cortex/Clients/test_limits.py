@@ -180,6 +180,11 @@ class Budgets(LimitCase):
             eventually(lambda: self.call_api(gateway).status == 429, "it has been counted")
 
     def test_disconnect_before_a_retry_costs_nothing(self):
+        def remaining(gateway, user):
+            """Reads the budget with a request that fails, which is free."""
+            self.provider.enqueue(shapes.error(400))
+            return self.call_api(gateway, user).headers["x-ratelimit-remaining-tokens"]
+
         def disconnect():
             """Returns false if the retry may have begun before the client had left."""
             self.provider.reset()
@@ -194,6 +199,9 @@ class Budgets(LimitCase):
                 if time.monotonic() >= retry_at:
                     return False
                 self.assertEqual(len(self.provider.requests), 1)
+                # The reservation of a cancelled request is released in the background.
+                eventually(lambda: remaining(gateway, "ada") == remaining(gateway, "bob"),
+                           "the budget is as full as an unused one")
                 first, second = (int(self.call_api(gateway).headers["x-ratelimit-remaining-tokens"])
                                  for _ in range(2))
                 self.assertEqual(first - second, TOKENS)
