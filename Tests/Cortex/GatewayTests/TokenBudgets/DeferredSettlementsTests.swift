@@ -2,6 +2,7 @@ import Core
 import LocalServers
 import Logging
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -119,7 +120,7 @@ import Testing
   }
 
   @Test func retriesAHoldUntilItExpiresWithoutBlockingOthers() async throws {
-    let store = FailingStore(failures: Array(repeating: .unavailable, count: 200))
+    let store = FailingStore(failures: Array(repeating: .unavailable, count: 100_000))
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .zero, retryDelay: .milliseconds(1), logger: .silent)
     let held = try await reservation(store)
@@ -127,6 +128,9 @@ import Testing
       settlements.settle(held, used: 7)
       // This one has no hold, so it is tried only once.
       settlements.settle(TokenReservation("ann", limit: limit, estimate: 10), used: 8)
+      try await waitUntil("it is dropped") { settlements.droppedCount == 1 }
+      try await store.state.first { $0.failures.count <= 99_800 ? () : nil }
+      store.state.update { $0.failures = [] }
       try await store.state.first { $0.settled == [7] ? () : nil }
     }
     #expect(settlements.droppedCount == 1)
