@@ -76,8 +76,6 @@ class Limits(ServerCase):
         try:
             yield
         finally:
-            # A reload is logged before it is applied. The second one shows that the first is applied.
-            self.load(self.LONG)
             self.load(self.LONG)
 
     def test_clients_beyond_the_concurrency_are_queued_or_refused(self):

@@ -76,8 +76,8 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
     do {
       let value = try parse(try SmallFile.read(path, limit: limit))
       state.withLock { $0 = State(value: value, stamp: stamp) }
-      logger.notice("File reloaded", metadata: ["file": "\(description)", "path": "\(path)"])
       onChange(value)
+      logger.notice("File reloaded", metadata: ["file": "\(description)", "path": "\(path)"])
       return true
     } catch {
       state.withLock { $0.stamp = stamp }
