@@ -1,6 +1,7 @@
 import Glibc
 import LocalServers
 import ServiceKit
+import TestSupport
 import Testing
 
 @testable import ChromiumServer
@@ -39,6 +40,8 @@ import Testing
         LocalProcess.Command(
           name: "stray", executable: "sleep", arguments: ["600"],
           environment: [ProcessTree.variable: directory.tree.subtree("x").marker]))
+      // A process has no environment until its `exec` has completed.
+      try await waitUntil("the stray process has its marker") { !directory.tree.members().isEmpty }
       #expect(await directory.clean() == 0)
       #expect(try await stray.waitForExit() == .signalled(SIGKILL))
       #expect(access("\(path)/b", F_OK) != 0)
