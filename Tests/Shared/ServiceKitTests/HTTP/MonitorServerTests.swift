@@ -27,6 +27,14 @@ import Testing
     }
   }
 
+  /// Sends the request before the server starts, so that it arrives before any timeout begins.
+  private func exchangeAtStart(_ server: MonitorServer, _ request: String) async throws -> String {
+    try await RawConnection.with(server.address) { connection in
+      try await connection.send(request)
+      return try await withServices(server) { try await connection.receive() }
+    }
+  }
+
   @Test func honorsConnectionClose() async throws {
     let server = try server()
     #expect(server.address.port != 0)
@@ -162,9 +170,7 @@ import Testing
     var limits = MonitorServer.Limits.longTimeouts
     limits.headTimeout = .milliseconds(200)
     let server = try server(limits: limits)
-    let response = try await withServices(server) {
-      try await exchange(server, "GET / HTTP/1.1\r\nHost: a")
-    }
+    let response = try await exchangeAtStart(server, "GET / HTTP/1.1\r\nHost: a")
     #expect(response.hasPrefix("HTTP/1.1 408 "))
   }
 
@@ -172,9 +178,7 @@ import Testing
     var limits = MonitorServer.Limits.longTimeouts
     limits.idleTimeout = .milliseconds(200)
     let server = try server(limits: limits)
-    let response = try await withServices(server) {
-      try await exchange(server, "GET / HTTP/1.1\r\n\r\n")
-    }
+    let response = try await exchangeAtStart(server, "GET / HTTP/1.1\r\n\r\n")
     #expect(response.hasSuffix("GET /\n"))
   }
 

@@ -7,14 +7,11 @@ import NIOPosix
 /// A raw TCP or Unix socket connection.
 final class RawConnection {
   private var inbound: NIOAsyncChannelInboundStream<ByteBuffer>.AsyncIterator
-  private let outbound: NIOAsyncChannelOutboundWriter<ByteBuffer>
+  private let channel: any Channel
 
-  private init(
-    _ inbound: NIOAsyncChannelInboundStream<ByteBuffer>,
-    _ outbound: NIOAsyncChannelOutboundWriter<ByteBuffer>
-  ) {
+  private init(_ inbound: NIOAsyncChannelInboundStream<ByteBuffer>, _ channel: any Channel) {
     self.inbound = inbound.makeAsyncIterator()
-    self.outbound = outbound
+    self.channel = channel
   }
 
   static func with<Result: Sendable>(
@@ -38,12 +35,15 @@ final class RawConnection {
         try await bootstrap.withConnectedSocket(
           try connect([0] + name.utf8), channelInitializer: wrap)
       }
-    return try await channel.executeThenClose { inbound, outbound in
-      try await body(RawConnection(inbound, outbound))
+    return try await channel.executeThenClose { inbound, _ in
+      try await body(RawConnection(inbound, channel.channel))
     }
   }
 
-  func send(_ text: String) async throws { try await outbound.write(ByteBuffer(string: text)) }
+  /// Returns once the text is written to the socket.
+  func send(_ text: String) async throws {
+    try await channel.writeAndFlush(ByteBuffer(string: text)).get()
+  }
 
   /// Reads until the text ends with `end` or the connection closes.
   func receive(until end: String? = nil) async throws -> String {
