@@ -143,6 +143,8 @@ class Eviction(ServerTest):
         self.put(self.start_cache(), "a")
         self.put(self.start("--store", self.store), "b", "c", "d", "e")
         server = self.start_cache()
+        # The scan at start may miss a value that is written while it runs.
+        eventually(lambda: server.keys() == ["b", "c", "d", "e"], "the scan has counted all values")
         self.put(server, "f")
         self.assertEqual(server.keys(), ["c", "d", "e", "f"])
 
