@@ -93,6 +93,9 @@ final class CircuitBreaker: Sendable {
 
   /// Runs `body`. For a probe, renews its lease meanwhile, so that it expires only if this process
   /// dies. The caller must still report the outcome.
+  ///
+  /// Not inlined, because the `async let` would enlarge the stack of every open stream.
+  @inline(never)
   func withProbeLease<Result>(
     _ ticket: Ticket, _ body: () async throws -> Result
   ) async rethrows -> Result {

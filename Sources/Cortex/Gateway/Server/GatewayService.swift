@@ -17,9 +17,7 @@ struct GatewayService: Sendable {
   ///
   /// - Throws: If the response could not be completed. The server then closes the connection.
   func respond(to exchange: HTTPExchange) async throws {
-    let context = RequestContext(
-      exchange, bodyLimits: bodyLimits, usage: usage.makeTracker(), logger: logger)
-    try await tracing.handle(context) { context in
+    try await tracing.handle(makeContext(for: exchange)) { context in
       try await accessLog.handle(context) { context in
         try await errors.handle(context) { context in
           try await publicRoutes.handle(context) { context in
@@ -32,5 +30,11 @@ struct GatewayService: Sendable {
         }
       }
     }
+  }
+
+  /// Not inlined, for the reason given at `Middleware`.
+  @inline(never)
+  private func makeContext(for exchange: HTTPExchange) -> RequestContext {
+    RequestContext(exchange, bodyLimits: bodyLimits, usage: usage.makeTracker(), logger: logger)
   }
 }

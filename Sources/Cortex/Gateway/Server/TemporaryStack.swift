@@ -3,6 +3,9 @@
 /// A task's stack never shrinks. Without this, every open stream and idle connection would keep the
 /// 30 KiB or so that handling a request takes. The child runs on the caller's executor while the
 /// caller is suspended, so they may share values that are not `Sendable`.
+///
+/// It is not inlined, because each `async let` would add 640 bytes to the caller's frame.
+@inline(never)
 func withTemporaryStack<Result>(
   isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result
 ) async throws -> Result {

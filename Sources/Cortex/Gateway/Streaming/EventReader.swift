@@ -42,15 +42,21 @@ struct EventReader: Sendable {
         return false
       }
     } catch {
-      switch error.kind {
-      case .cancelled: throw CancellationError()
-      case .timedOut: throw APIError(.stalledStream)
-      case .shutDown: throw APIError.stopping
-      default: throw APIError(.truncatedStream)
-      }
+      throw Self.streamError(for: error)
     }
     if let failure { throw failure }
     return hasMore
+  }
+
+  /// Not inlined, because its variables would stay in the task's stack while the stream is open.
+  @inline(never)
+  private static func streamError(for error: HTTPUpstreamError) -> any Error {
+    switch error.kind {
+    case .cancelled: CancellationError()
+    case .timedOut: APIError(.stalledStream)
+    case .shutDown: APIError.stopping
+    default: APIError(.truncatedStream)
+    }
   }
 
   private static func parse(

@@ -7,6 +7,8 @@ import Synchronization
 /// To *settle* a reservation is to charge the tokens used and release the rest. The private
 /// `settle` is the only place that does so, at most once per reservation. All methods do
 /// nothing for a request that the rate limiter never admitted.
+///
+/// Methods that handle the record are not inlined: its copies would enlarge every task's stack.
 final class UsageTracker: Sendable {
   private struct State {
     var record: UsageRecord?
@@ -40,7 +42,6 @@ final class UsageTracker: Sendable {
     state.withLock { $0 = State(record: record, reservation: reservation, hold: hold) }
   }
 
-  /// Not inlined, like `read`: copies of the record would enlarge every task's stack.
   @inline(never)
   func update(_ change: (inout UsageRecord) -> Void) {
     state.withLock { $0.record?.apply(change) }
@@ -61,6 +62,7 @@ final class UsageTracker: Sendable {
   // MARK: Responses
 
   /// Settles now, unless the usage is known only once the body has been streamed.
+  @inline(never)
   func willSend(_ response: Response) async {
     if let usage = response.usage {
       update { ($0.usage, $0.firstToken) = (usage, monotonicTime()) }
@@ -132,6 +134,7 @@ final class UsageTracker: Sendable {
   func detach() { state.withLock { $0.isDetached = true } }
 
   /// Closes the tracker unless it is detached.
+  @inline(never)
   func requestEnded(throwing error: (any Error)?) async {
     guard !state.withLock({ $0.isDetached }) else { return }
     if let error {

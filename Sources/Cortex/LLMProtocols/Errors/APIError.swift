@@ -3,16 +3,54 @@ package import JSON
 /// An error response of the gateway's OpenAI-compatible API. Client SDKs choose the exception type
 /// from its HTTP status.
 package struct APIError: Error, Sendable, Hashable, CustomStringConvertible {
-  package var status: Int
-  package var error: ErrorObject
-  /// The delay before a retry, if one is known.
-  package var retryAfter: Duration?
-  /// Whether SDKs may retry automatically. False if the request has already had side effects.
-  package var allowsClientRetry = true
+  private struct Fields: Hashable {
+    var status: Int
+    var error: ErrorObject
+    var retryAfter: Duration?
+    var allowsClientRetry = true
+  }
+
+  /// Keeps the fields on the heap. An async function reserves space for every copy of an error that
+  /// it might make, and each open stream holds several such functions.
+  private indirect enum Storage: Hashable {
+    case boxed(Fields)
+
+    var fields: Fields {
+      get {
+        switch self {
+        case .boxed(let fields): fields
+        }
+      }
+      set { self = .boxed(newValue) }
+    }
+  }
+
+  private var storage: Storage
 
   package init(status: Int, _ error: ErrorObject) {
-    self.status = status
-    self.error = error
+    storage = .boxed(Fields(status: status, error: error))
+  }
+
+  package var status: Int {
+    get { storage.fields.status }
+    set { storage.fields.status = newValue }
+  }
+
+  package var error: ErrorObject {
+    get { storage.fields.error }
+    set { storage.fields.error = newValue }
+  }
+
+  /// The delay before a retry, if one is known.
+  package var retryAfter: Duration? {
+    get { storage.fields.retryAfter }
+    set { storage.fields.retryAfter = newValue }
+  }
+
+  /// Whether SDKs may retry automatically. False if the request has already had side effects.
+  package var allowsClientRetry: Bool {
+    get { storage.fields.allowsClientRetry }
+    set { storage.fields.allowsClientRetry = newValue }
   }
 
   package var description: String { "\(status) \(error.type): \(error.message)" }

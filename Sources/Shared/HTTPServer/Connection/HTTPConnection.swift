@@ -36,18 +36,24 @@ struct HTTPConnection: Sendable {
         try await respond(HTTPExchange(request: head, connection: handler))
         if handler.state.isResponding { throw HTTPServerError.lengthMismatch }
       } catch {
-        let wasClosed = handler.state.isClosed
-        // Closing lets the client see that the response is incomplete.
-        handler.close()
-        switch error {
-        case HTTPServerError.closed, HTTPServerError.incompleteBody, HTTPServerError.malformed,
-          HTTPServerError.timedOut:
-          logger.debug("connection ended early", error: error)
-        default: logger.log(level: wasClosed ? .debug : .error, "response aborted", error: error)
-        }
+        abort(handler, after: error, logger)
       }
     }
     // The server keeps running until the last response has been flushed.
     try? await channel.closeFuture.get()
+  }
+
+  /// Not inlined, because its variables would stay in the task's stack while the connection is open.
+  @inline(never)
+  private func abort(_ handler: HTTPConnectionHandler, after error: any Error, _ logger: Logger) {
+    let wasClosed = handler.state.isClosed
+    // Closing lets the client see that the response is incomplete.
+    handler.close()
+    switch error {
+    case HTTPServerError.closed, HTTPServerError.incompleteBody, HTTPServerError.malformed,
+      HTTPServerError.timedOut:
+      logger.debug("connection ended early", error: error)
+    default: logger.log(level: wasClosed ? .debug : .error, "response aborted", error: error)
+    }
   }
 }
