@@ -1,19 +1,27 @@
 import Core
 import Logging
 import NIOCore
+import NIOPosix
 import Redis
 import ResumableStreams
 import ServiceKit
 
 /// The state that replicas share through Redis, or its in-memory equivalent without Redis.
 struct GatewayStores: Sendable {
+  /// The thread that encrypts stream events and sends them to Redis. Like SwiftNIO's singleton
+  /// group, it starts on first use and is never shut down.
+  ///
+  /// Batches come in bursts. On the global executor they would occupy every core, and on a
+  /// connection's event loop they would delay its events.
+  private static let streamWriterGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+
   let budgets: any TokenBudgetStore
   let moneyBudgets: any TokenBudgetStore
   let ledger: any SpendLedger
   let streams: any EntryStore
   let circuits: (any CircuitStore)?
   let agentCache: any BlobStore
-  /// One client per event loop. They must be running before the stores are used.
+  /// One client per event loop, and one for streams. They must run before the stores are used.
   let clients: [RedisClient]
 
   init(
@@ -38,15 +46,17 @@ struct GatewayStores: Sendable {
         client: RedisClient(configuration: redis, eventLoopGroup: eventLoop, logger: logger)
       )
     }
-    clients = perEventLoop.map(\.client)
+    let streamLoop = Self.streamWriterGroup.next()
+    let streamClient = RedisClient(configuration: redis, eventLoopGroup: streamLoop, logger: logger)
+    clients = perEventLoop.map(\.client) + [streamClient]
     budgets = RedisTokenBudgetStore(clients: PerEventLoop(perEventLoop))
     moneyBudgets = RedisTokenBudgetStore(
       clients: PerEventLoop(perEventLoop),
       configuration: .init(keyPrefix: RedisSpendLedger.keyPrefix))
     ledger = RedisSpendLedger(client: clients[0])
     streams = RedisEntryStore(
-      client: clients[0], connection: redis, limits: configuration.buffer,
-      eventLoopGroup: eventLoopGroup, logger: logger)
+      client: streamClient, connection: redis, limits: configuration.buffer,
+      eventLoopGroup: eventLoopGroup, executor: EventLoopTaskExecutor(streamLoop), logger: logger)
     agentCache = RedisBlobStore(client: clients[0])
     circuits = RedisCircuitStore(client: clients[0], name: "flex")
   }

@@ -51,18 +51,21 @@ package final class RedisEntryStore: EntryStore {
   private let queueConfiguration: AppendQueue.Configuration
   private let sinks = Mutex<[StreamName: RedisSink]>([:])
   private let outages = Mutex(OutageLogThrottle())
+  private let executor: (any TaskExecutor)?
   private let logger: Logger
 
   /// - Parameter client: A shared client, which the caller runs.
   /// - Parameter connection: The same server, for the store's own blocking connection.
+  /// - Parameter executor: Encrypts and sends the batches; `nil` for the global executor.
   package init(
     client: RedisClient, connection: RedisConfiguration, limits: BufferLimits = BufferLimits(),
     configuration: Configuration = Configuration(), eventLoopGroup: any EventLoopGroup,
-    logger: Logger
+    executor: (any TaskExecutor)? = nil, logger: Logger
   ) {
     self.client = client
     self.limits = limits
     self.configuration = configuration
+    self.executor = executor
     self.logger = logger
     keys = RedisStreamKeys(prefix: configuration.keyPrefix)
     queueConfiguration = AppendQueue.Configuration(
@@ -275,7 +278,7 @@ package final class RedisEntryStore: EntryStore {
   /// Shut it down after the writers and before the shared client.
   package func run() async throws {
     await withTaskGroup(of: Void.self) { group in
-      group.addTask { await self.runUntilCancelled() }
+      group.addTask(executorPreference: executor) { await self.runUntilCancelled() }
       group.addTask {
         // Throws on cancellation, which skips the flush.
         guard (try? await gracefulShutdown()) != nil else { return }

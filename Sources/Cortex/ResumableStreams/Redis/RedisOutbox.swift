@@ -5,11 +5,15 @@ import Synchronization
 /// `RedisEntryStore` polls it while any sink is scheduled, and otherwise waits for `signals`.
 final class RedisOutbox: Sendable {
   private struct State {
+    /// The sinks that were scheduled since the last poll.
     var scheduled: [ObjectIdentifier: RedisSink] = [:]
     var batchesInFlight = 0
   }
 
   private let state = Mutex(State())
+  /// The sinks whose batch was not due at the last poll. They have a lock of their own, so that
+  /// scanning them never blocks an event loop that appends an event.
+  private let waiting = Mutex<[ObjectIdentifier: RedisSink]>([:])
   private let queuedBytes = Atomic<Int>(0)
   private let lost = Atomic<Int>(0)
   private let maximumBytes: Int
@@ -30,7 +34,10 @@ final class RedisOutbox: Sendable {
 
   /// Whether any entry is queued or in flight.
   var isBusy: Bool {
-    bytes > 0 || state.withLock { !$0.scheduled.isEmpty || $0.batchesInFlight > 0 }
+    bytes > 0
+      || waiting.withLock { waiting in
+        !waiting.isEmpty || state.withLock { !$0.scheduled.isEmpty || $0.batchesInFlight > 0 }
+      }
   }
 
   func record(bytes: Int, lostEvents: Int) {
@@ -49,28 +56,29 @@ final class RedisOutbox: Sendable {
 
   /// Returns the batches that are due, and whether any sink remains scheduled.
   func take(at now: Duration) -> (batches: [(RedisSink, AppendQueue.Batch)], hasMore: Bool) {
-    // Clear the set first, so that sinks scheduled concurrently are not lost.
-    let (sinks, batchCapacity) = state.withLock { state in
-      defer { state.scheduled = [:] }
-      return (state.scheduled, maximumBatches - state.batchesInFlight)
-    }
-    // A command costs far more than an entry. So with many streams, batches grow instead of
-    // becoming more frequent: about 1,000 are sent per second, until each covers a second.
-    let minimumDelay = min(.milliseconds(sinks.count), Duration.seconds(1))
-    var batches: [(RedisSink, AppendQueue.Batch)] = []
-    var later: [ObjectIdentifier: RedisSink] = [:]
-    for (id, sink) in sinks {
-      switch sink.take(at: now, canSend: batches.count < batchCapacity, minimumDelay: minimumDelay)
-      {
-      case .send(let batch): batches.append((sink, batch))
-      case .later: later[id] = sink
-      case .nothing: break
+    waiting.withLock { waiting in
+      let (scheduled, capacity) = state.withLock { state in
+        (exchange(&state.scheduled, with: [:]), maximumBatches - state.batchesInFlight)
       }
-    }
-    return state.withLock { state in
-      state.scheduled.merge(later) { current, _ in current }
-      state.batchesInFlight += batches.count
-      return (batches, !state.scheduled.isEmpty)
+      waiting.merge(scheduled) { current, _ in current }
+      // A command costs far more than an entry. So with many streams, batches grow instead of
+      // becoming more frequent: about 1,000 are sent per second, until each covers a second.
+      let minimumDelay = min(.milliseconds(waiting.count), Duration.seconds(1))
+      var batches: [(RedisSink, AppendQueue.Batch)] = []
+      var handled: [ObjectIdentifier] = []
+      for (id, sink) in waiting {
+        switch sink.take(at: now, canSend: batches.count < capacity, minimumDelay: minimumDelay) {
+        case .send(let batch): batches.append((sink, batch))
+        case .later: continue
+        case .nothing: break
+        }
+        handled.append(id)
+      }
+      for id in handled { waiting[id] = nil }
+      return state.withLock { state in
+        state.batchesInFlight += batches.count
+        return (batches, !waiting.isEmpty || !state.scheduled.isEmpty)
+      }
     }
   }
 
