@@ -94,6 +94,11 @@ enum JSONEscapes {
 
   // MARK: Encoding
 
+  /// Whether a JSON string can contain `byte` only as an escape.
+  static func isNeeded(for byte: UInt8) -> Bool {
+    byte < 0x20 || byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "\\")
+  }
+
   /// Appends `text` with its quotes, backslashes and control characters escaped.
   static func escape(_ text: UnsafeBufferPointer<UInt8>, into bytes: inout [UInt8]) {
     // Appending to an array costs more than escaping a line, so pieces are escaped on the stack.
@@ -131,7 +136,7 @@ enum JSONEscapes {
       }
       let byte = text[position]
       position += 1
-      if byte >= 0x20, byte != UInt8(ascii: "\""), byte != UInt8(ascii: "\\") {
+      if !isNeeded(for: byte) {
         write(byte)
       } else if let letter = letter(for: byte) {
         write(UInt8(ascii: "\\"))

@@ -137,8 +137,18 @@ package struct JSONWriter: Sendable {
 
   private mutating func quote(_ text: String) {
     var text = text
-    bytes.append(UInt8(ascii: "\""))
-    text.withUTF8 { JSONEscapes.escape($0, into: &bytes) }
-    bytes.append(UInt8(ascii: "\""))
+    text.withUTF8 { utf8 in
+      // Keys and other short strings rarely have escapes, and one append costs less than three.
+      if utf8.count < ByteVector.count, !utf8.contains(where: JSONEscapes.isNeeded) {
+        return bytes.append(addingCapacity: utf8.count + 2) { output in
+          output.append(UInt8(ascii: "\""))
+          for byte in utf8 { output.append(byte) }
+          output.append(UInt8(ascii: "\""))
+        }
+      }
+      bytes.append(UInt8(ascii: "\""))
+      JSONEscapes.escape(utf8, into: &bytes)
+      bytes.append(UInt8(ascii: "\""))
+    }
   }
 }
