@@ -1,3 +1,5 @@
+import Synchronization
+
 /// A validated JSON text that is read in place.
 ///
 /// Parsing records where each value starts and ends in a flat array, called the tape as in
@@ -63,6 +65,8 @@ package struct JSONDocument: Sendable {
 final class JSONStorage: Sendable {
   let bytes: [UInt8]
   let tape: [JSONTapeEntry]
+  /// Built when the first path is needed, which for most documents is never.
+  let pathIndex = Mutex<JSONPathIndex?>(nil)
 
   init(bytes: [UInt8], tape: [JSONTapeEntry]) {
     self.bytes = bytes

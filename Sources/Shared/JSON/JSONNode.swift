@@ -1,3 +1,5 @@
+import Synchronization
+
 /// A value in a ``JSONDocument``. An accessor for a different JSON type returns nil.
 ///
 /// It is an index into the document's tape: a flat array with the byte range of each key and value.
@@ -26,6 +28,17 @@ package struct JSONNode: Sendable {
 
   /// The byte offset of the value in the input, for error messages.
   package var offset: Int { Int(entry.start) }
+
+  /// The member names and array positions that lead from the document's root to this value.
+  ///
+  /// The first call for a document indexes all its values. Later calls take one step per level.
+  package var path: [String] {
+    storage.pathIndex.withLock { cached in
+      let pathIndex = cached ?? JSONPathIndex(storage)
+      cached = pathIndex
+      return pathIndex.path(to: self)
+    }
+  }
 
   /// The string with its escapes decoded; a lone surrogate becomes U+FFFD, as in Go.
   package var string: String? { entry.kind == .string ? storage.string(at: index) : nil }

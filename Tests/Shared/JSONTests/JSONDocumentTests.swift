@@ -34,6 +34,15 @@ import Testing
     }
   }
 
+  @Test func pathsNameMembersAndPositions() throws {
+    let text = #"{"a":[],"b\u0063":[{"x":[1]},{},{"y":null,"z":[0,true]}]}"#
+    let root = try JSONDocument(parsing: Array(text.utf8)).root
+    let last = try root.field("bc")?.elements.last?.field("z")?.elements.last
+    #expect(last?.path == ["bc", "2", "z", "1"])
+    #expect(try root.field("a")?.path == ["a"])
+    #expect(root.path.isEmpty)
+  }
+
   @Test func nestingIsBounded() throws {
     let deep = Array(String(repeating: "[", count: 100_000).utf8)
     let error = #expect(throws: JSONError.self) { try JSONDocument(parsing: deep) }

@@ -3,44 +3,20 @@ import JSON
 /// A JSON value in a client's request, with its path for error messages, such as
 /// `messages.0.content.1.source`.
 struct RequestField {
-  /// A path is spelled out only when it is needed, which is rare.
-  private indirect enum Path {
-    case body
-    case member(String, of: Path)
-    case element(Int, of: Path)
-
-    var steps: [String] {
-      switch self {
-      case .body: []
-      case .member(let name, let parent): parent.steps + [name]
-      case .element(let index, let parent): parent.steps + [String(index)]
-      }
-    }
-  }
-
   let node: JSONNode
-  /// The path of this value, or that of its object if `name` is set.
-  private let location: Path
-  /// Set for a member that has no children, so that it needs no allocation for its path.
-  private let name: String?
 
-  /// The whole request, whose path is empty.
-  init(body: JSONNode) { self.init(body, at: .body) }
+  /// The whole request, whose path is empty. It must be the root of its document.
+  init(body: JSONNode) { node = body }
 
-  private init(_ node: JSONNode, at location: Path, name: String? = nil) {
-    self.node = node
-    self.location = location
-    self.name = name
-  }
+  private init(_ node: JSONNode) { self.node = node }
 
-  var path: String { (location.steps + [name].compactMap { $0 }).joined(separator: ".") }
+  var path: String { node.path.joined(separator: ".") }
 
   /// Returns a member, or nil if it is missing or null.
   func field(_ name: String) throws(APIError) -> RequestField? {
     do {
       guard let value = try node.field(name), !value.isNull else { return nil }
-      guard value.isArray || value.isObject else { return Self(value, at: location, name: name) }
-      return RequestField(value, at: .member(name, of: location))
+      return RequestField(value)
     } catch {
       throw .invalidJSON(error)
     }
@@ -117,7 +93,7 @@ struct RequestField {
 
   func elements(atMost limit: Int) throws(APIError) -> [RequestField] {
     try checkList(atMost: limit)
-    return node.elements.enumerated().map { RequestField($1, at: .element($0, of: location)) }
+    return node.elements.map { RequestField($0) }
   }
 
   /// Decodes a message's content, which is a string or a list of typed objects.
