@@ -48,8 +48,8 @@ struct MessagesRequestDecoder {
       let role = try message.object().required("role")
       let content = try message.required("content")
       switch try role.string() {
-      case "user": messages.append(try parts(content, userParts), as: .user)
-      case "assistant": messages.append(try parts(content, assistantParts), as: .assistant)
+      case "user": messages.append(try userParts(content), as: .user)
+      case "assistant": messages.append(try assistantParts(content), as: .assistant)
       case "system": messages.append(try systemParts(content), as: .system)
       default: throw role.typeMismatch("'user', 'assistant' or 'system'")
       }
@@ -74,43 +74,43 @@ struct MessagesRequestDecoder {
     }
   }
 
-  private func userParts(_ block: RequestField, type: String) throws(APIError) -> [ModelMessage
-    .Part]
-  {
-    guard type == "tool_result" else { return try contentParts(block, type: type) }
-    return [
-      .toolResult(
-        id: ToolCallID(carried: try block.required("tool_use_id").string()),
-        content: try parts(block.field("content"), contentParts),
-        isError: try block.field("is_error")?.bool() ?? false)
-    ]
+  private func userParts(_ content: RequestField) throws(APIError) -> [ModelMessage.Part] {
+    try parts(content) { block, type throws(APIError) in
+      guard type == "tool_result" else { return try contentParts(block, type: type) }
+      return [
+        .toolResult(
+          id: ToolCallID(carried: try block.required("tool_use_id").string()),
+          content: try parts(block.field("content"), contentParts),
+          isError: try block.field("is_error")?.bool() ?? false)
+      ]
+    }
   }
 
-  private func assistantParts(
-    _ block: RequestField, type: String
-  ) throws(APIError) -> [ModelMessage.Part] {
-    switch type {
-    case "tool_use":
-      let input = try block.required("input").object().node
-      return [
-        .toolCall(
-          id: ToolCallID(carried: try block.required("id").string()),
-          name: ToolName(try block.required("name").string()).upstream,
-          arguments: JSONString(json: input))
-      ]
-    case "thinking":
-      let carried = try block.field("signature")?.string() ?? ""
-      let signature = ReasoningSignature(carried: carried, native: .thinking)
-      if let signature, signature.kind == .text, let text = Base64URL.decode(signature.value) {
-        return [.reasoning(JSONString(String(decoding: text, as: UTF8.self)), nil)]
+  private func assistantParts(_ content: RequestField) throws(APIError) -> [ModelMessage.Part] {
+    try parts(content) { block, type throws(APIError) in
+      switch type {
+      case "tool_use":
+        let input = try block.required("input").object().node
+        return [
+          .toolCall(
+            id: ToolCallID(carried: try block.required("id").string()),
+            name: ToolName(try block.required("name").string()).upstream,
+            arguments: JSONString(json: input))
+        ]
+      case "thinking":
+        let carried = try block.field("signature")?.string() ?? ""
+        let signature = ReasoningSignature(carried: carried, native: .thinking)
+        if let signature, signature.kind == .text, let text = Base64URL.decode(signature.value) {
+          return [.reasoning(JSONString(String(decoding: text, as: UTF8.self)), nil)]
+        }
+        return [.reasoning(try block.required("thinking").text(), signature)]
+      case "redacted_thinking":
+        let carried = try block.required("data").string()
+        return [.reasoning("", ReasoningSignature(carried: carried, native: .redacted))]
+      // The text that follows an earlier search says what it found.
+      case "server_tool_use", "web_search_tool_result", "tool_search_tool_result": return []
+      default: throw block.unsupported("a block of type '\(type)'")
       }
-      return [.reasoning(try block.required("thinking").text(), signature)]
-    case "redacted_thinking":
-      let carried = try block.required("data").string()
-      return [.reasoning("", ReasoningSignature(carried: carried, native: .redacted))]
-    // The text that follows an earlier search says what it found.
-    case "server_tool_use", "web_search_tool_result", "tool_search_tool_result": return []
-    default: throw block.unsupported("a block of type '\(type)'")
     }
   }
 

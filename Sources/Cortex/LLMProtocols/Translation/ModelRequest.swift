@@ -183,10 +183,11 @@ extension [ModelMessage] {
   ///
   /// Tool results go before a final system message, because they must directly follow their calls.
   mutating func append(_ parts: [ModelMessage.Part], as role: ModelMessage.Role) {
-    if last?.role == role {
+    let lastRole = last?.role
+    if lastRole == role {
       self[count - 1].parts += parts
-    } else if parts.contains(where: \.isToolResult), let system = last, system.role == .system {
-      removeLast()
+    } else if lastRole == .system, parts.contains(where: \.isToolResult) {
+      let system = removeLast()
       append(parts, as: role)
       append(system)
     } else {
