@@ -161,7 +161,8 @@ struct GenerationExchange: Sendable {
       headers.add(contentsOf: ForwardedHeaders.anthropicOptions(in: clientHeaders))
     }
     let body = ByteBuffer(bytes: request.body.bytes)
-    let reply = try await sender.send(call, headers: headers, body: body)
+    let reply = try await sender.send(
+      call, headers: headers, body: body, parsedBody: request.body.root)
     (reply.translation, reply.ignoredFields) = (request.translation, request.ignoredFields)
     reply.serviceTier = request.body.root.member("service_tier")?.string
     if Self.refusalStatuses.contains(reply.response.status) {

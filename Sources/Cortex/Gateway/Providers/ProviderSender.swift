@@ -1,4 +1,5 @@
 import HTTPClient
+import JSON
 import NIOCore
 import NIOHTTP1
 
@@ -9,19 +10,24 @@ struct ProviderSender: Sendable {
   let monitor: ProviderMonitor
 
   /// Returns once the response head has arrived.
+  ///
+  /// - Parameter parsedBody: The same as `body`, so that tracing need not parse it again.
   func send(
-    _ call: ProviderCall, headers: HTTPHeaders, body: ByteBuffer?
+    _ call: ProviderCall, headers: HTTPHeaders, body: ByteBuffer?, parsedBody: JSONNode? = nil
   ) async throws(HTTPUpstreamError) -> ProviderReply {
-    try await send(call, headers: headers, body: body.map { .bytes([$0]) } ?? .none, from: nil)
+    try await send(
+      call, headers: headers, body: body.map { .bytes([$0]) } ?? .none, parsedBody: parsedBody,
+      from: nil)
   }
 
   /// - Parameter source: Provides a streamed body.
   func send(
     _ call: ProviderCall, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
-    from source: (any HTTPBodySource)?
+    parsedBody: JSONNode? = nil, from source: (any HTTPBodySource)?
   ) async throws(HTTPUpstreamError) -> ProviderReply {
     var headers = headers
-    await call.span?.willSend(call, to: provider, headers: &headers, body: body)
+    await call.span?.willSend(
+      call, to: provider, headers: &headers, body: body, parsedBody: parsedBody)
     do throws(HTTPUpstreamError) {
       let response = try await provider.send(
         call, key: route.quota.key, headers: headers, body: body, from: source)

@@ -66,9 +66,11 @@ final class GenAISpan: Sendable {
   // MARK: Requests
 
   /// Records a request to a provider, and makes this span the parent in its `traceparent`.
+  ///
+  /// - Parameter parsedBody: The same as `body`. If it is nil, `body` is parsed here.
   func willSend(
     _ call: ProviderCall, to provider: Provider, headers: inout HTTPHeaders,
-    body: HTTPUpstreamRequest.Body
+    body: HTTPUpstreamRequest.Body, parsedBody: JSONNode?
   ) async {
     headers.remove(name: "traceparent")
     headers.remove(name: "tracestate")
@@ -83,7 +85,7 @@ final class GenAISpan: Sendable {
     span.attributes["server.port"] = provider.origin.port
     guard case .bytes(let buffers) = body, let buffer = buffers.first else { return }
     await CPUOffload.run(byteCount: buffer.readableBytes) {
-      if let root = try? ProviderJSON.parse(Array(buffer.readableBytesView)) {
+      if let root = parsedBody ?? (try? ProviderJSON.parse(Array(buffer.readableBytesView))) {
         recordParameters(of: root)
       }
     }
