@@ -72,16 +72,15 @@ extension StoreContractTests {
       return count
     }
 
-    @Test(arguments: StoreKind.allCases)
-    func aReleaseWakesTheFirstWaiter(kind: StoreKind) async throws {
+    @Test(arguments: StoreKind.allCases, ReleaseOrder.allCases)
+    func aReleaseWakesTheFirstWaiter(kind: StoreKind, order: ReleaseOrder) async throws {
       let store = try store(kind)
-      let key = NamespacedKey(namespace: "team", key: "wakeup")
-      try await expectWakeups(of: Waiter(id: "a1")) { waiter, onWakeup in
-        await store.watchWaitQueue(key, waiter, onWakeup: onWakeup)
-      } after: { waiter in
-        try await store.leaveWaitQueue(key, waiter, deadline: later)
-        let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
-        _ = try await store.enqueue(key, waiter, expecting: 0)
+      let key = NamespacedKey(namespace: "team", key: "wakeup-\(order)")
+      let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
+      let waiter = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
+      try await expectWakeup(order, initialWakeups: kind == .etcd ? 1 : 0) {
+        await store.watchWaitQueue(key, waiter, onWakeup: $0)
+      } release: {
         _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
       }
     }

@@ -55,23 +55,27 @@ extension LockStore {
   }
 }
 
-/// Expects one wakeup for a release before the watch starts, and another for a release after that.
-func expectWakeups(
-  of waiter: Waiter,
-  from watch: @escaping @Sendable (Waiter, @escaping @Sendable () -> Void) async -> Void,
-  after release: (Waiter) async throws -> Void
+/// Whether a release comes before or after the start of a watch.
+enum ReleaseOrder: CaseIterable { case beforeWatch, afterWatch }
+
+/// Expects that `release` causes a wakeup.
+///
+/// - Parameter initialWakeups: The number of wakeups that the start of a watch always causes.
+func expectWakeup(
+  _ order: ReleaseOrder, initialWakeups: Int,
+  from watch: @escaping @Sendable (@escaping @Sendable () -> Void) async -> Void,
+  release: @escaping @Sendable () async throws -> Void
 ) async throws {
   let wakeups = Observed(0)
-  try await release(waiter)
+  if order == .beforeWatch { try await release() }
   try await withThrowingTaskGroup(of: Void.self) { group in
     defer { group.cancelAll() }
-    group.addTask { await watch(waiter) { wakeups.update { $0 += 1 } } }
-    let earlier = try await withDeadline(.seconds(60), "a wakeup for the earlier release") {
-      try await wakeups.first { $0 > 0 ? $0 : nil }
-    }
-    try await release(waiter)
-    try await withDeadline(.seconds(60), "a wakeup for the later release") {
-      try await wakeups.first { $0 > earlier ? () : nil }
+    group.addTask { await watch { wakeups.update { $0 += 1 } } }
+    try await withDeadline(.seconds(60), "the waiter is woken") {
+      guard order == .afterWatch else { return try await wakeups.first { $0 > 0 ? () : nil } }
+      try await wakeups.first { $0 >= initialWakeups ? () : nil }
+      try await release()
+      try await wakeups.first { $0 > initialWakeups ? () : nil }
     }
   }
 }

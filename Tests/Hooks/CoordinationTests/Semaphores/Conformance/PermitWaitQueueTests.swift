@@ -30,16 +30,15 @@ extension StoreContractTests {
       #expect(try await store.pop(key, 4, ahead: 0) != nil)
     }
 
-    @Test(arguments: SemaphoreKind.allCases)
-    func aFreePermitWakesAWaiter(kind: SemaphoreKind) async throws {
+    @Test(arguments: SemaphoreKind.allCases, ReleaseOrder.allCases)
+    func aFreePermitWakesAWaiter(kind: SemaphoreKind, order: ReleaseOrder) async throws {
       let store = try store(kind)
-      let key = NamespacedKey(namespace: "team", key: "wakeup")
-      try await expectWakeups(of: Waiter(id: "a1")) { waiter, onWakeup in
-        await store.watchWaitQueue(key, waiter, onWakeup: onWakeup)
-      } after: { waiter in
-        try await store.leaveWaitQueue(key, waiter, deadline: later)
-        let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
-        _ = try await store.join(key, waiter.id, expecting: 0)
+      let key = NamespacedKey(namespace: "team", key: "wakeup-\(order)")
+      let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
+      let waiter = try await store.join(key, "a1", expecting: 0)
+      try await expectWakeup(order, initialWakeups: kind == .etcd ? 1 : 0) {
+        await store.watchWaitQueue(key, waiter, onWakeup: $0)
+      } release: {
         #expect(try await store.release(key, token, "x"))
       }
     }
