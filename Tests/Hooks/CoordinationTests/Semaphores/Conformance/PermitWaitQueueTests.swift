@@ -39,7 +39,8 @@ extension StoreContractTests {
       try await expectWakeup(order, initialWakeups: kind == .etcd ? 1 : 0) {
         await store.watchWaitQueue(key, waiter, onWakeup: $0)
       } release: {
-        #expect(try await store.release(key, token, "x"))
+        let isReleased = try await store.release(key, token, "x")
+        #expect(isReleased)
       }
     }
   }
