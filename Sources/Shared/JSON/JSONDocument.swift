@@ -65,7 +65,7 @@ package struct JSONDocument: Sendable {
 final class JSONStorage: Sendable {
   let bytes: [UInt8]
   let tape: [JSONTapeEntry]
-  /// Built when the first path is needed, which for most documents is never.
+  /// Built when the first path is needed.
   let pathIndex = Mutex<JSONPathIndex?>(nil)
 
   init(bytes: [UInt8], tape: [JSONTapeEntry]) {

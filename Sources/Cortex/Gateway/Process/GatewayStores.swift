@@ -8,12 +8,12 @@ import ServiceKit
 
 /// The state that replicas share through Redis, or its in-memory equivalent without Redis.
 struct GatewayStores: Sendable {
-  /// The thread that encrypts stream events and sends them to Redis. Like SwiftNIO's singleton
-  /// group, it starts on first use and is never shut down.
+  /// The thread that encrypts stream events and exchanges them with Redis. Like SwiftNIO's
+  /// singleton group, it starts on first use and is never shut down.
   ///
   /// Batches come in bursts. On the global executor they would occupy every core, and on a
   /// connection's event loop they would delay its events.
-  private static let streamWriterGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+  private static let streamGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
   let budgets: any TokenBudgetStore
   let moneyBudgets: any TokenBudgetStore
@@ -46,7 +46,7 @@ struct GatewayStores: Sendable {
         client: RedisClient(configuration: redis, eventLoopGroup: eventLoop, logger: logger)
       )
     }
-    let streamLoop = Self.streamWriterGroup.next()
+    let streamLoop = Self.streamGroup.next()
     let streamClient = RedisClient(configuration: redis, eventLoopGroup: streamLoop, logger: logger)
     clients = perEventLoop.map(\.client) + [streamClient]
     budgets = RedisTokenBudgetStore(clients: PerEventLoop(perEventLoop))

@@ -56,7 +56,8 @@ package final class RedisEntryStore: EntryStore {
 
   /// - Parameter client: A shared client, which the caller runs.
   /// - Parameter connection: The same server, for the store's own blocking connection.
-  /// - Parameter executor: Encrypts and sends the batches; `nil` for the global executor.
+  /// - Parameter executor: Runs the background work, such as encrypting and sending batches; `nil`
+  ///   for the global executor.
   package init(
     client: RedisClient, connection: RedisConfiguration, limits: BufferLimits = BufferLimits(),
     configuration: Configuration = Configuration(), eventLoopGroup: any EventLoopGroup,

@@ -10,15 +10,38 @@ final class RedisOutbox: Sendable {
     var batchesInFlight = 0
   }
 
+  /// Sinks in the order in which they were scheduled, so that none starves while batches are scarce.
+  private struct WaitQueue {
+    private var sinks: [RedisSink] = []
+    private var members: Set<ObjectIdentifier> = []
+
+    var count: Int { sinks.count }
+    var isEmpty: Bool { sinks.isEmpty }
+
+    /// Does nothing if the sink is already queued.
+    mutating func append(_ sink: RedisSink) {
+      if members.insert(ObjectIdentifier(sink)).inserted { sinks.append(sink) }
+    }
+
+    /// Visits the sinks in order, and keeps those for which `isKept` returns true.
+    mutating func keep(where isKept: (RedisSink) -> Bool) {
+      sinks = sinks.filter { sink in
+        if isKept(sink) { return true }
+        members.remove(ObjectIdentifier(sink))
+        return false
+      }
+    }
+  }
+
   private let state = Mutex(State())
-  /// The sinks whose batch was not due at the last poll. They have a lock of their own, so that
+  /// The sinks whose batch was not sent at the last poll. They have a lock of their own, so that
   /// scanning them never blocks an event loop that appends an event.
-  private let waiting = Mutex<[ObjectIdentifier: RedisSink]>([:])
+  private let waiting = Mutex(WaitQueue())
   private let queuedBytes = Atomic<Int>(0)
   private let lost = Atomic<Int>(0)
   private let maximumBytes: Int
   private let maximumBatches: Int
-  /// Yields when the outbox becomes non-empty.
+  /// Yields when the first sink since the last poll is scheduled.
   let signals: AsyncStream<Void>
   private let signal: AsyncStream<Void>.Continuation
 
@@ -60,21 +83,20 @@ final class RedisOutbox: Sendable {
       let (scheduled, capacity) = state.withLock { state in
         (exchange(&state.scheduled, with: [:]), maximumBatches - state.batchesInFlight)
       }
-      waiting.merge(scheduled) { current, _ in current }
+      for sink in scheduled.values { waiting.append(sink) }
       // A command costs far more than an entry. So with many streams, batches grow instead of
       // becoming more frequent: about 1,000 are sent per second, until each covers a second.
       let minimumDelay = min(.milliseconds(waiting.count), Duration.seconds(1))
       var batches: [(RedisSink, AppendQueue.Batch)] = []
-      var handled: [ObjectIdentifier] = []
-      for (id, sink) in waiting {
+      waiting.keep { sink in
         switch sink.take(at: now, canSend: batches.count < capacity, minimumDelay: minimumDelay) {
-        case .send(let batch): batches.append((sink, batch))
-        case .later: continue
-        case .nothing: break
+        case .send(let batch):
+          batches.append((sink, batch))
+          return false
+        case .later: return true
+        case .nothing: return false
         }
-        handled.append(id)
       }
-      for id in handled { waiting[id] = nil }
       return state.withLock { state in
         state.batchesInFlight += batches.count
         return (batches, !waiting.isEmpty || !state.scheduled.isEmpty)
