@@ -134,7 +134,9 @@ litellm_settings: {{telemetry: false, set_verbose: false, num_retries: 0}}
             os.environ.pop(name, None)
         super().__init__(
             port, self.HOME / "bin/litellm", "--config", path, "--host", "127.0.0.1", "--port",
-            port, "--num_workers", 2, "--telemetry", "False", env=environment,
+            port, "--num_workers", 2, "--telemetry", "False",
+            # By default, a worker that is slow to start or busy for 5 s is killed and started again.
+            "--timeout_worker_healthcheck", 300, env=environment,
             log=pathlib.Path(directory) / f"litellm-{port}.log", limit=300)
         # The port opens before the workers start, and each worker's first responses take seconds.
         end, answers = time.monotonic() + 60, 0
@@ -145,3 +147,9 @@ litellm_settings: {{telemetry: false, set_verbose: false, num_retries: 0}}
             except OSError:
                 if time.monotonic() > end: raise
                 time.sleep(0.5)
+        # One worker can respond while the other is still starting.
+        used = 0
+        while self.cpu - used > 0.2:
+            if time.monotonic() > end + 60: raise RuntimeError("LiteLLM does not become idle")
+            used = self.cpu
+            time.sleep(1)
