@@ -99,11 +99,11 @@ manifests: ## Render and validate everything in cluster/, including alerts
 
 .PHONY: reference
 reference: ## Regenerate docs/reference/ from the built executables
-	@python3 scripts/generate-reference .build/release
+	@"$$(scripts/python-environment)" scripts/generate-reference .build/release
 
 .PHONY: man
 man: ## Write manual pages into .build/man
-	@python3 scripts/generate-reference --man .build/man .build/release
+	@"$$(scripts/python-environment)" scripts/generate-reference --man .build/man .build/release
 
 .PHONY: e2e
 e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; STORE=leases|redis, ONLY=… names scenarios

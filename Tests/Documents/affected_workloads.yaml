@@ -1,4 +1,4 @@
-# The workloads that docs/upgrade.md finds. None of them creates a Pod.
+# The workloads that docs/how-to/upgrade.md finds. None of them creates a Pod.
 apiVersion: v1
 kind: List
 items:

@@ -86,16 +86,16 @@ await holds 7004
 class Operations(unittest.TestCase):
     def test_install_and_operate(self):
         run_pages(self, {
-            "docs/install.md": "",
-            "docs/upgrade.md": """
+            "docs/how-to/install.md": "",
+            "docs/how-to/upgrade.md": """
 kubectl -n $component set env deployment/$component FENCE=supervisor
 kubectl -n $component rollout status deployment/$component
 kubectl apply -f cluster/applications/$component/examples/deployment.yaml
 kubectl apply -f Tests/Documents/affected_workloads.yaml
 """,
-            "docs/observability.md": "",
-            "docs/leases.md": "",
-            "docs/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
+            "docs/how-to/monitoring.md": "",
+            "docs/concepts/leases.md": "",
+            "docs/concepts/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
         }, OPERATIONS, substitutions={
             # Tests/Install runs these without a dry run.
             "--wait": "--dry-run=server",

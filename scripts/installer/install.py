@@ -57,7 +57,7 @@ def run():
     print(NEXT_STEPS.format(hook=hook, annotations="\n".join(
         f'  {name}: "{value}"' for name, value in readiness.annotations(hook, "writer").items())))
     if any("imagePullSecrets" in item["spec"]["template"]["spec"] for item in objects if item["kind"] == "Deployment"):
-        print("Guarded Pods need imagePullSecrets of their own for the sidecar's image: see docs/install.md.")
+        print("Guarded Pods need imagePullSecrets of their own for the sidecar's image: see docs/how-to/install.md.")
 
 
 def _images(*arguments) -> str:

@@ -1,12 +1,14 @@
 """Discovers the hooks in cluster/applications and checks their conventions.
 
 A hook's folder is named <guard>-hook, such as exactly-one-pod-hook, and its other names derive from
-that. Its supported annotations are read from the table in its README.
+that. Its supported annotations are read from docs/reference/data.
 """
 
 import dataclasses
 import pathlib
 import re
+
+from reference import data
 
 from . import documents
 
@@ -59,10 +61,8 @@ class Hook:
 
     @property
     def annotations(self) -> set:
-        """The short annotation names, from README rows such as | `/key` | …"""
-        readme = self.directory / "README.md"
-        text = readme.read_text(encoding="utf-8") if readme.exists() else ""
-        return set(re.findall(r"^\| `/([a-z-]+)` \|", _section(text, "Annotations"), re.MULTILINE))
+        """The annotation names without their prefix."""
+        return set(data.read(self.name).tables["Annotations"]["rows"])
 
     def guards(self, annotations: dict) -> bool:
         return annotations.get(self.guard_annotation) == "true"
@@ -78,7 +78,7 @@ def problems(hooks: list, groups: dict) -> list:
     stores = {}
     for hook in hooks:
         if not {hook.guard, *REQUIRED_ANNOTATIONS[::2]} <= hook.annotations:
-            found.append(f"{hook.directory}/README.md: the Annotations section has no complete table")
+            found.append(f"docs/reference/data/{hook.name}.yaml: the table Annotations is incomplete")
         installed = groups.get(str(hook.directory / "manifests"), (True, []))[1]
         texts = _installed(hook, installed)
         overlay = hook.directory.parent.parent / "manifests" / hook.name / "overlays/dev"
@@ -202,8 +202,3 @@ def _containers(group: list) -> list:
 
 def _environment(container: dict) -> dict:
     return {entry["name"]: entry.get("value", "") for entry in container.get("env") or []}
-
-
-def _section(text: str, title: str) -> str:
-    found = re.search(rf"^## {re.escape(title)}\n(.*?)(?=^## |\Z)", text, re.MULTILINE | re.DOTALL)
-    return found[1] if found else ""

@@ -33,9 +33,8 @@ def problems(root: pathlib.Path, sources: programs.Sources) -> list:
                       for name in sorted(named - ours - UPSTREAM) if not _PLACEHOLDER.match(name))
     found += (f"Dockerfile: no manifest uses the image {name}" for name in sorted(ours - used))
     for name in sorted(set(stages) & sources.programs):
-        page = (root / f"cluster/applications/{name}/README.md").read_text(encoding="utf-8")
-        found += (f"Dockerfile: stage {name}: {text}"
-                  for text in _stage(stages[name], page, sources.options(name, None)[1]))
+        found += (f"Dockerfile: stage {name}: the program does not support the variable {variable}"
+                  for variable in stages[name] if variable not in sources.options(name, None)[1])
     return found
 
 
@@ -56,14 +55,4 @@ def port_problems(item: dict) -> list:
         found += [f"container {container['name']}: {entry['name']} is {entry['value']}, but that port is not declared"
                   for entry in container.get("env") or [] if entry["name"] in LISTEN_VARIABLES
                   and not _LOOPBACK.match(entry.get("value", "")) and entry["value"].rpartition(":")[2] not in ports]
-    return found
-
-
-def _stage(own: dict, page: str, known: set) -> list:
-    found = [f"the program does not support the variable {name}" for name in own if name not in known]
-    for name, value in own.items():
-        option = name.lower().replace("_", "-")
-        row = re.search(rf"^\| `--{option}`.*$", page, re.MULTILINE)
-        if not row or f"in the image `{value}`" not in row[0]:
-            found.append(f"sets {name} to {value}, and the component's page does not document it under --{option}")
     return found

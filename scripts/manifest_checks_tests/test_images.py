@@ -30,11 +30,9 @@ class ImageTests(unittest.TestCase):
         self.assertEqual(self.found("", "AS redis-proxy", "AS redis-proxy\nFROM image AS other"),
                          "Dockerfile: no manifest uses the image localhost/hippocampus/other")
 
-    def test_image_variables_are_supported_and_documented(self):
+    def test_image_variables_are_supported(self):
         self.assertRegex(self.found("", "AS redis-proxy", "AS redis-proxy\nENV ADDRESS=:1"),
                          "stage redis-proxy: the program does not support the variable ADDRESS")
-        self.assertRegex(self.found("", "0.0.0.0:59222", "0.0.0.0:8080"),
-                         "chrome-devtools-protocol-server: sets ADDRESS to 0.0.0.0:8080, and the component's page")
 
     def test_a_server_has_the_port_that_it_listens_on(self):
         objects = change(rendered("http-kvs/overlays/dev"), "Deployment/http-kvs",

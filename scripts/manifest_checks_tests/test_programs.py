@@ -1,4 +1,3 @@
-import re
 import unittest
 
 from manifest_checks import programs
@@ -33,17 +32,6 @@ class ProgramTests(unittest.TestCase):
                                 ("cortex-api", "OTEL_EXPORTER_OTLP_ENDPOINT")):
             with self.subTest(variable):
                 self.assertEqual(deployment(image, ["webhook"] if "hook" in image else [], variable), [])
-
-    def test_documented_options_exist_in_the_sources(self):
-        # The hooks' pages have no table of options, and the supervisor is a part of them.
-        for program in sorted(name for name in SOURCES.programs - {"pod-supervisor"} if "hook" not in name):
-            page = (ROOT / f"cluster/applications/{program}/README.md").read_text(encoding="utf-8")
-            table = re.search(r"^## Options\n(.*?)^## ", page, re.MULTILINE | re.DOTALL)[1]
-            listed = {name for row in re.findall(r"^\| (`--[^|]*) \|", table, re.MULTILINE)
-                      for name in re.findall(r"`--([\w-]+)`", row)}
-            with self.subTest(program):
-                self.assertGreater(len(listed), 5)
-                self.assertEqual(listed - SOURCES.options(program, None)[0], set())
 
     def test_rendered_manifests_are_checked(self):
         objects = change(rendered("http-kvs/overlays/dev"), "Deployment/http-kvs",

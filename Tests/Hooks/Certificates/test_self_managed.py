@@ -27,7 +27,7 @@ ROLES = {
          "resourceNames": [f"{NAME}-certificates"]}],
     **{verb: [{"apiGroups": ["admissionregistration.k8s.io"], "resources": ["mutatingwebhookconfigurations"],
                "verbs": [verb], "resourceNames": [NAME]}] for verb in ("get", "patch")}}
-ROTATE, REVOKE = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/certificates.md").read_text(), re.DOTALL)
+ROTATE, REVOKE = re.findall(r"```sh\n(.*?)```", (ROOT / "docs/how-to/certificates.md").read_text(), re.DOTALL)
 
 
 class SelfManaged(unittest.TestCase):

@@ -55,7 +55,7 @@ package struct ScrapedMetrics {
   /// Lists the metrics whose name, type or labels are missing from a program's page in
   /// `docs/reference`.
   ///
-  /// To add a metric there, describe it in the component's README and run `make reference`.
+  /// To add a metric there, describe it in `docs/reference/data` and run `make reference`.
   package func undocumentedMetrics(of program: String) throws -> [String] {
     let page = "\(Repository.root)/docs/reference/\(program).md"
     let text = try String(contentsOfFile: page, encoding: .utf8)

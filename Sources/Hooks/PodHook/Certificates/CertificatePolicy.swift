@@ -3,7 +3,7 @@ import FoundationEssentials
 import X509
 
 /// Decides when self-managed certificates change, and issues them. It does no I/O and reads no
-/// clock. `docs/certificates.md` explains why no client rejects a replica during a rotation.
+/// clock. `docs/how-to/certificates.md` describes the rotation.
 struct CertificatePolicy: Sendable {
   /// The values of the Secret's `rotate` annotation.
   enum Request: String {

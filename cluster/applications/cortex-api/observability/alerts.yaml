@@ -1,4 +1,4 @@
-# Prometheus alerting rules. See docs/observability.md for setup and prerequisites.
+# Prometheus alerting rules. See docs/how-to/monitoring.md for setup and prerequisites.
 groups:
   - name: cortex-api
     rules:

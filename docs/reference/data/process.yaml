@@ -1,0 +1,13 @@
+metrics:
+  hippocampus_build_info{component,version}: "always 1. `component` is what runs: a component by its name, where that of a hook is its webhook, or `exactly-one-pod-sidecar`, `at-least-semaphore-pod-sidecar`; `version` is the release, as `--version` prints it"
+  process_cpu_seconds_total: "Total user and system CPU time spent in seconds."
+  process_resident_memory_bytes: "Resident memory size in bytes."
+  process_virtual_memory_bytes: "Virtual memory size in bytes."
+  process_open_fds: "Number of open file descriptors."
+  process_max_fds: "Maximum number of open file descriptors."
+  process_start_time_seconds: "Start time of the process since unix epoch in seconds."
+  process_ready: "1 while the process takes work: what `/readyz` says, asked anew for each scrape, and 0 if there is no answer within 2 s. Sidecars have `lock_held` and `permit_held` in its place"
+  otlp_spans_exported_total: "where traces are exported, which the webhooks, http-kvs and cortex-api can do: `queue_full`, `rejected`, `unreachable`"
+  otlp_spans_dropped_total{reason}: "where traces are exported, which the webhooks, http-kvs and cortex-api can do: `queue_full`, `rejected`, `unreachable`"
+  metrics_label_sets_dropped_total{metric}: "there from the first time on: a metric has more than 1,000 series, and the rest is one with `overflow=\"true\"`"
+  metrics_conflicts_total{metric}: "likewise: one name for two kinds of metrics, a fault of the program"
