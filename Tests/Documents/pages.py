@@ -25,6 +25,7 @@ VOLATILE_OUTPUT = {r"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+Z": "<time>", r"\b([0-9a-f]
 
 @dataclass
 class Command:
+    # The path, or "PATH#Heading".
     page: str
     line: int
     text: str
@@ -33,9 +34,10 @@ class Command:
 
 
 def commands(page):
-    """Returns all runnable code blocks."""
-    text = (ROOT / page).read_text(encoding="utf-8")
-    for block in BLOCK.finditer(text):
+    """Returns the runnable code blocks of a page, or of one `##` section if `page` is "PATH#Heading"."""
+    path, _, heading = page.partition("#")
+    text = (ROOT / path).read_text(encoding="utf-8")
+    for block in BLOCK.finditer(text, *_section(text, heading)):
         kind, body = block[1], textwrap.dedent(block[2])
         line = text.count("\n", 0, block.start(2)) + 1
         if kind == "console":
@@ -44,6 +46,15 @@ def commands(page):
                 yield Command(page, place, prompt[1].replace("\n> ", "\n"), prompt[2])
         else:
             yield Command(page, line, body.rstrip("\n") if kind == "sh" else f"{kind} <<'END'\n{body}END")
+
+
+def _section(text, heading):
+    """Returns the start and end offsets of a `##` section, or of the whole text if `heading` is empty."""
+    if not heading:
+        return 0, len(text)
+    start = text.index(f"\n## {heading}\n") + 1
+    end = text.find("\n## ", start)
+    return start, len(text) if end < 0 else end
 
 
 @functools.cache
@@ -70,6 +81,7 @@ def run_pages(test, pages, before="", after="", substitutions=None, skipped=None
     """Runs all commands of a page in one shell with its own network, and compares what they print.
 
     - pages: a path, or a dictionary from several paths to the commands to run before each of them.
+      "PATH#Heading" selects one `##` section.
     - before, after: commands to run first and last. They can use the functions of shell_helpers.sh.
     - substitutions: text in the commands, and what to run instead.
     - skipped: the beginnings of commands that cannot run here, and the reasons.

@@ -1,5 +1,6 @@
 """Tests the top-level README, and that every page has a test."""
 
+import re
 import unittest
 
 from pages import commands, run_pages
@@ -19,8 +20,14 @@ class Readme(unittest.TestCase):
         run_pages(self, "CONTRIBUTING.md")
 
     def test_every_page_with_commands_is_tested(self):
-        tests = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "Tests").rglob("test_*.py"))
+        """A test or a scenario of `make e2e` must name the page, or each `##` section that has commands."""
+        files = [*(ROOT / "Tests").rglob("test_*.py"), ROOT / "Tests/Hooks/RealKubelet/scenarios/documents.py"]
+        tests = "".join(path.read_text(encoding="utf-8") for path in files if path.exists())
         pages = {str(page.relative_to(ROOT)) for folder in FOLDERS
                  for page in (folder.glob("*.md") if folder == ROOT else folder.rglob("*.md"))}
-        forgotten = {page for page in pages if list(commands(page)) and f'"{page}"' not in tests}
-        self.assertEqual(forgotten, set())
+        forgotten = []
+        for page in sorted(pages):
+            names = re.findall(f'"({re.escape(page)}(?:#[^"]+)?)"', tests)
+            tested = {command.line for name in names for command in commands(name)}
+            forgotten += [f"{page}:{command.line}" for command in commands(page) if command.line not in tested]
+        self.assertEqual(forgotten, [])
