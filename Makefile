@@ -133,6 +133,10 @@ uninstall: ## Remove the hooks; if guarded Pods exist, only with FORCE=1
 docs: build-tests ## Write the API reference of the libraries (DocC) into .build/documentation
 	@scripts/generate-documentation
 
+.PHONY: docs-site
+docs-site: ## Build the documentation site into .build/site, and check its links
+	@"$$(scripts/python-environment)" scripts/generate-site
+
 .PHONY: build
 build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binaries into .build/dist
 

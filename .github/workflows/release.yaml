@@ -1,4 +1,4 @@
-# See docs/releasing.md.
+# See "Releasing" in CONTRIBUTING.md.
 name: Release
 on:
   push:

@@ -10,11 +10,8 @@ FOLDERS = (ROOT, ROOT / "docs", ROOT / "cluster")
 
 
 class Readme(unittest.TestCase):
-    def test_first_hour(self):
-        run_pages(self, "README.md", "rm -rf .build/try", substitutions={
-            "scripts/install ": "test -x scripts/install # ",
-            ".build/release/": '"$PROGRAMS"/',
-        }, placeholders={r"(blue|green)-[\w…-]+": r"\1-<pod>", r"\d+ s\b": "<seconds>"})
+    def test_readme(self):
+        run_pages(self, "README.md")
 
     def test_contributing(self):
         run_pages(self, "CONTRIBUTING.md")

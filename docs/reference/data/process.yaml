@@ -1,13 +1,14 @@
+# The metrics that every program except exporter-merger has.
 metrics:
-  hippocampus_build_info{component,version}: "always 1. `component` is what runs: a component by its name, where that of a hook is its webhook, or `exactly-one-pod-sidecar`, `at-least-semaphore-pod-sidecar`; `version` is the release, as `--version` prints it"
-  process_cpu_seconds_total: "Total user and system CPU time spent in seconds."
-  process_resident_memory_bytes: "Resident memory size in bytes."
-  process_virtual_memory_bytes: "Virtual memory size in bytes."
-  process_open_fds: "Number of open file descriptors."
-  process_max_fds: "Maximum number of open file descriptors."
-  process_start_time_seconds: "Start time of the process since unix epoch in seconds."
-  process_ready: "1 while the process takes work: what `/readyz` says, asked anew for each scrape, and 0 if there is no answer within 2 s. Sidecars have `lock_held` and `permit_held` in its place"
-  otlp_spans_exported_total: "where traces are exported, which the webhooks, http-kvs and cortex-api can do: `queue_full`, `rejected`, `unreachable`"
-  otlp_spans_dropped_total{reason}: "where traces are exported, which the webhooks, http-kvs and cortex-api can do: `queue_full`, `rejected`, `unreachable`"
-  metrics_label_sets_dropped_total{metric}: "there from the first time on: a metric has more than 1,000 series, and the rest is one with `overflow=\"true\"`"
-  metrics_conflicts_total{metric}: "likewise: one name for two kinds of metrics, a fault of the program"
+  hippocampus_build_info{component,version}: Always 1. Join on it to tell components apart. A sidecar's `component` is `exactly-one-pod-sidecar` or `at-least-semaphore-pod-sidecar`.
+  process_cpu_seconds_total: User and system CPU time.
+  process_resident_memory_bytes: Resident memory.
+  process_virtual_memory_bytes: Virtual memory.
+  process_open_fds: Open file descriptors.
+  process_max_fds: The limit on open file descriptors.
+  process_start_time_seconds: The start of the process, in Unix time.
+  process_ready: 1 if `/readyz` succeeds within 2 s, checked at each scrape. The hooks' sidecars do not have it.
+  otlp_spans_exported_total: Spans exported. Only the webhooks, http-kvs and cortex-api export traces.
+  otlp_spans_dropped_total{reason}: "Spans dropped: `queue_full`, `rejected` or `unreachable`."
+  metrics_label_sets_dropped_total{metric}: Label sets beyond a metric's limit of 1,000 series. They share one series with `overflow="true"`.
+  metrics_conflicts_total{metric}: Attempts to register one name with two types. This indicates a bug.

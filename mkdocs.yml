@@ -1,0 +1,84 @@
+# `make docs-site` copies the pages to `docs_dir`, with the repository's layout, and builds this site.
+site_name: Hippocampus
+docs_dir: .build/site-sources
+site_dir: .build/site
+strict: true
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+theme:
+  name: material
+  font: false
+  features: [content.code.copy, navigation.footer, search.highlight]
+  palette:
+    - {media: "(prefers-color-scheme: light)", scheme: default}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate}
+plugins:
+  - search:
+      # Also split at underscores and quotes, so that a pasted message or metric finds its entry.
+      separator: '[\s\-_,:!=\[\]()"`/]+|\.(?!\d)'
+markdown_extensions:
+  - pymdownx.superfences:
+      custom_fences:
+        - {name: mermaid, class: mermaid, format: !!python/name:pymdownx.superfences.fence_code_format }
+  - toc:
+      permalink: true
+      # The same anchors as on GitHub.
+      slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
+nav:
+  - Home: README.md
+  - Contents: docs/README.md
+  - Components:
+      - cluster/applications/exactly-one-pod-hook/README.md
+      - cluster/applications/at-least-semaphore-pod-hook/README.md
+      - cluster/applications/http-kvs/README.md
+      - cluster/applications/cortex-api/README.md
+      - cluster/applications/redis-proxy/README.md
+      - cluster/applications/exporter-merger/README.md
+      - cluster/applications/chrome-devtools-protocol-server/README.md
+  - Tutorials:
+      - docs/tutorials/singleton-deployment.md
+      - docs/tutorials/cronjob.md
+      - docs/tutorials/hot-standby.md
+      - docs/tutorials/licences.md
+      - docs/tutorials/build-cache.md
+      - docs/tutorials/coding-client.md
+  - How-to guides:
+      - docs/how-to/install.md
+      - cluster/manifests/README.md
+      - docs/how-to/upgrade.md
+      - docs/how-to/stores.md
+      - docs/how-to/certificates.md
+      - docs/how-to/monitoring.md
+      - docs/how-to/llm-providers.md
+      - docs/how-to/llm-budgets.md
+      - docs/how-to/llm-agents.md
+  - Concepts:
+      - docs/concepts/alternatives.md
+      - docs/concepts/guarantees.md
+      - docs/concepts/fencing.md
+      - docs/concepts/leases.md
+      - docs/concepts/rollouts.md
+      - docs/concepts/security.md
+      - docs/concepts/architecture.md
+  - docs/troubleshooting.md
+  - Reference:
+      - docs/reference/README.md
+      - docs/reference/exactly-one-pod-hook.md
+      - docs/reference/at-least-semaphore-pod-hook.md
+      - docs/reference/http-kvs.md
+      - docs/reference/cortex-api.md
+      - docs/reference/redis-proxy.md
+      - docs/reference/exporter-merger.md
+      - docs/reference/chrome-devtools-protocol-server.md
+      - docs/reference/network.md
+  - Benchmarks:
+      - Benchmarks/RESULTS.md
+      - Benchmarks/CLUSTER.md
+      - Benchmarks/PROFILES.md
+  - Project:
+      - CONTRIBUTING.md
+      - CHANGELOG.md
+      - SECURITY.md
