@@ -4,7 +4,11 @@ package import ServiceKit
 
 /// The server's command-line options, except those for logging.
 package struct ChromiumOptions: ParsableArguments {
-  @Option(help: "The address to serve on (default: 127.0.0.1:59222).")
+  @Option(
+    help: """
+      The address to listen on. Unless it is a loopback address, --token-file or \
+      --allow-anonymous is required (default: 127.0.0.1:59222).
+      """)
   package var address: String?
 
   @Option(help: "Where /metrics, /healthz and /readyz are served (default: 127.0.0.1:8080).")
@@ -44,11 +48,18 @@ package struct ChromiumOptions: ParsableArguments {
       """)
   package var sessionPerIP: Bool?
 
-  @Option(help: "The largest command in MiB, from 1 to 96; a larger one fails (default: 96).")
+  @Option(
+    help: """
+      The maximum size of a command in MiB, from 1 to 96. A command needs about twice its size \
+      in memory while it is checked (default: 96).
+      """)
   package var maxCommandMib: String?
 
   @Option(
-    help: "A file with one bearer token per line. Clients must present one of them.",
+    help: """
+      A file with one bearer token per line. Clients must present one of them. The file is \
+      reloaded when it changes.
+      """,
     completion: .file())
   package var tokenFile: String?
 
@@ -76,12 +87,20 @@ package struct ChromiumOptions: ParsableArguments {
       """)
   package var blockNetworks: String?
 
-  @Flag(inversion: .prefixedNo, help: "Run browsers in their sandbox (default: yes).")
+  @Flag(
+    inversion: .prefixedNo,
+    help: """
+      Run Chromium in its sandbox, which needs user namespaces and a user other than root \
+      (default: yes).
+      """)
   package var sandbox: Bool?
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Trust the Forwarded and X-Forwarded-* headers of a reverse proxy (default: no).")
+    help: """
+      Trust the Forwarded and X-Forwarded-* headers. Use it only behind a reverse proxy that \
+      overwrites them (default: no).
+      """)
   package var trustForwarded: Bool?
 
   @Option(help: "How long sessions may continue after SIGTERM (default: 25s).")
@@ -163,8 +182,8 @@ package struct ChromiumOptions: ParsableArguments {
     if configuration.proxyServer != nil, !configuration.allowsPrivateNetworks {
       reader.reject(
         "proxy-server", value: nil,
-        allowed: "a proxy together with --allow-private-networks: this server cannot see where "
-          + "the proxy leads")
+        allowed: "a proxy together with --allow-private-networks, because the SSRF filter cannot "
+          + "check proxied connections")
     }
   }
 

@@ -6,48 +6,89 @@ package import ServiceKit
 
 /// The command-line options. Each has an environment variable of the same name in upper case.
 package struct ProxyOptions: ParsableArguments {
-  @Option(help: "The address to listen on for clients (default: 127.0.0.1:16379).")
+  @Option(
+    help: """
+      The address to listen on for clients: host:port, unix:/path or unix:@name (default: \
+      127.0.0.1:16379).
+      """)
   package var localAddress: String?
-  @Option(help: "The primary: host:port,… or redis:// URLs (default: 127.0.0.1:6379).")
+  @Option(
+    help: """
+      The primary, as host:port or a redis:// or rediss:// URL. With a comma-separated list, or \
+      a name with several addresses, the proxy finds the primary among them (default: \
+      127.0.0.1:6379).
+      """)
   package var remoteAddress: String?
   @Option(help: "The address to serve metrics and probes on (default: 127.0.0.1:8080).")
   package var monitorAddress: String?
-  @Flag(inversion: .prefixedNo, help: "Send reads to --reader-remote-address (default: no).")
+  @Flag(inversion: .prefixedNo, help: "Send read-only commands to the replicas (default: no).")
   package var readerRouting: Bool?
-  @Option(help: "The servers for reads: host:port,… (default: the primary).")
+  @Option(
+    help: """
+      The replicas for --reader-routing, separated by commas. A name may have several addresses \
+      (default: the replicas that the sentinels report, or --remote-address).
+      """)
   package var readerRemoteAddress: String?
-  @Option(help: "The timeout for connecting to a server (default: 10s).")
+  @Option(
+    help: """
+      How long a command waits for a connection to a server, including DNS and login (default: \
+      10s).
+      """)
   package var connectTimeout: String?
   @Option(
-    help: "The client limit; further clients wait up to the connect timeout (default: 10000).")
+    help: """
+      The maximum number of clients. Further clients wait for up to --connect-timeout and are \
+      then refused (default: 10000).
+      """)
   package var maxConnections: String?
   @Option(
-    help: "The limit on unread replies buffered for all clients (default: 268435456, or 256 MiB).")
+    help: """
+      The maximum size of the unread replies of all clients together. Keep it below the \
+      container's memory limit (default: 268435456, or 256 MiB).
+      """)
   package var maxReplyBufferBytes: String?
-  @Option(help: "The most idle dedicated connections to keep (default: 64).")
+  @Option(
+    help: """
+      The maximum number of idle dedicated connections. Transactions, subscriptions and blocking \
+      commands use dedicated connections (default: 64).
+      """)
   package var maxIdleConnections: String?
-  @Option(help: "The fewest idle dedicated connections to keep (default: 0).")
+  @Option(
+    help: """
+      The number of idle dedicated connections to keep beyond --max-idle-time (default: 0).
+      """)
   package var minIdleConnections: String?
   @Option(help: "How long a server connection may be idle (default: 5m).")
   package var maxIdleTime: String?
-  @Option(help: "The maximum lifetime of a server connection; 0s is unlimited (default: 0s).")
+  @Option(help: "The maximum lifetime of a server connection, or 0s for no limit (default: 0s).")
   package var maxLifetime: String?
-  @Option(help: "The random variation of lifetimes, from 0 to 1 (default: 0.1).")
+  @Option(help: "The random variation of --max-lifetime, as a fraction from 0 to 1 (default: 0.1).")
   package var jitterPercentage: String?
-  @Flag(inversion: .prefixedNo, help: "Prefer replicas in this Pod's topology (default: no).")
+  @Flag(
+    inversion: .prefixedNo,
+    help: """
+      Prefer replicas in the same topology as this Pod, such as its zone. Requires --topologies \
+      and --own-ip (default: no).
+      """)
   package var topologyAwareRouting: Bool?
-  @Option(help: "The networks of the topologies: name=CIDR,…")
+  @Option(help: "The networks of each topology, such as a=10.0.0.0/20,b=10.0.16.0/20.")
   package var topologies: String?
-  @Option(help: "This Pod's IP address.")
+  @Option(help: "This Pod's IP address, which determines its topology.")
   package var ownIp: String?
-  @Option(help: "How long a client's reads go to the primary after its write (default: 0s).")
+  @Option(
+    help: "How long after a write the same connection's reads go to the primary (default: 0s).")
   package var readYourWrites: String?
   @Option(help: "The Redis user for clients that do not log in.")
   package var remoteUsername: String?
-  @Option(help: "A file with that user's name; reloaded when it changes.", completion: .file())
+  @Option(
+    help: "A file that contains --remote-username. It is reloaded when it changes.",
+    completion: .file())
   package var remoteUsernameFile: String?
   @Option(
-    help: "A file with that user's password; reloaded when it changes.", completion: .file())
+    help: """
+      A file with the Redis password for clients that do not log in. It is reloaded when it \
+      changes. Alternatively, set REMOTE_PASSWORD.
+      """, completion: .file())
   package var remotePasswordFile: String?
   @Flag(
     name: .customLong("remote-tls"), inversion: .prefixedNo,
@@ -70,16 +111,24 @@ package struct ProxyOptions: ParsableArguments {
     help: "The name to verify in the servers' certificates.")
   package var remoteTLSServerName: String?
   @Option(
-    help: "Sentinels to query for the primary and its replicas: host:port,… or redis:// URLs.")
+    help: """
+      The sentinels that report the primary and its replicas, separated by commas. Each is a \
+      host, with port 26379 unless given, or a redis:// URL. Replaces --remote-address.
+      """)
   package var sentinelAddress: String?
   @Option(help: "The name under which the sentinels monitor the primary.")
   package var sentinelMasterName: String?
   @Option(help: "The proxy's user on the sentinels.")
   package var sentinelUsername: String?
-  @Option(help: "A file with that user's name; reloaded when it changes.", completion: .file())
+  @Option(
+    help: "A file that contains --sentinel-username. It is reloaded when it changes.",
+    completion: .file())
   package var sentinelUsernameFile: String?
   @Option(
-    help: "A file with the sentinels' password; reloaded when it changes.", completion: .file())
+    help: """
+      A file with the password for the sentinels. It is reloaded when it changes. Alternatively, \
+      set SENTINEL_PASSWORD.
+      """, completion: .file())
   package var sentinelPasswordFile: String?
   @Flag(
     name: .customLong("sentinel-tls"),
@@ -94,16 +143,16 @@ package struct ProxyOptions: ParsableArguments {
   package var localTLSDirectory: String?
   @Option(
     name: .customLong("local-tls-client-ca-file"),
-    help: "The CA bundle (PEM) that verifies client certificates.",
+    help: "Require client certificates, and verify them with this CA bundle (PEM).",
     completion: .file())
   package var localTLSCAFile: String?
   @Option(help: "How long clients may take to finish during shutdown (default: 10s).")
   package var terminationGracePeriod: String?
   @Option(help: "How long new clients are still accepted during shutdown (default: 1s).")
   package var lameduck: String?
-  @Option(help: "Whether monitor connections are kept open (default: true).")
+  @Option(help: "Whether to use HTTP keep-alive on --monitor-address (default: true).")
   package var httpKeepalive: String?
-  @Option(help: "The number of worker threads (default: 1).")
+  @Option(help: "The number of worker threads. Each has its own server connections (default: 1).")
   package var threads: String?
 
   package init() {}
@@ -235,7 +284,7 @@ package struct ProxyOptions: ParsableArguments {
     if let username {
       reader.reject(
         "\(prefix)-username", value: username,
-        allowed: "a user whose --\(prefix)-password-file is given")
+        allowed: "a user name together with --\(prefix)-password-file")
     }
     return (nil, files)
   }
