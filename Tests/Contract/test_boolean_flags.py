@@ -44,7 +44,7 @@ class BooleanFlags(unittest.TestCase):
                         self.assertIn("--force is missing" if needs_force else "Unknown option '--zzz'", done.stderr)
                     done = run(*words, *required, *(f"{flag}=maybe" for flag in flags))
                     self.assertEqual((done.returncode, done.stderr.splitlines()), (64, [
-                        f"error: {flag}: 'maybe' is not allowed; allowed: true or false" for flag in flags]))
+                        f"error: {flag}: invalid value 'maybe'; allowed: true or false" for flag in flags]))
         self.assertLess({"--enable-sidecar-containers", "--force", "--http-keepalive", "--cortex"}, tested)
 
     def test_a_value_overrides_the_environment(self):

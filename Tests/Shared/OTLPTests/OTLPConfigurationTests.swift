@@ -70,7 +70,7 @@ import Testing
     #expect(error?.description.contains("hunter2") == false)
     #expect(
       error?.description.contains(
-        "OTEL_TRACES_SAMPLER_ARG: '2' is not allowed; allowed: a number from 0 to 1") == true)
+        "OTEL_TRACES_SAMPLER_ARG: invalid value '2'; allowed: a number from 0 to 1") == true)
     #expect(throws: UsageError.self) {
       try read(["OTEL_EXPORTER_OTLP_ENDPOINT": "http://me:secret@c:4318"])
     }

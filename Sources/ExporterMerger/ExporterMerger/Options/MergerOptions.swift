@@ -5,46 +5,64 @@ package import ServiceKit
 /// The command-line options of exporter-merger, except those for logging. A source is a Prometheus
 /// exporter whose metrics it merges.
 package struct MergerOptions: ParsableArguments {
-  @Option(help: "The port to serve /metrics and /healthz on; also MERGER_PORT (default: 8080).")
+  @Option(
+    help: """
+      The port for /metrics and /healthz, on all interfaces. The variable MERGER_PORT \
+      overrides PORT (default: 8080).
+      """)
   package var port: String?
 
   @Option(
     parsing: .singleValue,
     help: ArgumentHelp(
-      "A source: \(SourceAddress.syntax). Repeat it, or separate several by spaces; also "
-        + "MERGER_URLS.", valueName: "url"))
+      "An exporter to scrape: \(SourceAddress.syntax). Repeat the option, or separate URLs with "
+        + "spaces. The environment variable is MERGER_URLS.", valueName: "url"))
   package var url: [String] = []
 
   @Option(
     parsing: .singleValue,
     help: ArgumentHelp(
-      "A source, as given in --url, and the file with its bearer token, which is read for each "
-        + "scrape. Repeat it, or separate several by spaces.", valueName: "url=path"))
+      "A URL from --url, and the absolute path of its bearer token. The file is read for each "
+        + "scrape. Repeat the option, or separate entries with spaces.", valueName: "url=path"))
   package var bearerTokenFile: [String] = []
 
   @Option(
-    help: "The timeout for each source (default: 90 % of the scraper's timeout, else 10s).")
+    help: """
+      The timeout for each source. It is capped at 90% of Prometheus's scrape timeout \
+      (default: that cap, or 10s for other clients).
+      """)
   package var timeout: String?
 
-  @Option(help: "The maximum size of a source's response, in bytes (default: 67108864).")
+  @Option(
+    help: """
+      The maximum size of one source's response in bytes, also after decompression (default: \
+      67108864).
+      """)
   package var maxBodyBytes: String?
 
   @Option(
-    help: "The maximum bytes held by all concurrent scrapes (default: 268435456).")
+    help: """
+      The maximum total size of the source responses in all concurrent scrapes, in bytes. A \
+      source that would exceed it is omitted (default: 268435456).
+      """)
   package var maxTotalBytes: String?
 
-  @Option(help: "The label that names a sample's source, or empty for none (default: merger_url).")
+  @Option(
+    help: """
+      The label that identifies a sample's source. If it is empty, no label is added, and \
+      the first source wins when several have the same series (default: merger_url).
+      """)
   package var sourceLabel: String?
 
-  @Option(help: "How long responses may take to finish after SIGTERM (default: 10s).")
+  @Option(help: "How long in-flight scrapes may take during shutdown (default: 10s).")
   package var terminationGracePeriod: String?
 
-  @Option(help: "How long to keep serving after SIGTERM (default: 1s).")
+  @Option(help: "How long to keep serving after SIGTERM before shutdown starts (default: 1s).")
   package var lameduck: String?
 
   @Option(
     name: .customLong("http-keepalive"),
-    help: "Keep scrapers' connections alive: true or false (default: true).")
+    help: "Serve several requests on one connection: true or false (default: true).")
   package var httpKeepalive: String?
 
   package init() {}
@@ -106,7 +124,7 @@ package struct MergerOptions: ParsableArguments {
     let values = isFlag ? url : [environment["MERGER_URLS"] ?? ""]
     let urls = values.flatMap { $0.split(whereSeparator: \.isWhitespace).map(String.init) }
     if urls.isEmpty {
-      reader.reject("url", value: nil, allowed: "at least one source, here or in MERGER_URLS")
+      reader.reject("url", value: nil, allowed: "at least one URL, in --url or MERGER_URLS")
     }
     var addresses: [SourceAddress] = []
     for text in urls {
@@ -147,7 +165,8 @@ package struct MergerOptions: ParsableArguments {
       }
       guard address.acceptsBearerToken, sources[index].bearerTokenFile == nil else {
         reader.reject(
-          name, value: nil, allowed: "one file per source; none for file: or a URL with user info")
+          name, value: nil,
+          allowed: "one token file per URL, and none for file: URLs or URLs with credentials")
         continue
       }
       sources[index].bearerTokenFile = String(entry[separator...].dropFirst())

@@ -21,7 +21,7 @@ enum BearerToken {
     // The HTTP client sends headers unchecked, so other bytes could inject a header.
     guard !token.isEmpty, token.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
       throw ScrapeFailure(
-        .file, "the bearer token file \(path) must hold one token of visible ASCII characters")
+        .file, "the bearer token file \(path) must contain one token of visible ASCII characters")
     }
     return "Bearer " + String(decoding: token, as: UTF8.self)
   }

@@ -65,7 +65,7 @@ struct DefaultSourceReader: SourceReader {
       throw failure(error)
     }
     throw ScrapeFailure(
-      .connection, "it redirects in a cycle or more than \(maximumRedirects) times")
+      .connection, "the source redirects in a loop or more than \(maximumRedirects) times")
   }
 
   /// An absolute `http` or `https` URL.
@@ -100,7 +100,7 @@ struct DefaultSourceReader: SourceReader {
     _ response: HTTPUpstreamResponse, _ request: SourceRequest
   ) async throws -> SourceResponse {
     guard response.status == 200 else {
-      throw ScrapeFailure(.status, "it responded with status \(response.status)")
+      throw ScrapeFailure(.status, "the source responded with status \(response.status)")
     }
     let limit = request.maximumBytes
     let length = response.header("content-length").flatMap { Int($0) }
@@ -133,12 +133,12 @@ struct DefaultSourceReader: SourceReader {
         if case .tooLarge = error { throw tooLarge(limit) }
         throw ScrapeFailure(.encoding, "\(error)")
       }
-    case _?: throw ScrapeFailure(.encoding, "its content encoding is neither identity nor gzip")
+    case _?: throw ScrapeFailure(.encoding, "unsupported Content-Encoding: only gzip is supported")
     }
   }
 
   private static func tooLarge(_ limit: Int) -> ScrapeFailure {
-    ScrapeFailure(.tooLarge, "its response is larger than \(limit) bytes (--max-body-bytes)")
+    ScrapeFailure(.tooLarge, "the response is larger than \(limit) bytes (--max-body-bytes)")
   }
 
   /// The client's errors name only the host and port, so they are safe to log.

@@ -13,7 +13,7 @@ enum FileSourceReader {
     defer { close(descriptor) }
     let size = lseek(descriptor, 0, SEEK_END)
     guard size >= 0, lseek(descriptor, 0, SEEK_SET) == 0 else {
-      throw ScrapeFailure(.file, "it is not a regular file")
+      throw ScrapeFailure(.file, "the path is not a regular file")
     }
     let maximumBytes = request.maximumBytes
     var bytes: [UInt8] = []
@@ -37,10 +37,10 @@ enum FileSourceReader {
   }
 
   private static func tooLarge(_ limit: Int) -> ScrapeFailure {
-    ScrapeFailure(.tooLarge, "it is larger than \(limit) bytes (--max-body-bytes)")
+    ScrapeFailure(.tooLarge, "the file is larger than \(limit) bytes (--max-body-bytes)")
   }
 
   private static func failure(_ what: String, _ code: Int32) -> ScrapeFailure {
-    ScrapeFailure(.file, "it \(what): \(SystemError.text(code))")
+    ScrapeFailure(.file, "the file \(what): \(SystemError.text(code))")
   }
 }

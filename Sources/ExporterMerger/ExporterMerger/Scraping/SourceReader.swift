@@ -15,7 +15,7 @@ package struct SourceRequest: Sendable {
     guard reservation.add(bytes) else {
       throw ScrapeFailure(
         .tooLarge,
-        "all scrapes together would hold more than \(reservation.budget.limit) bytes "
+        "concurrent scrapes would need more than \(reservation.budget.limit) bytes "
           + "(--max-total-bytes)")
     }
   }

@@ -47,7 +47,7 @@ package final class MergerEndpoint: Sendable {
   private func metrics(_ exchange: HTTPExchange) async throws {
     defer { activeScrapes.subtract(1, ordering: .relaxed) }
     guard activeScrapes.add(1, ordering: .relaxed).newValue <= Self.maximumConcurrentScrapes else {
-      logger.warning("Too many concurrent scrapes, one was refused")
+      logger.warning("Too many concurrent scrapes, request rejected")
       return try await text("too many concurrent scrapes\n", .serviceUnavailable, exchange)
     }
     let headers = exchange.request.headers
@@ -89,7 +89,7 @@ package final class MergerEndpoint: Sendable {
     try await withThrowingTaskGroup(of: ByteBuffer?.self) { group in
       group.addTask { [logger] in
         guard (try? await Task.sleep(until: end)) != nil else { return nil }
-        logger.warning("Scraper too slow, its response was aborted")
+        logger.warning("Scraper too slow, response aborted")
         channel.close(promise: nil)
         return nil
       }

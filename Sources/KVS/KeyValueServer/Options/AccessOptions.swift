@@ -5,11 +5,18 @@ import ServiceKit
 /// The command-line options for authentication and CORS.
 package struct AccessOptions: ParsableArguments {
   @Option(
-    help: "JSON file with tokens, their key prefixes and permissions. Reloaded on change.",
+    help: """
+      A JSON file with tokens, their key prefixes and their rights. It is reloaded when it \
+      changes.
+      """,
     completion: .file())
   package var tokensFile: String?
 
-  @Option(help: "A header that a reverse proxy sets on requests that it has authenticated.")
+  @Option(
+    help: """
+      Give full access to requests that have this header. A reverse proxy must set it on \
+      authenticated requests and remove it from all others.
+      """)
   package var trustHeader: String?
 
   @Flag(

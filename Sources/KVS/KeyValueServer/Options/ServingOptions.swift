@@ -4,7 +4,11 @@ package import ServiceKit
 
 /// The command-line options for listeners, limits and logging.
 package struct ServingOptions: ParsableArguments {
-  @Option(help: "The address to listen on (default: 127.0.0.1:8080).")
+  @Option(
+    help: """
+      The address to listen on: host:port, :port or unix:/path. Other than on loopback, it \
+      needs --tokens-file, --trust-header or --allow-anonymous (default: 127.0.0.1:8080).
+      """)
   package var address: String?
 
   @Option(help: "The address for /metrics, /healthz and /readyz (default: 127.0.0.1:8081).")
@@ -24,7 +28,11 @@ package struct ServingOptions: ParsableArguments {
   @Option(help: "How long a connection may be idle, or a body may stall (default: 2m).")
   package var idleTimeout: String?
 
-  @Option(help: "The maximum number of concurrent connections (default: 16384).")
+  @Option(
+    help: """
+      The maximum number of concurrent connections. At the limit, a new connection replaces \
+      the longest idle one (default: 16384).
+      """)
   package var maxConnections: String?
 
   @Option(help: "The maximum size of a value, such as 512MiB (default: 5GiB).")
@@ -34,7 +42,11 @@ package struct ServingOptions: ParsableArguments {
   package var accessLog: Bool?
 
   @Flag(
-    inversion: .prefixedNo, help: "Serve an HTML index for paths that end in / (default: no).")
+    inversion: .prefixedNo,
+    help: """
+      Serve an HTML index for paths that end in /, for fsspec and rclone's http remote. Each \
+      request for a missing key then costs a listing (default: no).
+      """)
   package var directoryIndex: Bool?
 
   @OptionGroup(title: "Access") package var access: AccessOptions

@@ -4,7 +4,11 @@ package import ServiceKit
 
 /// The command-line options for the storage backend.
 package struct StoreOptions: ParsableArguments {
-  @Option(help: "s3://bucket[/prefix], file:///path or a path, or memory: (default: ./data).")
+  @Option(
+    help: """
+      Where to keep values: s3://bucket[/prefix], a directory as /path, ./path or \
+      file:///path, or memory: for tests (default: ./data).
+      """)
   package var store: String?
 
   @Option(
@@ -23,11 +27,19 @@ package struct StoreOptions: ParsableArguments {
   @Option(help: "The bucket's region (default: from the AWS environment or profile, or us-east-1).")
   package var awsRegion: String?
 
-  @Option(help: "Total memory for buffering uploads to S3 (default: 64MiB).")
+  @Option(
+    help: """
+      The total memory for buffering uploads to S3. Allow the process 64MiB more than this \
+      (default: 64MiB).
+      """)
   package var partMemory: String?
 
   @Option(
-    help: "Make a directory a cache of this size, such as 20GiB, with LRU eviction (default: none)."
+    help: """
+      Limit a directory store to this size, such as 20GiB, by deleting the least recently \
+      used values. Uploads in progress do not count. Processes that share the directory need \
+      the same limit (default: none).
+      """
   )
   package var maxStoreBytes: String?
 

@@ -5,7 +5,7 @@ package import Logging
 package struct LoggingOptions: ParsableArguments {
   @Option(
     name: .customLong("log-level"),
-    help: "trace, debug, info, notice, warning, error or critical (default: info).",
+    help: "The log level: trace, debug, info, notice, warning, error or critical (default: info).",
     completion: .choices(of: Logger.Level.self))
   package var logLevel: String?
 

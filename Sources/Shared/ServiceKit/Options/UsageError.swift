@@ -20,7 +20,7 @@ package struct OptionError: Hashable, Sendable, CustomStringConvertible {
       case (nil, nil): "options"
       }
     let shown =
-      value.map { "'\(OneLine.text(of: $0, limit: 200))' is not allowed" } ?? "missing or invalid"
+      value.map { "invalid value '\(OneLine.text(of: $0, limit: 200))'" } ?? "missing or invalid"
     return OneLine.text(of: "\(source): \(shown); allowed: \(allowed)", limit: 1000)
   }
 }

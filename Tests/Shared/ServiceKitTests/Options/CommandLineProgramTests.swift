@@ -62,8 +62,8 @@ private struct Serve: AsyncParsableCommand {
       await run("serve", "--port", "0", "--log-level", "loud") == (
         64, "",
         """
-        error: --port: '0' is not allowed; allowed: a whole number from 1 to 65535
-        error: --log-level: 'loud' is not allowed; allowed: trace, debug, info, notice, warning, \
+        error: --port: invalid value '0'; allowed: a whole number from 1 to 65535
+        error: --log-level: invalid value 'loud'; allowed: trace, debug, info, notice, warning, \
         error, critical
 
         """
@@ -114,7 +114,7 @@ private struct Serve: AsyncParsableCommand {
     ("--plain=true --text --plain=false", "true unset --plain=false"),
     ("--plain=true --text=false", "true unset false"),
     ("--plain=true plain=false -- --plain=false", "true unset - plain=false --plain=false"),
-    ("--plain=maybe", "--plain: 'maybe' is not allowed; allowed: true or false"),
+    ("--plain=maybe", "--plain: invalid value 'maybe'; allowed: true or false"),
   ])
   func booleanFlagsTakeAValue(arguments: String, expected: String) async {
     var errors = ""

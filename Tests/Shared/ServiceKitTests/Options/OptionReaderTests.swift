@@ -84,18 +84,18 @@ import Testing
     }
     #expect(
       lines == [
-        "--port: '70000' is not allowed; allowed: a whole number from 1 to 65535",
-        "--mode (from the environment variable MODE): 'zoo keeper' is not allowed; "
+        "--port: invalid value '70000'; allowed: a whole number from 1 to 65535",
+        "--mode (from the environment variable MODE): invalid value 'zoo keeper'; "
           + "allowed: redlock, etcd, memory",
-        "--wait (from the environment variable WAIT): 'soon' is not allowed; "
+        "--wait (from the environment variable WAIT): invalid value 'soon'; "
           + "allowed: a duration such as 1m30s or 500ms, from 1s to 1h",
-        "--names: 'a,,b' is not allowed; allowed: strings, separated by commas, none empty",
-        "--bind: 'nowhere' is not allowed; "
+        "--names: invalid value 'a,,b'; allowed: strings, separated by commas, none empty",
+        "--bind: invalid value 'nowhere'; "
           + "allowed: host:port, [::1]:port, :port, unix:/path or unix:@name",
-        "--fast (from the environment variable FAST): 'maybe' is not allowed; "
+        "--fast (from the environment variable FAST): invalid value 'maybe'; "
           + "allowed: true or false",
         "--key: missing or invalid; allowed: a key",
-        "--node (from the environment variable NODE): 'n1' is not allowed; "
+        "--node (from the environment variable NODE): invalid value 'n1'; "
           + "allowed: a node beside --names",
       ])
   }
@@ -139,9 +139,9 @@ import Testing
         lines == [
           "--a-file (from the environment variable A_FILE): missing or invalid; "
             + "allowed: either A or A_FILE, not both",
-          "--b-file: '\(directory)/missing' is not allowed; "
+          "--b-file: invalid value '\(directory)/missing'; "
             + "allowed: a file that can be read (no such file or directory)",
-          "--c-file (from the environment variable C_FILE): '\(directory)/empty' is not allowed; "
+          "--c-file (from the environment variable C_FILE): invalid value '\(directory)/empty'; "
             + "allowed: a file that is not empty",
         ])
     }

@@ -97,7 +97,7 @@ import Testing
       guard let fault = faults.first else { continue }
       #expect(
         fault.description
-          == "--stale-threshold-seconds: '\(stale)' is not allowed; allowed: more than twice "
+          == "--stale-threshold-seconds: invalid value '\(stale)'; allowed: more than twice "
           + "--heartbeat-interval-seconds, which is \(interval)")
     }
   }
