@@ -27,6 +27,8 @@ package final class LocalKubelet: Sendable {
     package var webhookTimeoutSeconds = 10
     /// The time limit for connecting to a webhook or sidecar, and for a sidecar's `GET /lock`.
     package var requestTimeoutSeconds = 2
+    /// Names a Pod and its node, given its `generateName`. By default, Pods get a random suffix.
+    package var naming: (@Sendable (String) -> (pod: String, node: String))?
     /// Stores admitted Pods and issues their tokens, if the hooks use Leases.
     var registry: PodRegistry?
 

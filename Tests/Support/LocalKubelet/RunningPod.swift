@@ -23,15 +23,17 @@ package final class RunningPod: Sendable {
   init(admitted pod: JSONValue, warnings: [String], by kubelet: LocalKubelet) throws {
     var pod = pod
     let metadata = pod["metadata"] ?? [:]
-    name =
-      metadata["name"]?.string
-      ?? "\(metadata["generateName"]?.string ?? "pod-")\(RandomName.suffix())"
+    let prefix = metadata["generateName"]?.string ?? "pod-"
+    let names = kubelet.settings.naming?(prefix)
+    let name = metadata["name"]?.string ?? names?.pod ?? "\(prefix)\(RandomName.suffix())"
+    let node = names?.node ?? "node-of-\(name)"
+    self.name = name
     namespace = metadata["namespace"]?.string ?? "default"
     let token = metadata["annotations"]?[PodRegistry.tokenAnnotation]?.string
     uid = (token == nil ? nil : metadata["uid"]?.string) ?? RandomName.uid()
     pod["metadata"]?["name"] = .string(name)
     pod["metadata"]?["uid"] = .string(uid)
-    pod["spec"]?["nodeName"] = .string("node-of-\(name)")
+    pod["spec"]?["nodeName"] = .string(node)
     object = pod
     self.warnings = warnings
 
@@ -40,7 +42,7 @@ package final class RunningPod: Sendable {
       executables: kubelet.settings.executables)
     sandbox.fields = [
       "metadata.name": name, "metadata.namespace": namespace, "metadata.uid": uid,
-      "spec.nodeName": "node-of-\(name)", "status.podIP": "127.0.0.1", "status.hostIP": "127.0.0.1",
+      "spec.nodeName": node, "status.podIP": "127.0.0.1", "status.hostIP": "127.0.0.1",
     ]
     let spec = pod["spec"] ?? [:]
     for volume in spec["volumes"]?.array ?? []

@@ -40,8 +40,8 @@ final class Demonstration {
 
   /// Runs all scenarios and returns whether every check passed.
   func run() async -> Bool {
-    narrator.plain("exactly-one-pod-hook: of the Pods that share a key, at most one runs.")
-    narrator.plain("at-least-semaphore-pod-hook: N Pods per key can run, even after crashes.")
+    narrator.plain("exactly-one-pod-hook: runs at most one Pod per key.")
+    narrator.plain("at-least-semaphore-pod-hook: lets N Pods per key run, even after crashes.")
     do {
       let locks = "\(examples)/exactly-one-pod-hook/examples"
       // Shorten the leases and the Jobs to keep the demo quick.
@@ -65,6 +65,8 @@ final class Demonstration {
         .init(.exactlyOne), .init(.atLeastSemaphore, arguments: Self.semaphoreArguments),
       ]
       settings.kubelet.creationBackoff = .milliseconds(50)
+      let names = ShortNames()
+      settings.kubelet.naming = { names.next($0) }
       narrator.title("Setup")
       try await withLocalCluster(settings) { cluster in
         do {
@@ -84,13 +86,8 @@ final class Demonstration {
     _ deployments: [Manifest], _ standbys: [Manifest], _ jobs: [Manifest], _ renderer: Manifest,
     in cluster: LocalCluster
   ) async throws {
-    let ports = cluster.redis.map { "\($0.port)" }.joined(separator: ", ")
-    narrator.say("three independent Redis servers run on ports \(ports)")
-    narrator.say(
-      "both webhooks serve TLS, on the ports \(cluster.hooks[0].port) and "
-        + "\(cluster.hooks[1].port), and are ready")
-    narrator.say(
-      "kubelet and controllers are simulated: real ones take longer to start and retry Pods")
+    narrator.say("three Redis servers and both webhooks are running")
+    narrator.say("the kubelet and the controllers are simulated; real ones start Pods more slowly")
     try await runDeployments(deployments[0], deployments[1], in: cluster)
     try await runStandby(standbys[0], standbys[1], in: cluster)
     try await runJobs(jobs[0], jobs[1], in: cluster)
@@ -124,19 +121,22 @@ final class Demonstration {
     let holder = try await begin(blue)
     let green = cluster.kubelet.apply(second)
     let refusal = try await green.refusal()
-    narrator.check(refusal.code == 403, "\(green.name) is refused: \(refusal.message)")
+    narrator.check(refusal.code == 403, "\(green.name) is refused:")
+    narrator.quote(refusal.message)
 
     try await loseRedis(cluster.redis[1], holder: holder, contender: green)
     try await crashSidecar(of: holder)
     let next = try await handOver(from: blue, to: green)
     try await cluster.redis[1].restart(empty: true)
-    narrator.say("the killed Redis server is back, and empty")
+    narrator.say("the Redis server restarts without its data")
     blue.scaleUp()
     let again = try await blue.refusal(after: blue.refusals.count)
-    narrator.check(again.code == 403, "\(blue.name), scaled up again, is refused")
+    narrator.check(again.code == 403, "\(blue.name) is scaled up again and is refused")
+    try await letApplicationsRun()
     try await loseNode(of: next, expiration: expiration, successor: blue)
+    try await letApplicationsRun()
     try await blue.scaleDown()
-    note(end: "graceful stop")
+    note(end: "scaled down")
   }
 
   /// Waits until a workload's newest Pod runs, and prints that.
@@ -148,11 +148,13 @@ final class Demonstration {
     runs.append(Run(pod: pod, key: key, token: token, end: "-"))
     try await pod.wait(for: .appRunning)
     let tokenText = token.map { "\($0)" } ?? "missing"
-    narrator.check(
-      token != nil,
-      "\(pod.name) is admitted with fencing token \(tokenText); its sidecar takes over the lock, "
-        + "and its supervisor starts the application")
+    narrator.check(token != nil, "\(pod.name) gets the lock and runs (fencing token \(tokenText))")
     return pod
+  }
+
+  /// Pauses for long enough that the current state is visible in the timeline.
+  private func letApplicationsRun() async throws {
+    try await Task.sleep(for: .seconds(1))
   }
 
   /// Remembers how the last run ended.
@@ -165,11 +167,11 @@ final class Demonstration {
   ) async throws {
     let before = try await holder.lock()
     try await server.kill()
-    narrator.say("one of the three Redis servers is killed (port \(server.port))")
+    narrator.say("one of the three Redis servers is killed")
     let refused = contender.refusals.count
     let refusal = try await contender.refusal(after: refused)
     narrator.check(
-      refusal.code == 403, "\(contender.name) is still refused: two of three are a majority")
+      refusal.code == 403, "\(contender.name) is still refused: two servers are a majority")
     let after = try await lock(of: holder, "is renewed") { lock in
       // At least two seconds later: more than a rounding of the same moment.
       lock.held
@@ -178,8 +180,7 @@ final class Demonstration {
     }
     narrator.check(
       after.held && after.fencingToken == before.fencingToken,
-      "\(holder.name) renewed its lock with the other two, fencing token still "
-        + "\(after.fencingToken ?? 0)")
+      "\(holder.name) renews its lock on those two servers")
   }
 
   private func crashSidecar(of pod: RunningPod) async throws {
@@ -190,21 +191,20 @@ final class Demonstration {
     let after = try await lock(of: pod, "is held again") { $0.held }
     narrator.check(
       after.fencingToken == before.fencingToken && pod.isAppRunning && pod.exits.isEmpty,
-      "started again, it holds the same lock: fencing token still \(after.fencingToken ?? 0); "
-        + "the application never stopped")
+      "the sidecar restarts and keeps the lock; the application never stopped")
   }
 
   private func handOver(from old: Workload, to new: Workload) async throws -> RunningPod {
     let pod = try await old.pod()
-    narrator.say("\(old.name) is scaled down: its application gets SIGTERM, then its sidecar")
+    narrator.say("\(old.name) is scaled down")
     try await old.scaleDown()
-    note(end: "graceful stop")
+    note(end: "scaled down")
     let successor = try await begin(new)
     let stopped = try await pod.wait(for: .appStopped)
     let admitted = try await successor.wait(for: .admitted)
     narrator.check(
       admitted.at > stopped.at,
-      "\(new.name) was admitted only after the application of \(old.name) had exited")
+      "\(successor.name) was admitted only after \(pod.name) had exited")
     return successor
   }
 
@@ -212,15 +212,14 @@ final class Demonstration {
     of pod: RunningPod, expiration: Int, successor: Workload
   ) async throws {
     try await pod.killNode()
-    note(end: "node died")
+    note(end: "node failed")
     let died = try await pod.wait(for: .nodeDied)
-    narrator.say("the node of \(pod.name) dies: all of its processes are killed without notice")
+    narrator.say("the node of \(pod.name) fails without warning")
     let next = try await begin(successor, pod: successor.pods.count + 1)
     let gap = try await next.wait(for: .admitted).at - died.at
     narrator.check(
       gap > .zero,
-      "\(successor.name) was admitted \(brief(gap)) after the node died "
-        + "(a lease lasts \(expiration) s)")
+      "\(next.name) was admitted \(brief(gap)) after the failure (expiration: \(expiration) s)")
   }
 
   /// The seconds since midnight in a timestamp such as `2026-11-21T09:15:00.123Z`.
@@ -249,36 +248,41 @@ final class Demonstration {
   private func runStandby(_ first: Manifest, _ second: Manifest, in cluster: LocalCluster)
     async throws
   {
-    narrator.title("\(first.name) and \(second.name) again, with policy: wait")
+    narrator.title(#"The same Deployments share the key "standby", with policy: wait"#)
     let active = cluster.kubelet.apply(first)
     let holder = try await begin(active)
     let standby = cluster.kubelet.apply(second)
     let next = try await standby.pod()
     try await waitUntilQueued(next)
-    narrator.check(!next.isAppRunning, "\(next.name) is admitted too, and its supervisor waits")
+    narrator.check(!next.isAppRunning, "\(next.name) is admitted too, and waits as a standby")
 
     try await holder.freezeSidecars()
-    narrator.say("the sidecar of \(holder.name) freezes (SIGSTOP) and renews nothing")
+    narrator.say("the sidecar of \(holder.name) freezes (SIGSTOP) and stops renewing the lock")
     let fenced = try await holder.waitUntilFenced().at
     note(end: "fenced")
-    narrator.say("its supervisor stops the application and exits with 42: \(lastMessage(holder))")
+    narrator.say("\(holder.name) is stopped before its lock expires (exit code 42):")
+    narrator.quote(lastMessage(holder))
     let started = try await takeOver(next)
     narrator.check(
-      started > fenced, "\(next.name) starts \(brief(started - fenced)) later, on the lock's expiry"
+      started > fenced,
+      "\(next.name) starts \(brief(started - fenced)) later, once the lock has expired"
     )
 
     holder.signalSidecars(.resume)
     try await waitUntilQueued(holder)
-    narrator.check(!holder.isAppRunning, "the sidecar resumes: \(holder.name) is now the standby")
+    narrator.check(
+      !holder.isAppRunning, "the sidecar resumes, and \(holder.name) is now the standby")
+    try await letApplicationsRun()
     try await standby.scaleDown()
-    note(end: "graceful stop")
+    note(end: "scaled down")
     let resumed = try await takeOver(holder, start: 2)
     let stopped = try await next.wait(for: .appStopped).at
     narrator.check(
       resumed > stopped,
-      "\(standby.name) is scaled down; \(holder.name) starts only after it has exited")
+      "\(standby.name) is scaled down; \(holder.name) starts only after \(next.name) has exited")
+    try await letApplicationsRun()
     try await active.scaleDown()
-    note(end: "graceful stop")
+    note(end: "scaled down")
   }
 
   private func waitUntilQueued(_ pod: RunningPod) async throws {
@@ -298,7 +302,7 @@ final class Demonstration {
 
   /// The termination message of the Pod's last container that exited, without the lease's path.
   private func lastMessage(_ pod: RunningPod) -> String {
-    "\"\(pod.exits.last?.message.split(separator: " (").first ?? "")\""
+    String(pod.exits.last?.message.split(separator: " (").first ?? "")
   }
 
   // MARK: - Jobs
@@ -313,18 +317,19 @@ final class Demonstration {
     let pod = try await begin(early)
     let late = cluster.kubelet.apply(second)
     let refusal = try await late.refusal()
-    narrator.check(refusal.code == 403, "\(late.name) is refused: \(refusal.message)")
+    narrator.check(refusal.code == 403, "\(late.name) is refused:")
+    narrator.quote(refusal.message)
     try await early.finish()
     note(end: "completed")
-    narrator.say("\(early.name) is done")
+    narrator.say("\(early.name) completes")
     let successor = try await begin(late)
     let stopped = try await pod.wait(for: .appStopped)
     let admitted = try await successor.wait(for: .admitted)
     narrator.check(
-      admitted.at > stopped.at, "\(late.name) was admitted only after \(early.name) had ended")
+      admitted.at > stopped.at, "\(late.name) was admitted only after \(early.name) had completed")
     try await late.finish()
     note(end: "completed")
-    narrator.say("\(late.name) is done")
+    narrator.say("\(late.name) completes")
   }
 
   // MARK: - Semaphore
@@ -342,38 +347,41 @@ final class Demonstration {
     let key = manifest.annotation("\(Self.semaphoreAnnotation)key") ?? ""
     let length = manifest.annotation("\(Self.semaphoreAnnotation)length") ?? ""
     narrator.title(
-      "The Deployment \(manifest.name) wants three Pods; the semaphore \"\(key)\" has \(length) "
-        + "permits (a permit is reclaimed after \(Self.staleSeconds) s)")
+      "The Deployment \(manifest.name) wants 3 Pods, but the key \"\(key)\" has \(length) "
+        + "permits (stale threshold: \(Self.staleSeconds) s)")
     let replicas = (0..<2).map { _ in cluster.kubelet.apply(manifest) }
     let frozen = try await run(replicas[0], key)
     let dying = try await run(replicas[1], key)
     let third = cluster.kubelet.apply(manifest)
     let refusal = try await third.refusal()
-    narrator.check(refusal.code == 403, "the third Pod is refused: \(refusal.message)")
+    narrator.check(refusal.code == 403, "the third Pod is refused:")
+    narrator.quote(refusal.message)
 
     frozen.signalSidecars(.stop)
     narrator.say("the sidecar of \(frozen.name) freezes (SIGSTOP); its application keeps running")
     let newcomer = try await run(third, key)
     narrator.check(
       frozen.isAppRunning && dying.isAppRunning,
-      "its permit was reclaimed after missed heartbeats: three Pods run, one without a permit")
+      "that permit was reclaimed from \(frozen.name), so three Pods run for now")
+    try await letApplicationsRun()
     try await resumeFrozenSidecar(frozen, key, in: cluster)
     try await replace(dying, by: frozen, key)
+    try await letApplicationsRun()
     try await third.scaleDown()
-    note(endOf: newcomer, "graceful stop")
-    narrator.say("\(newcomer.name) is scaled down: its permit is back in the queue; `status` shows")
+    note(endOf: newcomer, "scaled down")
+    narrator.say("\(newcomer.name) is scaled down and releases its permit; `status` shows:")
     for line in try await status(key, in: cluster, output: "table") {
-      narrator.plain("        \(line)")
+      narrator.plain(line.isEmpty ? "" : "          \(line)")
     }
     try await replicas[0].scaleDown()
-    note(endOf: frozen, "graceful stop")
+    note(endOf: frozen, "scaled down")
   }
 
   private func run(_ workload: Workload, _ key: String) async throws -> RunningPod {
     let pod = try await workload.pod()
     runs.append(Run(pod: pod, key: key, token: nil, end: "-"))
     try await pod.wait(for: .appRunning)
-    narrator.say("\(pod.name) is admitted with a permit, and runs")
+    narrator.say("\(pod.name) gets a permit and runs")
     return pod
   }
 
@@ -386,10 +394,9 @@ final class Demonstration {
     note(endOf: pod, "fenced")
     narrator.check(
       !pod.isAppRunning,
-      "the sidecar resumes and finds no free permit, so the supervisor stops the application and "
-        + "exits with 42: \(lastMessage(pod))")
-    let answer = try await status(key, in: cluster, output: "json").joined()
-    let overLength = try JSONValue(parsing: answer).array?.first?["overLengthMilliseconds"]?.integer
+      "the sidecar resumes and finds no free permit, so \(pod.name) is stopped (exit code 42)")
+    let report = try await status(key, in: cluster, output: "json").joined()
+    let overLength = try JSONValue(parsing: report).array?.first?["overLengthMilliseconds"]?.integer
     narrator.check(
       (overLength ?? 0) > 0,
       "the store recorded how long the extra Pod ran: "
@@ -399,14 +406,14 @@ final class Demonstration {
   /// A node fails, and the waiting Pod gets its permit.
   private func replace(_ dying: RunningPod, by waiting: RunningPod, _ key: String) async throws {
     try await dying.killNode()
-    note(endOf: dying, "node died")
-    narrator.say("the node of \(dying.name) dies")
+    note(endOf: dying, "node failed")
+    narrator.say("the node of \(dying.name) fails")
     let died = try await dying.wait(for: .nodeDied)
     let running = try await waiting.wait(for: .appRunning, count: 2)
     runs.append(Run(pod: waiting, start: 2, key: key, token: nil, end: "-"))
     narrator.check(
       running.at > died.at,
-      "\(waiting.name), which waited, runs again \(brief(running.at - died.at)) later")
+      "\(waiting.name) gets that permit and runs again \(brief(running.at - died.at)) later")
   }
 
   private func note(endOf pod: RunningPod, _ end: String) {
@@ -430,49 +437,43 @@ final class Demonstration {
 
   // MARK: - Summary
 
-  /// Prints when each application ran and checks that holders of one lock never overlapped.
+  /// Checks that the holders of one lock never overlapped, and prints when each application ran.
   ///
   /// - Returns: Whether every check passed.
   private func summarize() -> Bool {
     narrator.title("Summary")
-    if !runs.isEmpty {
-      narrator.plain(
-        "  \(leftAligned("Pod", 27))\(leftAligned("key", 10))\(rightAligned("token", 5))  "
-          + "\(leftAligned("application ran", 22))ended by")
-    }
+    let end = ContinuousClock.now
+    var timeline = Timeline(total: end - narrator.start)
     var last: [String: (until: ContinuousClock.Instant, token: Int)] = [:]
     for run in runs {
-      let key = run.key
-      let from = time(of: .appRunning, in: run)
-      let until = time(of: .appStopped, in: run)
-      narrator.plain(
-        "  \(leftAligned(run.pod.name, 27))\(leftAligned(key, 10))"
-          + "\(rightAligned(run.token.map { "\($0)" } ?? "-", 5))  "
-          + "\(leftAligned("\(since(from)) to \(since(until))", 22))\(run.end)")
+      guard let from = time(of: .appRunning, in: run) else { continue }
+      let until = time(of: .appStopped, in: run) ?? end
+      timeline.rows.append(
+        Timeline.Row(
+          key: run.key, pod: run.pod.name, from: from - narrator.start,
+          until: until - narrator.start, note: run.end))
       guard let token = run.token else { continue }
-      if let before = last[key], let from, from < before.until || token <= before.token {
+      if let before = last[run.key], from < before.until || token <= before.token {
         narrator.fail("\(run.pod.name) overlapped with its predecessor, or its token did not grow")
       }
-      if let until { last[key] = (until, token) }
+      last[run.key] = (until, token)
     }
     let failures = narrator.failures
-    narrator.plain("")
-    guard failures.isEmpty else {
-      narrator.plain("Failed checks:")
+    if failures.isEmpty {
+      narrator.plain(
+        "  No two Pods held one lock at once, fencing tokens only increased, and no permit leaked.")
+    } else {
+      narrator.plain("  Failed checks:")
       for failure in failures { narrator.plain("  ✗ \(failure)") }
-      return false
     }
-    narrator.plain(
-      "No two Pods held the same lock at once, fencing tokens only increased, and the semaphore "
-        + "lost no permits. Total time: \(seconds(.now - narrator.start)).")
-    return true
+    if !timeline.rows.isEmpty {
+      narrator.title("When each application ran")
+      for line in timeline.lines { narrator.plain("  \(line)") }
+    }
+    return failures.isEmpty
   }
 
   private func time(of event: PodEvent, in run: Run) -> ContinuousClock.Instant? {
     run.pod.events.filter { $0.event == event }.dropFirst(run.start - 1).first?.at
-  }
-
-  private func since(_ instant: ContinuousClock.Instant?) -> String {
-    instant.map { seconds($0 - narrator.start) } ?? "-"
   }
 }

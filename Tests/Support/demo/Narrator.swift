@@ -2,6 +2,8 @@ import Glibc
 
 /// Prints the demo's progress, with the elapsed time on each line.
 final class Narrator {
+  private static let width = 110
+
   let start = ContinuousClock.now
   /// The failed checks.
   private(set) var failures: [String] = []
@@ -24,9 +26,23 @@ final class Narrator {
     write("\(stamp)  ✗ \(text)\n")
   }
 
+  /// Prints a message of one of the programs below the previous line, indented and wrapped.
+  func quote(_ message: String) {
+    let indent = String(repeating: " ", count: 10)
+    var line = ""
+    for word in message.split(separator: " ") {
+      if !line.isEmpty, indent.count + line.count + 1 + word.count > Self.width {
+        plain(indent + line)
+        line = ""
+      }
+      line += line.isEmpty ? String(word) : " \(word)"
+    }
+    plain(indent + line)
+  }
+
   func plain(_ text: String) { write("\(text)\n") }
 
-  private var stamp: String { rightAligned(seconds(.now - start), 7) }
+  private var stamp: String { rightAligned(seconds(.now - start), 6) }
 
   private func write(_ text: String) {
     var bytes = Array(text.utf8)[...]
