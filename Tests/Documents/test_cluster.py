@@ -80,7 +80,7 @@ await holds 7003
 await holds 7004
 """, after=REDIS + ROLES % "--queue-mode etcd --key-prefix _semaphore/",
                # The sidecar whose permit was released acquires another with its next heartbeat.
-               placeholders={r"\d in flight, \d free": "SOME in flight, OTHERS free"})
+               placeholders={r"\d in use, \d free": "SOME in use, OTHERS free"})
 
 
 class Operations(unittest.TestCase):

@@ -109,7 +109,9 @@ package final class ImageResolver: Sendable {
       flights[key] = Flight(tenant: tenant, task: task)
       return flights[key]
     }
-    guard let flight else { throw RegistryError(.timeout, "too many look-ups are in progress") }
+    guard let flight else {
+      throw RegistryError(.timeout, "too many image lookups are in progress")
+    }
     return flight
   }
 

@@ -46,12 +46,12 @@ struct Release: AsyncParsableCommand {
     var count = 0
     for case .released(let permit) in releases {
       count += 1
-      let holder = permit.holder.map { "Pod \($0.displayName)" } ?? "an unnamed holder";
+      let holder = permit.holder.map { "Pod \($0.displayName)" } ?? "an unknown holder";
       print("released the permit of \(holder)")
     }
     if count == 0 {
-      let target = pod.map { "a permit of Pod \($0)" } ?? "that permit"
-      throw FatalError("not released: \(target) is not in flight for \(semaphoreKey)")
+      let problem = pod.map { "Pod \($0) holds no permit" } ?? "no Pod holds that permit"
+      throw FatalError("not released: \(problem) of \(semaphoreKey)")
     }
   }
 }

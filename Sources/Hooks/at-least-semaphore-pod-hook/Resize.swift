@@ -46,6 +46,6 @@ struct Resize: AsyncParsableCommand {
     guard let semaphoreKey, let permitCount else { return }
     let counts = try await runner.run { try await $0.resize(semaphoreKey, to: permitCount) }
     let permits = "\(permitCount) \(permitCount == 1 ? "permit" : "permits")"
-    print("\(semaphoreKey): \(permits), \(counts.inFlight) in flight, \(counts.free) free")
+    print("\(semaphoreKey): \(permits), \(counts.inFlight) in use, \(counts.free) free")
   }
 }

@@ -21,7 +21,7 @@ struct Sidecar: AsyncParsableCommand {
         at-least-semaphore-pod-hook sidecar check --probe-address <probe-address> --path <path>
         """,
       discussion: """
-        The webhook writes its arguments. `sidecar check` is the probe for Pods on the host's \
+        The webhook sets the arguments. `sidecar check` is the probe for Pods on the host \
         network: see `sidecar check --help`.
         """,
       helpNames: [.short, .long])

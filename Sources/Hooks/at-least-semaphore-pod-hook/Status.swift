@@ -6,7 +6,12 @@ import ServiceKit
 /// The `status` command, which prints the holders and waiters of semaphores.
 struct Status: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows the permit holders of one semaphore or of all semaphores.")
+    abstract: "Shows the permit holders of one semaphore or of all semaphores.",
+    discussion: """
+      LENGTH is the number of permits. STALE counts holders whose heartbeats are overdue, and \
+      RECLAIMED the permits that were taken from such holders. In JSON and YAML, FREE is `queue` \
+      and IN USE is `inFlight`.
+      """)
 
   @Argument(
     help: "The semaphore as <namespace>/<key>, or a pattern such as '<namespace>/*' (default: all)."

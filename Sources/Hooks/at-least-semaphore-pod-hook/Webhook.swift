@@ -10,7 +10,8 @@ import ServiceKit
 /// store for each annotated Pod (a *claim*), and injects a sidecar that takes it over.
 struct Webhook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Admits annotated Pods while permits are free and injects the sidecar.")
+    abstract: "Admits annotated Pods while permits are free and injects the sidecar.",
+    discussion: "Options can also be set in the environment: --lock-mode is LOCK_MODE.")
 
   @OptionGroup var webhook: WebhookOptions
   @OptionGroup(title: "Sidecar") var injection: InjectionOptions

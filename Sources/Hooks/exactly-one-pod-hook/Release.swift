@@ -8,10 +8,12 @@ import func Glibc.fflush
 /// The `release` command, which releases a lock manually.
 struct Release: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows the holder of a lock and releases the lock manually.",
+    abstract: "Releases a lock manually.",
     discussion: """
       Either --value or --force is required.
-      The holder notices at its next renewal and stops. Until then, two Pods can run.
+      Use this only if the holder has stopped. A holder that is still running stops at its next \
+      renewal, and until then two Pods can run.
+      The exit code is 0 if the lock was released or already free, and 1 if another token holds it.
       """)
 
   @Argument(help: "The lock: <namespace>/<key>.")

@@ -9,7 +9,8 @@ import ServiceKit
 /// each annotated Pod (a *claim*), and injects a sidecar that takes it over.
 struct Webhook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Admits one annotated Pod per key and injects the sidecar.")
+    abstract: "Admits one annotated Pod per key and injects the sidecar.",
+    discussion: "Options can also be set in the environment: --lock-mode is LOCK_MODE.")
 
   @OptionGroup var webhook: WebhookOptions
   @OptionGroup(title: "Sidecar") var injection: InjectionOptions

@@ -22,10 +22,10 @@ enum Invocation {
       --probe http|tcp|grpc:PORT  Responds to the kubelet's probes while waiting. Repeatable.
       --probe-user-agent VALUE    Identifies an HTTP probe, besides kube-probe/*. Repeatable.
       --after-wait restart        After more than 2 s of waiting, exits with 75 instead of
-                                  running COMMAND, so that the kubelet starts the container anew.
+                                  running COMMAND, so that the kubelet restarts the container.
     pod-supervisor exec --directory DIR --container NAME [OPTION VALUE] -- COMMAND...
-      Runs COMMAND if the container's application runs. Exits with 0 if its supervisor waits.
-      --while-waiting fail        Exits with 1 instead of 0 if the supervisor waits.
+      Runs COMMAND if the application is running. Exits with 0 if its supervisor is waiting.
+      --while-waiting fail        Exits with 1 instead of 0 if the supervisor is waiting.
     """
 
   /// Parses the process's arguments, which start with the program's name.

@@ -42,6 +42,6 @@ enum PodSupervisor {
       case nil: usleep(10_000)
       }
     }
-    throw Failure("container \(options.container) has no supervisor that runs or waits")
+    throw Failure("container \(options.container) has no running supervisor")
   }
 }

@@ -71,7 +71,7 @@ struct Supervisor {
       if let lease = validLease {
         guard options.restartsAfterWait, waitingReport != nil else { return lease.term }
         throw Failure(
-          "restarting: the Pod now holds its lock or permit; postStart and probes start anew",
+          "restarting: the Pod now holds its lock or permit; postStart and probes start again",
           exitCode: Self.restartExitCode)
       }
 

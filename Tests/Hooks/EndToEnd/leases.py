@@ -139,4 +139,4 @@ class Leases(Case):
         key = f"{self.namespace_a}/k"
         self.assertIn("length 201 is more than the 200 permits", self.refusal(self.guarded(length="201")))
         self.assertIn("at most 200 with Leases", self.command("resize", key, "201"))
-        self.assertEqual(self.command("resize", key, "3"), f"{key}: 3 permits, 1 in flight, 2 free\n")
+        self.assertEqual(self.command("resize", key, "3"), f"{key}: 3 permits, 1 in use, 2 free\n")

@@ -51,7 +51,7 @@ class Outages(Case):
                 try:
                     text = self.wait_for_refusal(
                         pod(self.unique("unseen"), hook_annotations(hook.name, "key", length="1")), "ValidatingAdmissionPolicy")
-                    self.assertRegex(text, f"^Forbidden: .*carries no container {hook.sidecar}")
+                    self.assertRegex(text, f"^Forbidden: .*has no container {hook.sidecar}")
                     self.create(pod(self.unique("plain"), {}))
                 finally:
                     hook.apply("MutatingWebhookConfiguration")

@@ -50,12 +50,12 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     switch kind {
     case .cancelled: return subject + "cancelled before the store responded"
     case .contended:
-      return subject + "the answers were split (concurrent contenders, or a stale lock that"
+      return subject + "no client won a majority (concurrent requests, or a stale lock that"
         + " will expire); try again" + (details.isEmpty ? "" : "; no response from \(details)")
     case .noQuorum:
       let required =
         memberCount == 1 ? "the store" : "\(quorum) of \(memberCount) members of the store"
-      return "\(subject)\(required) must answer, but \(details.isEmpty ? "too few did" : details)"
+      return "\(subject)\(required) must respond, but \(details.isEmpty ? "too few did" : details)"
     }
   }
 

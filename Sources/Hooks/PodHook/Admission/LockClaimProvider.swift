@@ -90,7 +90,7 @@ package struct LockClaimProvider: ClaimProvider {
     if expiration < Self.minimumSafeExpiration, !usesLeases {
       sidecar.warnings.append(
         "expiration \(expiration) is below \(Self.minimumSafeExpiration): "
-          + "a slow node or store can cost a healthy Pod its lock")
+          + "a slow node or store can make a healthy Pod lose its lock")
     }
     if margin < desiredMargin, !isSupervised {
       sidecar.warnings.append(

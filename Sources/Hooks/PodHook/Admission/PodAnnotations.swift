@@ -62,12 +62,20 @@ package struct PodAnnotations: Sendable, Hashable {
     guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
       // The key becomes a process argument.
       key.utf8.count <= Self.maximumKeyBytes, !key.utf8.contains(0)
-    else { throw PodRefusal(.invalidKey, "valid key is not set") }
+    else {
+      throw PodRefusal(
+        .invalidKey,
+        "valid key is not set: set the annotation \(identity.keyAnnotation) to a name of 1 to "
+          + "\(Self.maximumKeyBytes) bytes")
+    }
     var length = 1
     if let range = rules.length {
       let text = try annotations.field(identity.lengthAnnotation)?.string
       guard let number = Self.number(text, in: range) else {
-        throw PodRefusal(.invalidLength, "valid length is not set")
+        throw PodRefusal(
+          .invalidLength,
+          "valid length is not set: set the annotation \(identity.lengthAnnotation) to a number "
+            + "of permits from \(range.lowerBound) to \(range.upperBound)")
       }
       guard !rules.usesLeases || number <= LeaseStoreConfiguration.maximumPermits else {
         throw PodRefusal(
@@ -79,7 +87,11 @@ package struct PodAnnotations: Sendable, Hashable {
     }
     let expiration = try annotations.field(identity.expirationAnnotation)?.string
     guard let seconds = Self.number(expiration, in: rules.expiration) else {
-      throw PodRefusal(.invalidExpiration, "valid expiration is not set")
+      throw PodRefusal(
+        .invalidExpiration,
+        "valid expiration is not set: set the annotation \(identity.expirationAnnotation) to a "
+          + "number of seconds from \(rules.expiration.lowerBound) to "
+          + "\(rules.expiration.upperBound)")
     }
     self.key = key
     self.length = length

@@ -83,7 +83,7 @@ struct PodPlanner {
   private func supervise(_ plan: inout PodPlan) async throws -> Obstacle? {
     if annotations.asksForRestartAll {
       return Obstacle(
-        problem: "the Pod asks for fence restart-all",
+        problem: "the Pod requests fence restart-all",
         advice: "remove the annotation \(identity.fenceAnnotation)")
     }
     try selectContainers(&plan)
@@ -99,7 +99,7 @@ struct PodPlanner {
       guard first.isTimeout else { return obstacle }
       // A slow registry must not decide the fence for the Pod's whole life.
       throw PodRefusal(
-        .cannotFence, "\(obstacle.problem) so far: retry, or \(obstacle.advice) (\(first.reason))",
+        .cannotFence, "\(obstacle.problem) for now: retry, or \(obstacle.advice) (\(first.reason))",
         isTemporary: true)
     }
     for container in plan.containers where container.isSupervised {
@@ -158,8 +158,8 @@ struct PodPlanner {
       }
       let advice =
         hasOwnContainer
-        ? "remove one from \(identity.unguardedContainersAnnotation)"
-        : "service mesh containers never are; add an application container, or remove the "
+        ? "remove a container from \(identity.unguardedContainersAnnotation)"
+        : "the Pod has only service mesh containers; add an application container, or remove the "
           + "annotation \(identity.guardAnnotation)"
       throw PodRefusal(.cannotFence, "no container is guarded: \(advice)")
     }
@@ -175,7 +175,9 @@ struct PodPlanner {
     ] where !names.isEmpty {
       let missing = names.subtracting(pod.containers.map(\.name)).sorted()
       if missing.isEmpty { continue }
-      plan.warnings.append("\(annotation) names \(Self.list(missing)), which the Pod lacks")
+      let verb = missing.count == 1 ? "is" : "are"
+      plan.warnings.append(
+        "\(annotation) names \(Self.list(missing)), which \(verb) not in the Pod")
     }
   }
 
@@ -198,7 +200,7 @@ struct PodPlanner {
     plan.fence = .restartAll
     plan.isFallback = true
     plan.warnings.append(
-      "using fence restart-all, which can overlap if the kubelet is busy or down; "
+      "using fence restart-all, so an extra Pod can run if the kubelet is busy or down; "
         + "\(obstacle.problem): \(obstacle.advice)")
     if let detail = obstacle.detail { plan.warnings.append(detail) }
   }
@@ -288,8 +290,9 @@ struct PodPlanner {
       .filter { $0.list == .containers && !$0.isHookSidecar }.map(\.name)
     guard !names.isEmpty else { return [] }
     return [
-      "the Pod keeps its lock or permit until the end of unguarded \(Self.list(names)): use a "
-        + "native sidecar (an init container with restartPolicy: Always)"
+      "the Pod keeps its lock or permit until the unguarded \(Self.list(names)) "
+        + "\(names.count == 1 ? "exits" : "exit"): use a native sidecar "
+        + "(an init container with restartPolicy: Always)"
     ]
   }
 

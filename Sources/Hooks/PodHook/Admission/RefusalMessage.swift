@@ -8,22 +8,21 @@ enum RefusalMessage {
   static func lockTaken(_ owner: LockOwnership, podOwner: String?, now: Int) -> String {
     var text = "lock already taken"
     if owner.isWaiting {
-      let name = owner.record.holder.map { "Pod \($0.displayName)" } ?? "an unnamed Pod"
+      let name = owner.record.holder.map { "Pod \($0.displayName)" } ?? "another Pod"
       return text + ": it is free, but \(name) is first in the wait queue"
     }
+    var details: [String] = []
     if let holder = owner.record.holder {
-      text += " by Pod \(holder.displayName)"
-      if let node = holder.node { text += " on node \(node)" }
-      text += " since \(WallClock.timestamp(seconds: holder.since))"
-      text += " (\(max(now - holder.since, 0)) s ago)"
-      if holder.podUID == nil { text += ", which is starting" }
+      text += " by \(describe(holder))"
+      details.append("acquired \(brief(seconds: now - holder.since)) ago")
     } else {
-      text += " by an unnamed holder"
+      text += " by an unknown holder"
     }
     if let timeLeft = owner.timeLeft {
-      let seconds = Int(timeLeft.components.seconds)
-      text += "; without renewal it expires in \(seconds) s"
+      details.append(
+        "expires in \(brief(seconds: Int(timeLeft.components.seconds))) unless renewed")
     }
+    if !details.isEmpty { text += " (\(details.joined(separator: ", ")))" }
     if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
       text +=
         "; both Pods belong to \(workload): this one can start once the other has stopped; "
@@ -35,18 +34,31 @@ enum RefusalMessage {
   static func noPermit(_ counts: SemaphoreCounts, length: Int) -> String {
     var text =
       "no semaphore available: \(counts.inFlight) of \(length) "
-      + (length == 1 ? "permit is in flight" : "permits are in flight")
-    if counts.waiting > 0 { text += ", and \(counts.waiting) Pods wait for one" }
-    guard let oldest = counts.oldest else { return text }
-    text += "; the holder with the oldest heartbeat is "
-    if let holder = oldest.holder {
-      text += "Pod \(holder.displayName)"
-      if let node = holder.node { text += " on node \(node)" }
-      if holder.podUID == nil { text += ", which is starting" }
-    } else {
-      text += "unnamed"
+      + (length == 1 ? "permit is in use" : "permits are in use")
+    if counts.waiting > 0 {
+      text += ", and \(counts.waiting) \(counts.waiting == 1 ? "Pod is" : "Pods are") waiting"
     }
-    return text + ", \(max(oldest.heartbeatAge.components.seconds, 0)) s ago"
+    guard let oldest = counts.oldest else { return text }
+    let holder = oldest.holder.map(describe) ?? "an unknown holder"
+    let age = brief(seconds: Int(oldest.heartbeatAge.components.seconds))
+    return text + " (oldest heartbeat: \(holder), \(age) ago)"
+  }
+
+  /// Formats a duration in one unit, rounded down: `90 s`, `5 min`, `2 h` or `3 days`.
+  static func brief(seconds: Int) -> String {
+    switch seconds {
+    case ..<120: "\(max(seconds, 0)) s"
+    case ..<(2 * 3600): "\(seconds / 60) min"
+    case ..<(2 * 86_400): "\(seconds / 3600) h"
+    default: "\(seconds / 86_400) days"
+    }
+  }
+
+  private static func describe(_ holder: Holder) -> String {
+    var text = "Pod \(holder.displayName)"
+    if let node = holder.node { text += " on node \(node)" }
+    if holder.podUID == nil { text += ", which is starting" }
+    return text
   }
 
   /// The name of the Deployment, if both owners are ReplicaSets of the same one.

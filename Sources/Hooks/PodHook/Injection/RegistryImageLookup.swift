@@ -36,7 +36,7 @@ struct RegistryImageLookup: ImageLookup {
     self.logger = logger
     if configuration.hasInvalidProxy {
       logger.warning(
-        "HTTPS_PROXY is ignored: image look-ups connect directly",
+        "HTTPS_PROXY is ignored: image lookups connect directly",
         metadata: ["allowed": "http://[user:password@]host:port"])
     }
   }

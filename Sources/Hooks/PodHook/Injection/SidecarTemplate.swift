@@ -58,8 +58,8 @@ package struct SidecarTemplate: Sendable {
     return switch fence {
     case .supervisor: nil
     case .restartAll:
-      "--fence restart-all can overlap if the kubelet is busy or down, or the Pod is terminating; "
-        + "--fence auto prevents this"
+      "--fence restart-all can let an extra Pod run if the kubelet is busy or down, or the Pod "
+        + "is terminating; --fence auto prevents this"
     case .liveness:
       "--fence liveness lets an application run after its lock is lost; --fence auto prevents this"
     case .none: "fencing is off: an application keeps running after its lock is lost"

@@ -40,7 +40,7 @@ package struct LockReport: StatusReport {
     var row = [key.description]
     if let owner = snapshot.owner {
       row += HolderFormat.cells(owner.record.holder, now: now)
-      row.append(owner.timeLeft?.age ?? "never ends")
+      row.append(owner.timeLeft?.age ?? "no expiry")
     } else {
       row += ["(free)", "-", "-", "-"]
     }

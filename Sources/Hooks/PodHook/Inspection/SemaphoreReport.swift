@@ -52,7 +52,7 @@ package struct SemaphoreReport: StatusReport {
         return style.isWide ? row + HolderFormat.wideCells(permit.holder) : row
       }
     }
-    var header = ["KEY", "LENGTH", "QUEUE", "IN FLIGHT", "STALE", "RECLAIMED"]
+    var header = ["KEY", "LENGTH", "FREE", "IN USE", "STALE", "RECLAIMED"]
     var holdersHeader = ["KEY", "POD", "NODE", "AGE", "LAST HEARTBEAT"]
     if style.isWide {
       header += ["LOST", "OVER LENGTH"]

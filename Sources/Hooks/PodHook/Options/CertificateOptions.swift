@@ -23,7 +23,10 @@ struct CertificateOptions: ParsableArguments {
 
   @Option(
     name: .customLong("certDir"),
-    help: "The TLS certificate directory (default: /var/k8s-webhook-server/serving-certs).",
+    help: """
+      The directory with tls.crt and tls.key, which are reloaded when they change (default: \
+      /var/k8s-webhook-server/serving-certs).
+      """,
     completion: .directory)
   var certDir: String?
 

@@ -6,7 +6,8 @@ package import ServiceKit
 package struct KubernetesOptions: ParsableArguments {
   @Option(
     help: """
-      The kubeconfig file for the API server (default: the Pod's service account).
+      A kubeconfig file whose user has a token or a client certificate. exec and auth-provider \
+      plugins are not supported (default: the Pod's service account).
       """, completion: .file())
   package var kubeconfig: String?
 
@@ -62,7 +63,10 @@ package struct ClusterOptions: ParsableArguments {
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Release the lock or permit of a Pod as soon as it has provably stopped (default: no).")
+    help: """
+      Watch Pods, to release the lock or permit of a stopped Pod before it expires, to record \
+      Events and to label holders (default: no).
+      """)
   package var enableReaper: Bool?
 
   package init() {}
@@ -131,7 +135,10 @@ package struct ClusterConfiguration: Sendable {
 package struct UsurpationOptions: ParsableArguments {
   @Flag(
     inversion: .prefixedNo,
-    help: "Delete a Pod that keeps running while another Pod holds its lock (default: no).")
+    help: """
+      Delete a Pod that keeps running while another Pod holds its lock. Needs --enable-reaper \
+      (default: no).
+      """)
   package var reaperDeletesUsurped: Bool?
 
   package init() {}

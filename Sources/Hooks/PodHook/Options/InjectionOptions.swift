@@ -7,8 +7,9 @@ package import ServiceKit
 package struct InjectionOptions: ParsableArguments {
   @Option(
     help: """
-      How to stop a Pod after a loss: auto, supervisor, restart-all, liveness or none (default: \
-      auto, which is supervisor with restart-all as the fallback).
+      How to stop a Pod that has lost its lock or permit: auto, supervisor, restart-all, liveness \
+      or none. auto uses the supervisor, and falls back to restart-all for Pods that cannot use \
+      it (default: auto).
       """,
     completion: .choices(of: FenceChoice.self))
   package var fence: String?
@@ -23,15 +24,25 @@ package struct InjectionOptions: ParsableArguments {
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Inject a native sidecar, which delays the other containers (default: yes).")
+    help: """
+      Inject a native sidecar, which needs Kubernetes 1.29 or later. Otherwise the sidecar is an \
+      ordinary container, and the application can run without its lock or permit (default: yes).
+      """)
   package var enableSidecarContainers: Bool?
 
   @Option(
-    help: "The sidecar's position among the init containers: first or last (default: first).",
+    help: """
+      The sidecar's position among the init containers: first or last. With last, the other init \
+      containers run before the lock or permit is held (default: first).
+      """,
     completion: .choices(of: SidecarTemplate.Position.self))
   package var sidecarPosition: String?
 
-  @Option(help: "The sidecar's probe port. If the Pod uses it, the next lower free port is chosen.")
+  @Option(
+    help: """
+      The sidecar's probe port. If the Pod uses it, the next lower free port is chosen (default: \
+      65531 for locks, 65530 for permits).
+      """)
   package var sidecarProbePort: String?
 
   @Option(help: "The sidecar's CPU request (default: 10m).")
@@ -53,7 +64,11 @@ package struct InjectionOptions: ParsableArguments {
   @Option(help: "The sidecar's memory limit (default: 32Mi).")
   package var sidecarMemoryLimit: String?
 
-  @Option(help: "A Secret in the Pod's namespace with the store's credentials.")
+  @Option(
+    help: """
+      A Secret with the store's credentials for the sidecar. It must exist in the namespace of \
+      each guarded Pod (default: none).
+      """)
   package var sidecarSecret: String?
 
   package init() {}

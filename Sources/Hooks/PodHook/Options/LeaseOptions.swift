@@ -7,10 +7,14 @@ package struct LeaseOptions: ParsableArguments {
   @Option(help: "Seconds from the last renewal until the lock expires (default: 60).")
   package var expirationSeconds: String?
 
-  @Option(help: "Give up this long before expiry (default: 3, at most a third of the expiration).")
+  @Option(
+    help: """
+      Treat the lock as lost this many seconds before it expires, at most a third of the \
+      expiration (default: 3).
+      """)
   package var fenceMarginSeconds: String?
 
-  @Flag(help: "Let the lock outlast its expiration by the termination grace period.")
+  @Flag(help: "Add the termination grace period to the lock's lifetime in the store.")
   package var coverGracePeriod = false
 
   @OptionGroup package var release: ReleaseOptions
@@ -43,7 +47,7 @@ package struct LeaseOptions: ParsableArguments {
 
 /// The release delay option, which the webhook passes on to its sidecars.
 package struct ReleaseOptions: ParsableArguments {
-  @Option(help: "Keep the lock for this many seconds after its release (default: 0).")
+  @Option(help: "Seconds until another Pod can acquire a lock that was released (default: 0).")
   package var releaseDelaySeconds: String?
 
   package init() {}

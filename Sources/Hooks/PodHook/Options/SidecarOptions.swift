@@ -7,8 +7,8 @@ package import ServiceKit
 package struct SidecarOptions: ParsableArguments {
   @Option(
     help: """
-      How to stop the Pod after a loss: supervisor, restart-all, liveness or none (default: \
-      restart-all).
+      How to stop the Pod if it loses its lock or permit: supervisor, restart-all, liveness or \
+      none (default: restart-all).
       """,
     completion: .choices(of: Fence.self))
   package var fence: String?
@@ -28,7 +28,10 @@ package struct SidecarOptions: ParsableArguments {
   package var sharedDirectory: String?
 
   @Option(
-    help: "Hold only while another hook's lease in this directory is valid. Repeatable.",
+    help: """
+      The shared directory of another hook's sidecar, whose lock or permit the Pod must hold \
+      first. Repeatable.
+      """,
     completion: .directory)
   package var prerequisiteDirectory: [String] = []
 

@@ -4,10 +4,10 @@ package import ServiceKit
 /// The `webhook` options for its listeners, TLS and shutdown. The operator view is a status web
 /// page.
 package struct WebhookOptions: ParsableArguments {
-  @Option(help: "The address to serve admission on (default: 0.0.0.0).")
+  @Option(help: "The listen address for admission requests (default: 0.0.0.0).")
   package var host: String?
 
-  @Option(help: "The port to serve admission on (default: 9443).")
+  @Option(help: "The port for admission requests (default: 9443).")
   package var port: String?
 
   @OptionGroup var certificates: CertificateOptions
@@ -39,7 +39,12 @@ package struct WebhookOptions: ParsableArguments {
     completion: .file())
   package var clientCAFile: String?
 
-  @Option(help: "Seconds that a sidecar has to take over its lock or permit (default: 120).")
+  @Option(
+    help: """
+      Seconds that an admitted Pod has to be scheduled and start its sidecar before its lock or \
+      permit expires, from 1 to 3600. A permit expires after --stale-threshold-seconds at the \
+      latest (default: 120).
+      """)
   package var claimSeconds: String?
 
   @Option(help: "How long to keep serving after SIGTERM while traffic drains (default: 3s).")

@@ -326,7 +326,7 @@ enum LossReason: String, CaseIterable, Sendable {
   fileprivate var message: String {
     switch self {
     case .expiring: "it could not be renewed in time"
-    case .taken: "the store reports that it is gone or has another holder"
+    case .taken: "the store reports that it has expired, was released or has another holder"
     case .absent: "the sidecar was down for longer than its lease"
     }
   }

@@ -261,7 +261,7 @@ package final class PermitSidecar: PodSidecar {
     }
     let (inFlight, total) = (result.counts.inFlight, length(result.counts))
     runtime.reportWaiting(
-      "of \(key): \(inFlight) of \(total) in flight", ahead: position.ahead,
+      "of \(key): \(inFlight) of \(total) in use", ahead: position.ahead,
       metadata: ["inFlight": "\(inFlight)", "length": "\(total)"])
     return .queued(retryAfter: Self.pollInterval, isNearFront: position.ahead <= 1)
   }

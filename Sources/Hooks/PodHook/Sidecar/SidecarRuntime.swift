@@ -247,7 +247,8 @@ struct SidecarRuntime: Sendable {
         return Self.unavailable(status.waitReason ?? waitingMessage)
       }
       return status.isGateOpen
-        ? .text("open") : Self.unavailable("the \(resource) is held, the gate opens soon")
+        ? .text("open")
+        : Self.unavailable("the \(resource) is held; the application starts shortly")
     }
     routes.add("/held/\(id)") { _ in
       status.lease(at: time.now) != nil

@@ -36,7 +36,7 @@ package struct Telemetry: Sendable {
     "admissions_total": "Admission decisions, by outcome.",
     "admission_duration_seconds": "Time from the request to the decision, by outcome.",
     "admission_malformed_requests_total": "Requests that were not a valid AdmissionReview.",
-    "image_lookups_total": "Look-ups of an image's command in its registry, by outcome.",
+    "image_lookups_total": "Lookups of an image's command in its registry, by outcome.",
     "store_api_requests_total": "Requests of sidecars to the store API, by operation and outcome.",
     "lock_store_errors_total": "Failed commands, by store server.",
     "lock_store_duration_seconds": "Command latency, by store server.",

@@ -59,14 +59,14 @@ import Testing
     ]
     #expect(
       StoreError(.noQuorum, key: key, quorum: 2, members: 3, failures: failures).description
-        == "team/a: 2 of 3 members of the store must answer, but r1:6379: timed out; "
+        == "team/a: 2 of 3 members of the store must respond, but r1:6379: timed out; "
         + "r2:6379: refused")
     #expect(
       StoreError(.noQuorum, key: nil, quorum: 1, members: 1).description
-        == "the store must answer, but too few did")
+        == "the store must respond, but too few did")
     #expect(
       StoreError(.contended, key: key, quorum: 2, members: 3).description
-        == "team/a: the answers were split (concurrent contenders, or a stale lock that"
+        == "team/a: no client won a majority (concurrent requests, or a stale lock that"
         + " will expire); try again")
     #expect(
       StoreError(.contended, key: key, quorum: 2, members: 3, failures: [failures[1]])

@@ -115,7 +115,7 @@ import Testing
     let gpu = try await kubelet.refusal(
       of: only("gpu") { $0.addPermitAnnotations(of: "gpu", length: 1, variant: "slot") })
     #expect(gpu.code == 403)
-    #expect(gpu.message.contains("no semaphore available: 1 of 1 permit is in flight"))
+    #expect(gpu.message.contains("no semaphore available: 1 of 1 permit is in use"))
     #expect(gpu.message.contains("Pod all on node node-of-all"))
     let unsized = try await kubelet.refusal(
       of: only("unsized") { $0.addPermitAnnotations(of: "licence", length: 0) })

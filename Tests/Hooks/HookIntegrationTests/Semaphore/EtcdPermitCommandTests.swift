@@ -56,7 +56,7 @@ struct EtcdPermitCommandTests {
       "release", "team-a/released", "--pod", "nobody",
     ])
     #expect(
-      unknownPod.status == .exited(1) && unknownPod.text.contains("Pod nobody is not in flight"))
+      unknownPod.status == .exited(1) && unknownPod.text.contains("Pod nobody holds no permit"))
 
     // The Pod notices at its next heartbeat and acquires a free permit.
     let byPod = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
@@ -90,14 +90,14 @@ struct EtcdPermitCommandTests {
     let dead = ["--stale-threshold-seconds", "1"]
     let lowered = try await cluster.runSemaphore(["resize", "team-a/resized", "1"] + dead)
     #expect(lowered.status == .exited(0))
-    #expect(lowered.text == "team-a/resized: 1 permit, 2 in flight, 0 free")
+    #expect(lowered.text == "team-a/resized: 1 permit, 2 in use, 0 free")
     let refusal = try await cluster.kubelet.refusal(
       of: permitPod("third", key: "resized", length: 1))
-    #expect(refusal.message.contains("2 of 1 permit is in flight"))
+    #expect(refusal.message.contains("2 of 1 permit is in use"))
     try await pods[0].delete()
     #expect(try await cluster.rawCounts("resized") == RawCounts(queue: 0, inFlight: 1))
     let raised = try await cluster.runSemaphore(["resize", "team-a/resized", "5"])
-    #expect(raised.text == "team-a/resized: 5 permits, 1 in flight, 4 free")
+    #expect(raised.text == "team-a/resized: 5 permits, 1 in use, 4 free")
     #expect(try await cluster.rawCounts("resized") == RawCounts(queue: 4, inFlight: 1))
     #expect(pods[1].isAppRunning && pods[1].count(.appStopped) == 0)
     #expect(try await cluster.semaphoreStatus("resized")["reclaimed"] == 0)

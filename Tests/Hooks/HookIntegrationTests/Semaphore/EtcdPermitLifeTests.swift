@@ -26,10 +26,10 @@ import Testing
       #expect(refusal.code == 403)
       let oldest = holders.removeFirst()
       let text =
-        "no semaphore available: 2 of 2 permits are in flight; the holder with the oldest "
-        + "heartbeat is Pod \(oldest.name) on node node-of-\(oldest.name), "
+        "no semaphore available: 2 of 2 permits are in use "
+        + "(oldest heartbeat: Pod \(oldest.name) on node node-of-\(oldest.name), "
       #expect(refusal.message.hasPrefix(text), "\(refusal.message)")
-      #expect(refusal.message.hasSuffix(" s ago"), "\(refusal.message)")
+      #expect(refusal.message.hasSuffix(" s ago)"), "\(refusal.message)")
       try await oldest.delete()
       #expect(oldest.count(.sidecarExited(.exited(0))) == 1)
       let successor = try await next.pod()
@@ -64,7 +64,7 @@ import Testing
     #expect(try await pod.metric("permit_sidecar_crashes_total") == 1)
     let refusal = try await cluster.kubelet.refusal(
       of: permitPod("other", key: "crash", length: 1))
-    #expect(refusal.message.contains("1 of 1 permit is in flight"))
+    #expect(refusal.message.contains("1 of 1 permit is in use"))
     try await pod.delete()
     #expect(try await cluster.rawCounts("crash") == RawCounts(queue: 1, inFlight: 0))
   }

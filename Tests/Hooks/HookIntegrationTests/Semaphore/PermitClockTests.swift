@@ -41,7 +41,7 @@ struct PermitClockTests {
     // other would outlive its node by an hour.
     for pod in pods { try await pod.nextHeartbeat() }
     let refusal = try await cluster.kubelet.refusal(of: permitPod("third", key: "clock", length: 2))
-    #expect(refusal.message.contains("2 of 2 permits are in flight"))
+    #expect(refusal.message.contains("2 of 2 permits are in use"))
     let heartbeats = try await cluster.permits("clock").values
     let end = try await now() + 1
     #expect(heartbeats.count == 2 && heartbeats.allSatisfy { start <= $0 && $0 <= end })

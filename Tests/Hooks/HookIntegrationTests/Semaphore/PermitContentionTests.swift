@@ -38,7 +38,7 @@ struct PermitContentionTests {
       #expect(refusal.code == 403)
       #expect(
         refusal.message.contains(
-          "no semaphore available: \(length) of \(length) permits are in flight"))
+          "no semaphore available: \(length) of \(length) permits are in use"))
     }
   }
 }

@@ -30,13 +30,13 @@ import Testing
       #expect(refusal.code == 403)
       #expect(
         refusal.message.hasPrefix(
-          "no semaphore available: 2 of 2 permits are in flight; the holder with the oldest "
-            + "heartbeat is Pod "))
+          "no semaphore available: 2 of 2 permits are in use "
+            + "(oldest heartbeat: Pod "))
       #expect(
         holders.contains {
           refusal.message.contains("Pod \($0.name) on node node-of-\($0.name)")
         }, "\(refusal.message)")
-      #expect(refusal.message.hasSuffix(" s ago"))
+      #expect(refusal.message.hasSuffix(" s ago)"))
       let oldest = holders.removeFirst()
       try await oldest.delete()
       let successor = try await next.pod()

@@ -28,8 +28,8 @@ import Testing
     let value = try #require(try await other.take())
     let refusal = try await cluster.kubelet.refusal(
       of: permitPod("refused", key: "returned", length: 1))
-    #expect(refusal.message.contains("1 of 1 permit is in flight"))
-    #expect(refusal.message.contains("is unnamed"))
+    #expect(refusal.message.contains("1 of 1 permit is in use"))
+    #expect(refusal.message.contains("an unknown holder"))
     let waiting = try await cluster.kubelet.create(
       permitPod("waiting", key: "returned", length: 1, policy: "wait"))
     try await waiting.log("waiting for a permit")

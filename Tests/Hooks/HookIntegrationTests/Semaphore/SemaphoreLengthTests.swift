@@ -27,7 +27,7 @@ import Testing
       try await run("one", key: "drain", length: 3), try await run("two", key: "drain", length: 3),
       try await run("three", key: "drain", length: 3),
     ]
-    try await expectRefusal("drain", length: 1, "3 of 1 permit is in flight")
+    try await expectRefusal("drain", length: 1, "3 of 1 permit is in use")
     for (number, pod) in pods.enumerated() where number < 2 {
       try await pod.delete()
       #expect(
@@ -51,9 +51,9 @@ import Testing
     let dead = ["--stale-threshold-seconds", "1"]
     let lowered = try await cluster.runSemaphore(["resize", "team-a/resized", "1"] + dead)
     #expect(lowered.status == .exited(0))
-    #expect(lowered.text == "team-a/resized: 1 permit, 2 in flight, 0 free")
+    #expect(lowered.text == "team-a/resized: 1 permit, 2 in use, 0 free")
     let raised = try await cluster.runSemaphore(["resize", "team-a/resized", "5"])
-    #expect(raised.text == "team-a/resized: 5 permits, 2 in flight, 3 free")
+    #expect(raised.text == "team-a/resized: 5 permits, 2 in use, 3 free")
     #expect(try await cluster.rawCounts("resized") == RawCounts(queue: 3, inFlight: 2))
     for pod in pods { pod.signalSidecars(.resume) }
     for pod in pods {
@@ -70,7 +70,7 @@ import Testing
     let wrong = try await cluster.runSemaphore(
       ["release", "team-a/released", "--value", "nonsense"])
     #expect(wrong.status == .exited(1))
-    #expect(wrong.text == "error: not released: that permit is not in flight for team-a/released")
+    #expect(wrong.text == "error: not released: no Pod holds that permit of team-a/released")
     let byValue = try await cluster.runSemaphore(
       ["release", "team-a/released", "--value", try #require(claim.sidecarToken)])
     #expect(byValue.status == .exited(0))
@@ -81,7 +81,7 @@ import Testing
       "release", "team-a/released", "--pod", "nobody",
     ])
     #expect(
-      unknownPod.status == .exited(1) && unknownPod.text.contains("Pod nobody is not in flight"))
+      unknownPod.status == .exited(1) && unknownPod.text.contains("Pod nobody holds no permit"))
     let byPod = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     #expect(byPod.text == "released the permit of Pod robbed")
     // The Pod notices at its next heartbeat and acquires a free permit.
@@ -109,7 +109,7 @@ import Testing
     #expect(text.status == .exited(0))
     let columns = text.lines.map { $0.split(separator: " ", omittingEmptySubsequences: true) }
     #expect(text.lines.count == 6, "\(text.text)")
-    #expect(columns[0] == ["KEY", "LENGTH", "QUEUE", "IN", "FLIGHT", "STALE", "RECLAIMED"])
+    #expect(columns[0] == ["KEY", "LENGTH", "FREE", "IN", "USE", "STALE", "RECLAIMED"])
     #expect(columns[1] == ["team-a/shown", "3", "1", "2", "0", "0"])
     #expect(columns[3] == ["KEY", "POD", "NODE", "AGE", "LAST", "HEARTBEAT"])
     #expect(columns.contains { $0.prefix(3) == ["team-a/shown", "shown", "node-of-shown"] })

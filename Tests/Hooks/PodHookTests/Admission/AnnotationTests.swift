@@ -11,7 +11,8 @@ import Testing
   ) async throws {
     let webhookFixture = AdmissionFixture()
     let verdict = try await webhookFixture.create(pod)
-    #expect(verdict.response.denial == .init(code: 403, message: message))
+    #expect(verdict.response.denial?.code == 403)
+    #expect(verdict.response.denial?.message.hasPrefix(message) == true)
     #expect(verdict.response.patch == nil)
     #expect(verdict.outcome == outcome && verdict.claim == nil)
     #expect(webhookFixture.store.calls == [])
@@ -20,7 +21,9 @@ import Testing
   @Test func aRecordedPodWithoutKey() async throws {
     let verdict = try await AdmissionFixture().review(
       Reviews.recorded("bare-pod-missing-key-bad-expiration"))
-    #expect(verdict.response.denial == .init(code: 403, message: "valid key is not set"))
+    let message =
+      "valid key is not set: set the annotation \(Pods.domain)/key to a name of 1 to 4096 bytes"
+    #expect(verdict.response.denial == .init(code: 403, message: message))
     #expect(verdict.pod == "missing-key")
   }
 

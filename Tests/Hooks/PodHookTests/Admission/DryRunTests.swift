@@ -67,7 +67,7 @@ import Testing
 
   @Test func invalidAnnotationsAreAlsoDenied() async throws {
     let verdict = try await AdmissionFixture().create(Pods.pod(expiration: "0"), Self.dry)
-    #expect(verdict.response.denial?.message == "valid expiration is not set")
+    #expect(verdict.response.denial?.message.hasPrefix("valid expiration is not set") == true)
   }
 
   @Test func aReinvocationInTheSameDryRunAddsNothing() async throws {

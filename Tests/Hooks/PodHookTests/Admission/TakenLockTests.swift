@@ -14,8 +14,8 @@ import Testing
     #expect(verdict.response.denial?.code == 403)
     #expect(
       verdict.response.denial?.message
-        == "lock already taken by Pod other-1 on node node-7 since 2026-11-21T08:58:30.000Z "
-        + "(90 s ago); without renewal it expires in 45 s")
+        == "lock already taken by Pod other-1 on node node-7 "
+        + "(acquired 90 s ago, expires in 45 s unless renewed)")
     #expect(
       try await webhookFixture.store.owner(AdmissionFixture.key)?.record.holder?.pod == "other-1")
   }
@@ -24,9 +24,17 @@ import Testing
     let webhookFixture = AdmissionFixture()
     _ = try await webhookFixture.admit(Pods.pod(name: nil))
     let message = try await webhookFixture.create(Pods.pod(name: nil)).response.denial?.message
-    #expect(message?.hasPrefix("lock already taken by Pod app-… since ") == true)
-    #expect(message?.contains(", which is starting; ") == true)
-    #expect(message?.hasSuffix("expires in 120 s") == true)
+    #expect(message?.hasPrefix("lock already taken by Pod app-…, which is starting (") == true)
+    #expect(message?.hasSuffix("expires in 2 min unless renewed)") == true)
+  }
+
+  @Test(
+    arguments: [
+      (-5, "0 s"), (119, "119 s"), (120, "2 min"), (7199, "119 min"), (7502, "2 h"),
+      (172_800, "2 days"),
+    ] as [(Int, String)])
+  func durationsHaveOneUnit(seconds: Int, text: String) {
+    #expect(RefusalMessage.brief(seconds: seconds) == text)
   }
 
   @Test(

@@ -11,7 +11,7 @@ import Testing
     #expect(verdict.outcome == .storeUnavailable && !verdict.outcome.isAllowed)
     let refusal = try #require(verdict.response.denial)
     #expect(refusal.code == 500)
-    #expect(refusal.message.contains("2 of 3 members of the store must answer"))
+    #expect(refusal.message.contains("2 of 3 members of the store must respond"))
     #expect(refusal.message.contains("redis-1:6379: connection refused"))
     #expect(refusal.message.contains("redis-2:6379: no answer within 500ms"))
     #expect(verdict.response.patch == nil && verdict.claim == nil)

@@ -38,11 +38,11 @@ import Testing
   @Test func textIsAlignedUnderAHeader() {
     #expect(
       LockReport.table(Self.reports, now: Self.now) == """
-        KEY             POD                NODE     AGE   TIME LEFT    FENCING TOKEN
-        demo/web        web-1              node-1   62m   41s          7
-        demo/starting   job-… (starting)   -        0s    2m           12
-        demo/foreign    (no name)          -        -     never ends   -
-        demo/free       (free)             -        -     -            3
+        KEY             POD                NODE     AGE   TIME LEFT   FENCING TOKEN
+        demo/web        web-1              node-1   62m   41s         7
+        demo/starting   job-… (starting)   -        0s    2m          12
+        demo/foreign    (no name)          -        -     no expiry   -
+        demo/free       (free)             -        -     -           3
 
         """)
     #expect(

@@ -43,9 +43,9 @@ import Testing
   @Test func textHasATableOfSemaphoresAndOneOfHolders() {
     #expect(
       SemaphoreReport.table(Self.reports, now: Self.now) == """
-        KEY           LENGTH   QUEUE   IN FLIGHT   STALE   RECLAIMED
-        demo/web      12       9       3           1       4
-        demo/unused   -        0       0           0       0
+        KEY           LENGTH   FREE   IN USE   STALE   RECLAIMED
+        demo/web      12       9      3        1       4
+        demo/unused   -        0      0        0       0
 
         KEY        POD                NODE     AGE   LAST HEARTBEAT
         demo/web   web-1              node-1   62m   2m1s ago
@@ -58,21 +58,21 @@ import Testing
   @Test func withoutHoldersThereIsOneTable() {
     #expect(
       SemaphoreReport.table([Self.reports[1]], now: Self.now) == """
-        KEY           LENGTH   QUEUE   IN FLIGHT   STALE   RECLAIMED
-        demo/unused   -        0       0           0       0
+        KEY           LENGTH   FREE   IN USE   STALE   RECLAIMED
+        demo/unused   -        0      0        0       0
 
         """)
     #expect(
       SemaphoreReport.table([], now: 0)
-        == "KEY   LENGTH   QUEUE   IN FLIGHT   STALE   RECLAIMED\n")
+        == "KEY   LENGTH   FREE   IN USE   STALE   RECLAIMED\n")
   }
 
   @Test func wideTablesHaveExtraColumns() {
     #expect(
       SemaphoreReport.table(Self.reports, now: Self.now, .init(isWide: true)) == """
-        KEY           LENGTH   QUEUE   IN FLIGHT   STALE   RECLAIMED   LOST   OVER LENGTH
-        demo/web      12       9       3           1       4           2      3s
-        demo/unused   -        0       0           0       0           0      0s
+        KEY           LENGTH   FREE   IN USE   STALE   RECLAIMED   LOST   OVER LENGTH
+        demo/web      12       9      3        1       4           2      3s
+        demo/unused   -        0      0        0       0           0      0s
 
         KEY        POD                NODE     AGE   LAST HEARTBEAT   OWNER            POD UID
         demo/web   web-1              node-1   62m   2m1s ago         ReplicaSet/web   uid

@@ -113,7 +113,7 @@ struct WorkloadAdmissionTests {
     let response = try await review(kind, kind == .cronJob ? ["jobTemplate": ["spec": spec]] : spec)
     #expect(response.denial == nil && response.patch == nil && response.warnings.count == 1)
     #expect(
-      response.warnings.first?.hasSuffix("will refuse the Pods: valid expiration is not set")
+      response.warnings.first?.contains("will refuse the Pods: valid expiration is not set")
         == true)
   }
 
@@ -122,10 +122,10 @@ struct WorkloadAdmissionTests {
     let spec = Self.spec(annotations: ["unguarded-containers": "agent"])
     #expect(
       try await review(.job, spec).warnings == [
-        "unguarded-containers names container agent, which the Pod lacks"
+        "unguarded-containers names container agent, which is not in the Pod"
       ])
     let weak = try await AdmissionFixture().warnings(forTemplate: Pods.app())
-    #expect(weak.map { $0.hasPrefix("--fence restart-all can overlap") } == [true])
+    #expect(weak.map { $0.hasPrefix("--fence restart-all can let") } == [true])
   }
 
   @Test("A template must not set the holder label")

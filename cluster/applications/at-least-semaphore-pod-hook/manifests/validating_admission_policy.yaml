@@ -45,7 +45,7 @@ spec:
         object.spec.containers.exists(c, c.name == 'at-least-semaphore-pod-sidecar')
       message: >-
         this Pod is annotated at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod: "true" but
-        carries no container at-least-semaphore-pod-sidecar: the at-least-semaphore-pod-hook webhook did not see
+        has no container at-least-semaphore-pod-sidecar: the at-least-semaphore-pod-hook webhook did not see
         it, or another webhook removed the sidecar
       reason: Forbidden
     # The annotation is a JSON object without white space, keyed by container name.

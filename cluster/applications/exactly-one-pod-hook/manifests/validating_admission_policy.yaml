@@ -45,7 +45,7 @@ spec:
         object.spec.containers.exists(c, c.name == 'exactly-one-pod-sidecar')
       message: >-
         this Pod is annotated exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true" but
-        carries no container exactly-one-pod-sidecar: the exactly-one-pod-hook webhook did not see
+        has no container exactly-one-pod-sidecar: the exactly-one-pod-hook webhook did not see
         it, or another webhook removed the sidecar
       reason: Forbidden
     # The annotation is a JSON object without white space, keyed by container name.

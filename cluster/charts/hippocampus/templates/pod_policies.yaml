@@ -48,7 +48,7 @@ spec:
         object.spec.containers.exists(c, c.name == '{{ .guard }}-sidecar')
       message: >-
         this Pod is annotated {{ .name }}.kaidotio.github.io/{{ .guard }}: "true" but
-        carries no container {{ .guard }}-sidecar: the {{ .name }} webhook did not see
+        has no container {{ .guard }}-sidecar: the {{ .name }} webhook did not see
         it, or another webhook removed the sidecar
       reason: Forbidden
     # The annotation is a JSON object without white space, keyed by container name.

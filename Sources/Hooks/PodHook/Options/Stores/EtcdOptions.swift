@@ -6,30 +6,39 @@ import ServiceKit
 /// The options for connecting to etcd.
 package struct EtcdOptions: ParsableArguments {
   @Option(
-    help: "Comma-separated etcd members, as host:port or URLs (default: 127.0.0.1:2379).")
+    help: """
+      The members of one etcd cluster, separated by commas. Each is host:port, or \
+      https://host:port for TLS (default: 127.0.0.1:2379).
+      """)
   package var etcdAddresses: String?
 
   @Option(help: "The timeout for one etcd member before failover to the next (default: 500ms).")
   package var etcdTimeout: String?
 
   @Option(
-    help: "A directory that may hold username, password, ca.crt, tls.crt and tls.key for etcd.",
+    help: """
+      A mounted Secret with any of the files username, password, ca.crt, tls.crt and tls.key for \
+      etcd. They take precedence over the other credential options.
+      """,
     completion: .directory)
   package var etcdCredentialsDirectory: String?
 
   @Option(
-    help: "PEM file with the CA certificates that verify the etcd members.",
+    help: "A PEM file of CAs to trust for the etcd members (default: the system's).",
     completion: .file())
   package var etcdCAFile: String?
 
-  @Option(help: "PEM file with this client's certificate for etcd.", completion: .file())
+  @Option(help: "A PEM file with the client certificate for etcd.", completion: .file())
   package var etcdCertificateFile: String?
 
-  @Option(help: "PEM file with this client's key for etcd.", completion: .file())
+  @Option(help: "A PEM file with the client key for etcd.", completion: .file())
   package var etcdKeyFile: String?
 
   @Option(
-    help: "A file with the etcd password. Alternatively, set ETCD_PASSWORD.", completion: .file())
+    help: """
+      A file with the etcd password, which is read at startup. Alternatively, set ETCD_PASSWORD. \
+      Set the user name in ETCD_USERNAME.
+      """, completion: .file())
   package var etcdPasswordFile: String?
 
   package init() {}

@@ -6,17 +6,24 @@ package import ServiceKit
 package struct QueueOptions: ParsableArguments {
   @Option(
     help: """
-      The permit store: redis, etcd, kubernetes for Leases, or memory for tests (default: \
-      kubernetes if that is the lock mode, otherwise redis).
+      The permit store: redis, etcd, kubernetes for Leases, or memory for tests. --lock-mode \
+      kubernetes implies kubernetes (default: redis).
       """,
     completion: .choices(of: QueueConfiguration.Mode.self))
   package var queueMode: String?
 
   @Option(
-    help: "The Redis server of the queues, host:port or a rediss:// URL (default: 127.0.0.1:6379).")
+    help: """
+      The Redis server that stores the permits: host:port, redis://host:port/database, or a \
+      rediss:// URL for TLS (default: 127.0.0.1:6379).
+      """)
   package var queueRedisAddress: String?
 
-  @Option(help: "Seconds without a heartbeat until a permit is reclaimed (default: 120).")
+  @Option(
+    help: """
+      Seconds without a heartbeat until a permit is reclaimed. Must be more than twice the \
+      heartbeat interval (default: 120).
+      """)
   package var staleThresholdSeconds: String?
 
   package init() {}
@@ -51,7 +58,7 @@ package struct QueueOptions: ParsableArguments {
 
 /// The heartbeat interval option, which the webhook passes on to its sidecars.
 package struct HeartbeatOptions: ParsableArguments {
-  @Option(help: "Seconds between a sidecar's heartbeats (default: 30).")
+  @Option(help: "Seconds between a sidecar's heartbeats, from 1 to 3600 (default: 30).")
   package var heartbeatIntervalSeconds: String?
 
   package init() {}

@@ -7,30 +7,40 @@ import ServiceKit
 /// The options for connecting to Redis.
 package struct RedisOptions: ParsableArguments {
   @Option(
-    help: "Comma-separated servers, as host:port or rediss:// URLs (default: 127.0.0.1:6379).")
+    help: """
+      Independent Redis servers, separated by commas. Each is host:port, \
+      redis://host:port/database, or a rediss:// URL for TLS, without credentials (default: \
+      127.0.0.1:6379).
+      """)
   package var redisAddresses: String?
 
   @Option(help: "The timeout for one command on one Redis server (default: 500ms).")
   package var redisTimeout: String?
 
   @Option(
-    help: "A directory that may hold username, password, ca.crt, tls.crt and tls.key for Redis.",
+    help: """
+      A mounted Secret with any of the files username, password, ca.crt, tls.crt and tls.key for \
+      Redis. They take precedence over the other credential options.
+      """,
     completion: .directory)
   package var redisCredentialsDirectory: String?
 
   @Option(
-    help: "PEM file with the CA certificates that verify the Redis servers.",
+    help: "A PEM file of CAs to trust for the Redis servers (default: the system's).",
     completion: .file())
   package var redisCAFile: String?
 
-  @Option(help: "PEM file with this client's certificate for Redis.", completion: .file())
+  @Option(help: "A PEM file with the client certificate for Redis.", completion: .file())
   package var redisCertificateFile: String?
 
-  @Option(help: "PEM file with this client's key for Redis.", completion: .file())
+  @Option(help: "A PEM file with the client key for Redis.", completion: .file())
   package var redisKeyFile: String?
 
   @Option(
-    help: "A file with the Redis password. Alternatively, set REDIS_PASSWORD.", completion: .file())
+    help: """
+      A file with the Redis password, which is read at startup. Alternatively, set \
+      REDIS_PASSWORD. Set the user name in REDIS_USERNAME.
+      """, completion: .file())
   package var redisPasswordFile: String?
 
   package init() {}

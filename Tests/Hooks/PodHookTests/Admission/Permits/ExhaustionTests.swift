@@ -17,8 +17,8 @@ import Testing
     #expect(refusal.code == 403)
     // Both have the same heartbeat time.
     let texts = (1...2).map {
-      "no semaphore available: 2 of 2 permits are in flight; the holder with the oldest "
-        + "heartbeat is Pod other-\($0) on node node-7, 42 s ago"
+      "no semaphore available: 2 of 2 permits are in use "
+        + "(oldest heartbeat: Pod other-\($0) on node node-7, 42 s ago)"
     }
     #expect(texts.contains(refusal.message))
     try await webhookFixture.expectNoLock()
@@ -30,8 +30,8 @@ import Testing
     let verdict = try await webhookFixture.create(Pods.permitPod(length: "1"))
     #expect(
       verdict.response.denial?.message
-        == "no semaphore available: 1 of 1 permit is in flight; the holder with the oldest "
-        + "heartbeat is Pod app-…, which is starting, 0 s ago")
+        == "no semaphore available: 1 of 1 permit is in use "
+        + "(oldest heartbeat: Pod app-…, which is starting, 0 s ago)")
   }
 
   @Test func refusalContainsNoToken() async throws {
@@ -70,7 +70,7 @@ import Testing
     let others = try await webhookFixture.queue.occupy(length: 2)
     _ = try await webhookFixture.admit(Pods.permitPod(length: "3"))
     let lowered = try await webhookFixture.create(Pods.permitPod(length: "1"))
-    #expect(lowered.response.denial?.message.contains("3 of 1 permit is in flight") == true)
+    #expect(lowered.response.denial?.message.contains("3 of 1 permit is in use") == true)
     #expect(try await webhookFixture.queue.inFlight().count == 3)
     for (index, token) in others.enumerated() {
       webhookFixture.queue.releaseOccupied(token, of: index + 1)

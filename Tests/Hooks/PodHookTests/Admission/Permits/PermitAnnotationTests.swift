@@ -12,7 +12,8 @@ import Testing
   ) async throws {
     let webhookFixture = PermitAdmissionFixture()
     let verdict = try await webhookFixture.create(pod, fields)
-    #expect(verdict.response.denial == .init(code: 403, message: message))
+    #expect(verdict.response.denial?.code == 403)
+    #expect(verdict.response.denial?.message.hasPrefix(message) == true)
     #expect(verdict.response.patch == nil)
     #expect(verdict.outcome == outcome && verdict.claim == nil)
     #expect(webhookFixture.queue.calls == [] && webhookFixture.locks.calls == [])

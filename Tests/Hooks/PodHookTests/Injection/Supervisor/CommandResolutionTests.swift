@@ -121,7 +121,7 @@ import Testing
     (pod(["image": "s6"]), "container app runs /init"),
     (pod(["command": ["/sbin/init"]]), "must be PID 1"),
     (pod(["command": ["/init"]]), "/./init if that is not an init system"),
-    (pod(annotations: ["fence": "restart-all"]), "asks for fence restart-all"),
+    (pod(annotations: ["fence": "restart-all"]), "requests fence restart-all"),
   ]
 
   private func fixture(isAutomatic: Bool = true) -> AdmissionFixture {

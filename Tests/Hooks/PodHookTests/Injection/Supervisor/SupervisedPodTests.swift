@@ -90,8 +90,8 @@ import Testing
     let admitted = try await AdmissionFixture.supervising().admit(pod)
     #expect(
       admitted.verdict.response.warnings == [
-        "unguarded-containers names container agent, which the Pod lacks",
-        "image-commands names container other, which the Pod lacks",
+        "unguarded-containers names container agent, which is not in the Pod",
+        "image-commands names container other, which is not in the Pod",
       ])
   }
 
