@@ -1,12 +1,12 @@
-about: Admission of guarded Pods, the permits of each semaphore, and the sidecars that keep them.
+about: Admission of guarded Pods, permit usage and sidecar heartbeats.
 variables:
   namespace: hippocampus_build_info{component="at-least-semaphore-pod-hook"}
   applications: permit_held
 rows:
-  - title: Webhook, in the chosen namespaces
+  - title: Webhooks in the selected namespaces
     panels:
       - title: Decisions
-        about: By outcome. `exhausted` is the hook at work, `store_unavailable` a fault.
+        about: Admissions by outcome. `exhausted` is a normal refusal, and `store_unavailable` is an error.
         unit: reqps
         stack: true
         queries:
@@ -20,63 +20,63 @@ rows:
           "store API {{outcome}}": sum by (outcome) (rate(store_api_requests_total{namespace=~"$namespace",outcome!="ok"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           "{{node}}": sum by (node) (rate(lock_store_errors_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
       - title: Latency
-        about: Of a decision about a guarded Pod, the wait for the lock around the semaphore included. The API server waits for 5 s.
+        about: Time to decide on a guarded Pod, including the wait for the semaphore's internal lock. The API server's timeout is 5 s.
         unit: s
         queries:
           median: histogram_quantile(0.5, sum by (le) (rate(admission_duration_seconds_bucket{namespace=~"$namespace",outcome!="not_guarded"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}))
-          99 %: histogram_quantile(0.99, sum by (le) (rate(admission_duration_seconds_bucket{namespace=~"$namespace",outcome!="not_guarded"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}))
+          p99: histogram_quantile(0.99, sum by (le) (rate(admission_duration_seconds_bucket{namespace=~"$namespace",outcome!="not_guarded"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}))
       - title: Saturation
-        about: Cores that each webhook uses. The manifests allow one.
+        about: CPU cores used by each webhook replica. The manifests set a limit of one.
         unit: short
         queries:
           "{{pod}}": sum by (pod) (rate(process_cpu_seconds_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
       - title: Ready
-        about: Processes that take work, and those that live but do not, as `/readyz` says.
+        about: Ready and unready processes, as reported by `/readyz`.
         unit: short
         stack: true
         queries:
           ready: sum(process_ready{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
           not ready: count((process_ready{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) == 0)
-  - title: Permits, of the chosen applications
+  - title: Permits of the selected applications
     panels:
       - title: Permits in use
-        about: The share that Pods have, dead or alive. At 100 % others are refused or wait; above it a length was lowered.
+        about: The share of permits that are held, including stale ones. At 100%, new Pods are refused or wait. It exceeds 100% after the length is lowered.
         unit: percentunit
         queries:
           "{{exported_namespace}}/{{key}}": >-
             max by (exported_namespace, key) (at_least_semaphore_inflight{exported_namespace=~"$applications"})
             / max by (exported_namespace, key) (at_least_semaphore_length{exported_namespace=~"$applications"})
-      - title: Taken for dead
-        about: Permits taken from silent holders, and how many of these came back.
+      - title: Reclaimed permits
+        about: Permits reclaimed after missed heartbeats, and holders that later reconnected.
         unit: short
         queries:
           "reclaimed: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (increase(at_least_semaphore_reclaimed_total{exported_namespace=~"$applications"}[$__rate_interval])) > 0
-          "came back: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (increase(at_least_semaphore_lost_total{exported_namespace=~"$applications"}[$__rate_interval])) > 0
-      - title: One Pod too many
-        about: For how long, counted when the holder that was taken for dead is back.
+          "reconnected: {{exported_namespace}}/{{key}}": max by (exported_namespace, key) (increase(at_least_semaphore_lost_total{exported_namespace=~"$applications"}[$__rate_interval])) > 0
+      - title: Time over the limit
+        about: How long more Pods ran than the limit allows. It is recorded when the holder of a reclaimed permit reconnects.
         unit: s
         queries:
           "{{exported_namespace}}/{{key}}": max by (exported_namespace, key) (increase(at_least_semaphore_over_length_seconds_total{exported_namespace=~"$applications"}[$__rate_interval])) > 0
       - title: Sidecars
-        about: Pods that wait for a permit, and heartbeats that the store did not answer.
+        about: Pods that are waiting for a permit, and failed heartbeats.
         unit: short
         queries:
-          wait: count(permit_held{namespace=~"$applications"} == 0)
+          waiting: count(permit_held{namespace=~"$applications"} == 0)
           failed heartbeats: sum(increase(permit_heartbeat_failures_total{namespace=~"$applications"}[$__rate_interval]))
-  - title: Pods that have stopped, in the chosen namespaces
+  - title: Cleanup of stopped Pods
     panels:
-      - title: Permits freed by the webhook
-        about: Those whose sidecar could not give them back, by cause.
+      - title: Permits released by the webhook
+        about: Permits that their sidecar could not release, by cause.
         unit: short
         queries:
           "{{cause}}": sum by (cause) (increase(reaper_released_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
-      - title: Pods that it watches
-        about: One webhook does, for all.
+      - title: Watched Pods
+        about: Guarded Pods that the leading webhook replica watches.
         unit: short
         queries:
           Pods: sum(reaper_pods{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
-      - title: The one that watches
-        about: Always one. Beside it how often the API server did not answer it.
+      - title: Cleanup leader
+        about: Webhook replicas that lead the cleanup, which should be one, and failed watches of the API server.
         unit: short
         queries:
           webhooks: sum(reaper_leading{namespace=~"$namespace"} and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"})
