@@ -98,8 +98,10 @@ manifests: ## Render and validate everything in cluster/, including alerts
 	  && "$$python" -B -m unittest discover -q -s scripts/manifest_checks_tests -t scripts
 
 .PHONY: reference
-reference: ## Regenerate docs/reference/ from the built executables
+reference: ## Regenerate docs/reference/ from the built executables and the manifests
+	@scripts/install kubectl
 	@"$$(scripts/python-environment)" scripts/generate-reference .build/release
+	@"$$(scripts/python-environment)" scripts/generate-network-reference
 
 .PHONY: man
 man: ## Write manual pages into .build/man

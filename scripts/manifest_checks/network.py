@@ -1,12 +1,27 @@
 """Derives and checks the connections that a kustomization's NetworkPolicies allow."""
 
-import re
+import pathlib
 
 from . import addresses, documents
 
-TITLE = "Who may talk to whom"
-ANYBODY = "anybody"
-EVERYBODY = (ANYBODY, "every namespace")
+PAGE = pathlib.Path("docs/reference/network.md")
+INTRODUCTION = """# Network connections
+
+This page is generated from the NetworkPolicies in `cluster/manifests` by `make reference`. Do not edit it.
+
+The [Kustomize overlays](../../cluster/manifests/README.md#check-the-network-policies) allow these connections and \
+deny all others. The Helm chart has [no NetworkPolicies](../how-to/install.md#allow-network-traffic).
+
+- A name is a workload, or one of the namespaces `istio-system`, `kube-system` and `monitoring`.
+- `…/client=true` selects namespaces with that label, in `dev-plain` only. The ingress gateway applies to `dev` only.
+- Public addresses exclude the private, link-local and metadata ranges of IPv4 and IPv6.
+- Port 15012 is Istio's control plane. Port 15020 serves the metrics of a Pod in the mesh.
+
+| From | To | Ports |
+| --- | --- | --- |
+"""
+ANYWHERE = "anywhere"
+UNRESTRICTED = (ANYWHERE, "every namespace")
 
 
 def problems(group: list, non_public_ranges: list) -> list:
@@ -39,11 +54,11 @@ def restricts_ingress(pod: str, group: list) -> bool:
     graph = _ConnectionGraph(group)
     return any(item["kind"] == "NetworkPolicy" and "Ingress" in item["spec"]["policyTypes"]
                and pod in graph.selected(item) for item in group) \
-        and not any(target == pod and source in EVERYBODY for source, target, _ in graph.allowed["ingress"])
+        and not any(target == pod and source in UNRESTRICTED for source, target, _ in graph.allowed["ingress"])
 
 
 def table(groups: list) -> list:
-    """Returns the README's | from | to | ports | rows for all kustomizations."""
+    """Returns the | from | to | ports | rows for all kustomizations."""
     targets = {}
     for group in groups:
         for source, target, port in _ConnectionGraph(group).connections():
@@ -56,14 +71,14 @@ def table(groups: list) -> list:
     return [f"| {source} | {target} | {ports} |" for source, target, ports in sorted(rows, key=lambda r: r[1:])]
 
 
-def table_problems(text: str, groups: list) -> list:
-    """Compares the table in the page `text` with the policies."""
-    section = re.search(rf"^## {TITLE}\n(.*?)(?=^## |\Z)", text, re.MULTILINE | re.DOTALL)
-    written = re.findall(r"^\|.*\|$", section[1], re.MULTILINE)[2:] if section else []
-    derived = table(groups)
-    return [f"the table under {TITLE} lacks: {row}" for row in derived if row not in written] \
-        + [f"the table under {TITLE} has a row that no NetworkPolicy allows: {row}"
-           for row in written if row not in derived]
+def page(groups: list) -> str:
+    """Returns the text of the reference page for the rendered overlays."""
+    return INTRODUCTION + "".join(f"{row}\n" for row in table(groups))
+
+
+def page_problems(text: str, groups: list) -> list:
+    """Compares the reference page `text` with the policies."""
+    return [] if text == page(groups) else [f"{PAGE}: out of date; run `make reference`"]
 
 
 class _ConnectionGraph:
@@ -98,7 +113,7 @@ class _ConnectionGraph:
 
     def _admits(self, source: str, target: str, port) -> bool:
         return any((other, target, port) in self.allowed["ingress"]
-                   for other in (source, *EVERYBODY))
+                   for other in (source, *UNRESTRICTED))
 
     def _add(self, policy: dict, direction: str, peers, ports):
         own = self.selected(policy)
@@ -114,7 +129,7 @@ class _ConnectionGraph:
 
     def _peer(self, peer, namespace: str) -> list:
         if peer is None:
-            return [ANYBODY]
+            return [ANYWHERE]
         if "ipBlock" in peer:
             block = peer["ipBlock"]
             return ["public addresses" if addresses.covers_internet(block) and block.get("except") else block["cidr"]]

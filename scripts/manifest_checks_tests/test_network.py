@@ -2,7 +2,7 @@ import unittest
 
 from manifest_checks import network
 
-from .renderings import MANIFESTS, REMOVED, ROOT, change, problems, rendered
+from .renderings import REMOVED, change, problems, rendered
 
 POLICY = "NetworkPolicy/http-kvs"
 
@@ -38,16 +38,14 @@ class NetworkTests(unittest.TestCase):
     def test_a_private_network_may_be_named(self):
         self.assertNotIn("not public", self.found((POLICY, "spec.egress.0.to", [{"ipBlock": {"cidr": "10.1.0.0/16"}}])))
 
-    def test_the_table_has_each_connection_and_no_other(self):
-        text = (ROOT / MANIFESTS / "README.md").read_text(encoding="utf-8")
-        row = "| http-kvs, http-kvs-bucket | http-kvs-minio | 9000 |"
-        self.assertIn(row, text)
+    def test_the_page_is_out_of_date_after_a_policy_changes(self):
         objects = [rendered("http-kvs/overlays/dev")]
-        self.assertTrue(any(f"lacks: {row}" in found
-                            for found in network.table_problems(text.replace(row, ""), objects)))
+        text = network.page(objects)
+        self.assertIn("| http-kvs, http-kvs-bucket | http-kvs-minio | 9000 |", text)
+        self.assertEqual(network.page_problems(text, objects), [])
         change(objects[0], "NetworkPolicy/http-kvs-minio", "spec.ingress", [])
-        self.assertTrue(any(f"no NetworkPolicy allows: {row}" in found
-                            for found in network.table_problems(text, objects)))
+        self.assertNotIn("| http-kvs-minio | 9000 |", network.page(objects))
+        self.assertIn("out of date", network.page_problems(text, objects)[0])
 
     def test_peers_are_named_after_their_selectors(self):
         for peer, name in (
