@@ -51,13 +51,24 @@ OPERATIONS = """
 redis
 cluster
 hook exactly-one-pod-hook 8085
-# The services behind the forwarded ports.
-python Tests/Documents/model.py &
-await curl -f http://127.0.0.1:11434/v1/models
-export STORE=memory: OPENAI_BASE_URL=http://127.0.0.1:11434/v1 TRUST_USER_HEADER=true
-# Repeats a dry run until the API server calls the webhook: here, its Pods can be ready before it is configured.
-until_injected() { cat >"$SCRATCH/pod"; await is_injected "$@"; }
-is_injected() { "$@" <"$SCRATCH/pod" | grep -x exactly-one-pod-sidecar; }
+# For the http-kvs behind the forwarded port.
+export STORE=memory:
+"""
+# Prepares what the upgrade page assumes: an installed hook with an earlier revision, and a guarded Deployment.
+INSTALLED = """
+component=exactly-one-pod-hook
+kubectl apply -k cluster/manifests/$component/overlays/dev
+kubectl -n $component rollout status deployment/$component
+is_injected() {
+  kubectl -n default run try --image registry.k8s.io/pause:3.10 --dry-run=server \\
+    --annotations=$component.kaidotio.github.io/{exactly-one-pod=true,key=try,expiration=60} \\
+    -o jsonpath='{.spec.initContainers[*].name}' --command -- /pause | grep -x exactly-one-pod-sidecar
+}
+# Here, the webhook's Pods can be ready before the API server calls it.
+await is_injected
+kubectl -n $component set env deployment/$component FENCE=supervisor
+kubectl -n $component rollout status deployment/$component
+kubectl apply -f cluster/applications/$component/examples/deployment.yaml
 """
 
 
@@ -87,25 +98,18 @@ class Operations(unittest.TestCase):
     def test_install_and_operate(self):
         run_pages(self, {
             "docs/how-to/install.md": "",
-            "docs/how-to/upgrade.md": """
-kubectl -n $component set env deployment/$component FENCE=supervisor
-kubectl -n $component rollout status deployment/$component
-kubectl apply -f cluster/applications/$component/examples/deployment.yaml
-kubectl apply -f Tests/Documents/affected_workloads.yaml
-""",
+            "docs/how-to/upgrade.md": INSTALLED,
             "docs/how-to/monitoring.md": "",
-            "docs/concepts/leases.md": "",
-            "docs/concepts/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
         }, OPERATIONS, substitutions={
             # Tests/Install runs these without a dry run.
             "--wait": "--dry-run=server",
             "-f .build/install.yaml": "-f .build/install.yaml --dry-run=client",
-            "NAMESPACE patch deployment NAME": "default patch deployment blue",
-            "kubectl -n default create --dry-run": "until_injected kubectl -n default create --dry-run"})
+            "NAMESPACE patch deployment NAME": "default patch deployment blue"})
 
     def test_manifests(self):
         run_pages(self, "cluster/manifests/README.md", OPERATIONS + """
 export OPENAI_API_KEY=sk-ours
 kubectl create namespace shop
-for name in http-kvs cortex-api; do kubectl apply -k cluster/manifests/$name/overlays/dev; done
+""", after="""
+for name in cortex-api/overlays/dev http-kvs/overlays/dev-plain; do kubectl apply -k cluster/manifests/$name; done
 """)

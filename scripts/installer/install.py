@@ -11,18 +11,19 @@ from .tools import ROOT, Failure, bullets, describe, get, kubectl, switch
 # The variables that decide where a lock is. templates/checks.yaml has the same list for `helm upgrade`.
 STORE_VARIABLES = ("LOCK_MODE", "QUEUE_MODE", "KEY_PREFIX", "REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS", "ETCD_ADDRESSES")
 NEXT_STEPS = """
-Annotate a Pod template:
+To guard a workload, scale it to zero, add these annotations to its Pod template, and scale it up:
 
 {annotations}
 
-Pods that already run are not guarded until they are replaced.
-Examples are in cluster/applications/{hook}/examples. `make uninstall` removes the hooks."""
+Next, follow the tutorial in {tutorial}"""
+TUTORIALS = {"exactly-one-pod-hook": "docs/tutorials/singleton-deployment.md",
+             "at-least-semaphore-pod-hook": "docs/tutorials/licences.md"}
 
 
 def run():
     registry, builds = os.environ.get("REGISTRY"), switch("BUILD", default=True)
     if not registry:
-        raise Failure("REGISTRY is not set. Name a registry that you can push to and the nodes can pull from: "
+        raise Failure("REGISTRY is not set. Set it to a registry that you can push to and the nodes can pull from: "
                       "make install REGISTRY=registry.example.com/hippocampus")
     if builds:
         _images("--check")
@@ -53,11 +54,11 @@ def run():
                               if describe(item) not in wanted and item["kind"] != "Namespace"])
         elif existing:
             uninstall.remove({hook: existing})
-    hook = hooks[0]
-    print(NEXT_STEPS.format(hook=hook, annotations="\n".join(
-        f'  {name}: "{value}"' for name, value in readiness.annotations(hook, "writer").items())))
     if any("imagePullSecrets" in item["spec"]["template"]["spec"] for item in objects if item["kind"] == "Deployment"):
-        print("Guarded Pods need imagePullSecrets of their own for the sidecar's image: see docs/how-to/install.md.")
+        print("Guarded Pods need their own imagePullSecrets for the sidecar's image. See docs/how-to/install.md.")
+    hook = next(hook for hook in TUTORIALS if hook in hooks)
+    print(NEXT_STEPS.format(tutorial=TUTORIALS[hook], annotations="\n".join(
+        f'  {name}: "{value}"' for name, value in readiness.annotations(hook, "writer").items())))
 
 
 def _images(*arguments) -> str:
@@ -101,7 +102,7 @@ def _check_architecture() -> list:
     if not (others := ", ".join(sorted(found - {built}))):
         return []
     if built not in found:
-        raise Failure(f"the images would be for {built}, but the nodes are {others}: build on such a machine, "
+        raise Failure(f"the images would be for {built}, but the nodes are {others}: build on a matching machine, "
                       "build in Docker with PLATFORM=linux/ARCHITECTURE, or install existing images with BUILD=0")
     print(f"warning: the images are for {built}, so guarded Pods cannot run on the {others} nodes", file=sys.stderr)
     return [rf"nodeSelector.kubernetes\.io/arch={built}"]
@@ -123,13 +124,14 @@ def _check_upgrade(objects: list, hooks: list) -> dict:
             raise Failure(f"the namespace {hook} is being deleted: run `make uninstall` to finish that")
         if others := cluster.foreign(hook):
             raise Failure(f"{describe(others[0])} was installed in another way, such as Kustomize, and may use another "
-                          "store. Upgrade it in that way, or stop all guarded Pods and remove it first.")
+                          "store. Upgrade it the same way, or stop all guarded Pods and remove it first.")
         old, new = _environment(existing, hook), _environment(objects, hook)
         changes = [f"{name} would change from {old.get(name, '')!r} to {new.get(name, '')!r}"
                    for name in STORE_VARIABLES if old.get(name, "") != new.get(name, "")]
         if changes and not switch("FORCE") and (pods := cluster.pods_with_sidecar(hook)):
             reason = bullets(changes) if old else "\n  they are left from an earlier installation with an unknown store"
-            raise Failure(f"guarded Pods of {hook} exist:{bullets(pods)}\nA second Pod could get their keys:{reason}\n"
+            raise Failure(f"guarded Pods of {hook} exist:{bullets(pods)}\n"
+                          f"This installation could let a second Pod take their keys:{reason}\n"
                           "Pass the same SET and VALUES as before, or stop these Pods first. FORCE=1 accepts the risk.")
     return installed
 
@@ -137,7 +139,8 @@ def _check_upgrade(objects: list, hooks: list) -> dict:
 def _report_dropped_variables(objects: list, installed: dict):
     for hook, existing in installed.items():
         if (new := _environment(objects, hook)) and (dropped := sorted(set(_environment(existing, hook)) - set(new))):
-            print(f"warning: SET and VALUES no longer give {hook} the variables {', '.join(dropped)}", file=sys.stderr)
+            print(f"warning: removing {', '.join(dropped)} from {hook}; to keep a variable, pass it in SET or VALUES",
+                  file=sys.stderr)
 
 
 def _environment(objects: list, hook: str) -> dict:

@@ -33,7 +33,7 @@ def wait(hooks: list):
                 print(f"Waiting for {subject}: {reason}")
             if now - first_seen[subject, timeout] > timeout or now - started > 5 * TIMEOUT:
                 raise Failure(f"{hook} is not ready. {subject}: {reason}{_log(hook, subject)}\n"
-                              "Replicas of an earlier version keep serving. Without any, guarded Pods are refused.\n"
+                              "Any older replicas keep serving. If there are none, guarded Pods are refused.\n"
                               "Fix the cause and run `make install` again, or run `make uninstall`.")
             time.sleep(0.5)
         print(f"{hook} admits guarded Pods.")
@@ -76,7 +76,7 @@ def _pod(pod: dict):
         if state and state.get("reason") not in ("ContainerCreating", "PodInitializing"):
             return name, ": ".join(filter(None, (state.get("reason"), state.get("message")))), ERROR_TIMEOUT
         if "running" in container["state"]:
-            return name, "it runs but is not ready", START_TIMEOUT
+            return name, "it is running but not ready", START_TIMEOUT
     return name, "it is starting", TIMEOUT
 
 

@@ -23,7 +23,7 @@
     {{- if ne (get $old $name) (get $new $name) }}
       {{- range (lookup "v1" "Pod" "" "").items }}
         {{- if and (hasKey (.metadata.labels | default dict) (print $.name ".kaidotio.github.io/managed")) (not (has .status.phase (list "Succeeded" "Failed"))) }}
-          {{- fail (printf "%s of %s would change from %q to %q while the guarded Pod %s/%s exists, so two Pods could hold one key: keep the earlier values, or stop all guarded Pods first" $name $.name (get $old $name) (get $new $name) .metadata.namespace .metadata.name) }}
+          {{- fail (printf "%s of %s would change from %q to %q while the guarded Pod %s/%s exists, so two Pods could hold one key: keep the earlier values, or stop all guarded Pods first. For help, see docs/troubleshooting.md" $name $.name (get $old $name) (get $new $name) .metadata.namespace .metadata.name) }}
         {{- end }}
       {{- end }}
     {{- end }}
