@@ -4,48 +4,64 @@ import unittest
 
 from pages import run_pages
 
-START = """
+SIDECARS = """
 redis
-cluster
-hook exactly-one-pod-hook 8081
-# Starts a Pod's sidecar, given its port and name. /lock reports when it holds its lock or permit.
+export REDIS_TIMEOUT=30s ETCD_TIMEOUT=30s
+# Starts a sidecar of $hook, given its port, its Pod and its key. /lock reports when it holds its lock or permit.
 sidecar() {
   POD_UID=$2 POD_NAME=$2 POD_NAMESPACE=${3%%/*} NODE_NAME=node-1 "$hook" sidecar "$3" "token-of-$2" --fence none \\
-    --shared-directory "$SCRATCH" --probe-address "127.0.0.1:$1" "${@:4}" >"$SCRATCH/$2.log" 2>&1 &
+    --shared-directory "$(mktemp -dp "$SCRATCH")" --probe-address "127.0.0.1:$1" "${@:4}" >"$SCRATCH/$2.log" 2>&1 &
 }
 holds() { curl -f "http://127.0.0.1:$1/lock" | grep '"held":true'; }
-# Two of the tenant's Pods, in sequence.
-take_turns() {
-  sidecar 7001 first team-a/shared "$@"; first=$!
-  await holds 7001
-  sidecar 7002 second team-a/shared "$@"; second=$!
-  await "$hook" status team-a/shared -o json
-  await waits
-  kill $first; wait $first
-  await holds 7002
-  kill $second; wait $second
-}
-waits() { grep -i wait "$SCRATCH/second.log"; }
-"""
-REDIS = """
-export REDIS_USERNAME=team-a REDIS_PASSWORD=PASSWORD
-take_turns --log-level debug
-unset REDIS_USERNAME REDIS_PASSWORD
-# The operations that were denied.
-if redis-cli acl log | grep .; then exit 1; fi
 """
 ETCD = """
 etcd --data-dir "$SCRATCH/etcd" --log-level error >"$SCRATCH/etcd.log" 2>&1 &
 await etcdctl endpoint health
 """
-ROLES = """
+TENANT = """
+waits() { grep -i wait "$SCRATCH/second.log"; }
+# Two of the tenant's Pods, in sequence.
+take_turns() {
+  rm -f "$SCRATCH/second.log"
+  sidecar 7001 first team-a/shared --log-level debug "$@"; first=$!
+  await holds 7001
+  sidecar 7002 second team-a/shared --log-level debug "$@"; second=$!
+  await waits
+  kill $first; wait $first
+  await holds 7002
+  kill $second; wait $second
+  if grep -i 'permission denied' "$SCRATCH"/{first,second}.log; then exit 1; fi
+}
+export REDIS_USERNAME=team-a REDIS_PASSWORD=PASSWORD
+hook=exactly-one-pod-hook take_turns
+hook=at-least-semaphore-pod-hook take_turns --key-prefix _semaphore/ --queue-redis-address redis://127.0.0.1:6379/1
+# The operations that were denied.
+if redis-cli acl log | grep .; then exit 1; fi
+redis-cli --user team-a --pass PASSWORD get team-b/shared | grep NOPERM
+
 etcdctl user add team-a:PASSWORD
 etcdctl user grant-role team-a team-a
 etcdctl user add root:ROOT
 etcdctl auth enable
 export ETCD_USERNAME=team-a ETCD_PASSWORD=PASSWORD
-take_turns --log-level debug --lock-mode etcd %s
-if grep -i 'permission denied' "$SCRATCH"/{first,second}.log; then exit 1; fi
+hook=exactly-one-pod-hook take_turns --lock-mode etcd
+hook=at-least-semaphore-pod-hook take_turns --lock-mode etcd --queue-mode etcd --key-prefix _semaphore/
+"""
+EXAMPLES = """
+cluster
+hook exactly-one-pod-hook 8081
+hook at-least-semaphore-pod-hook 8082 --port 9444
+for hook in at-least-semaphore-pod-hook exactly-one-pod-hook; do
+  kubectl apply -k cluster/manifests/$hook/overlays/dev-plain
+  kubectl -n $hook rollout status deployment/$hook
+done
+for examples in cluster/applications/*-pod-hook/examples; do kubectl apply --dry-run=server -f $examples; done
+kubectl create namespace hippocampus-etcd
+kubectl label namespace hippocampus-etcd pod-security.kubernetes.io/enforce=restricted
+kubectl apply -k cluster/applications/at-least-semaphore-pod-hook/examples/etcd
+kubectl -n hippocampus-etcd rollout status statefulset/hippocampus-etcd
+sidecar 7001 writer demo/writer
+await holds 7001
 """
 OPERATIONS = """
 redis
@@ -73,25 +89,12 @@ kubectl apply -f cluster/applications/$component/examples/deployment.yaml
 
 
 class Hooks(unittest.TestCase):
-    """The permissions that the pages give a tenant are enough for its sidecars."""
+    def test_a_tenants_permissions_are_enough_for_its_sidecars(self):
+        run_pages(self, "docs/how-to/stores.md", SIDECARS + ETCD, after=TENANT)
 
-    def test_exactly_one(self):
-        run_pages(self, "cluster/applications/exactly-one-pod-hook/README.md", START + ETCD + "hook=exactly-one-pod-hook",
-                  after=REDIS + ROLES % "")
-
-    def test_at_least_semaphore(self):
-        run_pages(self, "cluster/applications/at-least-semaphore-pod-hook/README.md", START + ETCD + """
-hook=at-least-semaphore-pod-hook
-hook $hook 8082 --port 9444
-kubectl apply -k cluster/manifests/exactly-one-pod-hook/overlays/dev
-etcdctl role add team-a
-sidecar 7003 renderer-6d5c9c7b8f-k2x9p demo/licence --length 2
-sidecar 7004 renderer-6d5c9c7b8f-zq4wd demo/licence --length 2
-await holds 7003
-await holds 7004
-""", after=REDIS + ROLES % "--queue-mode etcd --key-prefix _semaphore/",
-               # The sidecar whose permit was released acquires another with its next heartbeat.
-               placeholders={r"\d in use, \d free": "SOME in use, OTHERS free"})
+    def test_examples_and_common_tasks(self):
+        run_pages(self, "cluster/applications/exactly-one-pod-hook/README.md#Common tasks", SIDECARS + EXAMPLES,
+                  substitutions={"NAMESPACE/KEY": "demo/writer"})
 
 
 class Operations(unittest.TestCase):

@@ -128,11 +128,13 @@ class Redis8(Case):
         self.expect_working(hooks)
 
     def test_the_documented_acl_is_sufficient(self):
+        page = (ROOT / "docs/how-to/stores.md").read_text()
+        tenant = re.search(r"ACL SETUSER team-a .*?```", page, re.DOTALL)[0]
+        commands = " ".join(re.findall(r"\+[a-z|]+", tenant))
+        additions = re.search(r"needs the same commands, and `(.*?)`", page)[1]
         for name, options in ((LOCKS, ()), (PERMITS, ("--queue-redis-address",))):
-            page = (ROOT / f"cluster/applications/{name}-hook/README.md").read_text()
             server = self.server(*DURABLE)
-            commands = re.search(r"ACL SETUSER team-a .*? (\+.*)", page)[1]
-            self.user(server, f"resetchannels ~* {commands} +scan +info +config|get")
+            self.user(server, f"resetchannels {commands} {additions}")
             hook = self.start(name, "--redis-timeout", "30s", "--redis-addresses", server.address,
                               *(options and (*options, server.address)), **LOGIN)
             self.expect_no_findings([hook])

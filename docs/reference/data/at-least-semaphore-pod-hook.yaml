@@ -1,6 +1,7 @@
 include: [hooks, process]
 tables:
   Annotations:
+    note: "Set these on the Pod template, with the prefix `at-least-semaphore-pod-hook.kaidotio.github.io/`. With `--variant v`, put `v.` in front. The first four are required."
     columns: [annotation, meaning]
     rows:
       at-least-semaphore-pod: "`\"true\"` guards the Pod. Any other value does not."
@@ -8,22 +9,30 @@ tables:
       length: "The number of permits, from 1 to 100000, or to 200 with Leases."
       expiration: "Seconds until the semaphore's internal lock expires after a webhook crash, from 1 to 3600. Use 10. It does not affect how long a permit lasts."
       policy: "`deny` (default) refuses the Pod while no permit is free. `wait` admits and queues it."
-      standby: "`ready` makes a waiting Pod a hot standby. The default is `unready`."
-      unguarded-containers: "Comma-separated names of containers that may run at any time."
-      image-commands: "JSON that replaces the registry look-up for containers without `command`."
-      fence: "`restart-all` requests the fallback fence, for an image that must be PID 1."
+  Endpoints:
+    note: "The sidecar listens on port 65530, or the next lower free port. In a `hostNetwork` Pod it has no TCP port."
+    rows:
+      /api/v1/semaphores: ["webhook on port 8081", "The output of `status -o json`. Parameters: `key` (exact), `filter` (substring) and `limit` (default 100, at most 1000)."]
+  Events:
+    note: "The webhook records these Events on Pods if it runs with `--enable-reaper`."
+    columns: [reason, meaning]
+    rows:
+      WaitingForPermit: "The Pod is waiting for a permit."
+      PermitAcquired: "The application can start."
+      PermitLost: "The application was fenced."
+      PermitReleased: "The webhook released the permit of a stopped Pod."
 metrics:
-  at_least_semaphore_queue{namespace,key}: "free permits"
-  at_least_semaphore_inflight{namespace,key}: "permits that Pods have, dead or alive"
-  at_least_semaphore_length{namespace,key}: "the number of permits that was stated last"
-  at_least_semaphore_reclaimed_total{namespace,key}: "permits taken from holders that gave no sign of life"
-  at_least_semaphore_lost_total{namespace,key}: "holders that came back after that"
-  at_least_semaphore_over_length_seconds_total{namespace,key}: "for how long such holders may have run while another had their permit, until they were told: the price of availability"
-  permit_held: "1 while this Pod holds its permit, as far as its sidecar knows"
-  permit_acquired_total: "Permits taken over or acquired."
-  permit_released_total: "Permits released."
-  permit_heartbeats_total: "Heartbeats that succeeded."
-  permit_heartbeat_failures_total: "Heartbeats that failed with a store error."
-  permit_lost_total: "permits that turned out to be reclaimed"
-  permit_over_length_seconds_total: "seconds that the application kept running after the sidecar learned of a loss; only with the fences `liveness` and `none`"
-  permit_sidecar_crashes_total: "starts of a sidecar whose application was running already"
+  at_least_semaphore_queue{namespace,key}: "Free permits. Every replica reports the same `at_least_semaphore_…` values, so aggregate them with `max`."
+  at_least_semaphore_inflight{namespace,key}: "Permits in use, including those of dead Pods that have not been reclaimed."
+  at_least_semaphore_length{namespace,key}: "The current number of permits."
+  at_least_semaphore_reclaimed_total{namespace,key}: "Permits reclaimed from holders that sent no heartbeat."
+  at_least_semaphore_lost_total{namespace,key}: "Holders that returned after their permit was reclaimed."
+  at_least_semaphore_over_length_seconds_total{namespace,key}: "Seconds for which a returning holder may have run while another Pod had its permit."
+  permit_held: "Sidecar: 1 while this Pod holds its permit, as far as the sidecar knows."
+  permit_acquired_total: "Sidecar: permits acquired."
+  permit_released_total: "Sidecar: permits released."
+  permit_heartbeats_total: "Sidecar: successful heartbeats."
+  permit_heartbeat_failures_total: "Sidecar: heartbeats that failed with a store error."
+  permit_lost_total: "Sidecar: permits that were reclaimed from this Pod."
+  permit_over_length_seconds_total: "Sidecar: seconds that the application kept running after a known loss. Only with the fences `liveness` and `none`."
+  permit_sidecar_crashes_total: "Sidecar: restarts while the application was running."

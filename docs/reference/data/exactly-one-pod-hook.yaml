@@ -1,23 +1,32 @@
 include: [hooks, process]
 tables:
   Annotations:
+    note: "Set these on the Pod template, with the prefix `exactly-one-pod-hook.kaidotio.github.io/`. With `--variant v`, put `v.` in front. The first three are required."
     columns: [annotation, meaning]
     rows:
       exactly-one-pod: "`\"true\"` guards the Pod. Any other value does not."
       key: "The name of the lock, at most 4096 bytes. Keys are scoped to the namespace."
       expiration: "Seconds from the last renewal until the lock expires, from 1 to 31536000. Values below 10, or below 60 with Leases, cause a warning."
       policy: "`deny` (default) refuses the Pod while another Pod holds the lock. `wait` admits and queues it."
-      standby: "`ready` makes a waiting Pod a hot standby. The default is `unready`."
-      unguarded-containers: "Comma-separated names of containers that may run at any time."
-      image-commands: "JSON that replaces the registry look-up for containers without `command`."
-      fence: "`restart-all` requests the fallback fence, for an image that must be PID 1."
-      fencing-token: "Written by the webhook if it acquired the lock at admission. See [Fencing tokens](#fencing-tokens)."
+      fencing-token: "Set by the webhook at admission, and never updated. Read `HIPPOCAMPUS_FENCING_TOKEN` or `/lock` instead."
+  Endpoints:
+    note: "The sidecar listens on port 65531, or the next lower free port. In a `hostNetwork` Pod it has no TCP port."
+    rows:
+      /api/v1/locks: ["webhook on port 8081", "The output of `status -o json`. Parameters: `key` (exact), `filter` (substring) and `limit` (default 100, at most 1000)."]
+  Events:
+    note: "The webhook records these Events on Pods if it runs with `--enable-reaper`."
+    columns: [reason, meaning]
+    rows:
+      WaitingForLock: "The Pod is waiting for the lock."
+      LockAcquired: "The application can start."
+      LockLost: "The application was fenced."
+      LockReleased: "The webhook released the lock of a stopped Pod."
 metrics:
-  lock_held: "1 while this Pod holds its lock"
-  lock_acquired_total: "Locks taken over or acquired."
-  lock_released_total: "Locks released."
-  lock_renewed_total: "Renewals that succeeded."
-  lock_renewal_failures_total: "Renewals that failed with a store error."
-  lock_lease_left_seconds: "histogram of what was left of the lease at a renewal"
-  lock_lost_total{reason}: "lost locks: `expiring` (not renewed in time), `taken` (gone or held by another Pod) or `absent` (the sidecar was down for longer than its lease). With the fence `restart-all`, the sidecar usually exits before this is scraped"
-  lock_sidecar_crashes_total: "starts of a sidecar whose application was running already"
+  lock_held: "Sidecar: 1 while this Pod holds its lock."
+  lock_acquired_total: "Sidecar: locks acquired."
+  lock_released_total: "Sidecar: locks released."
+  lock_renewed_total: "Sidecar: successful renewals."
+  lock_renewal_failures_total: "Sidecar: renewals that failed with a store error."
+  lock_lease_left_seconds: "Sidecar: time left until expiry at each renewal."
+  lock_lost_total{reason}: "Sidecar: locks lost. The reason is `expiring` (not renewed in time), `taken` (gone or held by another Pod) or `absent` (the sidecar was down too long). Usually missed with the fence `restart-all`."
+  lock_sidecar_crashes_total: "Sidecar: restarts while the application was running."

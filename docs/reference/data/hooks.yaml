@@ -1,17 +1,49 @@
+tables:
+  Annotations:
+    rows:
+      standby: "`ready` makes a waiting Pod report Ready, and implies `policy: wait`. The default is `unready`."
+      unguarded-containers: "Comma-separated names of containers that may run at any time."
+      image-commands: "Replaces the registry look-up. JSON by container name, with optional fields: `{\"web\": {\"entrypoint\": [\"/start\"], \"cmd\": [\"serve\"], \"stopSignal\": \"SIGQUIT\"}}`. Each hook reads its own."
+      fence: "`restart-all` requests the fallback fence, for a program that must be PID 1."
+  Labels:
+    note: "The webhook sets these Pod labels. They have the same prefix as the annotations."
+    columns: [label, meaning]
+    rows:
+      managed: "`\"true\"` on every guarded Pod."
+      lock-id: "The `ID` in the sidecar's probe paths."
+      holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
+  Endpoints:
+    columns: [path, served by, response]
+    rows:
+      /lock: [sidecar, "JSON with `key`, `held`, `fencingToken` and `expiresAt`."]
+      /held/ID: [sidecar, "200 while the Pod is a holder, otherwise 503."]
+      /startupz/ID: [sidecar, "200 once the application may start, otherwise 503."]
+      /metrics: ["sidecar, and webhook on port 8080", "Prometheus metrics."]
+      /healthz: ["webhook on port 8081", "200 while the process runs."]
+      /readyz: ["webhook on port 8081", "200 if the certificate and the store are usable, otherwise 503 with the reason. With Leases, the store counts only at startup."]
+      /: ["webhook on port 8081", "The operator's page."]
+  Exit codes:
+    note: "The supervisor uses these codes in a guarded container. Otherwise it passes on the application's exit code."
+    columns: [code, meaning]
+    rows:
+      42: "The application was fenced."
+      75: "The wait has ended. The container restarts so that its probes and `postStart` hook run from the beginning."
+      126: "The command is not executable."
+      127: "The command was not found."
 metrics:
-  admissions_total{outcome,allowed}: "decisions: `not_guarded`, `granted`, `waiting`, `reinvoked` and `dry_run` are allowed; `taken`, `store_unavailable`, `invalid_key`, `invalid_expiration`, `invalid_policy`, `invalid_annotation`, `invalid_standby`, `cannot_fence` (no permitted fence could stop the Pod), `windows` and `ambiguous` (a Pod that cannot be read) are not"
-  admission_duration_seconds{outcome}: "histogram of the time for one decision"
-  admission_malformed_requests_total: "requests that were no admission review"
-  lock_store_errors_total{node}: "Failed commands, by store server."
-  lock_store_duration_seconds{node}: "Command latency, by store server."
-  store_api_requests_total{operation,outcome}: "with Leases, requests of sidecars to the webhook: `ok`, `invalid`, `unauthenticated`, `forbidden` or `unavailable` (the API server failed)"
-  reaper_leading: "1 while this replica is the reaper's leader."
-  reaper_pods: "Pods with the sidecar that this replica tracks."
-  reaper_released_total{cause}: "locks that it freed: the Pod had `stopped`, was `unbound` (no node had it) or `refused` (by its kubelet), or the claim was `unclaimed` (there never was a Pod)"
+  admissions_total{outcome,allowed}: "Admission decisions. The allowed outcomes are `not_guarded`, `granted`, `waiting`, `reinvoked` and `dry_run`. Refusals are `taken` or `exhausted` (nothing is free), `store_unavailable`, `cannot_fence`, `windows`, `ambiguous` (unreadable Pod), `misconfigured` (both hooks share keys) and `invalid_…` (bad annotation)."
+  admission_duration_seconds{outcome}: "Time taken by one admission decision."
+  admission_malformed_requests_total: "Requests that were not a valid AdmissionReview."
+  lock_store_errors_total{node}: "Failed store requests, by server. With Leases, `node` is `leases` in the webhook and `webhook` in a sidecar."
+  lock_store_duration_seconds{node}: "Latency of store requests, by server."
+  store_api_requests_total{operation,outcome}: "Requests from sidecars to the webhook, with Leases. The outcome is `ok`, `invalid`, `unauthenticated`, `forbidden` or `unavailable` (the API server failed)."
+  reaper_leading: "1 on the webhook replica that runs the reaper, which releases the locks and permits of stopped Pods."
+  reaper_pods: "Guarded Pods that this replica watches."
+  reaper_released_total{cause}: "Locks or permits that the reaper released. The Pod was `stopped`, `unbound` (deleted before scheduling), `refused` (by its kubelet) or `unclaimed` (never created)."
   reaper_usurped_pods_total: "Pods deleted because they kept running while another Pod held their lock."
-  reaper_watch_failures_total: "Failed Pod list and watch requests."
-  reaper_label_failures_total: "failed requests to add or remove the holder label"
-  image_lookups_total{outcome}: "registry look-ups: `resolved`, `stale` (the last known digest was used), `invalid`, `blocked` (by the SSRF guard), `denied`, `not_found`, `unavailable` or `timeout`"
-  certificate_expiry_timestamp_seconds: "When the certificate in use expires, in seconds since 1970."
-  certificate_reloads_total: "Certificates reloaded after a change."
-  certificate_reload_failures_total: "Certificate reloads that failed."
+  reaper_watch_failures_total: "Failed requests to list or watch Pods."
+  reaper_label_failures_total: "Failed requests to add or remove the holder label."
+  image_lookups_total{outcome}: "Registry look-ups. The outcome is `resolved`, `stale` (the last known digest was used), `invalid`, `blocked` (by the SSRF protection), `denied`, `not_found`, `unavailable` or `timeout`."
+  certificate_expiry_timestamp_seconds: "When the serving certificate expires, as Unix time."
+  certificate_reloads_total: "Successful reloads of the serving certificate."
+  certificate_reload_failures_total: "Failed reloads of the serving certificate."

@@ -1,5 +1,9 @@
 # A three-member etcd cluster, for trying the hooks without Redis or as a template. Based on
 # https://etcd.io/docs/v3.5/op-guide/kubernetes/.
+#
+# Create the namespace hippocampus-etcd, and apply this folder with `kubectl apply -k`. The members
+# are hippocampus-etcd-N.hippocampus-etcd.hippocampus-etcd.svc.cluster.local:2379, with N from 0 to 2.
+# The hooks' dev overlays deny egress to them until you allow port 2379 in network_policy.yaml.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: hippocampus-etcd
