@@ -4,13 +4,12 @@ import unittest
 
 from pages import run_pages
 
-SOURCES = """
-exporter-merger() { TIMEOUT=60s READY=http://127.0.0.1:8080/healthz serve exporter-merger "$@"; }
-printf 'backup_last_success_timestamp_seconds{job="nightly"} 1.7637e+09\\n' >"$SCRATCH/jobs.prom"
-mkdir "$SCRATCH/node"
-printf '# HELP node_load1 1m load average.\\n# TYPE node_load1 gauge\\nnode_load1 9.46\\n' >"$SCRATCH/node/metrics"
-python -m http.server --bind 127.0.0.1 --directory "$SCRATCH/node" 9100 >"$SCRATCH/pages" 2>&1 &
-await curl -f http://127.0.0.1:9100/metrics
+# Serves with the page's tokens file, and checks that it covers only the prefix that it names.
+TOKENS = """
+grep '^{"tokens"' cluster/applications/http-kvs/README.md >"$SCRATCH/tokens.json"
+serve http-kvs --tokens-file "$SCRATCH/tokens.json"
+curl -f -u tofu:TOKEN -d '{}' http://127.0.0.1:8080/state/production
+curl -u tofu:TOKEN http://127.0.0.1:8080/owner | grep 'no read permission'
 """
 SERVERS = """
 redis-proxy() { serve redis-proxy "$@"; }
@@ -59,7 +58,12 @@ python() {
 
 class Services(unittest.TestCase):
     def test_http_kvs(self):
-        run_pages(self, "cluster/applications/http-kvs/README.md", 'export STORE="$SCRATCH/data"')
+        run_pages(self, "cluster/applications/http-kvs/README.md", 'export STORE="$SCRATCH/data"', after=TOKENS)
+
+    def test_build_cache(self):
+        # ccache counts a slow response as an error, so a busy machine needs longer timeouts.
+        run_pages(self, "docs/tutorials/build-cache.md", substitutions={
+            "/tmp/": "$SCRATCH/", ":8080/ccache": ":8080/ccache'|connect-timeout=60000|operation-timeout=60000'"})
 
     def test_cortex_api(self):
         run_pages(self, "cluster/applications/cortex-api/README.md", PROVIDER + 'cd "$SCRATCH"', substitutions={
@@ -88,8 +92,9 @@ class Services(unittest.TestCase):
         run_pages(self, "cluster/applications/cortex-api/agent.md", PROVIDER + AGENT)
 
     def test_exporter_merger(self):
-        run_pages(self, "cluster/applications/exporter-merger/README.md", SOURCES, substitutions={
-            "/tmp/live": "$SCRATCH"}, placeholders={r"/[\w/.-]*/documents-\w+": "/tmp/live"})
+        run_pages(self, "cluster/applications/exporter-merger/README.md",
+                  "READY=http://127.0.0.1:8080/healthz; export TIMEOUT=60s", substitutions={"/tmp/": "$SCRATCH/"},
+                  placeholders={r"/[\w/.-]*/documents-\w+": "/tmp"})
 
     def test_redis_proxy(self):
         run_pages(self, "cluster/applications/redis-proxy/README.md", SERVERS, after="redis-cli -p 16379 set a b",

@@ -1,11 +1,57 @@
 include: [process]
 metrics:
-  kvs_requests_total{method,status}: "by class, `2xx`; `none`: the answer broke off"
-  kvs_request_duration_seconds{method}: "from the head of a request to the end of its answer"
+  kvs_requests_total{method,status}: "Requests by method and status class, such as `2xx`. The status `none` is an aborted response. The method `other` includes malformed requests."
+  kvs_request_duration_seconds{method}: "Time from receiving the request headers to the end of the response."
   kvs_received_bytes_total: "Request body bytes received."
   kvs_sent_bytes_total: "Response body bytes sent."
   kvs_requests_in_flight: "Requests whose response is not complete yet."
   kvs_connections: "Open client connections."
-  kvs_store_errors_total{kind}: "`full`, `denied`, `unavailable`, `busy`, `corrupt`, `cancelled`"
-  kvs_evictions_total: "values evicted because of `--max-store-bytes`"
-  kvs_tokens_file_errors_total: "changes that could not be used"
+  kvs_store_errors_total{kind}: "Failed store operations: `full` (no space), `denied` (access refused), `unavailable` (no response), `busy` (throttling or contention), `corrupt` (invalid data) or `cancelled` (client disconnect or shutdown)."
+  kvs_evictions_total: "Values evicted to stay within `--max-store-bytes`."
+  kvs_tokens_file_errors_total: "Failed reloads of the tokens file."
+tables:
+  Requests:
+    note: "A key is the percent-decoded path, with up to 1024 bytes of UTF-8. NUL and the segments `.` and `..` are invalid. `healthz`, `readyz` and the prefix `.kvslocks` are reserved."
+    columns: [request, meaning]
+    rows:
+      "GET /KEY": "Reads a value. `HEAD` returns only its headers. Supports one `Range`, and conditional headers."
+      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `Content-MD5` and `x-kvs-ttl`. A missing or generic `Content-Type` is detected from the content."
+      "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key also returns 200."
+      "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. Pass the response's `next` as `after`. On S3, each key costs one `HeadObject` request."
+      "LOCK /KEY, UNLOCK /KEY": "Acquires or releases an OpenTofu lock. Changes to a locked key need `?ID=`. OpenTofu's lock requests with other methods are recognized, and are not stored as values."
+      "PROPFIND, MKCOL": "The WebDAV subset for rclone and sccache."
+      "GET /healthz, /readyz": "Liveness and readiness. Neither needs a token."
+  Status codes:
+    columns: [status, meaning]
+    rows:
+      400: "The request is invalid, or the S3 server cannot store this key."
+      401: "The token is missing or unknown."
+      403: "The token lacks the right, or a browser wrote with Basic authentication."
+      408: "The request stalled."
+      409: "The lock is no longer held, or MinIO or SeaweedFS cannot store both `a` and `a/b`."
+      412: "The condition failed."
+      413: "The value exceeds `--max-value-bytes` or `--max-store-bytes`."
+      415: "`Content-Encoding` is unsupported."
+      423: "Another client holds the lock."
+      500: "The stored value is corrupt."
+      501: "The S3 server cannot check the condition, such as `DELETE` with `If-Match` on MinIO."
+      502: "The store denied access."
+      503: "The store is unavailable or busy, or http-kvs is stopping."
+      507: "The store is full."
+  Tokens file:
+    columns: [key, meaning]
+    rows:
+      "token": "The token. It can have several entries."
+      "sha256": "The token's hexadecimal SHA-256 digest, instead of `token`."
+      "prefix": "The key prefix that the entry covers. The default is all keys."
+      "rights": "Any of `read`, `write` and `list`. `write` includes deleting and locking."
+  Clients:
+    columns: [client, tried with, settings]
+    rows:
+      ccache: ["4.7.5", "`remote_storage = http://ci:TOKEN@kvs:8080/ccache`"]
+      sccache: ["0.16.0", "`SCCACHE_WEBDAV_ENDPOINT=http://kvs:8080`, `SCCACHE_WEBDAV_KEY_PREFIX=sccache`, `SCCACHE_WEBDAV_TOKEN=TOKEN`"]
+      Bazel: ["7.7.1", "`--remote_cache=http://ci:TOKEN@kvs:8080/bazel`"]
+      Gradle: ["9.3.1", "`HttpBuildCache` with `url = 'http://kvs:8080/gradle/'`, `allowInsecureProtocol = true`, `push = true`, and the token as the password"]
+      OpenTofu: ["1.11.5", "`backend \"http\"`"]
+      rclone: ["1.73.3", "`type = webdav`, `url = http://kvs:8080`, `bearer_token = TOKEN`"]
+      fsspec: ["2026.9.0", "The `http` file system, read-only. Listing needs `--directory-index`."]

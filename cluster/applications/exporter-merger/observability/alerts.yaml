@@ -9,8 +9,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Pods in {{ $labels.namespace }} without the metrics of {{ $labels.merger_url }}: {{ $value }}"
+          summary: The metrics of {{ $labels.merger_url }} are missing from {{ $value }} Pods in {{ $labels.namespace }}
           description: >-
-            Alerts that are made of these metrics stay silent, whatever happens. The log of exporter-merger
-            says why the source is left out; look at the exporter behind that address.
-          runbook: cluster/applications/exporter-merger/README.md#alerts
+            Alerts that depend on these metrics cannot fire. The log of exporter-merger gives the reason.
+            Check the exporter at that URL.
+          runbook: docs/troubleshooting.md#scrape-failed-source-omitted

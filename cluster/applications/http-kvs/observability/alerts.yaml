@@ -11,11 +11,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No http-kvs is left in {{ $labels.namespace }}
+          summary: Prometheus finds no http-kvs in {{ $labels.namespace }}
           description: >-
-            Nobody can read or write values. Look at its Pods first:
-            kubectl -n {{ $labels.namespace }} get pods
-          runbook: cluster/applications/http-kvs/README.md#alerts
+            Clients may be unable to read or write values. Check the Pods: kubectl -n {{ $labels.namespace
+            }} get pods
+          runbook: docs/troubleshooting.md#httpkvsgone
 
       - alert: HttpKvsStoreAway
         # Without its store, the Pod is unready and receives no requests, so errors stop but nothing
@@ -28,11 +28,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: The store of http-kvs in {{ $labels.namespace }} has failed, and nothing has succeeded since
+          summary: The store of http-kvs in {{ $labels.namespace }} is unavailable
           description: >-
-            Clients get errors or no connection. Its log says what the store answers, or that it does not:
-            look at the S3 server and its credentials, or at the volume.
-          runbook: cluster/applications/http-kvs/README.md#alerts
+            No request has succeeded for five minutes. The log has the cause. Check the S3 server and its
+            credentials, or the volume.
+          runbook: docs/troubleshooting.md#the-store-is-not-responding
 
       - alert: HttpKvsErrors
         expr: |
@@ -44,11 +44,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: http-kvs in {{ $labels.namespace }} answers {{ $value | humanizePercentage }} of requests with 5xx
+          summary: http-kvs in {{ $labels.namespace }} fails {{ $value | humanizePercentage }} of requests with a 5xx status
           description: >-
-            Reads or writes of clients fail. See on the dashboard which kind of failure of the store it is,
-            then look at the store.
-          runbook: cluster/applications/http-kvs/README.md#alerts
+            Reads or writes are failing. The dashboard shows the kind of store error, and the log has the
+            reason.
+          runbook: docs/troubleshooting.md#httpkvserrors
 
       - alert: HttpKvsStoreFull
         expr: |
@@ -59,8 +59,9 @@ groups:
         annotations:
           summary: The store of http-kvs in {{ $labels.namespace }} is full
           description: >-
-            Writes are refused with 507; reads go on. Make room: a larger volume or quota, or delete values.
-          runbook: cluster/applications/http-kvs/README.md#alerts
+            Writes fail with status 507, but reads still work. Enlarge the volume or the bucket's quota, or
+            delete values.
+          runbook: docs/troubleshooting.md#the-store-is-full
 
       - alert: HttpKvsValueDamaged
         expr: |
@@ -69,11 +70,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: http-kvs in {{ $labels.namespace }} has found a damaged value
+          summary: http-kvs in {{ $labels.namespace }} found a corrupt value
           description: >-
-            Whoever reads it gets a 500. The log names the key. Look at the disk's health before others
-            follow, then restore the value.
-          runbook: cluster/applications/http-kvs/README.md#alerts
+            Reading the value fails with status 500. The log names the key. Check the disk's health, then
+            restore the value.
+          runbook: docs/troubleshooting.md#the-value-is-corrupt
 
       - alert: HttpKvsNotReady
         expr: |
@@ -82,7 +83,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "http-kvs takes no work: {{ $labels.namespace }}/{{ $labels.pod }}"
+          summary: The http-kvs Pod {{ $labels.namespace }}/{{ $labels.pod }} is not ready
           description: >-
-            Other Pods serve meanwhile, if there are any. Its /readyz says what is missing.
-          runbook: cluster/applications/http-kvs/README.md#alerts
+            The Pod receives no requests. Its log and /readyz on the monitor port give the reason.
+          runbook: docs/troubleshooting.md#httpkvsnotready
