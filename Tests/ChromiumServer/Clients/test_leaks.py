@@ -241,6 +241,14 @@ class Containers(unittest.TestCase):
             os.kill(first, signal.SIGTERM)
             self.assertEqual(server.process.wait(TIMEOUT), 0)
 
+    def test_a_failed_start_mentions_the_sandbox_only_if_it_is_on(self):
+        for option, has_hint in (("--sandbox", True), ("--no-sandbox", False)):
+            with self.subTest(option), Stack() as stack:
+                server = stack.start(Server(option, "--chromium", "false", ready=False))
+                failures = until(lambda: [line for line in server.lines() if line["level"] == "error"],
+                                 "the failure is logged")
+                self.assertEqual("sandbox" in failures[0].get("hint", ""), has_hint)
+
     def test_runs_unprivileged_and_writes_only_to_its_directory(self):
         script = (
             'mount --make-rprivate / && mount --bind "$DATA" "$DATA"'

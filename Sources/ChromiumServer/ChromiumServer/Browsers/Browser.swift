@@ -92,6 +92,9 @@ final class Browser: Sendable {
   /// Whether the browser has neither ended nor been asked to stop.
   var isUsable: Bool { !state.current.isEnding && end == nil }
 
+  /// Whether the browser got far enough to report its DevTools address.
+  var hasListened: Bool { state.current.address != nil }
+
   /// The last lines that the browser wrote to standard error.
   var recentOutput: String { state.current.lines.joined(separator: "\n") }
 

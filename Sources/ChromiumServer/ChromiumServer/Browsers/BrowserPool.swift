@@ -190,12 +190,14 @@ final class BrowserPool: Service, CustomStringConvertible {
     }
     if case .cleanedUp(.failed(let reason)) = browser.stage {
       metrics.crashes.increment()
-      logger.error(
-        "A browser ended unexpectedly",
-        metadata: [
-          "browser": "\(browser.name)", "reason": "\(reason)",
-          "output": "\(browser.recentOutput)",
-        ])
+      var metadata: Logger.Metadata = [
+        "browser": "\(browser.name)", "reason": "\(reason)", "output": "\(browser.recentOutput)",
+      ]
+      // Chromium logs only fatal errors here, and a sandbox failure is not one of them.
+      if launch.command.isSandboxed, !browser.hasListened {
+        metadata["hint"] = "Chromium's sandbox needs user namespaces and a user other than root"
+      }
+      logger.error("A browser ended unexpectedly", metadata: metadata)
       guard wasPrewarmed else { return }
       await cancelWhenGracefulShutdown { try? await Task.sleep(for: delay) }
       replenish()
