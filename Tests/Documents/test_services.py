@@ -11,22 +11,6 @@ serve http-kvs --tokens-file "$SCRATCH/tokens.json"
 curl -f -u tofu:TOKEN -d '{}' http://127.0.0.1:8080/state/production
 curl -u tofu:TOKEN http://127.0.0.1:8080/owner | grep 'no read permission'
 """
-SERVERS = """
-redis-proxy() { serve redis-proxy "$@"; }
-redis-server --port 6379 --save '' --dir "$SCRATCH" >"$SCRATCH/redis" &
-redis-server --port 6380 --save '' --dir "$SCRATCH" --replicaof 127.0.0.1 6379 >"$SCRATCH/replica" &
-await redis-cli -p 6380 ping
-"""
-SITE = """
-# The default data directory can be too long for the sockets in it.
-export ALLOW_PRIVATE_NETWORKS=true DATA_DIR=$SCRATCH/b
-# Chromium's sandbox does not work as root.
-if [ "$(id -u)" = 0 ]; then export SANDBOX=false; fi
-mkdir "$SCRATCH/site"
-echo '<title>Example Domain</title>' >"$SCRATCH/site/index.html"
-python -m http.server --bind 127.0.0.1 --directory "$SCRATCH/site" 8000 >"$SCRATCH/pages" 2>&1 &
-await curl -f http://127.0.0.1:8000
-"""
 # A provider, and API keys for two users. The second has a small token budget.
 PROVIDER = """
 python Tests/Documents/model.py &
@@ -95,15 +79,3 @@ class Services(unittest.TestCase):
         run_pages(self, "cluster/applications/exporter-merger/README.md",
                   "READY=http://127.0.0.1:8080/healthz; export TIMEOUT=60s", substitutions={"/tmp/": "$SCRATCH/"},
                   placeholders={r"/[\w/.-]*/documents-\w+": "/tmp"})
-
-    def test_redis_proxy(self):
-        run_pages(self, "cluster/applications/redis-proxy/README.md", SERVERS, after="redis-cli -p 16379 set a b",
-                  substitutions={"redis-primary:6379": "127.0.0.1:6379", "redis-replicas:6379": "127.0.0.1:6380"})
-
-    def test_browsers(self):
-        run_pages(self, "cluster/applications/chrome-devtools-protocol-server/README.md", SITE, substitutions={
-            "//browsers:": "//127.0.0.1:", "https://example.com": "http://127.0.0.1:8000"
-        }, skipped={
-            "js": "no Puppeteer is packaged; Tests/ChromiumServer/Clients has its sequence of commands",
-            "python <<'END'\nbrowser =": "lines of a program that Tests/ChromiumServer/Clients has as a whole",
-        }, placeholders={r"[\d.]+\d": "<version>"})

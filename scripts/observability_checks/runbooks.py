@@ -13,5 +13,5 @@ def sections() -> dict:
         heading = section.partition("\n")[0]
         anchor = re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
         names = " ".join([heading, *re.findall(r"^Alerts?: .*", section, re.MULTILINE)])
-        found |= dict.fromkeys(re.findall(r"`((?:[A-Z]+[a-z]+){3,})`", names), f"{PAGE}#{anchor}")
+        found |= dict.fromkeys(re.findall(r"`((?:[A-Z]+[a-z]+){2,})`", names), f"{PAGE}#{anchor}")
     return found

@@ -1,24 +1,60 @@
 include: [process]
 metrics:
-  tcp_connections{peer}: "open connections: `client`, `primary`, `replica`"
-  tcp_idle_connections{peer}: "clients without a command under way; connections that wait for a client to own them"
-  redis_commands_total{cmd,upstream}: "commands, by name and by who answered: `primary`, `replica`, `proxy`"
-  redis_command_duration_seconds{upstream}: "from a command's arrival to its server's reply"
-  redis_pending_commands{upstream}: "commands on shared connections without a reply"
+  tcp_connections{peer}: "Open connections. `peer` is `client`, `primary` or `replica`."
+  tcp_idle_connections{peer}: "Clients without a command in flight, and idle dedicated connections to servers."
+  redis_commands_total{cmd,upstream}: "Commands by name. `upstream` is where they ran: `primary`, `replica` or `proxy`."
+  redis_command_duration_seconds{upstream}: "Time from a command's arrival to the server's reply."
+  redis_pending_commands{upstream}: "Commands on shared connections that have no reply yet."
   redis_pinned_clients: "Clients with a dedicated connection."
   redis_pins_total: "Times a client got a dedicated connection."
-  redis_pool_waits_total: "times that a client had to wait for a shared connection"
+  redis_pool_waits_total: "Times a client waited for a shared connection."
   redis_connects_total: "Server connections opened."
   redis_connect_failures_total: "Failed attempts to connect to a server."
-  redis_waiting_clients{for}: "clients that cannot go on yet: `admission` (there are `--max-connections` already), a `shared` connection, one of their `own`, or their `session`: a login, or the end of what they left there"
-  redis_clients_refused_total{reason}: "clients that were not let in, or could not log in: `client_limit` (`--max-connections`), `unreachable`, `server_full` (the server's `maxclients`), `credentials`, `server` (any other error of it)"
-  redis_commands_refused_total{reason}: "Commands that got no connection in time, by reason."
-  redis_commands_lost_total: "Commands whose connection was lost before the reply; they may have been executed."
-  redis_replica_fallbacks_total: "reads that went to the primary, as no replica was there"
-  redis_role_lookups_total: "times that roles were looked up again after a server's error"
-  redis_primary_changes_total: "times that the proxy left one primary for another, counted per thread"
-  redis_reads_retried_total: "reads sent again after their replica was lost"
-  redis_slow_clients_total: "clients closed because they did not read their replies"
-  certificate_expiry_timestamp_seconds: "When the certificate in use expires, in seconds since 1970."
+  redis_waiting_clients{for}: "Waiting clients. `for` is `admission` (at `--max-connections`), `shared` (a shared connection), `own` (a dedicated connection) or `session` (a login or a connection cleanup)."
+  redis_clients_refused_total{reason}: "Clients that were rejected or failed to log in. `reason` is `client_limit` (`--max-connections`), `unreachable`, `server_full` (Redis's `maxclients`), `credentials` or `server` (another Redis error)."
+  redis_commands_refused_total{reason}: "Commands that were not sent because no connection was available. The reasons are those of `redis_clients_refused_total`."
+  redis_commands_lost_total: "Commands whose connection was lost before the reply. They may have been executed."
+  redis_replica_fallbacks_total: "Reads sent to the primary because no replica was available."
+  redis_role_lookups_total: "Times the proxy checked the servers' roles after an error such as `READONLY`."
+  redis_primary_changes_total: "Times the proxy switched to another primary. Each worker thread counts separately."
+  redis_reads_retried_total: "Reads sent again after their replica was lost."
+  redis_slow_clients_total: "Clients disconnected because they did not read their replies."
+  certificate_expiry_timestamp_seconds: "When the certificate in `--local-tls-cert-dir` expires, in seconds since 1970."
   certificate_reloads_total: "Certificates reloaded after a change."
   certificate_reload_failures_total: "Certificate reloads that failed."
+tables:
+  Endpoints:
+    note: These are served on `--monitor-address`.
+    columns: [path, response]
+    rows:
+      "`/healthz`": "200 while the process runs."
+      "`/readyz`": "200 while the primary or a replica is usable. 503 during shutdown, and while Redis rejects the proxy's credentials."
+      "`/metrics`": "Prometheus metrics."
+  Command routing:
+    note: A dedicated connection serves one client at a time, and counts against Redis's `maxclients`.
+    columns: [commands, connection]
+    rows:
+      Read-only commands: "Shared. They go to a replica if `--reader-routing` is set."
+      "`SCAN` and its variants, `EVALSHA_RO`, `TOUCH`, `OBJECT`": "Shared, to the primary."
+      "Writes, `EVAL`, unknown commands": "Shared, to the primary."
+      "`MULTI`, `WATCH`": "Dedicated until the transaction ends."
+      "Blocking commands, `WAIT`, commands over 64 KiB": "Dedicated for that command. A large command that has already arrived completely can use a shared connection."
+      "`SUBSCRIBE` and its variants, `MONITOR`, `CLIENT TRACKING`": "Dedicated until `RESET` or disconnection."
+      "`SELECT`, `AUTH`, `HELLO`": "Checked by Redis. Only clients with the same user, database and protocol version share a connection."
+      "`CLIENT ID`, `GETNAME`, `SETNAME`, `SETINFO`, `REPLY`, and `RESET`, `QUIT`": "None. The proxy replies itself."
+  Differences from Redis:
+    columns: [command, behavior through the proxy]
+    rows:
+      Any command: "At most 1,048,576 arguments of 512 MB each. Bulk strings must end in CR LF."
+      "`AUTH`": "User names and passwords must be UTF-8."
+      "`CLIENT CAPA`, `IMPORT-SOURCE`, `MAINT_NOTIFICATIONS`": "Not supported."
+      "`CLIENT ID`, `INFO`, `LIST`": "After `SUBSCRIBE`, `MONITOR` or `CLIENT TRACKING`, they show the server's view, including a different ID."
+      "`CLIENT LIST`": "Shows clients of other proxies only while they block or subscribe. Buffer sizes and counters are 0, or those of a pooled connection."
+      "`CLIENT PAUSE WRITE`": "Can also delay reads that share a connection with a paused write. After a write, it delays `WAIT`, `SUBSCRIBE`, `MONITOR` and `CLIENT TRACKING`."
+      "`CLIENT TRACKING … REDIRECT`": "Not supported. Use RESP3."
+      "`MONITOR`": "While it runs, this proxy sends all reads to the primary. The output includes the proxy's own commands."
+      "`SCRIPT KILL`": "Goes to the primary, so it does not stop a read-only script on a replica."
+      "`SYNC`, `PSYNC`, `REPLCONF`": "Not supported. Connect replicas directly to the primary."
+      "`WAIT`": "The proxy first sends `SPUBLISH redis-proxy-barrier`. If that is not allowed, it uses a temporary key, as for `WAITAOF`."
+      "`WAITAOF`": "The proxy first sets and deletes the key `KEY:redis-proxy-barrier:NUMBER`, where `KEY` is a key that the client wrote."
+      "`WAIT` or `WAITAOF` inside `MULTI`": "Reports 0 after writes on other connections. The ACL must allow `EXISTS`, or `EVAL` for `WAITAOF`."

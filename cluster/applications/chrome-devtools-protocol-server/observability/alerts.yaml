@@ -11,11 +11,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No chrome-devtools-protocol-server is left in {{ $labels.namespace }}
+          summary: Prometheus finds no chrome-devtools-protocol-server in {{ $labels.namespace }}
           description: >-
-            No client gets a browser. Look at its Pods first:
-            kubectl -n {{ $labels.namespace }} get pods
-          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+            Clients may be unable to get a browser. Check the Pods: kubectl -n {{ $labels.namespace }} get
+            pods
+          runbook: docs/troubleshooting.md#chromiumgone
 
       - alert: ChromiumDoesNotStart
         # A failed start counts as a crash and is retried within about a minute.
@@ -27,11 +27,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No browser starts in {{ $labels.namespace }}
+          summary: Chromium fails to start in {{ $labels.namespace }}
           description: >-
-            Clients get 503. The server's log has what Chromium said: often it is the sandbox on a new node,
-            a full data directory, or the memory limit.
-          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+            Clients get status 503. Common causes are a node that blocks the sandbox, a full data directory
+            and a low memory limit.
+          runbook: docs/troubleshooting.md#no-browser-is-available
 
       - alert: ChromiumFull
         expr: |
@@ -43,11 +43,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Clients in {{ $labels.namespace }} wait for a browser, or get none
+          summary: All browser sessions in {{ $labels.namespace }} are in use
           description: >-
-            All sessions are taken, and some clients are turned away with 429. Add Pods, or see on the
-            dashboard whether sessions last longer than usual.
-          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+            Clients are queued or refused with status 429. Add replicas, or check whether sessions last
+            longer than usual.
+          runbook: docs/troubleshooting.md#all-sessions-are-in-use-and-the-queue-is-full
 
       - alert: ChromiumCrashes
         expr: |
@@ -59,11 +59,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of sessions in {{ $labels.namespace }} end as their browser crashes"
+          summary: "{{ $value | humanizePercentage }} of sessions in {{ $labels.namespace }} end in a browser crash"
           description: >-
-            Clients lose what they were doing. Compare the memory on the dashboard with the limit of the
-            Pods: allow more, or fewer sessions.
-          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+            Clients lose their sessions. Compare memory usage with the Pods' limit. Raise the limit or lower
+            --concurrency.
+          runbook: docs/troubleshooting.md#a-browser-ended-unexpectedly
 
       - alert: ChromiumLeaks
         expr: |
@@ -72,11 +72,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Processes in {{ $labels.namespace }}/{{ $labels.pod }} that cannot be killed: {{ $value }}"
+          summary: "Browser processes in {{ $labels.namespace }}/{{ $labels.pod }} that cannot be killed: {{ $value }}"
           description: >-
-            They keep memory until there is none for new sessions. Delete the Pod; if that hangs too, restart
-            its node.
-          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+            They hold memory that new sessions need. Delete the Pod. If that hangs, restart its node.
+          runbook: docs/troubleshooting.md#could-not-kill-some-browser-processes
 
       - alert: ChromiumNotReady
         expr: |
@@ -85,7 +84,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "chrome-devtools-protocol-server takes no work: {{ $labels.namespace }}/{{ $labels.pod }}"
+          summary: chrome-devtools-protocol-server in {{ $labels.namespace }}/{{ $labels.pod }} is not ready
           description: >-
-            Other Pods take clients meanwhile, if there are any. Its /readyz says what is missing.
-          runbook: cluster/applications/chrome-devtools-protocol-server/README.md#alerts
+            The Pod has no browser that responds. Its /readyz endpoint reports the reason.
+          runbook: docs/troubleshooting.md#chromiumnotready

@@ -16,9 +16,9 @@ groups:
         annotations:
           summary: "Pods in {{ $labels.namespace }} whose redis-proxy has no primary: {{ $value }}"
           description: >-
-            Their applications cannot write to Redis, and may not be able to read. Look whether Redis has a
-            primary, then at what is between it and these Pods.
-          runbook: cluster/applications/redis-proxy/README.md#alerts
+            Their applications cannot write to Redis, and may be unable to read. Check that Redis has a
+            primary and that these Pods can reach it.
+          runbook: docs/troubleshooting.md#cannot-connect-to-the-server
 
       - alert: RedisProxyCommandsFail
         expr: |
@@ -31,11 +31,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $value | humanizePercentage }} of commands to Redis in {{ $labels.namespace }} fail"
+          summary: "{{ $value | humanizePercentage }} of Redis commands in {{ $labels.namespace }} fail"
           description: >-
-            Applications get errors, as connections to Redis end or cannot be made. Look at Redis: does it
-            restart, has it reached maxclients?
-          runbook: cluster/applications/redis-proxy/README.md#alerts
+            Connections to Redis are lost or cannot be opened, so applications get errors. Check whether
+            Redis is restarting or has reached maxclients.
+          runbook: docs/troubleshooting.md#redisproxycommandsfail
 
       - alert: RedisProxyReplicasAway
         expr: |
@@ -45,11 +45,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The primary of Redis answers the reads of {{ $labels.namespace }}, as no replica does
+          summary: Reads in {{ $labels.namespace }} go to the Redis primary because no replica is available
           description: >-
-            Nobody notices as long as it can bear them. Look at the replicas: are they there, and do they
-            follow the primary?
-          runbook: cluster/applications/redis-proxy/README.md#alerts
+            Reads still succeed, but the primary has more load. Check that the replicas are running and
+            connected to the primary.
+          runbook: docs/troubleshooting.md#redisproxyreplicasaway
 
       - alert: RedisProxyFull
         expr: |
@@ -58,8 +58,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Clients in {{ $labels.namespace }} are turned away, as their redis-proxy has too many
+          summary: redis-proxy in {{ $labels.namespace }} is refusing clients at its connection limit
           description: >-
-            They get "max number of clients reached". Look whether the application forgets to close
-            connections; else raise --max-connections.
-          runbook: cluster/applications/redis-proxy/README.md#alerts
+            Clients get "max number of clients reached". Check whether the application leaks connections. If
+            it does not, raise --max-connections.
+          runbook: docs/troubleshooting.md#err-max-number-of-clients-reached

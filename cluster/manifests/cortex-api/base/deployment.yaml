@@ -115,7 +115,7 @@ spec:
               value: 3s
             # The RuntimeDefault seccomp profile prevents Chromium's sandbox from working. A page
             # that compromises the browser can then call cortex-api as any user. Remove this if your
-            # nodes have a profile that allows the sandbox: see "The sandbox" in
+            # nodes have a profile that allows the sandbox: see "Keep the sandbox on" in
             # cluster/applications/chrome-devtools-protocol-server.
             - name: SANDBOX
               value: "false"
