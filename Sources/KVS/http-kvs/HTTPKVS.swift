@@ -19,7 +19,7 @@ struct HTTPKVS: AsyncParsableCommand {
     discussion: "It also serves as a build cache and as a state backend for OpenTofu.",
     version: CommandLineProgram.version)
 
-  @OptionGroup(title: "Serving") var serving: ServingOptions
+  @OptionGroup(title: "Serving and access") var serving: ServingOptions
   @OptionGroup(title: "Store") var store: StoreOptions
   @OptionGroup var logging: LoggingOptions
 

@@ -49,7 +49,7 @@ package struct ServingOptions: ParsableArguments {
       """)
   package var directoryIndex: Bool?
 
-  @OptionGroup(title: "Access") package var access: AccessOptions
+  @OptionGroup package var access: AccessOptions
 
   package init() {}
 
