@@ -11,11 +11,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No webhook of at-least-semaphore-pod-hook is left in {{ $labels.namespace }}
+          summary: All webhooks of at-least-semaphore-pod-hook in {{ $labels.namespace }} are down
           description: >-
-            No guarded Pod can be created in the cluster; those that run go on. Look at the Pods first:
+            No guarded Pod can be created. Running Pods are not affected. Run:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+          runbook: docs/troubleshooting.md#the-api-server-reports-failed-calling-webhook
 
       - alert: AtLeastSemaphoreStoreAway
         # The webhook checks the store periodically, so this fires even when no Pods are created.
@@ -27,11 +27,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "{{ $labels.node }} gives the webhooks in {{ $labels.namespace }} no answer"
+          summary: The webhooks in {{ $labels.namespace }} cannot reach the store server {{ $labels.node }}
           description: >-
-            No guarded Pod can start, unless this is one of several servers for the locks; those that run
-            go on. Restore the server with its data. With Leases, check the API server and the webhook's rights.
-          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+            No guarded Pod can start, unless this is one of several lock servers. Running Pods are not affected.
+            Restore the server with its data. With Leases, check the API server and the webhook's permissions.
+          runbook: docs/troubleshooting.md#the-store-is-unavailable
 
       - alert: AtLeastSemaphorePodsCutOff
         expr: |
@@ -44,12 +44,12 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "Guarded Pods in {{ $labels.namespace }} that cannot reach the store of their permits: {{ $value }}"
+          summary: Guarded Pods in {{ $labels.namespace }} cannot reach the store ({{ $value }} affected)
           description: >-
-            Their applications run on, and others get their permits: soon more may run than allowed. If
-            AtLeastSemaphoreStoreAway fires too, begin there; else look at what is between these Pods and
-            the store: network policies, DNS, the mesh.
-          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+            Their applications keep running while other Pods take their permits, so too many Pods can run. If
+            AtLeastSemaphoreStoreAway is firing too, start there. Otherwise, check the namespace's NetworkPolicies,
+            DNS and service mesh.
+          runbook: docs/troubleshooting.md#a-sidecar-cannot-reach-the-store
 
       - alert: AtLeastSemaphoreOverLength
         # All replicas report the same totals.
@@ -61,9 +61,9 @@ groups:
         annotations:
           summary: More Pods ran than {{ $labels.exported_namespace }}/{{ $labels.key }} has permits, for {{ $value | humanizeDuration }}
           description: >-
-            What the semaphore protects had too many users: see whether it has suffered. Then look for the
-            node or the network that kept a living Pod silent.
-          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+            Check the resource that the semaphore protects. Then find out why a running Pod missed its heartbeats,
+            such as an overloaded node or a network failure.
+          runbook: docs/troubleshooting.md#permit-lost-and-none-is-free
 
       - alert: AtLeastSemaphoreCertificateExpires
         expr: |
@@ -74,10 +74,9 @@ groups:
         annotations:
           summary: The certificate of the webhook in {{ $labels.namespace }} expires in {{ $value | humanizeDuration }}
           description: >-
-            From then on no guarded Pod can be created. It should have been renewed a month before its
-            end: read the log of the webhook, or with cert-manager run
-            kubectl -n {{ $labels.namespace }} describe certificate
-          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+            Once it expires, no guarded Pod can be created. Read the webhook's log to see why renewal fails. With
+            cert-manager, run: kubectl -n {{ $labels.namespace }} describe certificate
+          runbook: docs/troubleshooting.md#the-webhooks-certificate-is-about-to-expire
 
       - alert: AtLeastSemaphoreNotReady
         expr: |
@@ -86,10 +85,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A webhook takes no work: {{ $labels.namespace }}/{{ $labels.pod }}"
+          summary: The webhook {{ $labels.namespace }}/{{ $labels.pod }} is not ready
           description: >-
-            The other webhooks admit guarded Pods meanwhile; without another, nobody does. Its /readyz says what is missing.
-          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+            If no other replica is ready, no guarded Pod can be created. The log has the reason. Run:
+            kubectl -n {{ $labels.namespace }} logs {{ $labels.pod }}
+          runbook: docs/troubleshooting.md#a-webhook-is-not-ready
 
       - alert: AtLeastSemaphoreReaperAway
         # No replica is the leader, or the leader cannot reach the API server.
@@ -101,11 +101,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Nobody frees what dead Pods held, for the webhooks in {{ $labels.namespace }}
+          summary: The webhooks in {{ $labels.namespace }} are not watching Pods
           description: >-
-            The next Pod starts only when the lease of the one before has ended, and holder labels are not
-            updated. The log of the webhooks says what is missing: mostly the API server, or the right to read Pods.
-          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+            The permits of killed Pods stay held until they expire, and holder labels are not updated. Check the API
+            server, the store and the webhook's permission to watch Pods.
+          runbook: docs/troubleshooting.md#pods-could-not-be-watched
 
       - alert: AtLeastSemaphoreHolderLabelFailing
         expr: |
@@ -116,6 +116,7 @@ groups:
         annotations:
           summary: The webhooks in {{ $labels.namespace }} cannot update the holder label
           description: >-
-            A Service that selects the label may send traffic to a standby, or to no Pod. The log names the key
-            and the API server's response: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=at-least-semaphore-pod-hook --tail=-1
-          runbook: cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
+            A Service that selects the label may send traffic to a standby, or to no Pod. The log has the key and
+            the API server's response. Run:
+            kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=at-least-semaphore-pod-hook --tail=-1
+          runbook: docs/troubleshooting.md#could-not-update-the-holder-label

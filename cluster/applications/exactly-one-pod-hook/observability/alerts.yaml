@@ -11,11 +11,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No webhook of exactly-one-pod-hook is left in {{ $labels.namespace }}
+          summary: All webhooks of exactly-one-pod-hook in {{ $labels.namespace }} are down
           description: >-
-            No guarded Pod can be created. With Leases, running applications are stopped too. Check the Pods:
+            No guarded Pod can be created. With Leases, running applications are stopped too. Run:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: docs/troubleshooting.md#the-api-server-reports-failed-calling-webhook
 
       - alert: ExactlyOneStoreAway
         # At least half of the members return only errors. The webhook checks them
@@ -32,11 +32,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No majority of the lock store answers the webhooks in {{ $labels.namespace }}
+          summary: The webhooks in {{ $labels.namespace }} cannot reach a majority of the lock store
           description: >-
-            No guarded Pod can start, and applications that run are stopped as their locks run out.
-            Restore the servers with their data. With Leases, check the API server and the webhook's rights.
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+            No guarded Pod can start, and running applications are stopped as their locks expire. Restore the
+            servers with their data. With Leases, check the API server and the webhook's permissions.
+          runbook: docs/troubleshooting.md#the-store-is-unavailable
 
       - alert: ExactlyOneStoreMemberAway
         expr: |
@@ -47,11 +47,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.node }} of the lock store has been away for 15 minutes"
+          summary: The lock store server {{ $labels.node }} has been unavailable for 15 minutes
           description: >-
-            Nobody notices yet. If one more server fails, all guarded applications stop. Bring this one
-            back; it may come back empty, as long as the others are well.
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+            If the store loses its majority, all guarded applications are stopped. Restore this server. One Redis
+            server of three may start empty while the other two are healthy.
+          runbook: docs/troubleshooting.md#exactlyonestorememberaway
 
       - alert: ExactlyOnePodsCutOff
         expr: |
@@ -64,11 +64,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Guarded Pods in {{ $labels.namespace }} that cannot reach the lock store: {{ $value }}"
+          summary: Guarded Pods in {{ $labels.namespace }} cannot reach the store ({{ $value }} affected)
           description: >-
-            Their applications are stopped, or do not start. If ExactlyOneStoreAway fires too, begin
-            there; else look at what is between these Pods and the store: network policies, DNS, the mesh.
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+            Their applications are stopped or cannot start. If ExactlyOneStoreAway is firing too, start there.
+            Otherwise, check the namespace's NetworkPolicies, DNS and service mesh.
+          runbook: docs/troubleshooting.md#a-sidecar-cannot-reach-the-store
 
       - alert: ExactlyOneLocksLost
         # With the supervisor fence, a sidecar survives a loss and counts it. With restart-all it
@@ -85,10 +85,10 @@ groups:
         annotations:
           summary: "{{ $labels.namespace }}/{{ $labels.pod }} repeatedly loses its lock, or its sidecar restarts"
           description: >-
-            Each loss stops the application and is recorded as a LockLost event: kubectl -n {{ $labels.namespace }}
-            describe pod {{ $labels.pod }}. The sidecar logs "lock lost" with the reason. Without such events,
-            the sidecar is crashing.
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+            Each loss stops the application, and the sidecar logs "lock lost" with the reason. If the Pod has no
+            LockLost events, the sidecar is crashing. Run:
+            kubectl -n {{ $labels.namespace }} describe pod {{ $labels.pod }}
+          runbook: docs/troubleshooting.md#lock-lost
 
       - alert: ExactlyOneCertificateExpires
         expr: |
@@ -99,10 +99,10 @@ groups:
         annotations:
           summary: The certificate of the webhook in {{ $labels.namespace }} expires in {{ $value | humanizeDuration }}
           description: >-
-            From then on no guarded Pod can be created. It should have been renewed a month before its
-            end: read the log of the webhook, or with cert-manager run
+            Once it expires, no guarded Pod can be created. With Leases, running applications are stopped too. Read
+            the webhook's log to see why renewal fails. With cert-manager, run:
             kubectl -n {{ $labels.namespace }} describe certificate
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+          runbook: docs/troubleshooting.md#the-webhooks-certificate-is-about-to-expire
 
       - alert: ExactlyOneNotReady
         expr: |
@@ -111,10 +111,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "A webhook takes no work: {{ $labels.namespace }}/{{ $labels.pod }}"
+          summary: The webhook {{ $labels.namespace }}/{{ $labels.pod }} is not ready
           description: >-
-            The other webhooks admit guarded Pods meanwhile; without another, nobody does. Its /readyz says what is missing.
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+            If no other replica is ready, no guarded Pod can be created. The log has the reason. Run:
+            kubectl -n {{ $labels.namespace }} logs {{ $labels.pod }}
+          runbook: docs/troubleshooting.md#a-webhook-is-not-ready
 
       - alert: ExactlyOneReaperAway
         # No replica is the leader, or the leader cannot reach the API server.
@@ -126,11 +127,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Nobody frees what dead Pods held, for the webhooks in {{ $labels.namespace }}
+          summary: The webhooks in {{ $labels.namespace }} are not watching Pods
           description: >-
-            The next Pod starts only when the lease of the one before has ended, and holder labels are not
-            updated. The log of the webhooks says what is missing: mostly the API server, or the right to read Pods.
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+            The locks of killed Pods stay held until they expire, and holder labels are not updated. Check the API
+            server, the store and the webhook's permission to watch Pods.
+          runbook: docs/troubleshooting.md#pods-could-not-be-watched
 
       - alert: ExactlyOneUsurped
         expr: |
@@ -139,11 +140,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: A Pod ran while another held its lock, and was deleted by the webhooks in {{ $labels.namespace }}
+          summary: The webhooks in {{ $labels.namespace }} deleted a Pod that ran while another held its lock
           description: >-
-            It is over, but for some time two Pods of a key ran. Look at what they write to first. Which Pod it
-            was is in the webhook's log: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+            Two Pods of one key ran at the same time. Check the data that both wrote. The log names the Pod. Run:
+            kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
+          runbook: docs/troubleshooting.md#deleted-a-pod-that-ran-while-another-held-its-lock
 
       - alert: ExactlyOneHolderLabelFailing
         expr: |
@@ -154,6 +155,7 @@ groups:
         annotations:
           summary: The webhooks in {{ $labels.namespace }} cannot update the holder label
           description: >-
-            A Service that selects the label may send traffic to a standby, or to no Pod. The log names the key
-            and the API server's response: kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
-          runbook: cluster/applications/exactly-one-pod-hook/README.md#alerts
+            A Service that selects the label may send traffic to a standby, or to no Pod. The log has the key and
+            the API server's response. Run:
+            kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
+          runbook: docs/troubleshooting.md#could-not-update-the-holder-label
