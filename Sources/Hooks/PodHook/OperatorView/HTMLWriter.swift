@@ -57,6 +57,21 @@ struct HTMLWriter {
 
   mutating func element(_ name: StaticString, _ content: String) { element(name, [:], content) }
 
+  /// Writes a table's column headers.
+  mutating func tableHead(_ columns: [String]) {
+    element("thead") { html in
+      html.element("tr") { html in
+        for column in columns { html.element("th", ["scope": "col"], column) }
+      }
+    }
+  }
+
+  /// Writes `text` with the exact time as its tooltip. `seconds` is Unix time.
+  mutating func time(_ seconds: Int, _ text: String) {
+    let (machine, human) = (WallClock.timestamp(seconds: seconds), HumanFormat.timestamp(seconds))
+    element("time", ["datetime": machine, "title": human], text)
+  }
+
   /// Writes only a start tag.
   mutating func open(
     _ name: StaticString, _ attributes: KeyValuePairs<StaticString, String?> = [:]

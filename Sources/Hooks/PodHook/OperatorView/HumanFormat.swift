@@ -1,4 +1,4 @@
-/// Formats durations and counts for the webhook's status page.
+/// Formats times and counts for the webhook's status page.
 enum HumanFormat {
   /// Formats a duration with at most two units, such as `2 h 5 min`.
   static func time(_ seconds: Int) -> String {
@@ -10,6 +10,23 @@ enum HumanFormat {
     case ..<86_400: return join(seconds / 3600, "h", seconds / 60 % 60, "min")
     default: return join(seconds / 86_400, "d", seconds / 3600 % 24, "h")
     }
+  }
+
+  /// Formats an age with one unit, such as `2 h ago`.
+  static func ago(_ seconds: Int) -> String {
+    switch seconds {
+    case ..<2: "just now"
+    case ..<60: "\(seconds) s ago"
+    case ..<3600: "\(seconds / 60) min ago"
+    case ..<86_400: "\(seconds / 3600) h ago"
+    default: "\(seconds / 86_400) d ago"
+    }
+  }
+
+  /// Formats Unix time, such as `2026-11-21 09:00:00 UTC`.
+  static func timestamp(_ seconds: Int) -> String {
+    let text = WallClock.timestamp(seconds: seconds)
+    return "\(text.prefix(10)) \(text.dropFirst(11).prefix(8)) UTC"
   }
 
   private static func join(_ first: Int, _ unit: String, _ second: Int, _ other: String) -> String {

@@ -10,14 +10,21 @@ struct OperatorPage: Sendable {
     case locks, semaphores
   }
 
-  /// A holder or a waiter.
+  /// A current or previous holder, or a waiter.
   struct Pod: Sendable {
+    enum Status: Sendable {
+      /// Its sidecar has yet to take over the lock or permit from the webhook.
+      case starting
+      case holding
+      case waiting(position: Int)
+      case ended(HolderHistory.Ending)
+    }
+
     var name: String
-    /// Whether its sidecar has yet to take over the lock or permit from the webhook.
-    var isStarting = false
+    var status = Status.holding
     var node: String?
-    /// Seconds since it began to hold or wait, if known.
-    var age: Int?
+    /// From when it began to hold or wait until it was last seen, as Unix time in seconds.
+    var period: ClosedRange<Int>?
     /// Seconds until its lease expires unless it is renewed.
     var leaseLeft: Int?
   }
@@ -50,19 +57,43 @@ struct OperatorPage: Sendable {
     var usage: Usage?
     var holders: Pods
     var waiting = Pods()
-  }
-
-  /// The health of one member of the store.
-  struct Server: Sendable {
-    var name: String
-    /// `nil` if the server is healthy.
-    var error: String?
+    /// The previous holders, oldest first.
+    var previous = Pods()
   }
 
   /// An entry of the "Recent events" list.
   struct Event: Sendable {
-    enum Kind: Sendable {
-      case admitted, waiting, refused, released
+    enum Kind: Sendable, Equatable {
+      case admitted, waiting, acquired
+      /// The value is the cause in a few words.
+      case refused(String)
+      case ended(HolderHistory.Ending)
+
+      var label: String {
+        switch self {
+        case .admitted: "Admitted"
+        case .waiting: "Queued"
+        case .acquired: "Acquired"
+        case .refused: "Refused"
+        case .ended(.released): "Released"
+        case .ended(.expired): "Expired"
+        case .ended(.unknown): "Ended"
+        }
+      }
+
+      /// The text of an event that has no message of its own.
+      var explanation: String {
+        switch self {
+        case .admitted: "The webhook admitted the Pod."
+        case .waiting: "The webhook admitted the Pod, which waits for its turn."
+        case .acquired: "The Pod became a holder."
+        case .refused: "The webhook refused the Pod."
+        case .ended(.released): "The Pod was last seen as a holder. Its lease had not expired."
+        case .ended(.expired): "The Pod was last seen as a holder. Then its lease expired."
+        case .ended(.unknown):
+          "The Pod was last seen as a holder. Then its lease was released or expired."
+        }
+      }
     }
 
     var kind: Kind
@@ -87,6 +118,10 @@ struct OperatorPage: Sendable {
     var total: Int
     var holders: Int
     var waiting: Int
+    /// The periods in which this replica read the store, as Unix time in seconds.
+    var observed: [ClosedRange<Int>] = []
+    /// Why some keys could not be read.
+    var keyErrors: [String] = []
   }
 
   var component: String
@@ -100,7 +135,7 @@ struct OperatorPage: Sendable {
   var contents: Contents?
   /// Why `contents` is missing or out of date.
   var error: String?
-  var servers: [Server] = []
+  var health = StoreHealth()
   /// Newest first.
   var events: [Event] = []
 
@@ -115,10 +150,13 @@ struct OperatorPage: Sendable {
       html.element("body") { html in
         html.element("header") { header(&$0) }
         html.element("main") { html in
-          html.element("div", ["class": "keys"]) { keysSection(&$0) }
-          html.element("div", ["class": "aside"]) { html in
-            serversSection(&html)
+          html.element("div", ["role": "status"]) { Banner(for: self)?.write(to: &$0) }
+          html.element("div") { html in
+            if let contents { keysSection(contents, &html) }
+          }
+          html.element("div", ["class": "panels"]) { html in
             eventsSection(&html)
+            serversSection(&html)
           }
         }
         html.element("footer") { footer(&$0) }
@@ -146,8 +184,8 @@ struct OperatorPage: Sendable {
         html.text(replica.isEmpty ? "" : "\(replica) · ")
         html.element("span", ["id": "as-of"]) { html in
           html.text("as of ")
-          time(now - (contents?.age ?? 0), &html)
-          if error != nil, let age = contents?.age { html.text(", \(HumanFormat.time(age)) ago") }
+          let readAt = now - (contents?.age ?? 0)
+          html.time(readAt, HumanFormat.timestamp(readAt))
         }
         html.markup("<span id=\"live\" hidden> · live</span>")
       }
@@ -170,14 +208,18 @@ struct OperatorPage: Sendable {
   }
 
   private func serversSection(_ html: inout HTMLWriter) {
-    if servers.isEmpty { return }
-    html.element("section", ["aria-labelledby": "store"]) { html in
+    if health.servers.isEmpty { return }
+    html.element("section", ["class": "card", "aria-labelledby": "store"]) { html in
       html.markup("<h2 id=\"store\">Store</h2>")
-      html.element("ul", ["class": "servers"]) { html in
-        for server in servers {
-          html.element("li", ["class": server.error == nil ? "healthy" : "bad"]) { html in
-            html.element("span", server.name)
-            html.element("span", ["class": "state"], server.error ?? "healthy")
+      html.element("table", ["class": "servers"]) { html in
+        html.tableHead(["Server", "Status"])
+        for server in health.servers {
+          html.element("tr") { html in
+            html.element("th", ["scope": "row"], server.name)
+            let isHealthy = server.error == nil
+            html.element(
+              "td", ["class": isHealthy ? "good" : "bad", "title": server.error],
+              isHealthy ? "Healthy" : "Unavailable")
           }
         }
       }
@@ -185,40 +227,35 @@ struct OperatorPage: Sendable {
   }
 
   private func eventsSection(_ html: inout HTMLWriter) {
-    html.element("section", ["aria-labelledby": "events"]) { html in
+    html.element("section", ["class": "card events", "aria-labelledby": "events"]) { html in
       html.markup("<h2 id=\"events\">Recent events</h2>")
-      if events.isEmpty {
-        html.element("p", ["class": "quiet"], "None yet in this replica.")
-        return
-      }
-      html.element("ol", ["class": "events"]) { html in
-        for event in events { html.element("li") { write(event, to: &$0) } }
+      if events.isEmpty { html.element("p", ["class": "quiet"], "This replica has seen none yet.") }
+      for event in events {
+        let identity = "\(event.kind.label) \(event.pod) \(event.key)"
+        html.element("details", ["data-key": identity]) { write(event, to: &$0) }
       }
     }
   }
 
+  /// Writes one line, which expands to the exact time and the full text.
   private func write(_ event: Event, to html: inout HTMLWriter) {
-    let (name, label) =
-      switch event.kind {
-      case .admitted: ("admitted", "admitted")
-      case .waiting: ("waits", "waiting")
-      case .refused: ("refused", "refused")
-      case .released: ("released", "released")
-      }
-    html.element("p") { html in
-      time(event.time, &html)
+    var notes = [event.key]
+    if case .refused(let cause) = event.kind { notes.append(cause) }
+    if event.count > 1 { notes.append("\(HumanFormat.count(event.count)) times") }
+    let note = notes.filter { !$0.isEmpty }.map { " · " + $0 }.joined()
+    html.element("summary") { html in
+      html.time(event.time, HumanFormat.ago(now - event.time))
       html.markup(" ")
-      html.element("b", ["class": label], name)
+      html.element("b", ["class": event.kind.label.lowercased()], event.kind.label)
       html.markup(" ")
-      html.element("span", ["class": "name"], event.pod)
-      if event.count > 1 { html.text(" \(HumanFormat.count(event.count)) times") }
-      if !event.key.isEmpty {
-        html.markup(" <span class=\"quiet\">")
-        html.text(event.key)
-        html.markup("</span>")
-      }
+      html.element("bdi", event.pod)
+      html.element("span", ["class": "quiet"], note)
     }
-    if let reason = event.reason { html.element("p", ["class": "quiet"], reason) }
+    html.element("p", ["class": "quiet"]) { html in
+      html.text("\(HumanFormat.timestamp(event.time)) · \(event.pod)\(note)", limit: .max)
+      html.markup("<br>")
+      html.text(event.reason ?? event.kind.explanation, limit: .max)
+    }
   }
 
   private func footer(_ html: inout HTMLWriter) {
@@ -227,44 +264,51 @@ struct OperatorPage: Sendable {
     html.markup("<a href=\"readyz\">Readiness</a><noscript><a href=\"\">Reload</a></noscript>")
   }
 
-  /// Writes a `time` element that shows the UTC time of day, with the full timestamp as its
-  /// tooltip.
-  private func time(_ seconds: Int, _ html: inout HTMLWriter) {
-    let text = WallClock.timestamp(seconds: seconds).prefix(19) + "Z"
-    html.element(
-      "time", ["datetime": String(text), "title": String(text)], String(text.dropFirst(11)))
-  }
-
   // MARK: - Keys
 
-  private func keysSection(_ html: inout HTMLWriter) {
-    // Screen readers announce changes here, so the constantly changing age is in the header
-    // instead.
-    html.element("p", ["role": "status", "id": "error", "class": "error"]) { html in
-      if let error {
-        html.element("strong", contents == nil ? "The store is unavailable." : "Stale data.")
-        html.text(" " + error, limit: 1000)
+  private func keysSection(_ contents: Contents, _ html: inout HTMLWriter) {
+    html.element("div", ["class": "controls"]) { html in
+      filterForm(&html)
+      html.element("p", ["class": "quiet", "id": "count"], summary(of: contents))
+      html.element("nav", ["aria-label": "Period of the charts"]) { html in
+        for window in Timeline.Window.allCases {
+          var link = query
+          link.window = window
+          let isCurrent = window == query.window ? "true" : nil
+          html.element("a", ["href": link.address, "aria-current": isCurrent], window.label)
+        }
       }
     }
-    guard let contents else { return }
+    for error in contents.keyErrors {
+      html.element("p", ["class": "bad"]) { $0.text("Cannot read " + error, limit: 1000) }
+    }
+    if contents.keys.isEmpty { return }
+    // The moment since a recent read counts as observed.
+    let end = error == nil && contents.age <= 2 ? now - contents.age : now
+    let timeline = Timeline(window: query.window, now: end, observed: contents.observed)
+    KeyTable(subject: subject, query: query, timeline: timeline).write(contents.keys, to: &html)
+    html.element("p", ["class": "quiet legend"]) { html in
+      html.text("Not observed by this replica. A bar ends where its Pod was last seen, ")
+      html.text("and short holds can be missing.")
+      if !SamplingPolicy.allows(keyCount: contents.total) {
+        html.text(" A store with this many keys is read only while this page is open.")
+      }
+    }
+  }
+
+  private func filterForm(_ html: inout HTMLWriter) {
     html.element("form", ["role": "search"]) { html in
-      html.markup("<label for=\"filter\">Filter keys</label>")
       html.open(
         "input",
         [
-          "id": "filter", "name": "filter", "type": "search", "value": query.filter ?? query.key,
-          "placeholder": "part of a key", "autocomplete": "off", "spellcheck": "false",
+          "name": "filter", "type": "search", "value": query.filter ?? query.key,
+          "aria-label": "Filter keys", "placeholder": "Namespace or key", "autocomplete": "off",
+          "spellcheck": "false",
         ])
+      html.open("input", ["name": "window", "type": "hidden", "value": query.window.rawValue])
       html.markup("<button>Filter</button>")
-      if query.filter != nil || query.key != nil { html.element("a", ["href": "?"], "Show all") }
-    }
-    html.element("p", ["class": "quiet", "id": "count"], summary(of: contents))
-    html.element("ul", ["class": "list"]) { html in
-      for key in contents.keys {
-        var link: String? = ViewQuery.address(ofKey: "\(key.namespace)/\(key.name)")
-        // The server would reject a longer URL.
-        if let length = link?.utf8.count, length > 4096 { link = nil }
-        html.element("li", ["data-key": link]) { write(key, at: link, to: &$0) }
+      if query.filter != nil || query.key != nil {
+        html.element("a", ["href": query.address(ofKey: nil)], "Show all")
       }
     }
   }
@@ -283,104 +327,7 @@ struct OperatorPage: Sendable {
     if contents.keys.count < contents.matching {
       text += ", the first \(HumanFormat.count(contents.keys.count)) shown"
     }
-    return text + ". Those with waiting Pods come first, then the oldest."
-  }
-
-  private func write(_ key: Key, at link: String?, to html: inout HTMLWriter) {
-    html.element("div", ["class": "key"]) { html in
-      html.element("h2") { html in
-        html.element("a", ["href": link]) { html in
-          html.element("span", ["class": "quiet"], key.namespace + "/")
-          html.text(key.name)
-        }
-      }
-      if let token = key.fencingToken {
-        html.element("p", ["class": "quiet"], "fencing token \(token)")
-      }
-      if let usage = key.usage { write(usage, to: &html) }
-    }
-    html.element("div", ["class": "holders"]) { html in
-      if key.holders.total == 0 {
-        html.element("p", ["class": "quiet"], subject == .locks ? "free" : "no permit in use")
-      }
-      write(key.holders, as: "ul", named: "Held by", to: &html)
-    }
-    html.element("div", ["class": "queue"]) { html in
-      if key.waiting.total > 0 {
-        html.element("p", ["class": "waiting"], "\(HumanFormat.count(key.waiting.total)) waiting")
-        write(key.waiting, as: "ol", named: "Waiting", to: &html)
-      }
-    }
-  }
-
-  private func write(
-    _ pods: Pods, as list: StaticString, named name: String, to html: inout HTMLWriter
-  ) {
-    if pods.shown.isEmpty { return }
-    html.element(list, ["aria-label": name]) { html in
-      for pod in pods.shown { html.element("li") { write(pod, to: &$0) } }
-    }
-    let others = pods.total - pods.shown.count
-    if others > 0 { html.element("p", ["class": "quiet"], "and \(HumanFormat.count(others)) more") }
-  }
-
-  private func write(_ pod: Pod, to html: inout HTMLWriter) {
-    html.element("span", ["class": "name"], pod.name)
-    let lease = pod.leaseLeft.map {
-      $0 > 0 ? "lease \(HumanFormat.time($0)) left" : "lease expired"
-    }
-    let details = [
-      pod.isStarting ? "starting" : nil, pod.node, pod.age.map { "for \(HumanFormat.time($0))" },
-      lease,
-    ].compactMap(\.self)
-    html.element("span", ["class": "details"]) { html in
-      for detail in details {
-        html.markup(" ")
-        html.element("span", detail)
-      }
-    }
-  }
-
-  // MARK: - Usage chart
-
-  /// Writes the current usage and a chart of the last hour.
-  private func write(_ usage: Usage, to html: inout HTMLWriter) {
-    let length = usage.length ?? 0
-    html.element("p") { html in
-      html.element("b", HumanFormat.count(usage.inUse))
-      html.text(length > 0 ? " of \(HumanFormat.count(length, "permit", "permits"))" : " permits")
-    }
-    let samples = usage.history.compactMap(\.self)
-    guard let peak = samples.max(), samples.count > 1 else { return }
-    let maximum = max(peak, length, 1)
-    html.element(
-      "svg",
-      [
-        "viewBox": "0 0 \(usage.history.count) 32", "preserveAspectRatio": "none", "role": "img",
-        "aria-label": "In the last hour at most \(HumanFormat.count(peak)) in use.",
-      ]
-    ) { html in
-      html.open("path", ["class": "used", "d": Self.area(usage.history, maximum: maximum)])
-      html.markup("</path>")
-      if length > 0 {
-        let height = Self.height(length, maximum: maximum)
-        html.open("path", ["class": "length", "d": "M0 \(height)H\(usage.history.count)"])
-        html.markup("</path>")
-      }
-    }
-  }
-
-  /// The SVG path of the chart: one bar per sample, with gaps for unknown samples.
-  private static func area(_ history: [Int?], maximum: Int) -> String {
-    history.enumerated().reduce(into: "") { path, sample in
-      guard let value = sample.element, value > 0 else { return }
-      path += "M\(sample.offset) 32V\(height(value, maximum: maximum))h1V32z"
-    }
-  }
-
-  /// The y coordinate of `value` in the 32-unit-high chart, leaving a margin for the limit line.
-  private static func height(_ value: Int, maximum: Int) -> Int {
-    31 - 29 * min(value, maximum) / maximum
+    return text + (contents.matching > 1 ? ". Those with waiting Pods come first." : ".")
   }
 
   // MARK: - Content Security Policy

@@ -12,56 +12,33 @@ protocol OperatorViewService: Service {
 
 /// Creates the operator view for a hook's store.
 ///
-/// - Parameter replica: The name of this webhook Pod.
+/// - Parameters:
+///   - replica: The name of this webhook Pod.
+///   - wallClock: Returns Unix time in seconds.
 func makeOperatorView(
-  of store: HookStore, identity: HookIdentity, replica: String, time: any MonotonicTime
+  of store: HookStore, identity: HookIdentity, replica: String, time: any MonotonicTime,
+  wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
 ) -> any OperatorViewService {
   switch store {
   case .locks(let locks):
-    OperatorView(identity, replica: replica, .locks, .locks(locks), stores: [locks], time: time)
+    OperatorView(
+      identity, replica: replica, .locks, .locks(locks), stores: [locks], time: time,
+      wallClock: wallClock)
   case .semaphores(let permits, let locks, let history):
     OperatorView(
       identity, replica: replica, .semaphores, .semaphores(permits), stores: [permits, locks],
-      permitLifetime: permits.staleAfter, history: history, time: time)
+      permitLifetime: permits.staleAfter, history: history, time: time, wallClock: wallClock)
   }
 }
 
 /// Serves a read-only view of a store's locks or semaphores, as an HTML page and as JSON.
 private struct OperatorView<Report: KeyReport>: OperatorViewService {
-  /// The store's contents at the last successful read.
-  private struct Snapshot: Sendable {
-    /// In display order.
-    var reports: [Report] = []
-    /// The number of keys in the store, which can exceed the number of reports.
-    var total = 0
-    /// When the last successful read began; `nil` if there has been none.
-    var time: Duration?
-    /// Why the last read failed.
-    var error: String?
-    var servers: [OperatorPage.Server] = []
-    var holders: HolderSnapshot?
+  private typealias Snapshot = StoreObserver<Report>.Snapshot
 
-    /// Why this snapshot is out of date, or `nil` if it is current.
-    func staleReason(at now: Duration) -> String? {
-      if let error { return error }
-      // The first request after a long idle time can time out waiting for the read.
-      guard let time, now - time > ThrottledSnapshot<Self>.maximumInterval * 2 else { return nil }
-      return "A read is in progress."
-    }
-
-    /// The reports that match `query`, ignoring its limit.
-    func reports(matching query: ViewQuery) -> [Report] {
-      if query.key == nil, query.filter == nil { return reports }
-      return reports.filter { query.matches($0.key.description) }
-    }
-  }
-
-  /// The maximum number of unreadable keys to list.
-  private static var errorLimit: Int { 10 }
-  /// The timeout for reading the whole store.
-  private static var readTimeout: Duration { .seconds(20) }
   /// The maximum number of holders or waiters shown per key.
   private static var podLimits: (manyKeys: Int, singleKey: Int) { (5, 1000) }
+  /// The maximum number of previous holders shown per key, if there are several keys.
+  private static var previousLimit: Int { 3 }
 
   let events: RecentEvents
   private let component: String
@@ -70,7 +47,8 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   private let permitLifetime: Duration
   private let history: PermitHistory?
   private let time: any MonotonicTime
-  private let snapshots: ThrottledSnapshot<Snapshot>
+  private let wallClock: @Sendable () -> Int
+  private let observer: StoreObserver<Report>
 
   /// - Parameters:
   ///   - stores: The stores whose servers' health is shown.
@@ -78,7 +56,8 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   init(
     _ identity: HookIdentity, replica: String, _ subject: OperatorPage.Subject,
     _ reader: StoreReader<Report>, stores: [any CoordinationStore],
-    permitLifetime: Duration = .zero, history: PermitHistory? = nil, time: any MonotonicTime
+    permitLifetime: Duration = .zero, history: PermitHistory? = nil, time: any MonotonicTime,
+    wallClock: @escaping @Sendable () -> Int
   ) {
     let name = String(identity.executable.dropFirst())
     component = identity.variant.map { "\(name) \($0)" } ?? name
@@ -87,52 +66,14 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
     self.permitLifetime = permitLifetime
     self.history = history
     self.time = time
-    let events = RecentEvents()
-    self.events = events
-    snapshots = ThrottledSnapshot(Snapshot(error: "It has not been read yet."), time: time) {
-      last in
-      async let servers = Self.servers(of: stores, deadline: time.now + .seconds(1))
-      var snapshot = last
-      var unreadableKeys: [OperatorPage.Server] = []
-      do {
-        let start = time.now
-        let (result, total) = try await reader.read(start + Self.readTimeout)
-        (snapshot.reports, snapshot.total) = (result.reports, total)
-        (snapshot.time, snapshot.error) = (start, nil)
-        unreadableKeys = result.errors.prefix(Self.errorLimit).map {
-          OperatorPage.Server(name: $0.key?.description ?? "", error: "\($0)")
-        }
-        // In a partial read, a missing key does not prove that it was released.
-        snapshot.holders =
-          result.reports.count == total
-          ? HolderSnapshot(result.reports, permitLifetime: permitLifetime, at: start) : nil
-        if let current = snapshot.holders, let previous = last.holders {
-          let now = WallClock.now.seconds
-          for event in current.releases(since: previous, at: now) { events.add(event) }
-        }
-      } catch {
-        snapshot.error = "\(error)"
-      }
-      snapshot.servers = await servers + unreadableKeys
-      return snapshot
-    }
+    self.wallClock = wallClock
+    events = RecentEvents()
+    observer = StoreObserver(
+      reader, stores: stores, permitLifetime: permitLifetime, events: events, time: time,
+      wallClock: wallClock)
   }
 
-  func run() async throws { try await snapshots.run() }
-
-  /// The health of each server. A server that several stores share is listed once.
-  private static func servers(
-    of stores: [any CoordinationStore], deadline: Duration
-  ) async -> [OperatorPage.Server] {
-    var servers: [OperatorPage.Server] = []
-    for store in stores {
-      for server in await store.members(deadline: deadline) {
-        let isListed = servers.contains { $0.name == server.name }
-        if !isListed { servers.append(.init(name: server.name, error: server.failure)) }
-      }
-    }
-    return servers
-  }
+  func run() async throws { try await observer.run() }
 
   // MARK: - Routes
 
@@ -159,7 +100,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   }
 
   private func htmlResponse(_ query: ViewQuery) async -> MonitorResponse {
-    let page = page(of: await snapshots.current(), query)
+    let page = page(of: await observer.current(), query)
     return MonitorResponse(
       status: page.contents == nil ? .serviceUnavailable : .ok,
       contentType: "text/html; charset=utf-8", body: page.html(),
@@ -171,12 +112,12 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
 
   /// The JSON of `status --output json`. Programs act on it, so stale data is an error.
   private func jsonResponse(_ query: ViewQuery) async -> MonitorResponse {
-    let snapshot = await snapshots.current()
+    let snapshot = await observer.current()
     if let reason = snapshot.staleReason(at: time.now) {
       return Self.jsonError(reason, .serviceUnavailable)
     }
     let matching = snapshot.reports(matching: query)
-    let text = Report.json(Array(matching.prefix(query.limit)), now: WallClock.now.seconds)
+    let text = Report.json(Array(matching.prefix(query.limit)), now: wallClock())
     var response = MonitorResponse.json(Array(text.utf8))
     response.headers.add(name: "Cache-Control", value: "no-store")
     response.headers.add(name: "X-Total-Count", value: String(matching.count))
@@ -193,45 +134,74 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   // MARK: - Page model
 
   private func page(of snapshot: Snapshot, _ query: ViewQuery) -> OperatorPage {
-    let (now, wallClock) = (time.now, WallClock.now.seconds)
     var page = OperatorPage(
-      component: component, subject: subject, replica: replica, now: wallClock, query: query,
-      error: snapshot.staleReason(at: now), servers: snapshot.servers, events: events.all)
-    guard let readAt = snapshot.time else { return page }
+      component: component, subject: subject, replica: replica, now: wallClock(), query: query,
+      error: snapshot.staleReason(at: time.now), health: snapshot.health, events: events.all)
+    guard let readAt = snapshot.time?.unix else { return page }
     let matching = snapshot.reports(matching: query)
-    let limit = matching.count == 1 ? Self.podLimits.singleKey : Self.podLimits.manyKeys
+    let windowStart = page.now - query.window.seconds
+    let previous = snapshot.history.previous.mapValues { $0.filter { $0.lastSeen >= windowStart } }
+    // The store does not list a free lock, but its previous holders are still of interest.
+    let freeKeys = Set(previous.keys).subtracting(snapshot.reports.lazy.map(\.key))
+      .filter { previous[$0]?.isEmpty == false && query.matches($0.description) }
+      .sorted { $0.description < $1.description }
+    let isSingle = matching.count + freeKeys.count == 1
+    let podLimit = isSingle ? Self.podLimits.singleKey : Self.podLimits.manyKeys
+    var keys = matching.prefix(query.limit).map {
+      ($0.key, pageKey($0, readAt: readAt, isStale: page.error != nil, podLimit: podLimit))
+    }
+    // In a partial read, a missing key may still be held.
+    if snapshot.reports.count == snapshot.total {
+      keys += freeKeys.prefix(query.limit - keys.count).map {
+        ($0, OperatorPage.Key(namespace: $0.namespace, name: $0.key, holders: .init()))
+      }
+    }
     page.contents = OperatorPage.Contents(
-      age: Int((now - readAt).components.seconds),
-      keys: matching.prefix(query.limit).map {
-        pageKey($0, readAt: readAt, now: now, wallClock: wallClock, podLimit: limit)
+      age: max(page.now - readAt, 0),
+      keys: keys.map { name, key in
+        var key = key
+        key.previous = Self.pods(previous[name] ?? [], limit: isSingle ? .max : Self.previousLimit)
+        return key
       },
       matching: matching.count, total: snapshot.total,
       holders: snapshot.reports.reduce(0) { $0 + $1.holderCount },
-      waiting: snapshot.reports.reduce(0) { $0 + $1.waitingCount })
+      waiting: snapshot.reports.reduce(0) { $0 + $1.waitingCount },
+      observed: snapshot.history.observed, keyErrors: snapshot.keyErrors)
     return page
   }
 
+  /// - Parameter readAt: When `report` was read, as Unix time in seconds.
   private func pageKey(
-    _ report: Report, readAt: Duration, now: Duration, wallClock: Int, podLimit: Int
+    _ report: Report, readAt: Int, isStale: Bool, podLimit: Int
   ) -> OperatorPage.Key {
-    let leases = report.leases(permitLifetime: permitLifetime)
+    func pod(_ holder: Holder?, _ status: OperatorPage.Pod.Status) -> OperatorPage.Pod {
+      OperatorPage.Pod(
+        name: holder?.displayName ?? "(no name)", status: status, node: holder?.node,
+        period: holder.map { min($0.since, readAt)...readAt })
+    }
+    let leases = report.leases(permitLifetime: permitLifetime).sorted {
+      ($0.holder?.since ?? 0, $0.holder?.pod ?? "") < ($1.holder?.since ?? 0, $1.holder?.pod ?? "")
+    }
     let holders = leases.prefix(podLimit).map { holder, timeLeft in
-      var pod = Self.pod(holder, wallClock)
-      pod.isStarting = holder != nil && holder?.podUID == nil
-      pod.leaseLeft = timeLeft.map { Int(max($0 - (now - readAt), .zero).components.seconds) }
-      return pod
+      var row = pod(holder, holder != nil && holder?.podUID == nil ? .starting : .holding)
+      if !isStale { row.leaseLeft = timeLeft.map { Int($0.components.seconds) } }
+      return row
+    }
+    let waiters = report.waiters.prefix(podLimit).enumerated().map {
+      pod($0.element, .waiting(position: $0.offset + 1))
     }
     return OperatorPage.Key(
       namespace: report.key.namespace, name: report.key.key, fencingToken: report.fencingToken,
-      usage: report.usage(history, at: now),
-      holders: .init(holders, of: report.holderCount),
-      waiting: .init(
-        report.waiters.prefix(podLimit).map { Self.pod($0, wallClock) }, of: report.waitingCount))
+      usage: report.usage(history, at: time.now), holders: .init(holders, of: report.holderCount),
+      waiting: .init(waiters, of: report.waitingCount))
   }
 
-  private static func pod(_ holder: Holder?, _ now: Int) -> OperatorPage.Pod {
-    OperatorPage.Pod(
-      name: holder?.displayName ?? "(no name)", node: holder?.node,
-      age: holder.map { max(now - $0.since, 0) })
+  /// The last `limit` of the previous holders.
+  private static func pods(_ holds: [HolderHistory.Hold], limit: Int) -> OperatorPage.Pods {
+    let pods = holds.suffix(limit).map {
+      OperatorPage.Pod(
+        name: $0.pod, status: .ended($0.ending), node: $0.node, period: $0.start...$0.lastSeen)
+    }
+    return OperatorPage.Pods(pods, of: holds.count)
   }
 }

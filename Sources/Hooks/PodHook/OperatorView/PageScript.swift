@@ -1,5 +1,5 @@
 /// The JavaScript of the webhook's status page. It polls the page and patches only the DOM nodes
-/// that changed, which preserves focus, selection and scroll position.
+/// that changed, which preserves focus, selection, scroll position and expanded events.
 enum PageScript {
   static let text: StaticString = """
     'use strict';
@@ -16,7 +16,7 @@ enum PageScript {
         one?.nodeName === other.nodeName && one.dataset?.key === other.dataset?.key;
       const attributes = (old, fresh) => {
         for (const { name } of [...old.attributes])
-          if (!fresh.hasAttribute(name)) old.removeAttribute(name);
+          if (!fresh.hasAttribute(name) && name !== 'open') old.removeAttribute(name);
         for (const { name, value } of fresh.attributes)
           if (old.getAttribute(name) !== value) old.setAttribute(name, value);
       };
@@ -55,7 +55,7 @@ enum PageScript {
           if (focused.isConnected) focused.focus({ preventScroll: true });
           live.textContent = ' · live';
         } catch {
-          live.textContent = ' · no connection, trying again';
+          live.textContent = ' · disconnected, retrying';
         }
         live.hidden = false;
         busy = false;

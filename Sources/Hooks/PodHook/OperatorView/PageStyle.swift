@@ -4,31 +4,33 @@ enum PageStyle {
     :root {
       --page: #f6f7f9; --card: #fff; --text: #16202c; --quiet: #566373; --line: #dde2e8;
       --link: #0b5cad; --good: #13795b; --warn: #8a5200; --warn-back: #fff1d6; --bad: #b3261e;
-      --bad-back: #fdecea; --used: #5b8def;
+      --bad-back: #fdecea; --used: #3f7ae0; --past: #9aa9bd; --wait: #eeb04a;
+      --band: #f1f4f8; --hatch: #d5dbe3;
     }
     @media (prefers-color-scheme: dark) {
       :root {
         --page: #0f141a; --card: #18202a; --text: #e6ebf1; --quiet: #9aa7b6; --line: #2a3542;
         --link: #8ab8ff; --good: #5fd0a5; --warn: #ffc766; --warn-back: #3a2c10; --bad: #ff9a90;
-        --bad-back: #43201d; --used: #4f7fdc;
+        --bad-back: #43201d; --used: #5b8def; --past: #5d6c80; --wait: #c08a2e;
+        --band: #1e2834; --hatch: #313e4d;
       }
     }
     * { box-sizing: border-box; margin: 0; }
     body {
-      max-width: 88rem; margin: auto; padding: 1.25rem clamp(.75rem, 3vw, 2rem) 2rem;
-      background: var(--page); color: var(--text); font: .9375rem/1.45 system-ui, sans-serif;
+      max-width: 88rem; margin: auto; padding: 1rem clamp(.75rem, 3vw, 2rem);
+      background: var(--page); color: var(--text); font: .875rem/1.45 system-ui, sans-serif;
       font-variant-numeric: tabular-nums; overflow-wrap: anywhere;
     }
-    ul, ol { padding: 0; list-style: none; }
     a { color: var(--link); text-underline-offset: .2em; }
     a:not(:hover) { text-decoration: none; }
     :focus-visible { outline: 2px solid var(--link); outline-offset: 2px; border-radius: 4px; }
     .quiet { color: var(--quiet); font-weight: 400; }
-    p.quiet, .details { font-size: .8125rem; }
-    .details { display: block; color: var(--quiet); }
-    .details span { white-space: nowrap; }
-    .details span:not(:last-child)::after { content: " ·"; }
-    .name { font-weight: 600; unicode-bidi: isolate; }
+    p.quiet, small { font-size: .8125rem; }
+    .good, .admitted, .acquired { color: var(--good); }
+    .queued, .expired { color: var(--warn); }
+    .bad, .refused { color: var(--bad); }
+    .card { border: 1px solid var(--line); border-radius: 8px; background: var(--card); }
+    h2 { font-size: .9375rem; }
 
     header { display: flex; flex-wrap: wrap; gap: .75rem 2rem; justify-content: space-between; }
     h1 { font-size: 1.375rem; line-height: 1.3; letter-spacing: -.01em; }
@@ -38,71 +40,97 @@ enum PageStyle {
     dt { color: var(--quiet); font-size: .8125rem; }
     .highlight dd { color: var(--warn); }
 
-    main {
-      display: grid; grid-template-columns: minmax(0, 1fr) 21rem; gap: 1.5rem; margin-top: 1.25rem;
-      align-items: start;
+    .banner {
+      margin-top: 1rem; padding: .75rem 1rem; border-left: 6px solid var(--warn);
+      border-radius: 8px; background: var(--warn-back);
     }
-    .error:empty { display: none; }
-    .error {
-      margin-bottom: 1rem; padding: .625rem .875rem; border-radius: 8px; background: var(--bad-back);
-    }
-    .error strong { color: var(--bad); }
-    form { display: flex; gap: .5rem; align-items: center; }
-    label { position: absolute; clip-path: inset(50%); }
-    input, button {
-      padding: .4375rem .75rem; border: 1px solid var(--line); border-radius: 8px;
+    .banner h2 { color: var(--warn); font-size: 1.0625rem; }
+    .banner ul { margin-top: .25rem; padding-left: 1.125rem; }
+    .critical { border-color: var(--bad); background: var(--bad-back); }
+    .critical h2 { color: var(--bad); }
+
+    .controls { display: flex; flex-wrap: wrap; gap: .5rem 1rem; margin: 1rem 0 .75rem; }
+    .controls, form { align-items: center; }
+    form { display: flex; gap: .5rem; white-space: nowrap; }
+    input, button, nav a {
+      padding: .3125rem .75rem; border: 1px solid var(--line); border-radius: 6px;
       background: var(--card); color: inherit; font: inherit;
     }
-    input { flex: 1; min-width: 0; max-width: 24rem; }
-    button { cursor: pointer; font-weight: 600; }
-    #count { margin: .5rem 0; }
+    input { flex: 1; min-width: 0; }
+    button { cursor: pointer; }
+    #count { flex: 1; }
+    nav { display: flex; gap: .25rem; white-space: nowrap; }
+    nav [aria-current] { border-color: var(--link); color: var(--link); font-weight: 600; }
 
-    .list, .aside section {
-      border: 1px solid var(--line); border-radius: 10px; background: var(--card);
-    }
-    .list:empty { display: none; }
-    .list > li {
-      display: grid; grid-template-columns: 5fr 7fr 5fr; gap: .25rem 1.25rem; padding: .75rem 1rem;
-    }
-    .list > li + li, .events li + li, .servers li + li { border-top: 1px solid var(--line); }
-    h2 { font-size: .9375rem; line-height: inherit; }
-    .holders li + li, .queue li + li { margin-top: .25rem; }
-    .queue p.waiting {
-      display: inline-block; margin-bottom: .25rem; padding: 0 .5rem; border-radius: 99px;
-      background: var(--warn-back); color: var(--warn); font-size: .8125rem; font-weight: 600;
-    }
-    .queue ol { counter-reset: place; }
-    .queue li { counter-increment: place; padding-left: 1.5rem; }
-    .queue li::before {
-      content: counter(place); float: left; margin-left: -1.5rem; color: var(--quiet);
-    }
-    svg {
-      display: block; width: 100%; max-width: 15rem; height: 2rem; margin-top: .25rem;
-      border-bottom: 1px solid var(--line);
-    }
-    .used { fill: var(--used); }
-    .length { stroke: var(--quiet); stroke-dasharray: 3 3; vector-effect: non-scaling-stroke; }
+    table { width: 100%; border-spacing: 0; }
+    th, td { padding: .25rem 0 .25rem 1rem; font-weight: 400; text-align: left; }
+    thead th { color: var(--quiet); font-size: .75rem; font-weight: 600; }
+    .keys { overflow: hidden; table-layout: fixed; }
+    .keys thead th { padding-block: .5rem; }
+    .keys thead th:nth-child(2) { width: 10.75rem; }
+    .keys thead th:nth-child(3) { width: 11%; }
+    .keys thead th:nth-child(4), .keys thead th:nth-child(5) { width: 6.75rem; }
+    .keys thead th:nth-child(6) { width: 30%; }
+    .key > * { padding-block: .375rem; border-top: 1px solid var(--line); background: var(--band); }
+    .key a, .holding th { font-weight: 600; }
+    .key small { margin-left: .75rem; color: var(--quiet); white-space: nowrap; }
+    .previous, .more { color: var(--quiet); }
+    .status, .more, [data-label] { font-size: .8125rem; }
+    .status span { color: var(--good); font-weight: 600; }
+    .waiting .status span { color: var(--warn); }
 
-    .aside { display: grid; gap: 1rem; }
-    .aside h2 { padding: .625rem 1rem .375rem; }
-    .aside section > p { padding: 0 1rem .75rem; }
-    .aside li { padding: .4375rem 1rem; font-size: .8125rem; }
-    .servers li::before { content: "●"; margin-right: .5rem; color: var(--good); }
-    .servers .bad::before { content: "▲"; color: var(--bad); }
-    .state { display: block; padding-left: 1.25rem; color: var(--quiet); }
-    .healthy .state { position: absolute; clip-path: inset(50%); }
-    .events time { color: var(--quiet); }
-    .events span { display: inline-block; }
-    .events b { font-weight: 600; }
-    .admitted, .released { color: var(--good); }
-    b.waiting { color: var(--warn); }
-    .refused { color: var(--bad); }
-    footer { display: flex; gap: 1.25rem; margin-top: 1.25rem; font-size: .8125rem; }
+    td.time { position: relative; padding-right: 1rem; }
+    .axis { display: block; width: 100%; height: 1rem; fill: var(--quiet); font-size: .6875rem; }
+    .axis text { text-anchor: middle; }
+    .axis text:first-child { text-anchor: start; }
+    .axis text:last-child { text-anchor: end; }
+    .chart { position: absolute; top: 0; left: 1rem; width: calc(100% - 2rem); height: 100%; }
+    .chart, .legend::before {
+      background: repeating-linear-gradient(135deg, var(--hatch) 0 1.5px, var(--card) 0 6px);
+    }
+    .usage td { height: 2.75rem; }
+    .known { fill: var(--card); }
+    .grid, .limit { stroke: var(--line); vector-effect: non-scaling-stroke; }
+    .limit { stroke: var(--quiet); stroke-dasharray: 3 3; }
+    .bar, .used { fill: var(--used); }
+    .used { opacity: .4; }
+    .previous .bar { fill: var(--past); }
+    .waiting .bar { fill: var(--wait); }
+    .legend { margin-top: .375rem; }
+    .legend::before {
+      content: ""; display: inline-block; width: 1.5rem; height: .875rem; margin-right: .375rem;
+      border: 1px solid var(--line); vertical-align: -.125rem;
+    }
 
-    @media (max-width: 64rem) { main { grid-template-columns: minmax(0, 1fr); } }
-    @media (max-width: 40rem) {
-      .list > li { grid-template-columns: minmax(0, 1fr); gap: .375rem; }
-      .queue:empty { display: none; }
+    .panels { display: flex; gap: 1rem; align-items: start; margin-top: 1rem; }
+    section { flex: 3; min-width: 0; padding-bottom: .375rem; font-size: .8125rem; }
+    section h2, section > p { padding: .5rem 1rem .25rem; }
+    .servers td { padding-right: 1rem; white-space: nowrap; }
+    .events { flex: 7; }
+    summary {
+      overflow: hidden; padding: .1875rem 1rem; cursor: pointer; text-overflow: ellipsis;
+      white-space: nowrap;
+    }
+    summary::marker, summary time { color: var(--quiet); }
+    summary time, summary b { display: inline-block; min-width: 4.75rem; }
+    details p { padding: 0 1rem .5rem 1.875rem; }
+    footer { display: flex; gap: 1.25rem; margin-top: .75rem; font-size: .8125rem; }
+
+    /* On a narrow screen, each row wraps and its cells carry their own labels. */
+    @media (max-width: 62rem) {
+      form { width: 100%; }
+      .panels { flex-direction: column; align-items: stretch; }
+      .keys, .keys tbody { display: block; }
+      .keys thead { position: absolute; width: 1px; overflow: hidden; clip-path: inset(50%); }
+      .keys tr { display: flex; flex-wrap: wrap; gap: 0 .75rem; padding: .375rem .75rem; }
+      .keys tr > * { height: auto; padding: 0; border: 0; }
+      .keys td:empty { display: none; }
+      .keys th[scope=row], .keys .time { width: 100%; }
+      .key { background: var(--band); }
+      .key .time { margin-top: .25rem; }
+      [data-label]::before { content: attr(data-label) " "; color: var(--quiet); }
+      .chart { position: static; display: block; width: 100%; height: 1.25rem; }
+      .usage .chart { height: 2.25rem; }
     }
     """
 }

@@ -11,7 +11,7 @@ package final class PermitHistory: Sendable {
   }
 
   static let steps = 120
-  private static let stepDuration = Duration.seconds(30)
+  static let stepDuration = Duration.seconds(30)
 
   private let samples = Mutex<[NamespacedKey: Samples]>([:])
 

@@ -2,7 +2,7 @@ import Coordination
 import Kubernetes
 import Synchronization
 
-/// A bounded list of the Pod admissions and lock or permit releases that this webhook replica saw,
+/// A bounded list of the Pod admissions and changes of holder that this webhook replica saw,
 /// for its status page.
 final class RecentEvents: Sendable {
   private let events = Mutex<[OperatorPage.Event]>([])
@@ -10,6 +10,7 @@ final class RecentEvents: Sendable {
   static let capacity = 50
   /// The maximum bytes kept per field, because annotations can be large.
   private static let textLimit = 400
+  private static let reasonLimit = 1000
 
   /// Newest first.
   var all: [OperatorPage.Event] { events.withLock { $0 } }
@@ -19,14 +20,15 @@ final class RecentEvents: Sendable {
     var event = event
     event.pod = event.pod.truncated(toBytes: Self.textLimit)
     event.key = event.key.truncated(toBytes: Self.textLimit)
-    event.reason = event.reason.map { $0.truncated(toBytes: Self.textLimit) }
+    event.reason = event.reason.map { $0.truncated(toBytes: Self.reasonLimit) }
     events.withLock { events in
       // Controllers retry refused Pods constantly.
       let repeatIndex = events.firstIndex {
         $0.key == event.key && $0.pod == event.pod && $0.kind == event.kind
       }
       if let repeatIndex { event.count += events.remove(at: repeatIndex).count }
-      events.insert(event, at: 0)
+      // A change of holder is noticed some time after it happened.
+      events.insert(event, at: events.firstIndex { $0.time <= event.time } ?? events.count)
       if events.count > Self.capacity { events.removeLast() }
     }
   }
@@ -38,7 +40,13 @@ final class RecentEvents: Sendable {
     case .notGuarded, .dryRun: return
     case .granted, .reinvoked: kind = .admitted
     case .waiting: kind = .waiting
-    default: kind = .refused
+    case .taken: kind = .refused("lock is held")
+    case .exhausted: kind = .refused("no free permit")
+    case .storeUnavailable: kind = .refused("store unavailable")
+    case .misconfigured: kind = .refused("webhook misconfigured")
+    case .cannotFence: kind = .refused("cannot be fenced")
+    case .ambiguous, .windows: kind = .refused("unsupported Pod")
+    default: kind = .refused("invalid annotation")
     }
     add(
       OperatorPage.Event(

@@ -4,6 +4,8 @@ import Coordination
 struct StoreReader<Report: KeyReport>: Sendable {
   /// Returns the reports in display order, and the total number of keys.
   let read: @Sendable (_ deadline: Duration) async throws -> (StatusResult<Report>, total: Int)
+  /// Returns the number of keys, without reading them.
+  let count: @Sendable (_ deadline: Duration) async throws -> Int
 }
 
 /// The maximum number of keys to read, in name order.
@@ -24,6 +26,8 @@ extension StoreReader<LockReport> {
       }
       result.reports.sort(by: LockReport.isBefore)
       return (result, keys.count)
+    } count: { deadline in
+      try await store.keys(deadline: deadline).count
     }
   }
 }
@@ -59,6 +63,8 @@ extension StoreReader<SemaphoreReport> {
       }
       result.errors += counted.errors
       return (result, keys.count)
+    } count: { deadline in
+      try await store.keys(deadline: deadline).count
     }
   }
 }

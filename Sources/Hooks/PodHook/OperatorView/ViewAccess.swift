@@ -14,7 +14,7 @@ enum ViewAccess: String, CaseIterable, Sendable {
   func refusal(of request: MonitorRequest) -> String? {
     guard self == .local else { return nil }
     guard request.isLocal else {
-      return "only kubectl port-forward may see this: --operator-view all allows any client"
+      return "access denied: use kubectl port-forward, or set --operator-view all"
     }
     // Check the Host header to prevent DNS rebinding attacks.
     let url = request.headers.first(name: "host").flatMap { try? ServerURL("http://\($0)") }

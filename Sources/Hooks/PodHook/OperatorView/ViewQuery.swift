@@ -1,13 +1,16 @@
 import Core
 
-/// The query parameters of the status page for locks and semaphores: `key`, `filter` and `limit`.
+/// The query parameters of the status page: `key`, `filter`, `limit` and `window`.
 struct ViewQuery: Sendable, Hashable {
   /// Selects exactly this `<namespace>/<key>`.
   var key: String?
   /// Selects keys that contain this text, ignoring case.
   var filter: String?
   var limit = defaultLimit
+  /// The period that the charts show.
+  var window = defaultWindow
 
+  static let defaultWindow = Timeline.Window.hour
   static let defaultLimit = 100
   static let maximumLimit = 1000
 
@@ -36,8 +39,13 @@ struct ViewQuery: Sendable, Hashable {
           throw ParseError(message: "limit must be a whole number from 1 to \(Self.maximumLimit)")
         }
         limit = number
+      case "window":
+        guard let window = Timeline.Window(rawValue: value) else {
+          throw ParseError(message: "window must be 5m, 1h or 24h")
+        }
+        self.window = window
       default:
-        throw ParseError(message: "there is no such parameter; allowed are key, filter and limit")
+        throw ParseError(message: "unknown parameter: use window, key, filter and limit")
       }
     }
   }
@@ -50,6 +58,22 @@ struct ViewQuery: Sendable, Hashable {
     return text.lowercased().contains(filter.lowercased())
   }
 
-  /// The relative URL of the page for one key.
-  static func address(ofKey key: String) -> String { "?key=" + PercentEncoding.encode(key) }
+  /// The relative URL of the page for this query.
+  var address: String {
+    let fields = [
+      ("key", key), ("filter", filter), ("limit", limit == Self.defaultLimit ? nil : "\(limit)"),
+      ("window", window == Self.defaultWindow ? nil : window.rawValue),
+    ]
+    let encoded = fields.compactMap { name, value in
+      value.map { "\(name)=\(PercentEncoding.encode($0))" }
+    }
+    return "?" + encoded.joined(separator: "&")
+  }
+
+  /// The relative URL of the page for one key, or for all keys, with the same window.
+  func address(ofKey key: String?) -> String {
+    var query = ViewQuery()
+    (query.key, query.window) = (key, window)
+    return query.address
+  }
 }

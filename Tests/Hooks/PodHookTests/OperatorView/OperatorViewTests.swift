@@ -18,8 +18,10 @@ import Testing
     _ viewed: HookStore? = nil, for access: ViewAccess = .all,
     _ body: (@Sendable (MonitorRequest) async -> MonitorResponse) async throws -> Void
   ) async throws {
+    let (time, start) = (time, time.now)
     let view = makeOperatorView(
-      of: viewed ?? .locks(store), identity: webhookFixture.identity, replica: "hook-1", time: time)
+      of: viewed ?? .locks(store), identity: webhookFixture.identity, replica: "hook-1", time: time,
+      wallClock: { AdmissionFixture.today + Int((time.now - start).components.seconds) })
     var routes = MonitorRoutes()
     view.addRoutes(to: &routes, for: access)
     let ending = try await ServiceOutcome.of(view) { [routes] group in
@@ -92,11 +94,20 @@ import Testing
       store.fail(.keys)
       time.advance(by: .seconds(30))
       let old = await fetch(page)
-      #expect(old.status == .ok && text(old).contains("Stale data."))
+      #expect(old.status == .ok && text(old).contains("The data is out of date"))
       #expect(text(old).contains("30 s ago") && text(old).contains("other-1"))
       let refused = await fetch(list)
       #expect(refused.status == .serviceUnavailable)
       #expect(text(refused).contains("redis-1:6379: connection refused"))
+    }
+  }
+
+  @Test func storeThatRefusesWritesIsUnavailable() async throws {
+    try await webhookFixture.occupy()
+    store.fail(.check)
+    try await watch { fetch in
+      let page = text(await fetch(page))
+      #expect(page.contains("The store is unavailable") && page.contains("other-1"))
     }
   }
 
@@ -105,7 +116,7 @@ import Testing
     try await watch { fetch in
       let page = await fetch(page)
       #expect(page.status == .serviceUnavailable)
-      #expect(text(page).contains("The store is unavailable."))
+      #expect(text(page).contains("The store is unavailable"))
       #expect(!text(page).contains("No lock is held."))
     }
   }
@@ -119,6 +130,8 @@ import Testing
       time.advance(by: .seconds(2))
       let next = text(await fetch(page))
       #expect(next.contains("No lock is held.") && next.contains("<b class=\"released\">"))
+      // The free lock keeps its timeline.
+      #expect(next.contains("<tr class=\"previous\"><th scope=\"row\">other-1</th>"))
     }
   }
 
@@ -129,7 +142,7 @@ import Testing
     let viewed = HookStore.semaphores(queue, locks: store, history: PermitHistory())
     try await watch(viewed) { fetch in
       let page = text(await fetch(page))
-      #expect(page.contains("<b>2</b> of 3 permits") && page.contains("lease 2 min left"))
+      #expect(page.contains("<b>2</b> of 3 permits") && page.contains("\"Lease left\">2 min<"))
       let list = await fetch(MonitorRequest(uri: "/api/v1/semaphores"))
       let semaphore = try #require(try JSONValue(parsing: list.body).array?.first)
       #expect(semaphore["inFlight"] == 2 && semaphore["holders"]?.array?.count == 2)

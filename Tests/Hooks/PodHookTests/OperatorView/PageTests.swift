@@ -24,7 +24,8 @@ import Testing
     _ name: String = "writer", pod: String = "writer-0", waiting: [String] = []
   ) -> OperatorPage.Key {
     var holder = OperatorPage.Pod(name: pod)
-    (holder.node, holder.age, holder.leaseLeft) = ("node-3", 7503, 8)
+    (holder.node, holder.leaseLeft) = ("node-3", 8)
+    holder.period = (Self.now - 7503)...Self.now
     return OperatorPage.Key(
       namespace: "team-a", name: name, fencingToken: 42, holders: .init([holder]),
       waiting: .init(waiting.map { OperatorPage.Pod(name: $0) }))
@@ -33,9 +34,9 @@ import Testing
   @Test func showsHoldersAndWaiters() {
     let html = page(.locks, [key(waiting: ["next-1", "next-2"])])
     for text in [
-      "writer-0", "node-3", "for 2 h 5 min", "lease 8 s left", "fencing token 42", "2 waiting",
-      "<title>(2) exactly-one-pod-hook</title>", "2026-11-21T08:59:56Z",
-      "href=\"?key=team-a%2Fwriter\"",
+      "writer-0", "node-3", ">2 h 5 min<", "\"Lease left\">8 s<", "fencing token 42", "2 waiting",
+      "<title>(2) exactly-one-pod-hook</title>", "2026-11-21 08:59:56 UTC",
+      "href=\"?key=team-a%2Fwriter\"", "<th scope=\"col\">Pod</th>",
     ] { #expect(html.contains(text), "\(text)") }
     let places = ["next-1", "next-2"].compactMap { html.range(of: $0)?.lowerBound }
     #expect(places.count == 2 && places == places.sorted())
@@ -48,8 +49,9 @@ import Testing
     let html = page(.locks, [key(evil, pod: evil, waiting: [evil])]) { page in
       page.query.filter = evil
       page.error = evil
-      page.servers = [.init(name: evil, error: evil)]
-      page.events = [.init(kind: .refused, time: 0, pod: evil, key: evil, reason: evil)]
+      page.contents?.keyErrors = [evil]
+      page.health.servers = [.init(name: evil, error: evil)]
+      page.events = [.init(kind: .refused(evil), time: 0, pod: evil, key: evil, reason: evil)]
     }
     for mark in ["<script", "</script", "onfocus=\""] {
       #expect(html.ranges(of: mark).count == plain.ranges(of: mark).count, "\(mark)")
@@ -70,7 +72,7 @@ import Testing
     #expect(html.contains("1,200 locks of 10,000, the first 1 shown."))
     var many = key()
     many.holders.total = 1001
-    #expect(page(.semaphores, [many]).contains("and 1,000 more"))
+    #expect(page(.semaphores, [many]).contains("1,000 more holding"))
     #expect(page(.locks, [], matching: 0, total: 3).contains("None of 3 locks matches."))
   }
 
@@ -81,19 +83,53 @@ import Testing
       $0.contents = nil
       $0.error = "redis-1 is down"
     }
-    #expect(never.contains("The store is unavailable.") && never.contains("redis-1 is down"))
+    #expect(never.contains("The store is unavailable") && never.contains("redis-1 is down"))
     #expect(!never.contains("No lock is held."))
     let old = page(.locks, [key()]) { $0.error = "redis-1 is down" }
-    #expect(old.contains("Stale data.") && old.contains("4 s ago") && old.contains("writer-0"))
+    #expect(
+      old.contains("The data is out of date") && old.contains("4 s ago") && old.contains("writer-0")
+    )
+  }
+
+  @Test func degradedStoreNamesItsFailingServers() {
+    let servers: [StoreHealth.Server] = [.init(name: "redis-0"), .init(name: "redis-1")]
+    #expect(!page { $0.health.servers = servers }.contains("class=\"banner"))
+    let html = page { $0.health.servers = servers + [.init(name: "redis-2", error: "timeout")] }
+    for text in ["The store is degraded", "1 of 3 servers is unavailable", "redis-2: timeout"] {
+      #expect(html.contains(text), "\(text)")
+    }
+  }
+
+  @Test func eventIsOneLineWithDetails() throws {
+    let event = OperatorPage.Event(
+      kind: .refused("lock is held"), time: Self.now - 7502, pod: "p", key: "a/b",
+      reason: "the full message")
+    let html = page { $0.events = [event] }
+    let end = try #require(html.range(of: "</summary>")).lowerBound
+    #expect(html[..<end].contains(">2 h ago<") && html[..<end].contains("lock is held"))
+    #expect(!html[..<end].contains("the full message") && html[end...].contains("the full message"))
+    #expect(html[end...].contains("2026-11-21 06:54:58 UTC"))
+  }
+
+  @Test func barsAndObservedPeriodsShareTheTimeAxis() {
+    let now = Self.now
+    let timeline = Timeline(window: .hour, now: now, observed: [(now - 900)...now])
+    var writer = HTMLWriter()
+    timeline.writeAxis(to: &writer)
+    timeline.writeBar((now - 7200)...(now - 1800), to: &writer)
+    let html = String(decoding: writer.bytes, as: UTF8.self)
+    for text in [">−1 h<", ">−30 min<", ">now<", "M0 8H500V24H0z", "M750 32V0H1000V32z"] {
+      #expect(html.contains(text), "\(text)")
+    }
   }
 
   @Test func permitsInUseAreDrawn() {
     var key = key()
-    key.usage = .init(inUse: 2, length: 4, history: [nil, 0, 4, 2])
-    let html = page(.semaphores, [key])
+    key.usage = .init(inUse: 2, length: 4, history: [nil, 4, 4, 2])
+    let html = page(.semaphores, [key]) { $0.query.window = .fiveMinutes }
     #expect(html.contains("<b>2</b> of 4 permits"))
-    #expect(html.contains("In the last hour at most 4 in use."))
-    #expect(html.contains("d=\"M2 32V2h1V32zM3 32V17h1V32z\""))
+    #expect(html.contains("Peak: 4 permits in use"))
+    #expect(html.contains("d=\"M700 32V3H900V32zM900 32V18H1000V32z\""))
   }
 
   /// A browser runs and applies only what the policy names.
@@ -114,4 +150,9 @@ import Testing
     (7503, "2 h 5 min"), (90_000, "1 d 1 h"), (-3, "0 s"),
   ])
   func times(seconds: Int, text: String) { #expect(HumanFormat.time(seconds) == text) }
+
+  @Test(arguments: [
+    (-3, "just now"), (59, "59 s ago"), (60, "1 min ago"), (7502, "2 h ago"), (200_000, "2 d ago"),
+  ])
+  func ages(seconds: Int, text: String) { #expect(HumanFormat.ago(seconds) == text) }
 }

@@ -6,7 +6,7 @@ import Testing
 /// The operator view's event list and permit history are bounded.
 @Suite struct ViewMemoryTests {
   private func event(_ pod: String) -> OperatorPage.Event {
-    OperatorPage.Event(kind: .refused, time: 0, pod: pod, key: "demo/k")
+    OperatorPage.Event(kind: .refused("lock is held"), time: 0, pod: pod, key: "demo/k")
   }
 
   @Test func repeatsAreCountedAndTheOldestIsEvicted() {
@@ -17,6 +17,14 @@ import Testing
     for _ in 0..<3 { events.add(event("pod-180")) }
     #expect(events.all.count == RecentEvents.capacity)
     #expect(events.all.first?.pod == "pod-180" && events.all.first?.count == 4)
+  }
+
+  @Test func eventsAreOrderedByWhenTheyHappened() {
+    let events = RecentEvents()
+    for time in [5, 1, 9] {
+      events.add(.init(kind: .acquired, time: time, pod: "\(time)", key: ""))
+    }
+    #expect(events.all.map(\.time) == [9, 5, 1])
   }
 
   @Test func longNamesAreNotKept() async throws {
@@ -37,7 +45,7 @@ import Testing
     events.add(try await webhookFixture.create(Pods.pod(name: "first")), at: 1)
     events.add(try await webhookFixture.create(Pods.pod(name: "second")), at: 2)
     #expect(events.all.map(\.pod) == ["second", "first"])
-    #expect(events.all.map(\.kind) == [.refused, .admitted])
+    #expect(events.all.map(\.kind) == [.refused("lock is held"), .admitted])
     #expect(events.all.first?.reason?.hasPrefix("lock already taken by Pod first") == true)
   }
 

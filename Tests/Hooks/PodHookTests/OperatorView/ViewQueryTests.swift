@@ -19,12 +19,19 @@ import Testing
 
   @Test func aLinkLeadsToItsKey() throws {
     let key = "team-a/ä&b=c+d #1%"
-    let address = ViewQuery.address(ofKey: key)
+    let address = ViewQuery().address(ofKey: key)
     #expect(try ViewQuery(parsing: String(address.dropFirst())).key == key)
+  }
+
+  @Test func addressKeepsEveryParameter() throws {
+    let query = try ViewQuery(parsing: "filter=a%26b&limit=7&window=24h")
+    #expect(query.address == "?filter=a%26b&limit=7&window=24h")
+    #expect(query.address(ofKey: "a/b") == "?key=a%2Fb&window=24h")
   }
 
   @Test(arguments: [
     ("limit=0", "1 to 1000"), ("limit=1001", "1 to 1000"), ("limit=many", "1 to 1000"),
+    ("window=2h", "5m, 1h or 24h"),
     ("keys=a", "key, filter and limit"), ("key=%zz", "percent-encoded"), ("key=%ff", "UTF-8"),
   ])
   func invalidQueryListsWhatIsAllowed(query: String, allowed: String) throws {

@@ -1,0 +1,52 @@
+/// The notice at the top of the status page when the store is degraded or unavailable.
+struct Banner {
+  var isCritical = false
+  var title: String
+  /// What the problem means for Pods and for the page.
+  var effect: String
+  /// The failing servers, or the error.
+  var causes: [String]
+
+  /// Returns `nil` if the store is healthy and the page is current.
+  init?(for page: OperatorPage) {
+    let held = page.subject == .locks ? "locks" : "permits"
+    let failing = page.health.servers.compactMap { server in
+      server.error.map { "\(server.name): \($0)" }
+    }
+    let age = page.contents.map { "This page shows data from \(HumanFormat.ago($0.age))." }
+    if let error = page.health.error ?? (page.contents == nil ? page.error : nil) {
+      isCritical = true
+      title = "The store is unavailable"
+      effect = "This replica cannot grant \(held)."
+      if page.subject == .locks {
+        effect += " Running Pods are stopped if they cannot renew their locks in time."
+      }
+      if page.error != nil, let age { effect += " " + age }
+      causes = failing.isEmpty ? [error] : failing
+    } else if let error = page.error {
+      title = "The data is out of date"
+      effect = age ?? ""
+      causes = [error] + failing
+    } else if !failing.isEmpty {
+      title = "The store is degraded"
+      effect = """
+        \(failing.count) of \(page.health.servers.count) servers \
+        \(failing.count == 1 ? "is" : "are") unavailable. Pods can still acquire and renew \
+        \(held), but further failures can make the store unavailable.
+        """
+      causes = failing
+    } else {
+      return nil
+    }
+  }
+
+  func write(to html: inout HTMLWriter) {
+    html.element("div", ["class": isCritical ? "banner critical" : "banner"]) { html in
+      html.element("h2", title)
+      html.element("p") { $0.text(effect, limit: .max) }
+      html.element("ul") { html in
+        for cause in causes { html.element("li") { $0.text(cause, limit: 1000) } }
+      }
+    }
+  }
+}

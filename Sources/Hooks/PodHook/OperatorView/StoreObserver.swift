@@ -1,0 +1,127 @@
+import Coordination
+import ServiceLifecycle
+
+/// Reads the store for the status page: on demand, and slowly in the background, so that the
+/// timeline also covers the time in which the page is closed.
+struct StoreObserver<Report: KeyReport>: Service {
+  /// The store's contents at the last successful read.
+  struct Snapshot: Sendable {
+    /// In display order.
+    var reports: [Report] = []
+    /// The number of keys in the store, which can exceed the number of reports.
+    var total = 0
+    /// When the last successful read began; `nil` if there has been none.
+    var time: (monotonic: Duration, unix: Int)?
+    /// Why the last read failed.
+    var error: String?
+    /// How long the last read took.
+    var readDuration = Duration.zero
+    var health = StoreHealth()
+    /// One error for each of the first unreadable keys.
+    var keyErrors: [String] = []
+    var history = HolderHistory()
+
+    /// Why this snapshot is out of date, or `nil` if it is current.
+    func staleReason(at now: Duration) -> String? {
+      if let error { return error }
+      // The first request after a long idle time can time out waiting for the read.
+      guard let time, now - time.monotonic > ThrottledSnapshot<Self>.maximumInterval * 2
+      else { return nil }
+      return "A read is in progress."
+    }
+
+    /// The reports that match `query`, ignoring its limit.
+    func reports(matching query: ViewQuery) -> [Report] {
+      if query.key == nil, query.filter == nil { return reports }
+      return reports.filter { query.matches($0.key.description) }
+    }
+  }
+
+  /// The maximum number of unreadable keys to list.
+  private static var errorLimit: Int { 10 }
+  /// The timeout for reading the whole store.
+  private static var readTimeout: Duration { .seconds(20) }
+
+  private let reader: StoreReader<Report>
+  private let time: any MonotonicTime
+  private let snapshots: ThrottledSnapshot<Snapshot>
+
+  /// - Parameters:
+  ///   - stores: The stores whose health is checked.
+  ///   - permitLifetime: How long a permit lasts after a heartbeat.
+  ///   - events: Receives an event for each change of holder.
+  ///   - wallClock: Returns Unix time in seconds.
+  init(
+    _ reader: StoreReader<Report>, stores: [any CoordinationStore], permitLifetime: Duration,
+    events: RecentEvents, time: any MonotonicTime, wallClock: @escaping @Sendable () -> Int
+  ) {
+    self.reader = reader
+    self.time = time
+    let unread = Snapshot(error: "The store has not been read yet.")
+    snapshots = ThrottledSnapshot(unread, time: time) { last in
+      async let health = StoreHealth.of(stores, time: time)
+      var snapshot = last
+      let (start, unixTime) = (time.now, wallClock())
+      do {
+        let (result, total) = try await reader.read(start + Self.readTimeout)
+        (snapshot.reports, snapshot.total) = (result.reports, total)
+        (snapshot.time, snapshot.error) = ((start, unixTime), nil)
+        snapshot.keyErrors = result.errors.prefix(Self.errorLimit).map { "\($0)" }
+        let changes = snapshot.history.record(
+          result.reports, isComplete: result.reports.count == total,
+          permitLifetime: permitLifetime, at: unixTime)
+        for event in changes.suffix(RecentEvents.capacity) { events.add(event) }
+      } catch {
+        snapshot.error = "\(error)"
+        snapshot.history.interrupt()
+      }
+      snapshot.readDuration = time.now - start
+      snapshot.health = await health
+      return snapshot
+    }
+  }
+
+  /// Returns the latest snapshot, and first reads the store if a read is due.
+  func current() async -> Snapshot { await snapshots.current() }
+
+  func run() async throws {
+    // Leaving this scope cancels the sampling.
+    async let _: Void = sample()
+    try await snapshots.run()
+  }
+
+  /// Reads the store at the pace of ``SamplingPolicy`` until the task is cancelled.
+  private func sample() async {
+    var pause = SamplingPolicy.minimumPause
+    var keyCount: Int?
+    while (try? await time.sleep(for: pause)) != nil {
+      // Only count the keys of a store that may be large.
+      if keyCount.map(SamplingPolicy.allows) != true {
+        keyCount = (try? await reader.count(time.now + Self.readTimeout)) ?? keyCount
+      }
+      guard let count = keyCount else { continue }
+      guard SamplingPolicy.allows(keyCount: count) else {
+        pause = SamplingPolicy.maximumPause
+        continue
+      }
+      let snapshot = await current()
+      keyCount = snapshot.total
+      pause = SamplingPolicy.pause(keyCount: snapshot.total, readDuration: snapshot.readDuration)
+    }
+  }
+}
+
+/// Limits the load that the status page's background reads put on the store.
+enum SamplingPolicy {
+  /// A store with more keys is read only on demand.
+  static let keyLimit = 250
+  static let minimumPause = Duration.seconds(15)
+  static let maximumPause = Duration.seconds(600)
+
+  static func allows(keyCount: Int) -> Bool { keyCount <= keyLimit }
+
+  /// The pause after a read. On average, at most 5 keys are read per second, for 2 % of the time.
+  static func pause(keyCount: Int, readDuration: Duration) -> Duration {
+    min(max(minimumPause, .milliseconds(200) * keyCount, readDuration * 50), maximumPause)
+  }
+}

@@ -1,0 +1,89 @@
+import Coordination
+import Testing
+
+@testable import PodHook
+
+@Suite struct HolderHistoryTests {
+  private static let key = NamespacedKey(namespace: "demo", key: "k")
+
+  /// A lock with 10 seconds of its lease left.
+  private static func lock(_ pod: String, since: Int, key: NamespacedKey = key) -> LockReport {
+    let holder = Holder(pod: pod, podUID: "uid-\(pod)", since: since)
+    let owner = LockOwnership(
+      record: LockRecord(token: Token("token"), holder: holder), timeLeft: .seconds(10))
+    return LockReport(
+      key: key, snapshot: LockSnapshot(owner: owner, fencingToken: 1, hasStartRecord: false))
+  }
+
+  @Test func failoverKeepsThePreviousHolder() throws {
+    var history = HolderHistory()
+    #expect(history.read([Self.lock("a", since: 5)], at: 100).isEmpty)
+    #expect(history.read([Self.lock("a", since: 5)], at: 115).isEmpty)
+    let events = history.read([Self.lock("b", since: 127)], at: 130)
+    #expect(events.map(\.kind) == [.ended(.unknown), .acquired])
+    #expect(events.map(\.time) == [115, 127])
+    let hold = try #require(history.previous[Self.key]?.first)
+    #expect(hold.pod == "a" && hold.start == 5 && hold.lastSeen == 115)
+    #expect(history.observed == [100...130])
+  }
+
+  @Test func holderThatIsGoneBeforeItsLeaseEndsReleasedIt() {
+    var history = HolderHistory()
+    history.read([Self.lock("a", since: 5)], at: 100)
+    #expect(history.read([], at: 102).map(\.kind) == [.ended(.released)])
+  }
+
+  @Test func reacquiringStartsANewHold() {
+    var history = HolderHistory()
+    history.read([Self.lock("a", since: 100)], at: 100)
+    #expect(history.read([Self.lock("a", since: 100)], at: 101).isEmpty)
+    #expect(history.read([Self.lock("a", since: 110)], at: 115).count == 2)
+  }
+
+  @Test func partialReadEndsNoHold() {
+    var history = HolderHistory()
+    history.read([Self.lock("a", since: 5)], at: 100)
+    #expect(history.read([], isComplete: false, at: 101).isEmpty)
+    #expect(history.previous.isEmpty && history.observed == [100...100])
+  }
+
+  @Test func gapsAndFailuresAreNotObserved() {
+    var history = HolderHistory()
+    for time in [0, 15, 500, 515] { history.read([], at: time) }
+    history.interrupt()
+    for time in [530, 545] { history.read([], at: time) }
+    #expect(history.observed == [0...15, 500...515, 530...545])
+    for time in 1...100 { history.read([], at: time * 1000) }
+    #expect(history.observed.count == HolderHistory.periodLimit)
+  }
+
+  @Test func sizeIsBounded() {
+    var history = HolderHistory()
+    for time in 0..<50 { history.read([Self.lock("p\(time)", since: time)], at: time) }
+    #expect(history.previous[Self.key]?.count == HolderHistory.capacity.perKey)
+    #expect(history.previous[Self.key]?.last?.pod == "p48")
+    let locks = (0..<10_000).map {
+      Self.lock("a", since: 0, key: NamespacedKey(namespace: "demo", key: "\($0)"))
+    }
+    history.read(locks, at: 100)
+    history.read([], at: 101)
+    #expect(history.previous.values.joined().count == HolderHistory.capacity.total)
+    #expect(history.previous[Self.key] == nil)
+  }
+
+  @Test func backgroundReadsSlowDownForLargeOrSlowStores() {
+    #expect(SamplingPolicy.pause(keyCount: 10, readDuration: .milliseconds(5)) == .seconds(15))
+    #expect(SamplingPolicy.pause(keyCount: 250, readDuration: .zero) == .seconds(50))
+    #expect(SamplingPolicy.pause(keyCount: 10, readDuration: .seconds(2)) == .seconds(100))
+    #expect(!SamplingPolicy.allows(keyCount: 10_000))
+  }
+}
+
+extension HolderHistory {
+  @discardableResult
+  fileprivate mutating func read(
+    _ locks: [LockReport], isComplete: Bool = true, at now: Int
+  ) -> [OperatorPage.Event] {
+    record(locks, isComplete: isComplete, permitLifetime: .zero, at: now)
+  }
+}
