@@ -103,6 +103,10 @@ reference: ## Regenerate docs/reference/ from the built executables and the mani
 	@"$$(scripts/python-environment)" scripts/generate-reference .build/release
 	@"$$(scripts/python-environment)" scripts/generate-network-reference
 
+.PHONY: screenshots
+screenshots: ## Retake the screenshots in docs/images/ from the built executables (5 minutes)
+	@PYTHONPATH=Tests/Support/python "$$(scripts/python-environment)" Tests/Hooks/OperatorView/screenshots.py
+
 .PHONY: man
 man: ## Write manual pages into .build/man
 	@"$$(scripts/python-environment)" scripts/generate-reference --man .build/man .build/release

@@ -1,16 +1,15 @@
 """The operator's view in a real browser."""
 
 import json
-import os
-import shutil
 import unittest
 
 from playwright.sync_api import expect, sync_playwright
-from testbed import TIMEOUT
+from stage import LOCKS, PERMITS, Stage, launch_chromium
+from testbed import TIMEOUT, eventually
 from webhook_process import Hook
 
 
-CHROMIUM = os.environ.get("CHROMIUM") or shutil.which("chromium") or "/usr/bin/chromium"
+VIEWPORTS = [{"width": 1280, "height": 800}, {"width": 375, "height": 700}]
 EVIL = "</script><script>document.title='taken'</script><img src=x onerror=document.title='taken'>"
 
 
@@ -19,8 +18,7 @@ class View(unittest.TestCase):
     def setUpClass(cls):
         expect.set_options(timeout=TIMEOUT * 1000)
         cls.playwright = cls.enterClassContext(sync_playwright())
-        cls.browser = cls.playwright.chromium.launch(
-            executable_path=CHROMIUM, args=["--no-sandbox"] if os.geteuid() == 0 else [])
+        cls.browser = launch_chromium(cls.playwright)
         cls.addClassCleanup(cls.browser.close)
 
     def start(self, name="exactly-one-pod", *options):
@@ -44,10 +42,17 @@ class View(unittest.TestCase):
         self.assertTrue(hook.admit("writer-0", "writer"))
         self.assertFalse(hook.admit("writer-1", "writer"))
         page = self.open(hook, java_script_enabled=False)
-        held = page.get_by_role("list", name="Held by")
+        held = page.get_by_role("row").filter(has_text="Starting")
         expect(held).to_contain_text("writer-0")
         events = page.get_by_role("region", name="Recent events")
-        expect(events).to_contain_text("lock already taken by Pod writer-0")
+        expect(page.get_by_role("columnheader")).to_have_text(
+            ["Pod", "Status", "Node", "Duration", "Lease left", "Last 1 h"])
+        message = events.get_by_text("lock already taken by Pod writer-0")
+        expect(message).to_be_hidden()
+        events.locator("summary", has_text="Refused writer-1 · team-a/writer · lock is held").click()
+        expect(message).to_be_visible()
+        page.get_by_role("link", name="24 h").click()
+        expect(page.locator(".axis text")).to_have_text(["−24 h", "−18 h", "−12 h", "−6 h", "now"])
         page.get_by_label("Filter keys").fill("nothing")
         page.get_by_role("button", name="Filter").click()
         expect(page.locator("#count")).to_have_text("None of 1 lock matches.")
@@ -60,6 +65,7 @@ class View(unittest.TestCase):
         hook.admit("first", "b")
         page = self.open(hook)
         page.evaluate("window.isTheSame = true")
+        page.locator("summary").click()
         page.get_by_label("Filter keys").press_sequentially("half a wo")
         hook.admit("second", "a")
         expect(page.get_by_role("link", name="team-a/a")).to_be_visible()
@@ -67,6 +73,7 @@ class View(unittest.TestCase):
         self.assertTrue(page.evaluate("window.isTheSame"))
         expect(page.get_by_label("Filter keys")).to_be_focused()
         expect(page.get_by_label("Filter keys")).to_have_value("half a wo")
+        expect(page.locator("details[open]")).to_contain_text("first")
         # The focus stays on a key when another key is added.
         link = page.get_by_role("link", name="team-a/b")
         link.focus()
@@ -91,12 +98,52 @@ class View(unittest.TestCase):
         hook = self.start("at-least-semaphore-pod", "--queue-mode", "memory")
         for number in range(2):
             self.assertTrue(hook.admit(f"worker-{number}", "gpu", length="3"))
-        page = self.open(hook, color_scheme="dark", viewport={"width": 360, "height": 700})
-        expect(page.get_by_role("listitem").filter(has_text="gpu").first).to_contain_text(
-            "2 of 3 permits")
-        # The page does not scroll horizontally on a phone.
-        self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), 360)
+        expect(self.open(hook).get_by_role("table", name="Semaphores")).to_contain_text("2 of 3 permits in use")
         self.assertEqual(json.loads(hook.get("/api/v1/semaphores")[2])[0]["inFlight"], 2)
+
+    def test_long_names_fit_on_desktop_and_phone(self):
+        for name in LOCKS, PERMITS:
+            stage = self.enterContext(Stage(name))
+            for number in range(2):
+                stage.run_pod("p" * 250 + str(number), "n" * 63 + "/" + "k" * 150, "node" * 15, policy="wait")
+            for viewport in VIEWPORTS:
+                with self.subTest(hook=name, **viewport):
+                    page = self.open(stage.hook, viewport=viewport)
+                    expect(page.get_by_text("Waiting #1")).to_be_visible()
+                    expect(page.locator(".axis")).to_be_visible()
+                    line = page.locator("summary").first
+                    self.assertLess(line.bounding_box()["height"], 30)
+                    line.click()
+                    self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), viewport["width"])
+                    self.assertEqual(page.console_errors, [])
+
+    def test_a_failover_before_the_page_is_opened_is_shown(self):
+        stage = self.enterContext(Stage(LOCKS))
+        first = stage.run_pod("first", "team-a/writer", "node-1")
+        stage.run_pod("second", "team-a/writer", "node-2", policy="wait")
+        # Only the status page's reads scan the keys. The second background read proves that the first has ended.
+        eventually(lambda: stage.scans() >= 3, "the webhook reads the store in the background")
+        first.terminate()
+        for viewport in VIEWPORTS:
+            page = self.open(stage.hook, viewport=viewport)
+            expect(page.get_by_role("row").filter(has_text="Holding")).to_contain_text("second")
+            expect(page.locator(".previous")).to_contain_text("first")
+            expect(page.locator(".previous .bar")).to_be_visible()
+
+    def test_banner_follows_the_health_of_the_store(self):
+        for name in LOCKS, PERMITS:
+            stage = self.enterContext(Stage(name))
+            banners = [self.open(stage.hook, viewport=viewport).get_by_role("status") for viewport in VIEWPORTS]
+            for banner in banners:
+                expect(banner).to_be_empty()
+            stage.servers[2].stop()
+            for banner in banners:
+                expect(banner).to_contain_text("The store is degraded")
+                expect(banner).to_contain_text(stage.addresses[2])
+                expect(banner).to_be_in_viewport()
+            stage.servers[1].stop()
+            for banner in banners:
+                expect(banner).to_contain_text("The store is unavailable")
 
     def test_it_can_be_switched_off(self):
         hook = self.start("exactly-one-pod", "--operator-view", "off")

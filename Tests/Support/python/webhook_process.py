@@ -88,17 +88,21 @@ class Hook:
 
     def admit(self, pod, key, **annotations):
         """Sends an AdmissionReview, and returns whether the Pod was admitted."""
+        return self.review(pod, key, **annotations)["allowed"]
+
+    def review(self, pod, key, namespace="team-a", **annotations):
+        """Sends an AdmissionReview, and returns its response."""
         domain = f"{self.name}-hook.kaidotio.github.io"
         asked = {self.name: "true", "key": key, "expiration": "3600", **annotations}
         review = {
             "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
             "request": {
-                "uid": f"uid-of-{pod}", "operation": "CREATE", "namespace": "team-a", "name": pod,
+                "uid": f"uid-of-{pod}", "operation": "CREATE", "namespace": namespace, "name": pod,
                 "kind": {"group": "", "version": "v1", "kind": "Pod"},
                 "object": {
                     "apiVersion": "v1", "kind": "Pod",
                     "metadata": {
-                        "name": pod, "namespace": "team-a",
+                        "name": pod, "namespace": namespace,
                         "annotations": {f"{domain}/{name}": text for name, text in asked.items()}},
                     "spec": {"containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}]}}}}
         trust = ssl.create_default_context()
@@ -110,4 +114,4 @@ class Hook:
             f"https://127.0.0.1:{self.port}/mutate?timeout=30s", json.dumps(review).encode(),
             {"Content-Type": "application/json"})
         with opener.open(request, timeout=TIMEOUT) as answer:
-            return json.load(answer)["response"]["allowed"]
+            return json.load(answer)["response"]

@@ -1,0 +1,67 @@
+"""Takes the screenshots in docs/images from the built hooks. Run it with `make screenshots`.
+
+It plays five minutes of Pods coming and going in real time, so that the charts have a history.
+"""
+
+import time
+
+from playwright.sync_api import sync_playwright
+from stage import LOCKS, PERMITS, Stage, launch_chromium
+from testbed import ROOT
+
+
+def play(locks, permits):
+    start = time.monotonic()
+
+    def at(second):
+        time.sleep(max(start + second - time.monotonic(), 0))
+
+    def render(number):
+        return permits.run_pod(f"render-{number}", "media/gpu", f"gpu-{number % 2 + 1}", length="3", policy="wait")
+
+    def solve(number):
+        return permits.run_pod(f"solver-{number}", "cae/licence", f"node-{number + 1}", length="4")
+
+    def ledger(suffix, node):
+        return locks.run_pod(f"ledger-6f9d4-{suffix}", "payments/ledger", node, policy="wait", expiration="15")
+
+    leader, first_render = ledger("m2xkl", "node-1"), render(0)
+    locks.run_pod("scheduler-0", "batch/scheduler", "node-3")
+    first_solver = solve(0)
+    at(40)
+    ledger("t7w5c", "node-2")
+    render(1)
+    at(70)
+    backup = locks.run_pod("backup-29451-x8q2n", "db/backup", "node-2")
+    at(110)
+    solve(1)
+    at(140)
+    backup.terminate()
+    render(2)
+    at(175)
+    render(3)
+    at(185)
+    leader.stop()  # Its node fails.
+    at(215)
+    first_render.terminate()
+    at(230)
+    ledger("b4r9z", "node-3")
+    first_solver.terminate()
+    at(255)
+    render(4)
+    locks.admit("scheduler-1", "batch/scheduler")
+    at(305)
+
+
+def main():
+    with Stage(LOCKS) as locks, Stage(PERMITS) as permits, sync_playwright() as playwright:
+        play(locks, permits)
+        page = launch_chromium(playwright).new_page(viewport={"width": 1200, "height": 800})
+        for stage in locks, permits:
+            page.goto(stage.hook.url + "/?window=5m")
+            page.locator("#live").wait_for()
+            page.screenshot(path=ROOT / f"docs/images/{stage.name}-hook.png")
+
+
+if __name__ == "__main__":
+    main()
