@@ -10,7 +10,7 @@ struct Program {
 struct CortexAPI: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cortex-api",
-    abstract: "An LLM gateway with token budgets, usage accounting and resumable streams.",
+    abstract: "An LLM gateway for OpenAI and Anthropic clients, with failover and budgets.",
     discussion: "The default subcommand is serve. See `cortex-api serve --help` for its options.",
     version: CommandLineProgram.version, subcommands: [Serve.self, Chat.self],
     defaultSubcommand: Serve.self)

@@ -7,9 +7,9 @@ import ServiceKit
 /// The `serve` subcommand, which runs the gateway.
 struct Serve: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Run the gateway (the default).")
+    abstract: "Run the gateway.")
 
-  @OptionGroup(title: "Serving") var options: GatewayOptions
+  @OptionGroup var options: GatewayOptions
   @OptionGroup var logging: LoggingOptions
 
   func run() async throws {

@@ -46,7 +46,7 @@ struct ProviderModel: AgentModel {
       throw error
     }
     guard reply.isEventStream else {
-      throw APIError.badGateway("The provider does not stream, which an agent needs.")
+      throw APIError.badGateway("Agents require a provider that supports streaming.")
     }
     onRound(reply)
     return ProviderChunkStream(reply)

@@ -21,7 +21,7 @@ struct AgentHandler: APIHandler {
     guard context.headers.first(name: "cortex-mode")?.lowercased() == "true" else { return false }
     guard api(of: context) != nil else {
       throw .invalidRequest(
-        "Cortex-Mode: true is for POST /v1/chat/completions, /v1/responses and /v1/messages only.",
+        "Cortex-Mode: true requires POST /v1/chat/completions, /v1/responses or /v1/messages.",
         code: "cortex_mode")
     }
     return true

@@ -30,7 +30,8 @@ struct BudgetMiddleware: Sendable {
     guard context.caller.mayUse(model) else {
       throw .forbidden(
         model.map { "You are not allowed to use the model \"\($0)\"." }
-          ?? "Name one of the models that you are allowed to use.", param: "model")
+          ?? "Your API key is limited to certain models, so the request must name one.",
+        param: "model")
     }
   }
 

@@ -37,7 +37,7 @@ struct PublicRoutesMiddleware: Middleware {
     // A browser's `EventSource` resumes a stream with GET.
     if method == .GET, context.lastEventID != nil { return }
     let names = allowed.map(\.rawValue).joined(separator: ", ")
-    throw .methodNotAllowed("This path takes \(names), not \(method.rawValue).")
+    throw .methodNotAllowed("This path allows \(names), not \(method.rawValue).")
   }
 
   private func text(_ text: String, status: Int = 200) -> Response {

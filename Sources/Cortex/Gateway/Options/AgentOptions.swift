@@ -16,20 +16,33 @@ package struct AgentOptions: ParsableArguments {
   @Option(help: "The token count after which an agent must stop using tools (default: 500000).")
   package var loopTokens: String?
 
-  @Option(help: "The context size; longer conversations are summarized (default: 120000).")
+  @Option(
+    help: """
+      The model's context size in tokens. An agent summarizes longer conversations (default: \
+      120000).
+      """)
   package var contextTokens: String?
 
   @Option(help: "Instructions to add to the agents' built-in system prompt.")
   package var systemPrompt: String?
 
-  @Option(help: "How long tool results are cached, in seconds (default: 600).")
+  @Option(
+    help: """
+      How long pages and search results are cached for all users, in seconds (default: 600).
+      """)
   package var toolCacheTTLSeconds: String?
 
-  @Option(help: "A CDP server, such as http://127.0.0.1:59222. Without it, pages are only fetched.")
+  @Option(
+    help: """
+      The URL of a browser server, such as http://127.0.0.1:59222. Without it, agents read pages \
+      without running their scripts.
+      """)
   package var chromeDevtoolsProtocolURL: String?
 
   @Option(
-    help: "A file with the CDP server's token. Alternatively, set CHROME_DEVTOOLS_PROTOCOL_TOKEN.",
+    help: """
+      A file with the browser server's token. Alternatively, set CHROME_DEVTOOLS_PROTOCOL_TOKEN.
+      """,
     completion: .file())
   package var chromeDevtoolsProtocolTokenFile: String?
 
@@ -39,7 +52,8 @@ package struct AgentOptions: ParsableArguments {
   @Option(help: "A JSON file of Model Context Protocol servers whose tools agents may use.")
   package var mcpServers: String?
 
-  @Option(help: "Private networks in which agents may open pages.")
+  @Option(
+    help: "Private networks in which agents may open pages, such as 10.1.0.0/16,192.168.7.9/32.")
   package var agentNetworks: String?
 
   @OptionGroup(title: "Agent accounts") package var accounts: AgentAccountOptions

@@ -3,7 +3,11 @@ import ServiceKit
 
 /// Flags for the circuit breaker that guards `service_tier: flex`, OpenAI's cheaper, slower tier.
 package struct BreakerOptions: ParsableArguments {
-  @Option(help: "The number of failures that opens the breaker (default: 3).")
+  @Option(
+    help: """
+      The number of failed requests with service_tier flex that opens the circuit breaker. \
+      Unusually slow responses also open it (default: 3).
+      """)
   package var flexCircuitBreakerFailureThreshold: String?
 
   @Option(help: "The window in which failures are counted, in seconds (default: 120).")
@@ -12,7 +16,11 @@ package struct BreakerOptions: ParsableArguments {
   @Option(help: "How long the breaker stays open, in seconds (default: 60).")
   package var flexCircuitBreakerOpenSeconds: String?
 
-  @Option(help: "The service tier to use while the breaker is open (default: auto).")
+  @Option(
+    help: """
+      The service tier that replaces flex while the breaker is open. It usually costs more \
+      (default: auto).
+      """)
   package var flexCircuitBreakerFallbackTier: String?
 
   package init() {}

@@ -3,13 +3,17 @@ package import ServiceKit
 
 /// The command-line flags of `cortex-api serve`.
 package struct GatewayOptions: ParsableArguments {
-  @Option(help: "The address to serve on (default: 127.0.0.1).")
+  @Option(help: "The address to listen on (default: 127.0.0.1).")
   package var host: String?
 
-  @Option(help: "The port to serve on (default: 8080).")
+  @Option(help: "The port to listen on (default: 8080).")
   package var port: String?
 
-  @Option(help: "Where /metrics, /healthz and /readyz are served (default: 127.0.0.1:8081).")
+  @Option(
+    help: """
+      The address for /metrics, /healthz, /readyz and /spend, which need no authentication \
+      (default: 127.0.0.1:8081).
+      """)
   package var monitorAddress: String?
 
   @Option(help: "How long requests in flight may take after SIGTERM, in seconds (default: 10).")
@@ -24,13 +28,17 @@ package struct GatewayOptions: ParsableArguments {
   @Option(help: "The maximum number of client connections (default: 16384).")
   package var maxConnections: String?
 
-  @Option(help: "The maximum bytes of all buffered request bodies (default: 268435456).")
+  @Option(
+    help: """
+      The maximum total size of buffered request bodies, in bytes. One user may take half of it \
+      (default: 268435456).
+      """)
   package var maxBodyBytesInFlight: String?
 
   @OptionGroup(title: "Provider") package var provider: ProviderOptions
-  @OptionGroup(title: "Users") package var users: UserOptions
-  @OptionGroup(title: "Store") package var store: StoreOptions
-  @OptionGroup(title: "Breaker") package var breaker: BreakerOptions
+  @OptionGroup(title: "Users and budgets") package var users: UserOptions
+  @OptionGroup(title: "Redis and streams") package var store: StoreOptions
+  @OptionGroup(title: "Flex circuit breaker") package var breaker: BreakerOptions
   @OptionGroup(title: "Agents") package var agents: AgentOptions
 
   package init() {}

@@ -59,7 +59,7 @@ package struct ProviderOptions: ParsableArguments {
   @Option(help: "How long the provider may take to begin a response (default: 10m).")
   package var upstreamTimeout: String?
 
-  @Option(help: "How long a response may be idle (default: 5m).")
+  @Option(help: "How long the provider may send nothing during a response (default: 5m).")
   package var upstreamIdleTimeout: String?
 
   package init() {}
@@ -100,7 +100,7 @@ package struct ProviderOptions: ParsableArguments {
         configuration.providers = try file.load()
         configuration.providersFile = file
       } catch {
-        reader.reject("upstreams", value: path, allowed: "a valid providers file (\(error))")
+        reader.reject("upstreams", value: path, allowed: "a valid upstreams file (\(error))")
       }
     }
   }

@@ -5,7 +5,11 @@ import ServiceKit
 
 /// Flags for Redis, and for the buffer that lets a client resume a streamed response.
 package struct StoreOptions: ParsableArguments {
-  @Option(help: "The Redis host for budgets, streams and the breaker (default: in memory).")
+  @Option(
+    help: """
+      The Redis host through which replicas share budgets, spend, streams and the circuit \
+      breaker. Without it, each replica keeps them in memory.
+      """)
   package var redisHost: String?
 
   @Option(help: "The Redis port (default: 6379).")
@@ -16,16 +20,23 @@ package struct StoreOptions: ParsableArguments {
   )
   package var redisPasswordFile: String?
 
-  @Option(help: "How long a stream can be resumed, in seconds (default: 300).")
+  @Option(
+    help: """
+      How long a stream continues without a client, and can be resumed after its end, in seconds \
+      (default: 300).
+      """)
   package var sseBufferTTLSeconds: String?
 
-  @Option(help: "The maximum bytes of all buffered streams (default: 67108864).")
+  @Option(help: "The maximum total size of buffered streams, in bytes (default: 67108864).")
   package var sseBufferMaxBytes: String?
 
   @Option(help: "The maximum number of streams that continue without a client (default: 1024).")
   package var maxUnattendedStreams: String?
 
-  @Option(help: "The maximum number of such streams per user (default: 64).")
+  @Option(
+    help: """
+      The maximum number of one user's streams that continue without a client (default: 64).
+      """)
   package var maxUnattendedStreamsPerUser: String?
 
   package init() {}

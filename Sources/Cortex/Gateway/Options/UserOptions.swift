@@ -5,7 +5,10 @@ import ServiceKit
 package struct UserOptions: ParsableArguments {
   @Flag(
     inversion: .prefixedNo,
-    help: "Take the user from X-Auth-Request-User, which a service mesh must set (default: no).")
+    help: """
+      Take the user from X-Auth-Request-User. A service mesh must set this header, and remove it \
+      from requests that it has not authenticated (default: no).
+      """)
   package var trustUserHeader: Bool?
 
   @Flag(
@@ -15,25 +18,42 @@ package struct UserOptions: ParsableArguments {
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Allow requests whose usage cannot be counted, such as ephemeral keys (default: no)."
+    help: """
+      Allow requests that bypass budgets because their usage cannot be counted: batches, \
+      background responses, fine-tuning, evals, videos, thread runs and ephemeral keys (default: \
+      no).
+      """
   )
   package var allowUncounted: Bool?
 
   @Option(
-    help: "A JSON file of API key hashes with their owners and limits.",
+    help: """
+      A JSON file of API key hashes with their owners and limits. Changes apply without a \
+      restart.
+      """,
     completion: .file())
   package var apiKeysFile: String?
 
-  @Option(help: "The token budget per user and interval (default: 250000000).")
+  @Option(
+    help: """
+      The number of input and output tokens that each user may use per interval (default: \
+      250000000).
+      """)
   package var rateLimitPerInterval: String?
 
   @Option(help: "The length of the sliding interval, in seconds (default: 3600).")
   package var rateLimitIntervalSeconds: String?
 
-  @Option(help: "A JSON file with each model's prices per million tokens.", completion: .file())
+  @Option(
+    help: """
+      A JSON file with each model's prices per million tokens. Changes apply without a restart.
+      """, completion: .file())
   package var prices: String?
 
-  @Option(help: "The money that each user may spend per period (default: no limit).")
+  @Option(
+    help: """
+      The amount that each user may spend per period. Requires --prices (default: no limit).
+      """)
   package var budget: String?
 
   @Option(help: "The calendar period of money budgets in UTC, day or month (default: month).")

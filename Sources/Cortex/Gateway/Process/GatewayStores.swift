@@ -29,7 +29,7 @@ struct GatewayStores: Sendable {
   ) {
     guard let redis = configuration.redis else {
       logger.notice(
-        "Budgets, streams and the breaker are in memory: not shared, and lost on restart")
+        "Redis is not configured, so budgets and streams are per replica and lost on restart")
       budgets = MemoryTokenBudgetStore()
       let ledger = MemorySpendLedger()
       self.ledger = ledger

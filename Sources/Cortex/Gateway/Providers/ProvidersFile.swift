@@ -6,7 +6,7 @@ import ServiceKit
 /// Reads the `--upstreams` file: the LLM providers that the gateway calls.
 ///
 /// The file is a JSON object with an array `upstreams`. The fields of an entry are described in
-/// `cluster/applications/cortex-api/routing.md`.
+/// `docs/reference/cortex-api.md`.
 struct ProvidersFile: Sendable {
   private static let maximumBytes = 1 << 20
   private static let maximumWeight = 1_000_000

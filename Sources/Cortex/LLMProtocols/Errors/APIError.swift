@@ -98,7 +98,7 @@ extension APIError {
     Self(
       status: 404,
       ErrorObject(
-        "The model \"\(model)\" does not exist here or is not allowed for you.",
+        "The model \"\(model)\" does not exist, or you do not have access to it.",
         type: invalid, param: "model", code: "model_not_found"))
   }
 
