@@ -55,6 +55,8 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/run-tests --filter '$(FILTER)' \
 	  Cortex/Clients/test_{real_models,coding_clients}
 	@python3 -B Tests/Support/python/demo_cortex.py .build/models/test.gguf </dev/null
+	@python3 -B Tests/Support/python/demo_cortex.py </dev/null
+	@MODELS=real scripts/run-tests --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}
 
 .PHONY: soak
 soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours

@@ -1,12 +1,8 @@
 """A fake model provider on port 11434 that returns the responses shown in the documentation."""
 
 import json
-import os
 import re
-import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-
-COUNT = "One, two, three, four, five."
 
 
 def about(kind, model):
@@ -21,18 +17,23 @@ class Provider(BaseHTTPRequestHandler):
 
     def do_POST(self):
         asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        counts = "Count" in str(asked["messages"][-1]["content"])
-        text, used = (COUNT, (10, 10)) if counts else ("Hello there.", (10, 3))
-        usage = {"prompt_tokens": used[0], "completion_tokens": used[1], "total_tokens": sum(used)}
+        if self.path != "/v1/chat/completions":
+            return self._complete({"error": {"message": "404 page not found"}}, 404)
+        # Like the model of `make demo-cortex`.
+        if asked["model"] == "local" and asked.get("tools"):
+            return self._complete({"error": {"message": "local does not support tools"}}, 400)
+        is_question = "capital of France" in str(asked["messages"])
+        text = "The capital of France is Paris." if is_question else "Hello! How can I help you today?"
+        usage = {"prompt_tokens": 12, "completion_tokens": 10, "total_tokens": 22}
         if asked.get("stream"):
             return self._stream(asked["model"], text, usage)
         message = {"role": "assistant", "content": text}
         self._complete({**about("chat.completion", asked["model"]), "choices": [
             {"index": 0, "message": message, "finish_reason": "stop"}], "usage": usage})
 
-    def _complete(self, content):
+    def _complete(self, content, status=200):
         body = json.dumps(content, separators=(",", ":")).encode()
-        self.send_response(200)
+        self.send_response(status)
         self.send_header("Content-Type", "application/json")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
@@ -44,11 +45,8 @@ class Provider(BaseHTTPRequestHandler):
         self.send_header("Connection", "close")
         self.end_headers()
         common = about("chat.completion.chunk", model)
-        for piece in re.findall(r"^|,| ?\w+|\.", text):
+        for piece in re.findall(r"^| ?\w+|\W", text):
             self._event({**common, "choices": [{"index": 0, "delta": {"content": piece}, "finish_reason": None}]})
-            # A test holds the stream here until its client has disconnected.
-            while piece == " two" and os.path.exists(f"{os.environ['SCRATCH']}/hold"):
-                time.sleep(0.02)
         self._event({**common, "choices": [{"index": 0, "delta": {}, "finish_reason": "stop"}]})
         self._event({**common, "choices": [], "usage": usage})
         self.wfile.write(b"data: [DONE]\n\n")

@@ -108,10 +108,9 @@ class DocumentedOverlayTests(unittest.TestCase):
                           deployment["spec"]["template"]["spec"]["containers"][0]["env"])
 
     def test_the_documented_agent_overlay_renders(self):
-        text = (ROOT / "cluster/applications/cortex-api/agent.md").read_text(encoding="utf-8")
+        text = (ROOT / "cluster/applications/cortex-api/examples/agent_overlay.yaml").read_text(encoding="utf-8")
         servers = '{"mcpServers": {"a": {"url": "https://example.org/mcp"}}}'
-        objects = render_sibling("cortex-api/overlays/dev", re.search(r"```yaml\n(.*?)```", text, re.DOTALL)[1],
-                                  mcp_servers__json=servers)
+        objects = render_sibling("cortex-api/overlays/dev", text, mcp_servers__json=servers)
         self.assertEqual(problems(objects), [])
         self.assertIn({"mcp_servers.json": servers}, [item.get("data") for item in objects])
         container = next(item for item in objects if item["kind"] == "Deployment")["spec"]["template"]["spec"][

@@ -20,10 +20,10 @@ DEFAULT_MODEL = "HuggingFaceTB/SmolLM2-360M-Instruct"
 QUESTIONS = ["What is the capital of France?", "Which river flows through that city?"]
 
 
-def gateway_port():
-    """Returns cortex-api's default port if it is free, and another otherwise."""
-    with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", 8080)):
-        return 8080
+def available_port(preferred):
+    """Returns the preferred port if it is free, and another otherwise."""
+    with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", preferred)):
+        return preferred
     return free_port()
 
 
@@ -68,11 +68,15 @@ def main(model=DEFAULT_MODEL):
     with Ollama() as ollama:
         # Ollama's threads wait for each other actively, so leave cores for the other processes.
         threads = max(1, len(os.sched_getaffinity(0)) // 2)
-        ollama.create("local", f"FROM {ollama.convert(model)}\nPARAMETER num_thread {threads}")
-        port = gateway_port()
+        modelfile = f"FROM {ollama.convert(model)}\nPARAMETER num_thread {threads}"
+        if model == DEFAULT_MODEL:
+            # This model rambles when it samples. Greedy decoding gives the responses that the pages show.
+            modelfile += "\nPARAMETER top_k 1"
+        ollama.create("local", modelfile)
+        port = available_port(8080)
         url = f"http://127.0.0.1:{port}"
         environment = {"OPENAI_BASE_URL": ollama.url, "UPSTREAM_PROFILE": "ollama", "HOST": "127.0.0.1",
-                       "PORT": str(port), "MONITOR_ADDRESS": "127.0.0.1:0"}
+                       "PORT": str(port), "MONITOR_ADDRESS": f"127.0.0.1:{available_port(8081)}"}
         with serve([PROGRAMS / "cortex-api"], f"{url}/readyz", environment):
             print(f'cortex-api serves {model} as "local" at {url}/v1')
             messages = []

@@ -1,31 +1,159 @@
 include: [process]
 metrics:
   cortex_requests_total{endpoint,status}: "Requests by status class, such as `2xx`. `499` means that the client disconnected."
-  cortex_requests_in_flight: "Requests whose response is not complete yet."
+  cortex_requests_in_flight: "Requests in progress."
   cortex_open_streams: "Responses that are being streamed."
   cortex_connections: "Open client connections."
-  cortex_broken_streams_total{cause}: "Streams that did not complete: `client_left` (and did not resume), `provider_broke_off`, `provider_timed_out`, `provider_failed` (an error event), `provider_malformed`, `gateway_stopping`, `other`."
+  cortex_broken_streams_total{cause}: "Incomplete streams. `cause` is `client_left` (without resuming), `provider_broke_off` (connection lost), `provider_timed_out`, `provider_failed` (error event), `provider_malformed`, `gateway_stopping` or `other`."
   cortex_request_body_bytes: "Bytes of buffered request bodies."
   gen_ai_server_request_duration_seconds{gen_ai_operation_name,gen_ai_request_model,error_type}: "Time from the request's headers to the end of the response. `error_type` is empty or `failed`."
   gen_ai_server_time_to_first_token_seconds{gen_ai_operation_name,gen_ai_request_model}: "Time from the request's headers to the first part of the response."
-  gen_ai_client_token_usage{gen_ai_operation_name,gen_ai_request_model,gen_ai_token_type}: "Tokens per request: `input`, `output`."
-  processed_tokens_total{usage,model,user}: "Tokens used: `input`, `cached_input`, `output`, `reasoning`."
+  gen_ai_client_token_usage{gen_ai_operation_name,gen_ai_request_model,gen_ai_token_type}: "Tokens per request. The type is `input` or `output`."
+  processed_tokens_total{usage,model,user}: "Tokens used. `usage` is `input`, `cached_input`, `output` or `reasoning`. Beyond 200 models, 2,000 users or 4,000 pairs, the label is `other`."
   cortex_provider_answers_total{provider,outcome}: "Requests to providers, by status or transport error, such as `not_connected`, `timed_out`, `closed`, `malformed`, `busy` or `cancelled`."
   cortex_provider_failovers_total{provider}: "Failovers, by the provider that failed."
-  cortex_provider_cooldowns_total{provider}: "Cooldowns started by a 429."
-  cortex_upstreams_reload_failures_total: "Invalid versions of the upstreams file."
-  cortex_provider_adaptations_total{provider}: "Requests that succeeded after they were adapted to a refusal."
+  cortex_provider_cooldowns_total{provider}: "Times that a provider's 429 response moved an API key to the end of the failover order."
+  cortex_upstreams_reload_failures_total: "Reloads of the upstreams file that failed because it was invalid."
+  cortex_provider_adaptations_total{provider}: "Requests that succeeded after the gateway changed something that the provider had rejected."
   cortex_retries_total: "Requests that were retried after a delay."
   cortex_limited_requests_total: "Requests rejected by a token budget."
   cortex_spend_total{model,user}: "Money spent, in the currency of the prices file."
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
-  cortex_budget_refusals_total{reason}: "Requests rejected by a budget in money: `spent`, `reserved`, `unpriced`."
+  cortex_budget_refusals_total{reason}: "Requests rejected by a spending limit. `reason` is `spent`, `reserved` (by requests in flight) or `unpriced` (the model has no price)."
   cortex_unlimited_requests_total: "Requests admitted without a budget check while Redis was unavailable."
   cortex_flex_breaker_state: "The flex circuit breaker: 0 closed, 1 half-open, 2 open."
   cortex_tool_duration_seconds{tool,outcome}: "Duration of agents' tool calls."
   cortex_unattended_streams: "Streams that continue after their client disconnected."
   cortex_buffer_bytes: "Bytes of stream events in memory or waiting to be written to Redis."
   cortex_buffer_lag_seconds: "How long the oldest event has been waiting to be stored."
-  cortex_buffer_lost_events: "Events evicted before their TTL."
+  cortex_buffer_lost_events: "Stream events evicted from the buffer before they expired."
   cortex_buffer_readers: "Resumed clients that wait for the next event."
-  cortex_buffer_streams: "Streams that this process writes."
+  cortex_buffer_streams: "Streams that this replica is writing to the buffer."
+tables:
+  Endpoints:
+    columns: ["request", "purpose"]
+    note: >-
+      The gateway describes its API at `/openapi.json`. Request bodies are limited to 32 MiB.
+    rows:
+      POST /v1/chat/completions: "OpenAI's Chat Completions API."
+      POST /v1/responses: "OpenAI's Responses API."
+      POST /v1/messages: "Anthropic's Messages API."
+      POST /v1/messages/count_tokens: "The provider's token count if it has the Messages API, otherwise an estimate."
+      GET /v1/realtime: "A WebSocket to the provider. Browsers send their key as the subprotocol `openai-insecure-api-key.KEY`."
+      GET /v1/models: "The models of all upstreams that the user may use."
+      GET /v1/spend: "The user's spend. `period` is `month`, `day` or a UTC date such as `2027-01`. Days are kept for 62 days, and months for a year."
+      /v1/…: "Embeddings, images, audio and other paths are forwarded. Some require `--allow-uncounted`."
+      GET /spend: "On the monitor address, every user's spend. If `has_more` is true, pass the last `id` as `after`."
+  Headers:
+    columns: ["header", "in", "meaning"]
+    rows:
+      Authorization: ["request", "`Bearer` and the API key. `x-api-key` and `api-key` also work."]
+      Cortex-Mode: ["request", "`true` runs an agent."]
+      Cortex-Resumable: ["request", "`false` omits event IDs, and cancels the stream on disconnect."]
+      Last-Event-ID: ["request", "Resumes the user's stream after this event."]
+      X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream."]
+      Cortex-Ignored-Fields: ["response", "The top-level fields that the gateway dropped. Dropped `cache_control` and citations inside messages are not listed."]
+      X-RateLimit-Remaining-Tokens: ["response", "The rest of the user's token budget."]
+  Error codes:
+    columns: ["code", "status", "meaning"]
+    rows:
+      untranslatable: ["400", "The provider's API has no equivalent for the field in `param`, such as `previous_response_id`, `seed` or a provider-run tool."]
+      context_length_exceeded: ["400", "The prompt exceeds the model's context."]
+      invalid_api_key: ["401", "The key is missing, unknown or expired."]
+      insufficient_quota: ["402", "The spending limit is reached."]
+      permission_denied: ["403", "The user may not use this model, path or stream."]
+      model_not_priced: ["403", "The user has a spending limit, and the model has no price."]
+      model_not_found: ["404", "No upstream serves the model."]
+      stream_expired: ["410", "The stream can no longer be resumed."]
+      rate_limit_exceeded: ["429", "The token budget is exhausted, or requests in flight have reserved the rest of the spending limit."]
+      upstream_error: ["502", "The provider failed or is unreachable."]
+      upstream_unavailable: ["503", "Too many requests wait for the provider, or Redis is unavailable."]
+      server_overloaded: ["503", "Request bodies exceed `--max-body-bytes-in-flight`."]
+      gateway_stopping: ["503", "The response outlasted the shutdown grace period."]
+      upstream_timeout: ["504", "The provider did not respond in time."]
+  Provider profiles:
+    columns: ["profile", "version and source", "checked", "APIs", "selected by"]
+    note: >-
+      "Run" means tested against a real server. **"Replayed" profiles have never reached the real provider.** They were tested against scripted providers. A request for an unlisted API is translated to the first listed one.
+    rows:
+      openai: ["[2026-09](https://platform.openai.com/docs/api-reference)", "replayed", "chat, responses", "host"]
+      azure: ["[2026-07](https://learn.microsoft.com/azure/ai-foundry/openai/how-to/reasoning)", "replayed", "chat, responses", "host"]
+      anthropic: ["[2023-06-01](https://platform.claude.com/docs/en/build-with-claude/extended-thinking)", "replayed", "messages", "host"]
+      gemini: ["[v1beta, 2026-08](https://ai.google.dev/gemini-api/docs/thought-signatures)", "replayed", "chat", "host"]
+      deepseek: ["[V4, 2026-08](https://api-docs.deepseek.com/guides/thinking_mode)", "replayed", "chat", "host"]
+      ollama: ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "chat, responses, messages", "port 11434"]
+      llama.cpp: ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "chat, responses", "name"]
+      vllm: ["[0.19 to 0.25](https://github.com/vllm-project/vllm/issues/38488)", "replayed", "chat, responses", "name"]
+      generic: ["[any](https://platform.openai.com/docs/api-reference)", "run", "chat, responses", "default"]
+  Upstreams file:
+    columns: ["key", "meaning"]
+    note: >-
+      `--upstreams` names a file of the form `{"upstreams": [ENTRY, …]}`. See the [example](../../cluster/applications/cortex-api/examples/upstreams.json).
+    rows:
+      name: "Identifies the upstream in metrics, logs and prices."
+      base_url: "The URL of its API."
+      key_file: "A file with its API key, reloaded when it changes."
+      key_env: "An environment variable with its API key."
+      keys: "Several API keys to balance across. Each has `key_file` or `key_env`, and an optional `weight`."
+      weight: "Its share of conversations, 1 by default. 0 makes it a standby. If no upstream has a weight, they are tried in order."
+      models: "The models that it serves, all by default. A trailing `*` matches any suffix."
+      names: "Maps clients' model names to the upstream's."
+      profile: "Its provider profile."
+      apis: "A list of `chat`, `responses` or `messages` that replaces the profile's APIs."
+      type: "`openai` (the default) or `azure`, where model names are deployments."
+      api_version: "Azure's API version."
+      ca_file: "A PEM file of the CAs to trust."
+  API keys file:
+    columns: ["key", "meaning"]
+    note: >-
+      `--api-keys-file` names a file of the form `{"keys": [ENTRY, …]}`.
+    rows:
+      sha256: "The key's SHA-256 hash in hexadecimal."
+      owner: "The user's name. An owner's keys share budgets, unless they set their own."
+      token_limit: "This key's tokens per interval."
+      budget: "This key's spending limit."
+      budget_period: "`day` or `month`, in UTC."
+      models: "The allowed models, all by default. A trailing `*` matches any suffix. A restricted key cannot upload files."
+      expires: "The last valid day in UTC (`2027-01-31`), or a timestamp (`2027-01-31T12:00:00Z`)."
+  Prices file:
+    columns: ["key", "meaning"]
+    note: >-
+      `--prices` names a file of the form `{"currency": "USD", "prices": [ENTRY, …]}`. Prices are per million tokens. See the [example](../../cluster/applications/cortex-api/examples/prices.json).
+    rows:
+      model: "A name, or a prefix followed by `*`. The most specific match wins."
+      upstream: "Limits the entry to one upstream, where it overrides general entries."
+      input: "Input tokens. Required."
+      output: "Output tokens. Required."
+      cached_input: "Cache reads. Defaults to `input`."
+      cache_write: "Cache writes. Defaults to `input`."
+      cache_write_1h: "Writes to Anthropic's one-hour cache. Defaults to `cache_write`."
+      audio_input: "Defaults to `input`."
+      audio_output: "Defaults to `output`."
+      reasoning: "Defaults to `output`."
+      service_tiers: "Maps a service tier, such as `flex`, to its own prices."
+  MCP servers file:
+    columns: ["key", "meaning"]
+    note: >-
+      `--mcp-servers` names a file of the form `{"mcpServers": {"NAME": ENTRY, …}}`. The model sees each tool as `NAME__tool`.
+    rows:
+      url: "The Streamable HTTP endpoint."
+      headers: "Headers to send. `${NAME}` expands to an environment variable."
+      tools: "The tools to offer, all by default."
+      timeout: "The time limit for a call, such as `30s`."
+  Agent credentials:
+    columns: ["variable", "key in the Secret `cortex-api-agent`", "access"]
+    rows:
+      GITHUB_TOKEN: ["`github-token`", "Read access to contents, issues and pull requests."]
+      SLACK_BOT_TOKEN: ["`slack-bot-token`", "The scopes `channels:read`, `channels:history`, `users:read` and `files:read`. Invite the bot to each public channel."]
+      GOOGLE_SERVICE_ACCOUNT_KEY: ["`google-service-account-key`", "The files that are shared with the service account."]
+      GOOGLE_CLIENT_ID: ["`google-client-id`", "Acts as a person instead. Requires the next two."]
+      GOOGLE_CLIENT_SECRET: ["`google-client-secret`", "The OAuth client's secret."]
+      GOOGLE_PRE_ISSUED_REFRESH_TOKEN: ["`google-pre-issued-refresh-token`", "The scope `drive.readonly`."]
+  Trace spans:
+    columns: ["span", "covers"]
+    note: >-
+      Set `OTEL_EXPORTER_OTLP_ENDPOINT` to export spans as OTLP/HTTP with JSON. They follow OpenTelemetry's conventions for generative AI, and contain no prompts or responses. No real collector has received them yet.
+    rows:
+      chat MODEL: "One model call, including failover. Other operations are `embeddings`, `text_completion` and `generate_content`. The attribute `cortex.upstream.name` names the last upstream tried."
+      invoke_agent: "An agent run, with its total usage."
+      execute_tool NAME: "One tool call."

@@ -7,7 +7,7 @@ import Testing
 @Suite struct ProviderProfileTests {
   @Test(arguments: ProviderProfile.all)
   func thePageListsEachProfile(profile: ProviderProfile) throws {
-    let path = "../../../../cluster/applications/cortex-api/providers.md"
+    let path = "../../../../docs/reference/cortex-api.md"
     let page = try String(
       contentsOf: URL(filePath: path, relativeTo: URL(filePath: #filePath)), encoding: .utf8)
     let version = "[\(profile.version)](\(profile.source))"

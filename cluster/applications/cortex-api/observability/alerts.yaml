@@ -11,11 +11,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No cortex-api is left in {{ $labels.namespace }}
+          summary: No cortex-api replica is running in {{ $labels.namespace }}
           description: >-
             Clients cannot reach their models. Check the Pods:
             kubectl -n {{ $labels.namespace }} get pods
-          runbook: cluster/applications/cortex-api/README.md#alerts
+          runbook: docs/troubleshooting.md#cortexgone
 
       - alert: CortexErrors
         # Counts failed responses, including mid-stream failures, and requests that never reached a
@@ -42,7 +42,7 @@ groups:
           description: >-
             Clients get errors or truncated responses. The dashboard shows whether a provider causes
             this. Otherwise, the gateway's log has the reason.
-          runbook: cluster/applications/cortex-api/README.md#alerts
+          runbook: docs/troubleshooting.md#cortexerrors
 
       - alert: CortexProviderAway
         expr: |
@@ -58,7 +58,7 @@ groups:
           description: >-
             Other providers take over, if there are any. Check the outcome on the dashboard: 401 is an
             invalid API key, 429 a rate limit, and not_connected a network problem.
-          runbook: cluster/applications/cortex-api/README.md#alerts
+          runbook: docs/troubleshooting.md#the-provider-cannot-be-reached
 
       - alert: CortexUncounted
         expr: |
@@ -67,11 +67,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: cortex-api in {{ $labels.namespace }} serves without limits
+          summary: cortex-api in {{ $labels.namespace }} is not enforcing budgets
           description: >-
-            Redis is unavailable, so budgets in tokens and in money are not enforced. Streams may not be
+            Redis is unavailable, so token and spending limits are not enforced. Streams may not be
             resumable. Restore Redis.
-          runbook: cluster/applications/cortex-api/README.md#alerts
+          runbook: docs/troubleshooting.md#the-token-budget-store-is-unavailable-limits-are-not-enforced
 
       - alert: CortexFlexOff
         # The breaker reopens whenever a flex request fails. Without flex requests the gauge stays
@@ -84,8 +84,8 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The flex breaker of cortex-api in {{ $labels.namespace }} has not closed for an hour
+          summary: cortex-api in {{ $labels.namespace }} has not been able to use the flex tier for an hour
           description: >-
             The flex tier fails or is too slow, so flex requests use the more expensive fallback tier.
             Check the provider's status page.
-          runbook: cluster/applications/cortex-api/README.md#alerts
+          runbook: docs/troubleshooting.md#cortexflexoff

@@ -1,0 +1,35 @@
+"""Tests the first page and the how-to guides of cortex-api, and the example files that they use."""
+
+import unittest
+
+from pages import run_pages
+
+HELPERS = ". Tests/Documents/cortex.sh\n"
+SERVE = {".build/release/cortex-api": "serve cortex-api"}
+PROVIDER = HELPERS + "provider\nexport OPENAI_BASE_URL=http://127.0.0.1:11434/v1\n"
+# 12 input tokens at 2 USD per million, and 10 output tokens at 8.
+CHARGED = """
+CORTEX_API_KEY=$key cortex-api chat --model gpt-4.1 Hello
+curl -f http://127.0.0.1:8081/spend | grep '"user":"ada","cost":0.000104,'
+"""
+
+
+class Cortex(unittest.TestCase):
+    def test_first_page(self):
+        run_pages(self, "cluster/applications/cortex-api/README.md", HELPERS, substitutions=SERVE | {
+            "make demo-cortex": "demo", "make cortex-api": "stop_demo; make cortex-api"})
+
+    def test_providers(self):
+        # The proxy does not exist, so the hosted upstreams are never called and the standby responds.
+        run_pages(self, "docs/how-to/llm-providers.md",
+                  PROVIDER + "export HTTPS_PROXY=http://127.0.0.1:1 NO_PROXY=127.0.0.1 no_proxy=127.0.0.1",
+                  after="""curl -f http://127.0.0.1:8081/metrics | grep 'provider="local"' | grep 'outcome="200"'""",
+                  substitutions=SERVE)
+
+    def test_budgets(self):
+        run_pages(self, "docs/how-to/llm-budgets.md", PROVIDER, after=CHARGED, substitutions=SERVE | {
+            "keys.json": '"$SCRATCH/keys.json"', "prices.json &": "prices.json"})
+
+    def test_agents(self):
+        run_pages(self, "docs/how-to/llm-agents.md", PROVIDER + "serve cortex-api",
+                  substitutions=SERVE | {"curl -s ": "curl -sf "})
