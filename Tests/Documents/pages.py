@@ -32,6 +32,9 @@ class Command:
     # The expected output, or None if the page shows none.
     printed: str | None = None
 
+    def __str__(self):
+        return f"{self.page}:{self.line}: {self.text}"
+
 
 def commands(page):
     """Returns the runnable code blocks of a page, or of one `##` section if `page` is "PATH#Heading"."""
@@ -95,38 +98,44 @@ def run_pages(test, pages, before="", after="", substitutions=None, skipped=None
     found = [each for each in found if not each.text.startswith(tuple(skipped))]
     script = ["set -eu", ". Tests/Documents/shell_helpers.sh", before]
     for number, command in enumerate(found):
-        text = command.text
-        for old, new in (substitutions or {}).items():
-            text = text.replace(old, new)
-        script += [preparations.pop(command.page, ""), f"printf '\\n@@@ {number}\\n'"]
-        # Console blocks may show failing commands.
-        script.append(text if command.printed is None else f"set +e\n{text}\nset -e")
-    script += [f"printf '\\n@@@ {len(found)}\\n'", after]
+        script += [preparations.pop(command.page, ""), shell_step(number, command, substitutions)]
+    script += [_marker(len(found)), after]
 
-    status, *outputs = _run_in_shell("\n".join(script))
+    status, *outputs = _run_isolated("\n".join(script))
     if status != 0:
         last = found[len(outputs) - 2] if 2 <= len(outputs) <= len(found) + 1 else None
-        place = f"{last.page}:{last.line}: {last.text}" if last else f"{names}: before or after its commands"
-        test.fail(f"{place}\nexited with {status}:\n{outputs[-1]}")
+        test.fail(f"{last or f'{names}: before or after its commands'}\nexited with {status}:\n{outputs[-1]}")
     for command, output in zip(found, outputs[1:]):
         if command.printed is not None:
-            with test.subTest(f"{command.page}:{command.line}: {command.text}"):
-                _compare(test, command.printed, output, {**VOLATILE_OUTPUT, **(placeholders or {})})
+            with test.subTest(str(command)):
+                if difference := compare(command.printed, output, placeholders):
+                    test.assertEqual(*difference)
 
 
-def _run_in_shell(script):
-    """Returns the shell's exit status, and its output before the first command and after each one."""
-    with fixed_ports(), tempfile.TemporaryDirectory(prefix="documents-") as folder, \
-            open(f"{folder}/output", "w+") as output:
-        # Hide curl's progress meter, as on a terminal.
-        pathlib.Path(folder, ".curlrc").write_text("silent\n")
-        environment = {**os.environ, "SCRATCH": folder, "CURL_HOME": folder, "HOME": folder,
-                       "PROGRAMS": str(PROGRAMS), "PYTHONPATH": str(ROOT / "Tests/Support/python")}
-        shell = subprocess.Popen([*isolation_prefix(), "bash", "-c", script], cwd=ROOT, env=environment,
+def shell_step(number, command, substitutions=None):
+    """Returns the lines that run a command in a script for `run_shell`."""
+    text = command.text
+    for old, new in (substitutions or {}).items():
+        text = text.replace(old, new)
+    # Console blocks may show failing commands.
+    return f"{_marker(number)}\n" + (text if command.printed is None else f"set +e\n{text}\nset -e")
+
+
+def _marker(number):
+    return f"printf '\\n@@@ {number}\\n'"
+
+
+def run_shell(script, prefix, variables, timeout=TIMEOUT):
+    """Returns the shell's exit status, and its output before the first command and after each one.
+
+    `prefix` is a command that runs the shell, and `variables` are added to its environment.
+    """
+    with tempfile.TemporaryFile("w+") as output:
+        shell = subprocess.Popen([*prefix, "bash", "-c", script], cwd=ROOT, env={**os.environ, **variables},
                                  stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
         try:
             with contextlib.suppress(subprocess.TimeoutExpired):
-                shell.wait(TIMEOUT)
+                shell.wait(timeout)
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(shell.pid, signal.SIGKILL)
@@ -134,11 +143,20 @@ def _run_in_shell(script):
         return shell.wait(), *re.split(r"\n@@@ \d+\n", output.read())
 
 
-def _compare(test, expected, printed, placeholders):
-    """Compares non-empty lines. `…` in the page matches anything."""
+def _run_isolated(script):
+    with fixed_ports(), tempfile.TemporaryDirectory(prefix="documents-") as folder:
+        # Hide curl's progress meter, as on a terminal.
+        pathlib.Path(folder, ".curlrc").write_text("silent\n")
+        return run_shell(script, isolation_prefix(), {
+            "SCRATCH": folder, "CURL_HOME": folder, "HOME": folder,
+            "PROGRAMS": str(PROGRAMS), "PYTHONPATH": str(ROOT / "Tests/Support/python")})
+
+
+def compare(expected, printed, placeholders=None):
+    """Returns None if the non-empty lines match, or else both texts. `…` in the page matches anything."""
     expected, printed = ("\n".join(line.rstrip() for line in text.splitlines() if line.strip())
                          for text in (expected, printed))
-    for pattern, name in placeholders.items():
+    for pattern, name in {**VOLATILE_OUTPUT, **(placeholders or {})}.items():
         expected, printed = (re.sub(pattern, name, text) for text in (expected, printed))
-    if not re.fullmatch(".*".join(map(re.escape, expected.split("…"))), printed, re.DOTALL):
-        test.assertEqual(expected, printed)
+    matches = re.fullmatch(".*".join(map(re.escape, expected.split("…"))), printed, re.DOTALL)
+    return None if matches else (expected, printed)

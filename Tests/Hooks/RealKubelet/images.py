@@ -56,18 +56,19 @@ class Images:
         return self._push(name, layers, Entrypoint=entrypoint, Cmd=cmd, StopSignal=stop_signal)
 
     def publish_basics(self):
-        """Publishes `BUSYBOX`, `BEAT`, `PAUSE` and `REDIS`."""
+        """Publishes `BUSYBOX`, `BEAT`, `PAUSE` and `REDIS`, and a substitute for the image of the examples."""
         self.publish("busybox", cmd=["sh"])
+        self._push("library/busybox", _busybox_layers()[:1], tag="1.37", Cmd=["sh"])
         self._push("beat", _busybox_layers()[1:], Entrypoint=["/beat"], User="65532:65532")
         self._push("pause", [_layer({"/pause": _compiled("pause.c")})], Entrypoint=["/pause"], User="65535")
         self._push("redis", [_layer(_installed("redis-server") | _installed("redis-cli"))])
 
-    def _push(self, name, layers, **settings):
+    def _push(self, name, layers, tag="1", **settings):
         settings = {key: value for key, value in settings.items() if value is not None}
-        registry.push(self._address.read_text(), name, "1", {
+        registry.push(self._address.read_text(), name, tag, {
             "os": "linux", "architecture": ARCHITECTURES[os.uname().machine],
             "config": {"Env": ["PATH=/usr/bin:/bin"], **settings}}, layers)
-        return f"images.test/{name}:1"
+        return f"images.test/{name}:{tag}"
 
 
 @functools.cache

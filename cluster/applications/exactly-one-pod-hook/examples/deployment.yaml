@@ -2,9 +2,6 @@
 # and its ReplicaSet retries until the lock is free. With the annotation
 # exactly-one-pod-hook.kaidotio.github.io/policy: wait, it is admitted, and its application starts
 # when it acquires the lock.
-#
-# The default strategy would wait for the new Pod before it stops the old one, so the webhook changes
-# it to maxSurge: 0, maxUnavailable: 1, with a warning.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -13,6 +10,11 @@ metadata:
     app.kubernetes.io/name: blue
 spec:
   replicas: 1
+  # A new Pod gets the lock only after the old one has stopped.
+  strategy:
+    rollingUpdate:
+      maxSurge: 0
+      maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: blue
@@ -61,6 +63,11 @@ metadata:
     app.kubernetes.io/name: green
 spec:
   replicas: 1
+  # A new Pod gets the lock only after the old one has stopped.
+  strategy:
+    rollingUpdate:
+      maxSurge: 0
+      maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: green
