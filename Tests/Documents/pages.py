@@ -80,22 +80,18 @@ def fixed_ports():
         yield
 
 
-def run_pages(test, pages, before="", after="", substitutions=None, skipped=None, placeholders=None):
+def run_pages(test, pages, before="", after="", substitutions=None, placeholders=None):
     """Runs all commands of a page in one shell with its own network, and compares what they print.
 
     - pages: a path, or a dictionary from several paths to the commands to run before each of them.
       "PATH#Heading" selects one `##` section.
     - before, after: commands to run first and last. They can use the functions of shell_helpers.sh.
     - substitutions: text in the commands, and what to run instead.
-    - skipped: the beginnings of commands that cannot run here, and the reasons.
     - placeholders: patterns for output that differs between runs, and their placeholders.
     """
     preparations = {pages: ""} if isinstance(pages, str) else dict(pages)
-    names, skipped = ", ".join(preparations), skipped or {}
+    names = ", ".join(preparations)
     found = [command for page in preparations for command in commands(page)]
-    for start in skipped:
-        test.assertTrue([each for each in found if each.text.startswith(start)], f"{names}: no command {start}")
-    found = [each for each in found if not each.text.startswith(tuple(skipped))]
     script = ["set -eu", ". Tests/Documents/shell_helpers.sh", before]
     for number, command in enumerate(found):
         script += [preparations.pop(command.page, ""), shell_step(number, command, substitutions)]

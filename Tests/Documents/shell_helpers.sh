@@ -42,12 +42,11 @@ await() {
   return 1
 }
 
-# Everything is built already: `make TARGET` only checks that the target exists, and `swift run NAME …` only runs it.
+# Everything is built already: `make TARGET` only checks that the target exists.
 make() {
   command make --print-data-base --question Makefile >"$SCRATCH/targets"
   grep -q "^$1:" "$SCRATCH/targets" || { echo "the Makefile has no target $1"; return 1; }
 }
-swift() { serve "${@:2}"; }
 
 # There are no nodes, so `-n NAMESPACE exec deployment/NAME …` runs locally. The Deployment must
 # exist.

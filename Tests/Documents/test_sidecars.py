@@ -5,7 +5,7 @@ import unittest
 from pages import run_pages
 
 # The programs are built already.
-BUILT = {"scripts/build ": "test -x scripts/build; test -x $PROGRAMS/", ".build/release/": "$PROGRAMS/"}
+BUILT = {".build/release/": "$PROGRAMS/"}
 
 
 class Sidecars(unittest.TestCase):
