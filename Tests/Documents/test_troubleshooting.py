@@ -21,7 +21,7 @@ class Troubleshooting(unittest.TestCase):
 
     def test_every_message_exists(self):
         text = "\n".join(path.read_text(encoding="utf-8") for paths in SOURCES for path in ROOT.glob(paths))
-        text = CONTINUATION.sub("", text)
+        text = " ".join(CONTINUATION.sub("", text).split())
         messages = [heading.strip("`") for heading in self.headings if heading.startswith("`")]
         self.assertGreater(len(messages), 0)
         self.assertEqual([message for message in messages if not pattern(message).search(text)], [])
