@@ -17,9 +17,9 @@ tables:
       "GET /KEY": "Reads a value. `HEAD` returns only its headers. Supports one `Range`, and conditional headers."
       "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `Content-MD5` and `x-kvs-ttl`. A missing or generic `Content-Type` is detected from the content."
       "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key also returns 200."
-      "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. Pass the response's `next` as `after`. On S3, each key costs one `HeadObject` request."
+      "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. `delimiter` groups keys into `prefixes`. Pass the response's `next` as `after`. On S3, each key costs one `HeadObject` request."
       "LOCK /KEY, UNLOCK /KEY": "Acquires or releases an OpenTofu lock. Changes to a locked key need `?ID=`. OpenTofu's lock requests with other methods are recognized, and are not stored as values."
-      "PROPFIND, MKCOL": "The WebDAV subset for rclone and sccache."
+      "PROPFIND, MKCOL": "The WebDAV subset for rclone and sccache. `COPY`, `MOVE`, `PROPPATCH` and WebDAV locks are not supported."
       "GET /healthz, /readyz": "Liveness and readiness. Neither needs a token."
   Status codes:
     columns: [status, meaning]
@@ -27,12 +27,14 @@ tables:
       400: "The request is invalid, or the S3 server cannot store this key."
       401: "The token is missing or unknown."
       403: "The token lacks the right, or a browser wrote with Basic authentication."
+      404: "The key is missing or has expired."
       408: "The request stalled."
       409: "The lock is no longer held, or MinIO or SeaweedFS cannot store both `a` and `a/b`."
       412: "The condition failed."
       413: "The value exceeds `--max-value-bytes` or `--max-store-bytes`."
       415: "`Content-Encoding` is unsupported."
       423: "Another client holds the lock."
+      431: "The request line and headers exceed 64 KiB."
       500: "The stored value is corrupt."
       501: "The S3 server cannot check the condition, such as `DELETE` with `If-Match` on MinIO."
       502: "The store denied access."
@@ -44,7 +46,7 @@ tables:
       "token": "The token. It can have several entries."
       "sha256": "The token's hexadecimal SHA-256 digest, instead of `token`."
       "prefix": "The key prefix that the entry covers. The default is all keys."
-      "rights": "Any of `read`, `write` and `list`. `write` includes deleting and locking."
+      "rights": "Any of `read`, `write` and `list`. `write` includes deleting and locking. A listing's `prefix` must begin with the entry's prefix."
   Clients:
     columns: [client, tried with, settings]
     rows:
@@ -53,5 +55,5 @@ tables:
       Bazel: ["7.7.1", "`--remote_cache=http://ci:TOKEN@kvs:8080/bazel`"]
       Gradle: ["9.3.1", "`HttpBuildCache` with `url = 'http://kvs:8080/gradle/'`, `allowInsecureProtocol = true`, `push = true`, and the token as the password"]
       OpenTofu: ["1.11.5", "`backend \"http\"`"]
-      rclone: ["1.73.3", "`type = webdav`, `url = http://kvs:8080`, `bearer_token = TOKEN`"]
+      rclone: ["1.73.3", "`type = webdav`, `url = http://kvs:8080`, `bearer_token = TOKEN`. The token also needs `list`."]
       fsspec: ["2026.9.0", "The `http` file system, read-only. Listing needs `--directory-index`."]
