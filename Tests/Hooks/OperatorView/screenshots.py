@@ -25,6 +25,7 @@ def play(locks, permits):
     def ledger(suffix, node):
         return locks.run_pod(f"ledger-6f9d4-{suffix}", "payments/ledger", node, policy="wait", expiration="15")
 
+    at(15)
     leader, first_render = ledger("m2xkl", "node-1"), render(0)
     locks.run_pod("scheduler-0", "batch/scheduler", "node-3")
     first_solver = solve(0)
@@ -50,17 +51,17 @@ def play(locks, permits):
     at(255)
     render(4)
     locks.admit("scheduler-1", "batch/scheduler")
-    at(305)
+    at(320)
 
 
 def main():
     with Stage(LOCKS) as locks, Stage(PERMITS) as permits, sync_playwright() as playwright:
         play(locks, permits)
-        page = launch_chromium(playwright).new_page(viewport={"width": 1200, "height": 800})
+        page = launch_chromium(playwright).new_page(viewport={"width": 1200, "height": 740})
         for stage in locks, permits:
             page.goto(stage.hook.url + "/?window=5m")
             page.locator("#live").wait_for()
-            page.screenshot(path=ROOT / f"docs/images/{stage.name}-hook.png")
+            page.screenshot(path=ROOT / f"docs/images/{stage.name}-hook.png", full_page=True)
 
 
 if __name__ == "__main__":

@@ -60,7 +60,7 @@ class Stage(contextlib.ExitStack):
             PROGRAMS / f"{self.name}-hook", *arguments, "--fence", "none",
             "--probe-address", f"127.0.0.1:{free_port()}",
             "--shared-directory", self.enter_context(tempfile.TemporaryDirectory()),
-            environment={"POD_NAME": pod, "POD_UID": f"uid-{pod}", "NODE_NAME": node})
+            environment={"POD_NAME": pod, "POD_UID": f"uid-{pod[-60:]}", "NODE_NAME": node})
 
     def scans(self):
         """The number of SCAN commands that the first server has received."""

@@ -52,7 +52,7 @@ class View(unittest.TestCase):
         events.locator("summary", has_text="Refused writer-1 · team-a/writer · lock is held").click()
         expect(message).to_be_visible()
         page.get_by_role("link", name="24 h").click()
-        expect(page.locator(".axis text")).to_have_text(["−24 h", "−18 h", "−12 h", "−6 h", "now"])
+        expect(page.locator(".axis text")).to_have_text(["−24h", "−18h", "−12h", "−6h", "now"])
         page.get_by_label("Filter keys").fill("nothing")
         page.get_by_role("button", name="Filter").click()
         expect(page.locator("#count")).to_have_text("None of 1 lock matches.")

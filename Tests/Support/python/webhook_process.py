@@ -97,7 +97,7 @@ class Hook:
         review = {
             "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
             "request": {
-                "uid": f"uid-of-{pod}", "operation": "CREATE", "namespace": namespace, "name": pod,
+                "uid": f"uid-of-{pod[-60:]}", "operation": "CREATE", "namespace": namespace, "name": pod,
                 "kind": {"group": "", "version": "v1", "kind": "Pod"},
                 "object": {
                     "apiVersion": "v1", "kind": "Pod",

@@ -46,6 +46,8 @@ struct HolderHistory: Sendable {
   /// The periods in which the whole store was read regularly, oldest first.
   private(set) var observed: [ClosedRange<Int>] = []
   private var current: [HoldID: Hold] = [:]
+  /// The first waiting Pods of each key at the last read.
+  private var waiters: Set<HoldID> = []
   private var lastRead: Int?
   private var isInterrupted = true
 
@@ -61,10 +63,14 @@ struct HolderHistory: Sendable {
     _ reports: [some KeyReport], isComplete: Bool, permitLifetime: Duration, at now: Int
   ) -> [OperatorPage.Event] {
     var found: [HoldID: Hold] = [:]
+    var waiting: Set<HoldID> = []
     var listsAllHolders: [NamespacedKey: Bool] = [:]
     for report in reports where report.key.key.utf8.count <= Self.textLimit {
       let leases = report.leases(permitLifetime: permitLifetime)
       listsAllHolders[report.key] = leases.count >= report.holderCount
+      for podUID in report.waiters.prefix(Self.capacity.perKey).compactMap(\.podUID) {
+        waiting.insert(HoldID(key: report.key, podUID: podUID))
+      }
       for (holder, timeLeft) in leases {
         // Skip Pods without a UID: their entry also disappears when their sidecar starts.
         guard let holder, let podUID = holder.podUID else { continue }
@@ -84,11 +90,13 @@ struct HolderHistory: Sendable {
     }
     if !events.isEmpty { evictOldest() }
     for (id, hold) in found {
-      guard let lastRead, hold.start >= lastRead + (current[id] == nil ? 0 : 1) else { continue }
-      events.append(Self.event(.acquired, hold, of: id.key, at: hold.start))
+      guard let lastRead else { break }
+      let isNew = current[id] == nil && (hold.start >= lastRead || waiters.contains(id))
+      guard isNew || hold.start > lastRead else { continue }
+      events.append(Self.event(.acquired, hold, of: id.key, at: max(hold.start, lastRead)))
     }
     if isComplete { extendObservedPeriod(to: now) } else { interrupt() }
-    (current, lastRead) = (found, now)
+    (current, waiters, lastRead) = (found, waiting, now)
     return events
   }
 

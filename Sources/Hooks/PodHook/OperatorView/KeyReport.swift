@@ -36,7 +36,7 @@ extension SemaphoreReport: KeyReport {
   func usage(_ history: PermitHistory?, at now: Duration) -> OperatorPage.Usage? {
     OperatorPage.Usage(
       inUse: counts.inFlight, length: counts.length,
-      history: history?.values(of: key, at: now) ?? [])
+      history: history?.values(of: key, at: now) ?? [], stepAge: PermitHistory.stepAge(at: now))
   }
 }
 

@@ -47,6 +47,8 @@ struct OperatorPage: Sendable {
     var length: Int?
     /// The peak usage in each recent period, oldest first; `nil` where it is unknown.
     var history: [Int?] = []
+    /// Seconds since the last of these periods began.
+    var stepAge = 0
   }
 
   /// One lock or semaphore.
@@ -283,7 +285,7 @@ struct OperatorPage: Sendable {
       html.element("p", ["class": "bad"]) { $0.text("Cannot read " + error, limit: 1000) }
     }
     if contents.keys.isEmpty { return }
-    // The moment since a recent read counts as observed.
+    // End the axis at a recent read, so that the bars reach its end.
     let end = error == nil && contents.age <= 2 ? now - contents.age : now
     let timeline = Timeline(window: query.window, now: end, observed: contents.observed)
     KeyTable(subject: subject, query: query, timeline: timeline).write(contents.keys, to: &html)

@@ -18,7 +18,7 @@ enum PageStyle {
     * { box-sizing: border-box; margin: 0; }
     body {
       max-width: 88rem; margin: auto; padding: 1rem clamp(.75rem, 3vw, 2rem);
-      background: var(--page); color: var(--text); font: .875rem/1.45 system-ui, sans-serif;
+      background: var(--page); color: var(--text); font: .875rem/1.25rem system-ui, sans-serif;
       font-variant-numeric: tabular-nums; overflow-wrap: anywhere;
     }
     a { color: var(--link); text-underline-offset: .2em; }
@@ -34,6 +34,7 @@ enum PageStyle {
 
     header { display: flex; flex-wrap: wrap; gap: .75rem 2rem; justify-content: space-between; }
     h1 { font-size: 1.375rem; line-height: 1.3; letter-spacing: -.01em; }
+    header time { white-space: nowrap; }
     dl { display: flex; gap: 1.75rem; }
     dl div { display: flex; flex-direction: column-reverse; }
     dd { font-size: 1.625rem; font-weight: 650; line-height: 1.1; }
@@ -58,7 +59,7 @@ enum PageStyle {
     }
     input { flex: 1; min-width: 0; }
     button { cursor: pointer; }
-    #count { flex: 1; }
+    #count { flex: 1 1 14rem; }
     nav { display: flex; gap: .25rem; white-space: nowrap; }
     nav [aria-current] { border-color: var(--link); color: var(--link); font-weight: 600; }
 
@@ -68,7 +69,7 @@ enum PageStyle {
     .keys { overflow: hidden; table-layout: fixed; }
     .keys thead th { padding-block: .5rem; }
     .keys thead th:nth-child(2) { width: 10.75rem; }
-    .keys thead th:nth-child(3) { width: 11%; }
+    .keys thead th:nth-child(3) { width: 13%; }
     .keys thead th:nth-child(4), .keys thead th:nth-child(5) { width: 6.75rem; }
     .keys thead th:nth-child(6) { width: 30%; }
     .key > * { padding-block: .375rem; border-top: 1px solid var(--line); background: var(--band); }

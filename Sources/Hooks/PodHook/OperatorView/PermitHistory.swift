@@ -44,5 +44,10 @@ package final class PermitHistory: Sendable {
       + values.suffix(Self.steps)
   }
 
+  /// Seconds since the current step began.
+  static func stepAge(at now: Duration) -> Int {
+    Int((now - stepDuration * step(now)).components.seconds)
+  }
+
   private static func step(_ now: Duration) -> Int { Int(now / stepDuration) }
 }

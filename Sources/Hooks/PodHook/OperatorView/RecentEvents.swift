@@ -22,6 +22,12 @@ final class RecentEvents: Sendable {
     event.key = event.key.truncated(toBytes: Self.textLimit)
     event.reason = event.reason.map { $0.truncated(toBytes: Self.reasonLimit) }
     events.withLock { events in
+      // A Pod that acquired at its admission needs no second entry.
+      let isImplied = events.contains {
+        event.kind == .acquired && $0.kind == .admitted && $0.key == event.key
+          && abs($0.time - event.time) <= 1
+      }
+      if isImplied { return }
       // Controllers retry refused Pods constantly.
       let repeatIndex = events.firstIndex {
         $0.key == event.key && $0.pod == event.pod && $0.kind == event.kind

@@ -37,7 +37,8 @@ struct Timeline {
     html.element("svg", ["class": "axis", "aria-hidden": "true"]) { html in
       for tick in 0...window.divisions {
         let age = window.seconds - window.seconds * tick / window.divisions
-        let label = age == 0 ? "now" : "−" + (tick == 0 ? window.label : HumanFormat.time(age))
+        let label =
+          age == 0 ? "now" : age < 3600 ? "−\(age / 60)m" : "−\(age / 3600)h"
         html.element("text", ["x": "\(100 * tick / window.divisions)%", "y": "12"], label)
       }
     }
@@ -63,9 +64,9 @@ struct Timeline {
     let step = Int(PermitHistory.stepDuration.components.seconds)
     var samples: [(period: ClosedRange<Int>, value: Int)] = []
     for (index, value) in usage.history.enumerated() {
-      let end = now - (usage.history.count - 1 - index) * step
+      let end = now - usage.stepAge + step - (usage.history.count - 1 - index) * step
       // The current step has no sample during its first seconds.
-      guard let value = value ?? (end == now ? usage.inUse : nil), x(end) > 0 else { continue }
+      guard let value = value ?? (end > now ? usage.inUse : nil), x(end) > 0 else { continue }
       if let last = samples.last, last.value == value, last.period.upperBound == end - step {
         samples[samples.count - 1].period = last.period.lowerBound...end
       } else {

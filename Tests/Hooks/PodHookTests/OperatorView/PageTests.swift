@@ -118,18 +118,18 @@ import Testing
     timeline.writeAxis(to: &writer)
     timeline.writeBar((now - 7200)...(now - 1800), to: &writer)
     let html = String(decoding: writer.bytes, as: UTF8.self)
-    for text in [">−1 h<", ">−30 min<", ">now<", "M0 8H500V24H0z", "M750 32V0H1000V32z"] {
+    for text in [">−1h<", ">−30m<", ">now<", "M0 8H500V24H0z", "M750 32V0H1000V32z"] {
       #expect(html.contains(text), "\(text)")
     }
   }
 
   @Test func permitsInUseAreDrawn() {
     var key = key()
-    key.usage = .init(inUse: 2, length: 4, history: [nil, 4, 4, 2])
+    key.usage = .init(inUse: 2, length: 4, history: [nil, 4, 4, 2], stepAge: 15)
     let html = page(.semaphores, [key]) { $0.query.window = .fiveMinutes }
     #expect(html.contains("<b>2</b> of 4 permits"))
     #expect(html.contains("Peak: 4 permits in use"))
-    #expect(html.contains("d=\"M700 32V3H900V32zM900 32V18H1000V32z\""))
+    #expect(html.contains("d=\"M750 32V3H950V32zM950 32V18H1000V32z\""))
   }
 
   /// A browser runs and applies only what the policy names.

@@ -27,6 +27,14 @@ import Testing
     #expect(events.all.map(\.time) == [9, 5, 1])
   }
 
+  @Test func acquisitionAtAdmissionIsListedOnce() {
+    let events = RecentEvents()
+    events.add(.init(kind: .admitted, time: 10, pod: "web-…", key: "demo/k"))
+    events.add(.init(kind: .acquired, time: 10, pod: "web-1", key: "demo/k"))
+    events.add(.init(kind: .acquired, time: 90, pod: "web-2", key: "demo/k"))
+    #expect(events.all.map(\.pod) == ["web-2", "web-…"])
+  }
+
   @Test func longNamesAreNotKept() async throws {
     let name = "a" + String(repeating: "\u{301}", count: 10_000)
     let events = RecentEvents()
