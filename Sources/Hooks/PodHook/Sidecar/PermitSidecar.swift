@@ -278,7 +278,11 @@ package final class PermitSidecar: PodSidecar {
   ) async throws -> (token: Token?, counts: SemaphoreCounts) {
     let free = max(counts.free, length(counts) - (counts.inFlight - counts.stale))
     guard free > ahead else { return (nil, counts) }
+    // The permit is held from now, not from when the Pod began to wait.
+    var holder = holder
+    holder.since = wallClock()
     let result = try await runtime.retrier.retry("permit could not be requested", until: limit) {
+      [holder] in
       try await semaphore.acquire(
         key, length: length(counts), lockTTL: settings.lockTTL, as: holder,
         lifetime: store.staleAfter, ahead: ahead, deadline: $0)
