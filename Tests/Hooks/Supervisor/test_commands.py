@@ -121,7 +121,7 @@ class Exec(containers.SupervisorTest):
         self.start_holding(shell(containers.STUBBORN))
         result = run(*self.volume.wrap("exec", ["echo", "probe"], container="other"))
         self.assertEqual((result.returncode, result.stdout), (1, ""))
-        self.assertIn("container other has no supervisor", result.stderr)
+        self.assertIn("container other has no running supervisor", result.stderr)
 
 
 class Usage(containers.SupervisorTest):
