@@ -100,7 +100,9 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   }
 
   private func htmlResponse(_ query: ViewQuery) async -> MonitorResponse {
-    let page = page(of: await observer.current(), query)
+    async let health = observer.health()
+    var page = page(of: await observer.current(), query)
+    page.health = await health
     return MonitorResponse(
       status: page.contents == nil ? .serviceUnavailable : .ok,
       contentType: "text/html; charset=utf-8", body: page.html(),
@@ -136,7 +138,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   private func page(of snapshot: Snapshot, _ query: ViewQuery) -> OperatorPage {
     var page = OperatorPage(
       component: component, subject: subject, replica: replica, now: wallClock(), query: query,
-      error: snapshot.staleReason(at: time.now), health: snapshot.health, events: events.all)
+      error: snapshot.staleReason(at: time.now), events: events.all)
     guard let readAt = snapshot.time?.unix else { return page }
     let matching = snapshot.reports(matching: query)
     let windowStart = page.now - query.window.seconds

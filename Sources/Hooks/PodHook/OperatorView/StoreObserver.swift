@@ -14,9 +14,8 @@ struct StoreObserver<Report: KeyReport>: Service {
     var time: (monotonic: Duration, unix: Int)?
     /// Why the last read failed.
     var error: String?
-    /// How long the last read took.
+    /// How long the last successful read took.
     var readDuration = Duration.zero
-    var health = StoreHealth()
     /// One error for each of the first unreadable keys.
     var keyErrors: [String] = []
     var history = HolderHistory()
@@ -45,6 +44,8 @@ struct StoreObserver<Report: KeyReport>: Service {
   private let reader: StoreReader<Report>
   private let time: any MonotonicTime
   private let snapshots: ThrottledSnapshot<Snapshot>
+  /// Separate from `snapshots`, because a read of an unavailable store can take long to fail.
+  private let healthChecks: ThrottledSnapshot<StoreHealth>
 
   /// - Parameters:
   ///   - stores: The stores whose health is checked.
@@ -57,15 +58,18 @@ struct StoreObserver<Report: KeyReport>: Service {
   ) {
     self.reader = reader
     self.time = time
+    healthChecks = ThrottledSnapshot(StoreHealth(), time: time) { _ in
+      await StoreHealth.of(stores, time: time)
+    }
     let unread = Snapshot(error: "The store has not been read yet.")
     snapshots = ThrottledSnapshot(unread, time: time) { last in
-      async let health = StoreHealth.of(stores, time: time)
       var snapshot = last
       let (start, unixTime) = (time.now, wallClock())
       do {
         let (result, total) = try await reader.read(start + Self.readTimeout)
         (snapshot.reports, snapshot.total) = (result.reports, total)
         (snapshot.time, snapshot.error) = ((start, unixTime), nil)
+        snapshot.readDuration = time.now - start
         snapshot.keyErrors = result.errors.prefix(Self.errorLimit).map { "\($0)" }
         let changes = snapshot.history.record(
           result.reports, isComplete: result.reports.count == total,
@@ -75,8 +79,6 @@ struct StoreObserver<Report: KeyReport>: Service {
         snapshot.error = "\(error)"
         snapshot.history.interrupt()
       }
-      snapshot.readDuration = time.now - start
-      snapshot.health = await health
       return snapshot
     }
   }
@@ -84,9 +86,13 @@ struct StoreObserver<Report: KeyReport>: Service {
   /// Returns the latest snapshot, and first reads the store if a read is due.
   func current() async -> Snapshot { await snapshots.current() }
 
+  /// Returns the health of the stores, and first checks it if a check is due.
+  func health() async -> StoreHealth { await healthChecks.current() }
+
   func run() async throws {
-    // Leaving this scope cancels the sampling.
+    // Leaving this scope cancels both.
     async let _: Void = sample()
+    async let _: Void = healthChecks.run()
     try await snapshots.run()
   }
 
