@@ -2,7 +2,7 @@ include: [hooks, process]
 tables:
   Annotations:
     note: "Set these on the Pod template, with the prefix `at-least-semaphore-pod-hook.kaidotio.github.io/`. With `--variant v`, put `v.` in front. The first four are required."
-    columns: [annotation, meaning]
+    columns: [Annotation, Meaning]
     rows:
       at-least-semaphore-pod: "`\"true\"` guards the Pod. Any other value does not."
       key: "The name of the semaphore, at most 4096 bytes. Keys are scoped to the namespace."
@@ -15,7 +15,7 @@ tables:
       /api/v1/semaphores: ["webhook on port 8081", "The output of `status -o json`. Parameters: `key` (exact), `filter` (substring) and `limit` (default 100, at most 1000)."]
   Events:
     note: "The webhook records these Events on Pods if it runs with `--enable-reaper`."
-    columns: [reason, meaning]
+    columns: [Reason, Meaning]
     rows:
       WaitingForPermit: "The Pod is waiting for a permit."
       PermitAcquired: "The application can start."

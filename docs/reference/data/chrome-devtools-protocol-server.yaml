@@ -14,7 +14,7 @@ metrics:
   chromium_refused_connections_total: "Connections from pages that the SSRF filter blocked."
 tables:
   Clients:
-    columns: [client, how to connect, notes]
+    columns: [Client, How to connect, Notes]
     rows:
       Playwright: ['`chromium.connect_over_cdp("http://HOST:59222")`', "To read downloads, pass a directory inside `--shared-dir` as `artifacts_dir`."]
       Puppeteer: ['`puppeteer.connect({browserURL: "http://HOST:59222"})`', "Tested by replaying its commands."]
@@ -24,7 +24,7 @@ tables:
       Selenium: ['`options.debugger_address = "HOST:59222"`', "Cannot send a token. `start_devtools()` needs `--session-per-ip`, and uploads need `--shared-dir`. `enable_bidi` fails with \"Failed to initialize BiDi Mapper\"."]
   Endpoints:
     note: Add `?session=NAME`, with 16 to 128 characters, to name a session.
-    columns: [request, result]
+    columns: [Request, Result]
     rows:
       "WebSocket `/`, `/devtools/browser`": "Starts a session."
       "WebSocket `/devtools/browser/ID`": "Joins the session with this ID, or starts it."
@@ -38,7 +38,7 @@ tables:
       "`GET /readyz`": "On `--monitor-address`. Returns 200 while a browser responds, and 503 during shutdown."
       "`GET /metrics`": "On `--monitor-address`. Returns Prometheus metrics."
   WebSocket close codes:
-    columns: [code, meaning]
+    columns: [Code, Meaning]
     rows:
       "1000": "The client ended the session, or the page was closed."
       "1001": "A session timeout expired, or the server is shutting down. The close reason says which."
@@ -49,7 +49,7 @@ tables:
       "1011": "The browser crashed or sent an invalid message. Connect again to get a new browser."
   Limits file:
     note: "`--limits-file` is a JSON object. Changes also apply to open sessions, but a lower `concurrency` ends none. An invalid file is logged and ignored on reload."
-    columns: [key, overrides]
+    columns: [Key, Overrides]
     rows:
       "`concurrency`": "`--concurrency`"
       "`queue`": "`--queue`"

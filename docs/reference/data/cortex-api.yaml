@@ -31,7 +31,7 @@ metrics:
   cortex_buffer_streams: "Streams that this replica is writing to the buffer."
 tables:
   Endpoints:
-    columns: ["request", "purpose"]
+    columns: ["Request", "Purpose"]
     note: >-
       The gateway describes its API at `/openapi.json`. Request bodies are limited to 32 MiB.
     rows:
@@ -45,7 +45,7 @@ tables:
       /v1/…: "Embeddings, images, audio and other paths are forwarded. Some require `--allow-uncounted`."
       GET /spend: "On the monitor address, every user's spend. If `has_more` is true, pass the last `id` as `after`."
   Headers:
-    columns: ["header", "in", "meaning"]
+    columns: ["Header", "In", "Meaning"]
     rows:
       Authorization: ["request", "`Bearer` and the API key. `x-api-key` and `api-key` also work."]
       Cortex-Mode: ["request", "`true` runs an agent."]
@@ -55,7 +55,7 @@ tables:
       Cortex-Ignored-Fields: ["response", "The top-level fields that the gateway dropped. Dropped `cache_control` and citations inside messages are not listed."]
       X-RateLimit-Remaining-Tokens: ["response", "The rest of the user's token budget."]
   Error codes:
-    columns: ["code", "status", "meaning"]
+    columns: ["Code", "Status", "Meaning"]
     rows:
       untranslatable: ["400", "The provider's API has no equivalent for the field in `param`, such as `previous_response_id`, `seed` or a provider-run tool."]
       context_length_exceeded: ["400", "The prompt exceeds the model's context."]
@@ -72,7 +72,7 @@ tables:
       gateway_stopping: ["503", "The response outlasted the shutdown grace period."]
       upstream_timeout: ["504", "The provider did not respond in time."]
   Provider profiles:
-    columns: ["profile", "version and source", "checked", "APIs", "selected by"]
+    columns: ["Profile", "Version and source", "Checked", "APIs", "Selected by"]
     note: >-
       "Run" means tested against a real server. **"Replayed" profiles have never reached the real provider.** They were tested against scripted providers. A request for an unlisted API is translated to the first listed one.
     rows:
@@ -86,7 +86,7 @@ tables:
       vllm: ["[0.19 to 0.25](https://github.com/vllm-project/vllm/issues/38488)", "replayed", "chat, responses", "name"]
       generic: ["[any](https://platform.openai.com/docs/api-reference)", "run", "chat, responses", "default"]
   Upstreams file:
-    columns: ["key", "meaning"]
+    columns: ["Key", "Meaning"]
     note: >-
       `--upstreams` names a file of the form `{"upstreams": [ENTRY, …]}`. See the [example](../../cluster/applications/cortex-api/examples/upstreams.json).
     rows:
@@ -104,7 +104,7 @@ tables:
       api_version: "Azure's API version."
       ca_file: "A PEM file of the CAs to trust."
   API keys file:
-    columns: ["key", "meaning"]
+    columns: ["Key", "Meaning"]
     note: >-
       `--api-keys-file` names a file of the form `{"keys": [ENTRY, …]}`.
     rows:
@@ -116,7 +116,7 @@ tables:
       models: "The allowed models, all by default. A trailing `*` matches any suffix. A restricted key cannot upload files."
       expires: "The last valid day in UTC (`2027-01-31`), or a timestamp (`2027-01-31T12:00:00Z`)."
   Prices file:
-    columns: ["key", "meaning"]
+    columns: ["Key", "Meaning"]
     note: >-
       `--prices` names a file of the form `{"currency": "USD", "prices": [ENTRY, …]}`. Prices are per million tokens. See the [example](../../cluster/applications/cortex-api/examples/prices.json).
     rows:
@@ -132,7 +132,7 @@ tables:
       reasoning: "Defaults to `output`."
       service_tiers: "Maps a service tier, such as `flex`, to its own prices."
   MCP servers file:
-    columns: ["key", "meaning"]
+    columns: ["Key", "Meaning"]
     note: >-
       `--mcp-servers` names a file of the form `{"mcpServers": {"NAME": ENTRY, …}}`. The model sees each tool as `NAME__tool`.
     rows:
@@ -141,7 +141,7 @@ tables:
       tools: "The tools to offer, all by default."
       timeout: "The time limit for a call, such as `30s`."
   Agent credentials:
-    columns: ["variable", "key in the Secret `cortex-api-agent`", "access"]
+    columns: ["Variable", "Key in the Secret `cortex-api-agent`", "Access"]
     rows:
       GITHUB_TOKEN: ["`github-token`", "Read access to contents, issues and pull requests."]
       SLACK_BOT_TOKEN: ["`slack-bot-token`", "The scopes `channels:read`, `channels:history`, `users:read` and `files:read`. Invite the bot to each public channel."]
@@ -150,7 +150,7 @@ tables:
       GOOGLE_CLIENT_SECRET: ["`google-client-secret`", "The OAuth client's secret."]
       GOOGLE_PRE_ISSUED_REFRESH_TOKEN: ["`google-pre-issued-refresh-token`", "The scope `drive.readonly`."]
   Trace spans:
-    columns: ["span", "covers"]
+    columns: ["Span", "Covers"]
     note: >-
       Set `OTEL_EXPORTER_OTLP_ENDPOINT` to export spans as OTLP/HTTP with JSON. They follow OpenTelemetry's conventions for generative AI, and contain no prompts or responses. No real collector has received them yet.
     rows:

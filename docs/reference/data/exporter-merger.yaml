@@ -15,13 +15,13 @@ metrics:
 tables:
   Source URLs:
     note: "Credentials and query strings never appear in labels or logs. A source's own `merger_url` label is renamed to `exported_merger_url`."
-    columns: [URL, meaning]
+    columns: [URL, Meaning]
     rows:
       "http://host:port/path, https://…": "An HTTP endpoint. Up to five redirects are followed. `user:password@` is sent as Basic authentication, but not to another host."
       "unix:/socket, unix:/socket:/path": "HTTP over a Unix socket. The default path is `/metrics`. Redirects are not followed."
       "file:/path": "A file that is read for each scrape. It is parsed as OpenMetrics if it ends with `# EOF`, and otherwise as Prometheus text."
   Scrape failure reasons:
-    columns: [reason, meaning]
+    columns: [Reason, Meaning]
     rows:
       "connection": "The connection failed, or closed before the response was complete."
       "timeout": "The response was not received and parsed within `--timeout`."

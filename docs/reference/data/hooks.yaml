@@ -3,17 +3,17 @@ tables:
     rows:
       standby: "`ready` makes a waiting Pod report Ready, and implies `policy: wait`. The default is `unready`."
       unguarded-containers: "Comma-separated names of containers that may run at any time."
-      image-commands: "Replaces the registry look-up. JSON by container name, with optional fields: `{\"web\": {\"entrypoint\": [\"/start\"], \"cmd\": [\"serve\"], \"stopSignal\": \"SIGQUIT\"}}`. Each hook reads its own."
+      image-commands: "Replaces the registry lookup. JSON by container name, with optional fields: `{\"web\": {\"entrypoint\": [\"/start\"], \"cmd\": [\"serve\"], \"stopSignal\": \"SIGQUIT\"}}`. Each hook reads its own."
       fence: "`restart-all` requests the fallback fence, for a program that must be PID 1."
   Labels:
     note: "The webhook sets these Pod labels. They have the same prefix as the annotations."
-    columns: [label, meaning]
+    columns: [Label, Meaning]
     rows:
       managed: "`\"true\"` on every guarded Pod."
       lock-id: "The `ID` in the sidecar's probe paths."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
   Endpoints:
-    columns: [path, served by, response]
+    columns: [Path, Served by, Response]
     rows:
       /lock: [sidecar, "JSON with `key`, `held`, `fencingToken` and `expiresAt`."]
       /held/ID: [sidecar, "200 while the Pod is a holder, otherwise 503."]
@@ -24,7 +24,7 @@ tables:
       /: ["webhook on port 8081", "The operator's page."]
   Exit codes:
     note: "The supervisor uses these codes in a guarded container. Otherwise it passes on the application's exit code."
-    columns: [code, meaning]
+    columns: [Code, Meaning]
     rows:
       42: "The application was fenced."
       75: "The wait has ended. The container restarts so that its probes and `postStart` hook run from the beginning."
@@ -43,7 +43,7 @@ metrics:
   reaper_usurped_pods_total: "Pods deleted because they kept running while another Pod held their lock."
   reaper_watch_failures_total: "Failed requests to list or watch Pods."
   reaper_label_failures_total: "Failed requests to add or remove the holder label."
-  image_lookups_total{outcome}: "Registry look-ups. The outcome is `resolved`, `stale` (the last known digest was used), `invalid`, `blocked` (by the SSRF protection), `denied`, `not_found`, `unavailable` or `timeout`."
+  image_lookups_total{outcome}: "Registry lookups. The outcome is `resolved`, `stale` (the last known digest was used), `invalid`, `blocked` (by the SSRF protection), `denied`, `not_found`, `unavailable` or `timeout`."
   certificate_expiry_timestamp_seconds: "When the serving certificate expires, as Unix time."
   certificate_reloads_total: "Successful reloads of the serving certificate."
   certificate_reload_failures_total: "Failed reloads of the serving certificate."

@@ -12,17 +12,17 @@ metrics:
 tables:
   Requests:
     note: "A key is the percent-decoded path, with up to 1024 bytes of UTF-8. NUL and the segments `.` and `..` are invalid. `healthz`, `readyz` and the prefix `.kvslocks` are reserved."
-    columns: [request, meaning]
+    columns: [Request, Meaning]
     rows:
       "GET /KEY": "Reads a value. `HEAD` returns only its headers. Supports one `Range`, and conditional headers."
       "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `Content-MD5` and `x-kvs-ttl`. A missing or generic `Content-Type` is detected from the content."
       "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key also returns 200."
       "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. `delimiter` groups keys into `prefixes`. Pass the response's `next` as `after`. On S3, each key costs one `HeadObject` request."
-      "LOCK /KEY, UNLOCK /KEY": "Acquires or releases an OpenTofu lock. Changes to a locked key need `?ID=`. OpenTofu's lock requests with other methods are recognized, and are not stored as values."
+      "LOCK /KEY, UNLOCK /KEY": "Acquires or releases an OpenTofu lock. Changes to a locked key need `?ID=`. OpenTofu's lock requests with other methods are recognised, and are not stored as values."
       "PROPFIND, MKCOL": "The WebDAV subset for rclone and sccache. `COPY`, `MOVE`, `PROPPATCH` and WebDAV locks are not supported."
       "GET /healthz, /readyz": "Liveness and readiness. Neither needs a token."
   Status codes:
-    columns: [status, meaning]
+    columns: [Status, Meaning]
     rows:
       400: "The request is invalid, or the S3 server cannot store this key."
       401: "The token is missing or unknown."
@@ -41,14 +41,14 @@ tables:
       503: "The store is unavailable or busy, or http-kvs is stopping."
       507: "The store is full."
   Tokens file:
-    columns: [key, meaning]
+    columns: [Key, Meaning]
     rows:
       "token": "The token. It can have several entries."
       "sha256": "The token's hexadecimal SHA-256 digest, instead of `token`."
       "prefix": "The key prefix that the entry covers. The default is all keys."
       "rights": "Any of `read`, `write` and `list`. `write` includes deleting and locking. A listing's `prefix` must begin with the entry's prefix."
   Clients:
-    columns: [client, tried with, settings]
+    columns: [Client, Tried with, Settings]
     rows:
       ccache: ["4.7.5", "`remote_storage = http://ci:TOKEN@kvs:8080/ccache`"]
       sccache: ["0.16.0", "`SCCACHE_WEBDAV_ENDPOINT=http://kvs:8080`, `SCCACHE_WEBDAV_KEY_PREFIX=sccache`, `SCCACHE_WEBDAV_TOKEN=TOKEN`"]

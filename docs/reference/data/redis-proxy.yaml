@@ -25,14 +25,14 @@ metrics:
 tables:
   Endpoints:
     note: These are served on `--monitor-address`.
-    columns: [path, response]
+    columns: [Path, Response]
     rows:
       "`/healthz`": "200 while the process runs."
       "`/readyz`": "200 while the primary or a replica is usable. 503 during shutdown, and while Redis rejects the proxy's credentials."
       "`/metrics`": "Prometheus metrics."
   Command routing:
     note: A dedicated connection serves one client at a time, and counts against Redis's `maxclients`.
-    columns: [commands, connection]
+    columns: [Commands, Connection]
     rows:
       Read-only commands: "Shared. They go to a replica if `--reader-routing` is set."
       "`SCAN` and its variants, `EVALSHA_RO`, `TOUCH`, `OBJECT`": "Shared, to the primary."
@@ -43,7 +43,7 @@ tables:
       "`SELECT`, `AUTH`, `HELLO`": "Checked by Redis. Only clients with the same user, database and protocol version share a connection."
       "`CLIENT ID`, `GETNAME`, `SETNAME`, `SETINFO`, `REPLY`, and `RESET`, `QUIT`": "None. The proxy replies itself."
   Differences from Redis:
-    columns: [command, behavior through the proxy]
+    columns: [Command, Behaviour through the proxy]
     rows:
       Any command: "At most 1,048,576 arguments of 512 MB each. Bulk strings must end in CR LF."
       "`AUTH`": "User names and passwords must be UTF-8."
