@@ -11,7 +11,7 @@ struct Program {
 struct AtLeastSemaphorePodHook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "at-least-semaphore-pod-hook",
-    abstract: "Lets N Pods per key run at the same time. Crashes do not leak permits.",
+    abstract: "Limits each key to N Pods. A network partition can cause an extra Pod.",
     version: CommandLineProgram.version,
     subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self, Resize.self])
 

@@ -15,7 +15,7 @@ struct Sidecar: AsyncParsableCommand {
 
   struct Keep: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "keep", abstract: "Takes over the permit and sends heartbeats.",
+      commandName: "keep", abstract: "Holds this Pod's permit and sends heartbeats.",
       usage: """
         at-least-semaphore-pod-hook sidecar <queue-name> <queue-value> [<options>]
         at-least-semaphore-pod-hook sidecar check --probe-address <probe-address> --path <path>

@@ -16,7 +16,7 @@ struct Sidecar: AsyncParsableCommand {
 
   struct Keep: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "keep", abstract: "Takes over the lock and renews it.",
+      commandName: "keep", abstract: "Holds and renews this Pod's lock.",
       usage: """
         exactly-one-pod-hook sidecar <unlock-key> <unlock-value> [<options>]
         exactly-one-pod-hook sidecar check --probe-address <probe-address> --path <path>

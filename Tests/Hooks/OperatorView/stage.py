@@ -34,7 +34,7 @@ class Stage(contextlib.ExitStack):
         if name == PERMITS:
             options += ("--queue-redis-address", self.addresses[0])
         self.hook = Hook(name, "--lock-mode", "redlock", "--redis-addresses", ",".join(self.addresses), *options,
-                         HOSTNAME=f"{name}-hook-7c9d5-p4k8z")
+                         "--redis-timeout", "30s", HOSTNAME=f"{name}-hook-7c9d5-p4k8z")
         self.callback(self.hook.stop)
 
     def start(self, *command, environment=None):

@@ -21,7 +21,7 @@ tables:
       /metrics: ["sidecar, and webhook on port 8080", "Prometheus metrics."]
       /healthz: ["webhook on port 8081", "200 while the process runs."]
       /readyz: ["webhook on port 8081", "200 if the certificate and the store are usable, otherwise 503 with the reason. With Leases, the store counts only at startup."]
-      /: ["webhook on port 8081", "The operator's page."]
+      /: ["webhook on port 8081", "The operator's page. The parameter `window` is `5m`, `1h` or `24h`."]
   Exit codes:
     note: "The supervisor uses these codes in a guarded container. Otherwise it passes on the application's exit code."
     columns: [Code, Meaning]

@@ -25,8 +25,7 @@ package struct ChromiumOptions: ParsableArguments {
 
   @Option(
     help: """
-      A directory shared with clients, in which they may name files to download or upload \
-      (default: none).
+      A directory shared with clients, for uploads and downloads (default: none).
       """, completion: .directory)
   package var sharedDir: String?
 

@@ -22,8 +22,8 @@ package struct StoreOptions: ParsableArguments {
 
   @Option(
     help: """
-      How long a stream continues without a client, and can be resumed after its end, in seconds \
-      (default: 300).
+      Seconds for which a stream continues without a client. A finished stream can be resumed \
+      for the same time (default: 300).
       """)
   package var sseBufferTTLSeconds: String?
 

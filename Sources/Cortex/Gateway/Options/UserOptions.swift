@@ -56,7 +56,7 @@ package struct UserOptions: ParsableArguments {
       """)
   package var budget: String?
 
-  @Option(help: "The calendar period of money budgets in UTC, day or month (default: month).")
+  @Option(help: "The period of --budget: day or month, in UTC (default: month).")
   package var budgetPeriod: String?
 
   package init() {}

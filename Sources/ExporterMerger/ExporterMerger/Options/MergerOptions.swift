@@ -28,8 +28,8 @@ package struct MergerOptions: ParsableArguments {
 
   @Option(
     help: """
-      The timeout for each source. It is capped at 90% of Prometheus's scrape timeout \
-      (default: that cap, or 10s for other clients).
+      The timeout for each source. It is limited to 90% of Prometheus's scrape timeout \
+      (default: that limit, or 10s if the client is not Prometheus).
       """)
   package var timeout: String?
 

@@ -14,7 +14,7 @@ struct Banner {
       server.error.map { "\(server.name): \($0)" }
     }
     let age = page.contents.map { "This page shows data from \(HumanFormat.ago($0.age))." }
-    if let error = page.health.error ?? (page.contents == nil ? page.error : nil) {
+    if let error = page.health.error {
       isCritical = true
       title = "The store is unavailable"
       effect = "This replica cannot grant \(held)."
@@ -24,8 +24,8 @@ struct Banner {
       if page.error != nil, let age { effect += " " + age }
       causes = failing.isEmpty ? [error] : failing
     } else if let error = page.error {
-      title = "The data is out of date"
-      effect = age ?? ""
+      title = age == nil ? "The store has not been read yet" : "The data is out of date"
+      effect = age ?? "The \(held) appear when a read succeeds."
       causes = [error] + failing
     } else if !failing.isEmpty {
       title = "The store is degraded"

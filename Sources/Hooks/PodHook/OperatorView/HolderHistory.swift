@@ -9,7 +9,9 @@ struct HolderHistory: Sendable {
   struct Hold: Sendable {
     var pod: String
     var node: String?
-    /// When the Pod acquired it, which can be before this replica started.
+    /// When the Pod acquired it, by the clock of the Pod's node.
+    var reportedStart: Int
+    /// `reportedStart`, corrected where the reads contradict it. It can predate this replica.
     var start: Int
     /// The last read that found it.
     var lastSeen: Int
@@ -51,6 +53,11 @@ struct HolderHistory: Sendable {
   private var lastRead: Int?
   private var isInterrupted = true
 
+  /// When a current holder's hold began; `nil` if it is not recorded.
+  func start(of holder: Holder, on key: NamespacedKey) -> Int? {
+    holder.podUID.flatMap { current[HoldID(key: key, podUID: $0)]?.start }
+  }
+
   /// Records a failed read, which ends the observed period.
   mutating func interrupt() { isInterrupted = true }
 
@@ -65,6 +72,8 @@ struct HolderHistory: Sendable {
     var found: [HoldID: Hold] = [:]
     var waiting: Set<HoldID> = []
     var listsAllHolders: [NamespacedKey: Bool] = [:]
+    let lastHeld = Dictionary(
+      current.map { ($0.key.key, $0.value.lastSeen) }, uniquingKeysWith: max)
     for report in reports where report.key.key.utf8.count <= Self.textLimit {
       let leases = report.leases(permitLifetime: permitLifetime)
       listsAllHolders[report.key] = leases.count >= report.holderCount
@@ -74,10 +83,20 @@ struct HolderHistory: Sendable {
       for (holder, timeLeft) in leases {
         // Skip Pods without a UID: their entry also disappears when their sidecar starts.
         guard let holder, let podUID = holder.podUID else { continue }
-        found[HoldID(key: report.key, podUID: podUID)] = Hold(
+        let id = HoldID(key: report.key, podUID: podUID)
+        var start = min(holder.since, now)
+        if let known = current[id], known.reportedStart == holder.since || start <= known.lastSeen {
+          start = known.start
+        } else if report is LockReport {
+          // A lock has one holder at a time, whatever the nodes' clocks say.
+          let previousEnd = lastHeld[report.key] ?? previous[report.key]?.last?.lastSeen
+          start = max(start, previousEnd ?? start)
+        }
+        found[id] = Hold(
           pod: holder.displayName.truncated(toBytes: Self.textLimit),
-          node: holder.node?.truncated(toBytes: Self.textLimit), start: min(holder.since, now),
-          lastSeen: now, leaseEnd: timeLeft.map { now + Int($0.components.seconds) })
+          node: holder.node?.truncated(toBytes: Self.textLimit), reportedStart: holder.since,
+          start: min(start, now), lastSeen: now,
+          leaseEnd: timeLeft.map { now + Int($0.components.seconds) })
       }
     }
     var events: [OperatorPage.Event] = []

@@ -292,7 +292,7 @@ struct OperatorPage: Sendable {
     html.element("p", ["class": "quiet legend"]) { html in
       html.text("Not observed by this replica. A bar ends where its Pod was last seen, ")
       html.text("and short holds can be missing.")
-      if !SamplingPolicy.allows(keyCount: contents.total) {
+      if contents.total > SamplingPolicy.keyLimit {
         html.text(" A store with this many keys is read only while this page is open.")
       }
     }

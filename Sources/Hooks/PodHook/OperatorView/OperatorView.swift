@@ -150,7 +150,11 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
     let isSingle = matching.count + freeKeys.count == 1
     let podLimit = isSingle ? Self.podLimits.singleKey : Self.podLimits.manyKeys
     var keys = matching.prefix(query.limit).map {
-      ($0.key, pageKey($0, readAt: readAt, isStale: page.error != nil, podLimit: podLimit))
+      (
+        $0.key,
+        pageKey(
+          $0, snapshot.history, readAt: readAt, isStale: page.error != nil, podLimit: podLimit)
+      )
     }
     // In a partial read, a missing key may still be held.
     if snapshot.reports.count == snapshot.total {
@@ -174,12 +178,13 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
 
   /// - Parameter readAt: When `report` was read, as Unix time in seconds.
   private func pageKey(
-    _ report: Report, readAt: Int, isStale: Bool, podLimit: Int
+    _ report: Report, _ holds: HolderHistory, readAt: Int, isStale: Bool, podLimit: Int
   ) -> OperatorPage.Key {
     func pod(_ holder: Holder?, _ status: OperatorPage.Pod.Status) -> OperatorPage.Pod {
       OperatorPage.Pod(
         name: holder?.displayName ?? "(no name)", status: status, node: holder?.node,
-        period: holder.map { min($0.since, readAt)...readAt })
+        period: holder.map { min(holds.start(of: $0, on: report.key) ?? $0.since, readAt)...readAt }
+      )
     }
     let leases = report.leases(permitLifetime: permitLifetime).sorted {
       ($0.holder?.since ?? 0, $0.holder?.pod ?? "") < ($1.holder?.since ?? 0, $1.holder?.pod ?? "")

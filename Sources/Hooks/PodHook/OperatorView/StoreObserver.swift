@@ -61,7 +61,7 @@ struct StoreObserver<Report: KeyReport>: Service {
     healthChecks = ThrottledSnapshot(StoreHealth(), time: time) { _ in
       await StoreHealth.of(stores, time: time)
     }
-    let unread = Snapshot(error: "The store has not been read yet.")
+    let unread = Snapshot(error: "The first read is in progress.")
     snapshots = ThrottledSnapshot(unread, time: time) { last in
       var snapshot = last
       let (start, unixTime) = (time.now, wallClock())
@@ -91,29 +91,26 @@ struct StoreObserver<Report: KeyReport>: Service {
 
   func run() async throws {
     // Leaving this scope cancels both.
-    async let _: Void = sample()
+    async let _: Void = sampleUntilCancelled()
     async let _: Void = healthChecks.run()
     try await snapshots.run()
   }
 
-  /// Reads the store at the pace of ``SamplingPolicy`` until the task is cancelled.
-  private func sample() async {
+  private func sampleUntilCancelled() async {
     var pause = SamplingPolicy.minimumPause
-    var keyCount: Int?
-    while (try? await time.sleep(for: pause)) != nil {
-      // Only count the keys of a store that may be large.
-      if keyCount.map(SamplingPolicy.allows) != true {
-        keyCount = (try? await reader.count(time.now + Self.readTimeout)) ?? keyCount
-      }
-      guard let count = keyCount else { continue }
-      guard SamplingPolicy.allows(keyCount: count) else {
-        pause = SamplingPolicy.maximumPause
-        continue
-      }
-      let snapshot = await current()
-      keyCount = snapshot.total
-      pause = SamplingPolicy.pause(keyCount: snapshot.total, readDuration: snapshot.readDuration)
-    }
+    while (try? await time.sleep(for: pause)) != nil { pause = await sample(after: pause) }
+  }
+
+  /// Reads the store unless it has too many keys, and returns the pause before the next sample.
+  ///
+  /// - Parameter pause: The previous pause. It doubles after a failure.
+  func sample(after pause: Duration) async -> Duration {
+    let backoff = min(pause * 2, SamplingPolicy.maximumPause)
+    guard let count = try? await reader.count(time.now + Self.readTimeout) else { return backoff }
+    guard count <= SamplingPolicy.keyLimit else { return SamplingPolicy.maximumPause }
+    let snapshot = await current()
+    guard snapshot.error == nil else { return backoff }
+    return SamplingPolicy.pause(keyCount: count, readDuration: snapshot.readDuration)
   }
 }
 
@@ -123,8 +120,6 @@ enum SamplingPolicy {
   static let keyLimit = 250
   static let minimumPause = Duration.seconds(15)
   static let maximumPause = Duration.seconds(600)
-
-  static func allows(keyCount: Int) -> Bool { keyCount <= keyLimit }
 
   /// The pause after a read. On average, at most 5 keys are read per second, for 2 % of the time.
   static func pause(keyCount: Int, readDuration: Duration) -> Duration {

@@ -64,8 +64,8 @@ package struct ClusterOptions: ParsableArguments {
   @Flag(
     inversion: .prefixedNo,
     help: """
-      Watch Pods, to release the lock or permit of a stopped Pod before it expires, to record \
-      Events and to label holders (default: no).
+      Watch Pods. This releases the locks and permits of stopped Pods early, records Events and \
+      labels holders (default: no).
       """)
   package var enableReaper: Bool?
 

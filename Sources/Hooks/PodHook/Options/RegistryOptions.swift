@@ -22,8 +22,8 @@ package struct RegistryOptions: ParsableArguments {
 
   @Option(
     help: """
-      Registries, and their token and storage servers, that may have private addresses: \
-      host[:port] or http://host[:port], separated by commas (default: none).
+      Registry hosts that may have private addresses, as comma-separated host[:port] or \
+      http://host[:port]. Include their token and storage servers (default: none).
       """)
   package var privateRegistries: String?
 

@@ -23,8 +23,9 @@ package struct WebhookOptions: ParsableArguments {
 
   @Option(
     help: """
-      Who may see the operator view on the probe port: local (kubectl port-forward), all or off \
-      (default: local).
+      Which clients can open the operator's page on the probe port: local (kubectl \
+      port-forward), all or off. Unless it is off, the webhook reads the store in the background \
+      for the page's timeline (default: local).
       """)
   package var operatorView: String?
 
@@ -41,8 +42,8 @@ package struct WebhookOptions: ParsableArguments {
 
   @Option(
     help: """
-      Seconds that an admitted Pod has to be scheduled and start its sidecar before its lock or \
-      permit expires, from 1 to 3600. A permit expires after --stale-threshold-seconds at the \
+      Seconds for which a lock or permit is reserved for an admitted Pod, until its sidecar \
+      starts (1 to 3600). A permit expires after --stale-threshold-seconds at the \
       latest (default: 120).
       """)
   package var claimSeconds: String?

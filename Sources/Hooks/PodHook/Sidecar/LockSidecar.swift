@@ -257,9 +257,9 @@ package final class LockSidecar: PodSidecar {
   private func poll(
     _ waiter: inout Waiter, _ holder: inout Holder
   ) async throws -> SidecarRuntime.PollResult<LockLease> {
-    holder.since = wallClock()
     let result = try await runtime.retrier.retry("lock could not be requested") {
-      try await store.acquire(key, as: holder, ttl: timing.ttl, waiter: waiter, deadline: $0)
+      holder.since = wallClock()
+      return try await store.acquire(key, as: holder, ttl: timing.ttl, waiter: waiter, deadline: $0)
     }
     switch result {
     case .granted(let lease): return .acquired(didAcquire(lease, "lock acquired"))

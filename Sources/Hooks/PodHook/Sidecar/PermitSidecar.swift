@@ -214,9 +214,8 @@ package final class PermitSidecar: PodSidecar {
   /// Acquires a new permit, and waits if none is free.
   private func acquire(isApplicationRunning: Bool, _ holder: inout Holder) async throws -> Token {
     holder.since = wallClock()
-    defer { holder.since = wallClock() }
-    if isApplicationRunning, let token = try await reacquire(holder) { return token }
-    return try await runtime.waitInQueue { [holder] in try await poll(&$0, holder) }
+    if isApplicationRunning, let token = try await reacquire(&holder) { return token }
+    return try await runtime.waitInQueue { try await poll(&$0, &holder) }
   }
 
   /// Replaces the lost permit of a running application, or triggers the fence if none is free.
@@ -224,7 +223,7 @@ package final class PermitSidecar: PodSidecar {
   /// Bypasses the wait queue, because the application is still using the capacity.
   ///
   /// - Returns: `nil` if the supervisors are stopping the application.
-  private func reacquire(_ holder: Holder) async throws -> Token? {
+  private func reacquire(_ holder: inout Holder) async throws -> Token? {
     var isLost = false
     var countedUntil = time.now
     while true {
@@ -234,7 +233,7 @@ package final class PermitSidecar: PodSidecar {
       let counts = try await runtime.retrier.retry("semaphore could not be read") {
         try await store.counts(key, deadline: $0)
       }
-      let result = try await tryAcquire(counts, ahead: 0, holder, sentAt: sentAt)
+      let result = try await tryAcquire(counts, ahead: 0, &holder, sentAt: sentAt)
       if let token = result.token { return token }
       if !isLost { try handleLoss(result.counts) }
       if supervisors != nil { return nil }
@@ -244,7 +243,7 @@ package final class PermitSidecar: PodSidecar {
   }
 
   private func poll(
-    _ waiter: inout Waiter, _ holder: Holder
+    _ waiter: inout Waiter, _ holder: inout Holder
   ) async throws -> SidecarRuntime.PollResult<Token> {
     let sentAt = time.now
     let (position, counts) = try await runtime.retrier.retry("semaphore could not be read") {
@@ -253,7 +252,7 @@ package final class PermitSidecar: PodSidecar {
     waiter.arrival = position.arrival
     // Limit the retries, because the position in the wait queue becomes outdated.
     let result = try await tryAcquire(
-      counts, ahead: position.ahead, holder, sentAt: sentAt,
+      counts, ahead: position.ahead, &holder, sentAt: sentAt,
       until: time.now + StoreRetrier.attemptTimeout)
     if let token = result.token {
       await runtime.leaveWaitQueue(deadline: time.now + StoreRetrier.attemptTimeout)
@@ -273,22 +272,22 @@ package final class PermitSidecar: PodSidecar {
   ///
   /// - Parameter limit: When to stop retrying an unavailable store; `nil` retries forever.
   private func tryAcquire(
-    _ counts: SemaphoreCounts, ahead: Int, _ holder: Holder, sentAt: Duration,
+    _ counts: SemaphoreCounts, ahead: Int, _ holder: inout Holder, sentAt: Duration,
     until limit: Duration? = nil
   ) async throws -> (token: Token?, counts: SemaphoreCounts) {
     let free = max(counts.free, length(counts) - (counts.inFlight - counts.stale))
     guard free > ahead else { return (nil, counts) }
-    // The permit is held from now, not from when the Pod began to wait.
-    var holder = holder
-    holder.since = wallClock()
+    var candidate = holder
     let result = try await runtime.retrier.retry("permit could not be requested", until: limit) {
-      [holder] in
-      try await semaphore.acquire(
-        key, length: length(counts), lockTTL: settings.lockTTL, as: holder,
+      // The permit is held from this attempt, not from when the Pod began to wait.
+      candidate.since = wallClock()
+      return try await semaphore.acquire(
+        key, length: length(counts), lockTTL: settings.lockTTL, as: candidate,
         lifetime: store.staleAfter, ahead: ahead, deadline: $0)
     }
     switch result {
     case .granted(let token):
+      holder = candidate
       didAcquire(token, sentAt: sentAt, "permit taken")
       return (token, counts)
     case .exhausted(let current): return (nil, current)

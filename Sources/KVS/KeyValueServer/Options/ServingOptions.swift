@@ -6,7 +6,7 @@ package import ServiceKit
 package struct ServingOptions: ParsableArguments {
   @Option(
     help: """
-      The address to listen on: host:port, :port or unix:/path. Other than on loopback, it \
+      The address to listen on: host:port, :port or unix:/path. A non-loopback address \
       needs --tokens-file, --trust-header or --allow-anonymous (default: 127.0.0.1:8080).
       """)
   package var address: String?

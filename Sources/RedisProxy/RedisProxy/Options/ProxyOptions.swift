@@ -55,7 +55,7 @@ package struct ProxyOptions: ParsableArguments {
   package var maxIdleConnections: String?
   @Option(
     help: """
-      The number of idle dedicated connections to keep beyond --max-idle-time (default: 0).
+      The number of idle dedicated connections that --max-idle-time never closes (default: 0).
       """)
   package var minIdleConnections: String?
   @Option(help: "How long a server connection may be idle (default: 5m).")

@@ -40,6 +40,26 @@ import Testing
     #expect(history.read([Self.lock("a", since: 110)], at: 115).count == 2)
   }
 
+  @Test func nodeClockThatIsAheadEndsNoHold() {
+    var history = HolderHistory()
+    for time in [100, 101, 115, 140] {
+      #expect(history.read([Self.lock("a", since: 130)], at: time).isEmpty)
+    }
+    history.read([], at: 141)
+    #expect(history.previous[Self.key]?.map(\.start) == [100])
+  }
+
+  @Test func nodeClockThatIsBehindShowsNoOverlap() {
+    var history = HolderHistory()
+    history.read([Self.lock("a", since: 5)], at: 100)
+    for time in [115, 130] { history.read([Self.lock("b", since: 80)], at: time) }
+    history.read([], at: 145)
+    history.read([Self.lock("c", since: 120)], at: 160)
+    history.read([], at: 175)
+    let periods = history.previous[Self.key]?.map { $0.start...$0.lastSeen }
+    #expect(periods == [5...100, 100...130, 130...160])
+  }
+
   @Test func partialReadEndsNoHold() {
     var history = HolderHistory()
     history.read([Self.lock("a", since: 5)], at: 100)
@@ -69,13 +89,6 @@ import Testing
     history.read([], at: 101)
     #expect(history.previous.values.joined().count == HolderHistory.capacity.total)
     #expect(history.previous[Self.key] == nil)
-  }
-
-  @Test func backgroundReadsSlowDownForLargeOrSlowStores() {
-    #expect(SamplingPolicy.pause(keyCount: 10, readDuration: .milliseconds(5)) == .seconds(15))
-    #expect(SamplingPolicy.pause(keyCount: 250, readDuration: .zero) == .seconds(50))
-    #expect(SamplingPolicy.pause(keyCount: 10, readDuration: .seconds(2)) == .seconds(100))
-    #expect(!SamplingPolicy.allows(keyCount: 10_000))
   }
 }
 

@@ -116,7 +116,7 @@ import Testing
     try await watch { fetch in
       let page = await fetch(page)
       #expect(page.status == .serviceUnavailable)
-      #expect(text(page).contains("The store is unavailable"))
+      #expect(text(page).contains("The store has not been read yet"))
       #expect(!text(page).contains("No lock is held."))
     }
   }

@@ -83,8 +83,8 @@ import Testing
       $0.contents = nil
       $0.error = "redis-1 is down"
     }
-    #expect(never.contains("The store is unavailable") && never.contains("redis-1 is down"))
-    #expect(!never.contains("No lock is held."))
+    #expect(never.contains("The store has not been read yet") && never.contains("redis-1 is down"))
+    #expect(!never.contains("No lock is held.") && !never.contains("banner critical"))
     let old = page(.locks, [key()]) { $0.error = "redis-1 is down" }
     #expect(
       old.contains("The data is out of date") && old.contains("4 s ago") && old.contains("writer-0")

@@ -31,8 +31,9 @@ import Testing
     let events = RecentEvents()
     events.add(.init(kind: .admitted, time: 10, pod: "web-…", key: "demo/k"))
     events.add(.init(kind: .acquired, time: 10, pod: "web-1", key: "demo/k"))
+    events.add(.init(kind: .acquired, time: 11, pod: "job-1", key: "demo/k"))
     events.add(.init(kind: .acquired, time: 90, pod: "web-2", key: "demo/k"))
-    #expect(events.all.map(\.pod) == ["web-2", "web-…"])
+    #expect(events.all.map(\.pod) == ["web-2", "job-1", "web-…"])
   }
 
   @Test func longNamesAreNotKept() async throws {

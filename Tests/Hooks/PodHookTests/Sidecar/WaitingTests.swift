@@ -33,6 +33,38 @@ import Testing
     #expect(try await first.owner() == nil)
   }
 
+  @Test func lockIsHeldSinceTheAttemptThatSucceeded() async throws {
+    let time = ManualTime()
+    let fixture = LockSidecarFixture(time: time, wallClock: { Int(time.now.components.seconds) })
+    fixture.store.fail(.acquire)
+    _ = try await fixture.run { group async throws in
+      await time.settle()
+      fixture.store.recover()
+      time.advance(by: .seconds(20))
+      try await fixture.sidecar.status.waitForGate()
+      let holder = try await fixture.owner()?.record.holder
+      #expect(holder?.since == Int(time.now.components.seconds))
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func permitIsHeldSinceTheEndOfTheWait() async throws {
+    let time = ManualTime()
+    let fixture = PermitSidecarFixture(
+      length: 1, time: time, wallClock: { Int(time.now.components.seconds) })
+    let others = try await fixture.queue.occupy(length: 1)
+    _ = try await fixture.run { group async throws in
+      await time.settle()
+      time.advance(by: .seconds(20))
+      await time.settle()
+      fixture.queue.releaseOccupied(others[0], of: 1)
+      try await fixture.sidecar.status.waitForGate()
+      let holder = try await fixture.own().first?.holder
+      #expect(holder?.since == Int(time.now.components.seconds))
+      await group.triggerGracefulShutdown()
+    }
+  }
+
   @Test func stoppedWaiterLeavesTheWaitQueue() async throws {
     let fixture = LockSidecarFixture()
     try await fixture.occupy(ttl: .seconds(300))

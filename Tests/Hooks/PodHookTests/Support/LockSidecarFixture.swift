@@ -30,7 +30,7 @@ struct LockSidecarFixture {
     grace: Duration = .seconds(10), releaseDelay: Duration = .zero, uid: String = Self.uid,
     prerequisites: [String] = [], outlastsOutages: Bool = false,
     beside other: LockSidecarFixture? = nil, time: ManualTime = ManualTime(),
-    store: ScriptedStore? = nil
+    store: ScriptedStore? = nil, wallClock: @escaping @Sendable () -> Int = { Self.today }
   ) {
     self.time = other?.time ?? time
     self.store = other?.store ?? store ?? ScriptedStore(time: self.time)
@@ -56,7 +56,7 @@ struct LockSidecarFixture {
         expiration: expiration, fenceMargin: margin, releaseDelay: releaseDelay,
         outlastsOutages: outlastsOutages),
       store: self.store, time: self.time,
-      wallClock: { Self.today }, effects: effects,
+      wallClock: wallClock, effects: effects,
       logger: Logger(label: "test") { _ in capture.handler })
   }
 

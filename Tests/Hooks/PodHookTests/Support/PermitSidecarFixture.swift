@@ -32,7 +32,8 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     usesNativeSidecar: Bool = true,
     grace: Duration = .seconds(10), uid: String = Self.uid,
     beside other: PermitSidecarFixture? = nil,
-    time: ManualTime = ManualTime(), queue: ScriptedQueue? = nil
+    time: ManualTime = ManualTime(), queue: ScriptedQueue? = nil,
+    wallClock: @escaping @Sendable () -> Int = { LockSidecarFixture.today }
   ) {
     self.time = other?.time ?? time
     self.queue = other?.queue ?? queue ?? ScriptedQueue(time: self.time)
@@ -62,7 +63,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
         settings: PermitSettings(
           length: length, lockTTL: .seconds(10), heartbeatInterval: .seconds(30)),
         semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: clock),
-        time: clock, wallClock: { LockSidecarFixture.today }, effects: settled,
+        time: clock, wallClock: wallClock, effects: settled,
         logger: Logger(label: "test") { _ in capture.handler })
     }
   }

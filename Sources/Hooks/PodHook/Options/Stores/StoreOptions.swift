@@ -5,7 +5,7 @@ package import ServiceKit
 package struct StoreOptions: ParsableArguments {
   @Option(
     help: """
-      The lock store: redlock for Redis, etcd, kubernetes for Leases, or memory for tests \
+      The lock store: redlock (Redis), etcd, kubernetes (Leases) or memory (tests only) \
       (default: redlock).
       """, completion: .choices(of: StoreConfiguration.Mode.self))
   package var lockMode: String?
