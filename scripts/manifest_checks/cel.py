@@ -93,13 +93,16 @@ def _guarded_pods(root, hook, hooks: list):
 
 
 def _workloads(root, hook, hooks: list):
-    """Like `_guarded_pods`, for both places where a workload can have its template."""
+    """Like `_guarded_pods`, for every place where a workload can have annotations. Mistakes must match too."""
     yield "a Job without metadata in its template", {"spec": {"template": {"spec": {}}}}, False
     for title, pod in _pods(root, hooks):
-        guarded = hook.guards(pod["metadata"].get("annotations") or {})
+        annotated = any(name.startswith(f"{hook.domain}/") for name in pod["metadata"].get("annotations") or {})
         workload = {"spec": {"template": {"metadata": pod["metadata"]}}}
-        yield f"a Deployment of {title}", workload, guarded
-        yield f"a CronJob of {title}", {"spec": {"jobTemplate": workload}}, guarded
+        yield f"a Deployment of {title}", workload, annotated
+        yield f"a CronJob of {title}", {"spec": {"jobTemplate": workload}}, annotated
+        misplaced = {"metadata": pod["metadata"], "spec": {"template": {}}}
+        yield f"a Deployment that is annotated like {title}", misplaced, annotated
+        yield f"a Job template that is annotated like {title}", {"spec": {"jobTemplate": misplaced}}, annotated
 
 
 def _pods(root, hooks: list):

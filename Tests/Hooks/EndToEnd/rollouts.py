@@ -99,6 +99,23 @@ class Rollouts(Case):
             with self.subTest(content["kind"]):
                 self.assertIn("will refuse the Pods: valid expiration is not set", self.dry_run(content)[1])
 
+    def test_annotations_that_guard_nothing_get_a_warning(self):
+        annotations = hook_annotations(LOCK, "key")
+        misspelled = {name.replace("kaidotio", "kaidoto"): value for name, value in annotations.items()}
+        misplaced = workload("Deployment", "web", {})
+        misplaced["metadata"]["annotations"] = annotations
+        for content in (misplaced, workload("Deployment", "web", misspelled), cron_job("backup", misspelled)):
+            with self.subTest(content["kind"]):
+                self.assertIn("the Pods will not be guarded", self.dry_run(content)[1])
+
+    def test_guarding_a_deployment_that_has_pods_gets_a_warning(self):
+        guarded = self.guarded()
+        content = workload("Deployment", guarded["metadata"]["name"], {})
+        self.assertEqual(self.apply(content), "")
+        poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
+        warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=guarded).warnings
+        self.assertIn("existing Pods are not guarded by this key", warnings)
+
     def test_an_invalid_strategy_is_still_rejected(self):
         with self.assertRaisesRegex(Refused, "maxUnavailable"):
             self.dry_run(self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}}))

@@ -55,7 +55,7 @@ class View(unittest.TestCase):
         expect(page.locator(".axis text")).to_have_text(["−24h", "−18h", "−12h", "−6h", "now"])
         page.get_by_label("Filter keys").fill("nothing")
         page.get_by_role("button", name="Filter").click()
-        expect(page.locator("#count")).to_have_text("None of 1 lock matches.")
+        expect(page.locator("#count")).to_have_text("None of 1 held lock matches.")
         page.get_by_role("link", name="Show all").click()
         page.get_by_role("link", name="team-a/writer").click()
         expect(held).to_contain_text("writer-0")
@@ -128,7 +128,7 @@ class View(unittest.TestCase):
             page = self.open(stage.hook, viewport=viewport)
             expect(page.get_by_role("row").filter(has_text="Holding")).to_contain_text("second")
             expect(page.locator(".previous")).to_contain_text("first")
-            expect(page.locator(".previous .bar")).to_be_visible()
+            expect(page.locator(".previous .bar.pale")).to_be_visible()
 
     def test_banner_follows_the_health_of_the_store(self):
         for name in LOCKS, PERMITS:

@@ -23,6 +23,8 @@ package struct AdmissionRequest: Sendable {
   package let isDryRun: Bool
   /// The object as it was sent, unknown fields included; nil for a deletion.
   package let object: JSONNode?
+  /// The stored object that an update replaces; nil for any other operation.
+  package let oldObject: JSONNode?
 
   /// Parses an AdmissionReview. A body that exceeds `limits` is rejected.
   package init(
@@ -68,6 +70,7 @@ package struct AdmissionRequest: Sendable {
     isDryRun = try request.field("dryRun")?.bool ?? false
     let object = try request.field("object")
     self.object = object?.isObject == true ? object : nil
+    oldObject = operation == "UPDATE" ? try request.field("oldObject") : nil
   }
 }
 

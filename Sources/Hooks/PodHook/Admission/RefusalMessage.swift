@@ -23,10 +23,12 @@ enum RefusalMessage {
         "expires in \(brief(seconds: Int(timeLeft.components.seconds))) unless renewed")
     }
     if !details.isEmpty { text += " (\(details.joined(separator: ", ")))" }
-    if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
+    if let holder = owner.record.holder, holder.podUID == nil {
+      text += "; if that Pod does not exist, an earlier FailedCreate event says why"
+    } else if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
       text +=
         "; both Pods belong to \(workload): this one can start once the other has stopped; "
-        + "to create it now as a standby, set the annotation policy: wait"
+        + "to keep a second replica, set the annotation standby: ready"
     }
     return text
   }

@@ -78,7 +78,9 @@ struct KeyTable {
         if let end = pod.period?.upperBound { html.time(end, HumanFormat.ago(timeline.now - end)) }
       }
     }
-    let duration = pod.period.map { HumanFormat.time($0.upperBound - $0.lowerBound) }
+    var duration = pod.period.map { HumanFormat.time($0.upperBound - $0.lowerBound) }
+    // The hold ended some time after the last read that found it.
+    if case .ended = pod.status { duration = duration.map { "≥ " + $0 } }
     let lease = pod.leaseLeft.map(HumanFormat.time)
     // A phone shows the labels instead of the column headers.
     for (label, text) in [("Node", pod.node), ("Duration", duration), ("Lease left", lease)] {

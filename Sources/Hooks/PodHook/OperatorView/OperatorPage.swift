@@ -90,7 +90,8 @@ struct OperatorPage: Sendable {
         case .waiting: "The webhook admitted the Pod, which waits for its turn."
         case .acquired: "The Pod became a holder."
         case .refused: "The webhook refused the Pod."
-        case .ended(.released): "The Pod was last seen as a holder. Its lease had not expired."
+        case .ended(.released):
+          "The Pod was last seen as a holder. Its sidecar, the webhook or an operator then released it."
         case .ended(.expired): "The Pod was last seen as a holder. Then its lease expired."
         case .ended(.unknown):
           "The Pod was last seen as a holder. Then its lease was released or expired."
@@ -291,7 +292,7 @@ struct OperatorPage: Sendable {
     KeyTable(subject: subject, query: query, timeline: timeline).write(contents.keys, to: &html)
     html.element("p", ["class": "quiet legend"]) { html in
       html.text("Not observed by this replica. A bar ends where its Pod was last seen, ")
-      html.text("and short holds can be missing.")
+      html.text("and short holds can be missing. A holder's application may not be running.")
       if contents.total > SamplingPolicy.keyLimit {
         html.text(" A store with this many keys is read only while this page is open.")
       }
@@ -316,7 +317,7 @@ struct OperatorPage: Sendable {
   }
 
   private func summary(of contents: Contents) -> String {
-    let (one, many) = subject == .locks ? ("lock", "locks") : ("semaphore", "semaphores")
+    let (one, many) = subject == .locks ? ("held lock", "held locks") : ("semaphore", "semaphores")
     let isAll = contents.matching == contents.total
     if contents.total == 0 {
       return subject == .locks ? "No lock is held." : "There are no semaphores."

@@ -95,6 +95,7 @@ enum PageStyle {
     .limit { stroke: var(--quiet); stroke-dasharray: 3 3; }
     .bar, .used { fill: var(--used); }
     .used { opacity: .4; }
+    .pale { opacity: .4; }
     .previous .bar { fill: var(--past); }
     .waiting .bar { fill: var(--wait); }
     .legend { margin-top: .375rem; }

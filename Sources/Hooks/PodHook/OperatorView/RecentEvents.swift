@@ -15,7 +15,7 @@ final class RecentEvents: Sendable {
   /// Newest first.
   var all: [OperatorPage.Event] { events.withLock { $0 } }
 
-  /// Adds an event. A repeat for the same Pod and key increments the existing entry's count.
+  /// Adds an event. A repeat for the same Pod and key replaces the existing entry.
   func add(_ event: OperatorPage.Event) {
     var event = event
     event.pod = event.pod.truncated(toBytes: Self.textLimit)
@@ -32,7 +32,11 @@ final class RecentEvents: Sendable {
       let repeatIndex = events.firstIndex {
         $0.key == event.key && $0.pod == event.pod && $0.kind == event.kind
       }
-      if let repeatIndex { event.count += events.remove(at: repeatIndex).count }
+      if let repeatIndex {
+        let earlier = events.remove(at: repeatIndex)
+        // The API server can call a webhook twice for one Pod, so admissions are not counted.
+        if event.kind != .admitted, event.kind != .waiting { event.count += earlier.count }
+      }
       // A change of holder is noticed some time after it happened.
       events.insert(event, at: events.firstIndex { $0.time <= event.time } ?? events.count)
       if events.count > Self.capacity { events.removeLast() }

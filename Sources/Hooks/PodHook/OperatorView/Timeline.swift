@@ -44,7 +44,7 @@ struct Timeline {
     }
   }
 
-  /// Writes one Pod's bar.
+  /// Writes one Pod's bar. It is pale where this replica did not read the store.
   ///
   /// - Parameter period: `nil` if it is unknown when the Pod began to hold or wait.
   func writeBar(_ period: ClosedRange<Int>?, to html: inout HTMLWriter) {
@@ -53,10 +53,16 @@ struct Timeline {
     }
     writeChart(label ?? "The start is unknown.", known: observed, to: &html) { html in
       guard let period else { return }
-      let end = max(x(period.upperBound), Self.minimumBarWidth)
-      let start = min(x(period.lowerBound), end - Self.minimumBarWidth)
-      Self.path("bar", "M\(start) 8H\(end)V24H\(start)z", &html)
+      Self.path("bar pale", bar(period), &html)
+      let seen = observed.filter { $0.overlaps(period) }.map { bar($0.clamped(to: period)) }
+      Self.path("bar", seen.joined(), &html)
     }
+  }
+
+  private func bar(_ period: ClosedRange<Int>) -> String {
+    let end = max(x(period.upperBound), Self.minimumBarWidth)
+    let start = min(x(period.lowerBound), end - Self.minimumBarWidth)
+    return "M\(start) 8H\(end)V24H\(start)z"
   }
 
   /// Writes the chart of a semaphore's permits in use, with its limit as a dashed line.

@@ -1,7 +1,7 @@
 import JSON
 import Kubernetes
 
-/// Reviews a Deployment or other workload whose Pod template opts in to the hook, so that its owner
+/// Reviews a Deployment or other workload that has the hook's annotations, so that its owner
 /// learns of problems from `kubectl apply` instead of from a rollout that hangs.
 ///
 /// It never refuses a workload and never uses the store. Its only change is to a Deployment
@@ -16,16 +16,19 @@ struct WorkloadAdmission: Sendable {
   func review(
     _ request: AdmissionRequest, kind: WorkloadKind, deadline: Duration
   ) async -> AdmissionResponse {
-    guard let spec = try? request.object?.field("spec"),
+    guard let workload = request.object else { return .allowed }
+    let mistakes = AnnotationCheck(identity: identity, kind: kind)
+      .warnings(for: workload, replacing: request.oldObject)
+    guard let spec = try? workload.field("spec"),
       let template = try? kind.template(in: spec),
       let annotations = try? template.field("metadata", "annotations"),
       (try? annotations.field(identity.guardAnnotation))?.string == "true"
-    else { return .allowed }
+    else { return AdmissionResponse(patch: nil, warnings: mistakes) }
     // Invalid annotations are reported as a refusal below.
     var response = (try? reviewRollout(kind, spec: spec, annotations: annotations)) ?? .allowed
     let podWarnings = await pods.warnings(
       forTemplate: template, namespace: request.namespace, deadline: deadline)
-    response.warnings.insert(contentsOf: podWarnings, at: 0)
+    response.warnings.insert(contentsOf: mistakes + podWarnings, at: 0)
     return response
   }
 

@@ -90,6 +90,17 @@ package final class HookIdentity: Sendable {
       executable: "/at-least-semaphore-pod-hook", variant: variant)
   }
 
+  /// Every annotation that this hook reads or writes.
+  var annotations: Set<String> {
+    let isLock = guardName == Self.exactlyOne(variant: nil).guardName
+    return [
+      guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
+      fenceAnnotation, unguardedContainersAnnotation, imageCommandsAnnotation,
+      resolvedCommandsAnnotation, resolverAnnotation,
+      isLock ? fencingTokenAnnotation : lengthAnnotation,
+    ]
+  }
+
   /// The full name of an annotation or label.
   package func name(_ short: String) -> String { prefix + short }
 

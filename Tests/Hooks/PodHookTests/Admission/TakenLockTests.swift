@@ -25,7 +25,7 @@ import Testing
     _ = try await webhookFixture.admit(Pods.pod(name: nil))
     let message = try await webhookFixture.create(Pods.pod(name: nil)).response.denial?.message
     #expect(message?.hasPrefix("lock already taken by Pod app-…, which is starting (") == true)
-    #expect(message?.hasSuffix("expires in 2 min unless renewed)") == true)
+    #expect(message?.contains("expires in 2 min unless renewed); if that Pod does not") == true)
   }
 
   @Test(
@@ -43,14 +43,14 @@ import Testing
       ("web-7d4b9c", "ReplicaSet/api-55fcd8", false), ("web-7d4b9c", "StatefulSet/web", false),
       ("web-7d4b9c", nil, false), (nil, "ReplicaSet/web-7d4b9c", false),
     ] as [(String?, String?, Bool)])
-  func refusalWithinOneWorkloadSuggestsWaiting(
+  func refusalWithinOneWorkloadSuggestsAStandby(
     newcomer: String?, holder: String?, isHinted: Bool
   ) async throws {
     let webhookFixture = AdmissionFixture()
     try await webhookFixture.occupy(owner: holder)
     let message = try await webhookFixture.create(Pods.pod(owner: newcomer)).response.denial?
       .message
-    #expect(message?.contains("policy: wait") == isHinted)
+    #expect(message?.contains("standby: ready") == isHinted)
     #expect(message?.contains("belong to web:") == isHinted)
   }
 

@@ -69,11 +69,11 @@ import Testing
 
   @Test func reportsOmittedEntries() {
     let html = page(.locks, [key()], matching: 1200, total: 10_000)
-    #expect(html.contains("1,200 locks of 10,000, the first 1 shown."))
+    #expect(html.contains("1,200 held locks of 10,000, the first 1 shown."))
     var many = key()
     many.holders.total = 1001
     #expect(page(.semaphores, [many]).contains("1,000 more holding"))
-    #expect(page(.locks, [], matching: 0, total: 3).contains("None of 3 locks matches."))
+    #expect(page(.locks, [], matching: 0, total: 3).contains("None of 3 held locks matches."))
   }
 
   /// An outage must not look like a free lock.
@@ -109,6 +109,16 @@ import Testing
     #expect(html[..<end].contains(">2 h ago<") && html[..<end].contains("lock is held"))
     #expect(!html[..<end].contains("the full message") && html[end...].contains("the full message"))
     #expect(html[end...].contains("2026-11-21 06:54:58 UTC"))
+  }
+
+  @Test func barIsSolidOnlyWhereItWasObserved() {
+    let now = Self.now
+    var writer = HTMLWriter()
+    Timeline(window: .hour, now: now, observed: [(now - 900)...now])
+      .writeBar((now - 1800)...now, to: &writer)
+    let html = String(decoding: writer.bytes, as: UTF8.self)
+    #expect(html.contains(#"class="bar pale" d="M500 8H1000V24H500z""#))
+    #expect(html.contains(#"class="bar" d="M750 8H1000V24H750z""#))
   }
 
   @Test func barsAndObservedPeriodsShareTheTimeAxis() {

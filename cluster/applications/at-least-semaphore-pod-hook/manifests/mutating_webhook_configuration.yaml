@@ -91,12 +91,12 @@ webhooks:
             - kube-system
             - at-least-semaphore-pod-hook
     matchConditions:
-      - name: guarded
+      # Also matches annotations that are misspelled or in the wrong place, to warn about them.
+      - name: annotated
         expression: >-
-          [has(object.spec.jobTemplate) ? object.spec.jobTemplate.spec.template : object.spec.template].exists(t,
-          has(t.metadata) && has(t.metadata.annotations) &&
-          'at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod' in t.metadata.annotations &&
-          t.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod'] == 'true')
+          (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
+          : [object, object.spec.template]).exists(t, has(t.metadata) && has(t.metadata.annotations) &&
+          t.metadata.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.')))
       # Controllers update metadata, such as finalizers. That starts no rollout.
       - name: spec-changed
         expression: oldObject == null || object.spec != oldObject.spec

@@ -91,12 +91,12 @@ webhooks:
             - kube-system
             - exactly-one-pod-hook
     matchConditions:
-      - name: guarded
+      # Also matches annotations that are misspelled or in the wrong place, to warn about them.
+      - name: annotated
         expression: >-
-          [has(object.spec.jobTemplate) ? object.spec.jobTemplate.spec.template : object.spec.template].exists(t,
-          has(t.metadata) && has(t.metadata.annotations) &&
-          'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod' in t.metadata.annotations &&
-          t.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'] == 'true')
+          (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
+          : [object, object.spec.template]).exists(t, has(t.metadata) && has(t.metadata.annotations) &&
+          t.metadata.annotations.exists(name, name.startsWith('exactly-one-pod-hook.')))
       # Controllers update metadata, such as finalizers. That starts no rollout.
       - name: spec-changed
         expression: oldObject == null || object.spec != oldObject.spec

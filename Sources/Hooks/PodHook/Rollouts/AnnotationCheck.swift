@@ -1,0 +1,76 @@
+import JSON
+
+/// Finds mistakes in a workload's annotations that cause no refusal, but leave its Pods unguarded
+/// or are ignored.
+struct AnnotationCheck {
+  let identity: HookIdentity
+  let kind: WorkloadKind
+
+  /// The maximum number of unknown annotations to report.
+  private static let unknownLimit = 3
+
+  /// Returns the admission warnings.
+  ///
+  /// - Parameter old: The workload before an update; `nil` if it is being created.
+  func warnings(for workload: JSONNode, replacing old: JSONNode?) -> [String] {
+    let annotations = templateAnnotations(of: workload)
+    let own = ownNames(in: annotations)
+    let known = identity.annotations
+    var warnings = own.filter { !known.contains($0) }.prefix(Self.unknownLimit).map {
+      "unknown annotation \($0) is ignored; check its spelling"
+    }
+    let advice = "set \(identity.guardAnnotation): \"true\" on the Pod template"
+    switch value(identity.guardAnnotation, in: annotations) {
+    case "false": break
+    case "true":
+      if let old, Self.hasPods(old), guardedKey(of: old) != guardedKey(of: workload) {
+        warnings.append(
+          "existing Pods are not guarded by this key and can overlap with new Pods; "
+            + "scale the workload to zero before you add or change a key")
+      }
+    default:
+      let outer = [
+        try? workload.field("metadata", "annotations"),
+        try? workload.field("spec", "jobTemplate", "metadata", "annotations"),
+      ]
+      if !own.isEmpty {
+        warnings.append("the Pods will not be guarded: \(advice)")
+      } else if outer.contains(where: { !ownNames(in: $0).isEmpty }) {
+        warnings.append(
+          "the Pods will not be guarded: move the annotations of \(identity.hookName) "
+            + "to the Pod template")
+      }
+    }
+    return warnings.map { $0.truncated(toBytes: PodAdmission.maximumWarningBytes) }
+  }
+
+  private func templateAnnotations(of workload: JSONNode) -> JSONNode? {
+    guard let spec = try? workload.field("spec") else { return nil }
+    return try? kind.template(in: spec)?.field("metadata", "annotations")
+  }
+
+  private func value(_ name: String, in annotations: JSONNode?) -> String? {
+    (try? annotations?.field(name))?.string
+  }
+
+  /// The names that are meant for this installation, including those with a misspelled domain.
+  private func ownNames(in annotations: JSONNode?) -> [String] {
+    let start = (identity.variant.map { "\($0)." } ?? "") + "\(identity.hookName)."
+    return annotations?.members.map(\.key).filter { $0.hasPrefix(start) } ?? []
+  }
+
+  /// Returns `nil` if the workload's Pods are not guarded.
+  private func guardedKey(of workload: JSONNode) -> String? {
+    let annotations = templateAnnotations(of: workload)
+    guard value(identity.guardAnnotation, in: annotations) == "true" else { return nil }
+    return value(identity.keyAnnotation, in: annotations)
+  }
+
+  /// Each kind reports its Pods in different status fields. A CronJob lists its active Jobs.
+  private static func hasPods(_ workload: JSONNode) -> Bool {
+    ["replicas", "terminatingReplicas", "currentNumberScheduled", "active"].contains { name in
+      guard let field = try? workload.field("status", name) else { return false }
+      return field.integer ?? field.elementCount > 0
+    }
+  }
+}

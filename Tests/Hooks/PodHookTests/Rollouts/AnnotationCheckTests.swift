@@ -1,0 +1,89 @@
+import JSON
+import Testing
+
+@testable import PodHook
+
+@Suite("Rollouts: mistakes in annotations")
+struct AnnotationCheckTests {
+  private static let prefix = "exactly-one-pod-hook.kaidotio.github.io/"
+  private static let optIn = prefix + "exactly-one-pod"
+  private static let guarded = [optIn: "true", prefix + "key": "k", prefix + "expiration": "60"]
+
+  private static func metadata(_ annotations: [String: String]) -> JSONValue {
+    var values: JSONValue = [:]
+    for (name, value) in annotations { values[name] = .string(value) }
+    return ["annotations": values]
+  }
+
+  private static func workload(_ annotations: [String: String]) -> JSONValue {
+    ["spec": ["template": ["metadata": metadata(annotations)]]]
+  }
+
+  private func warnings(
+    _ workload: JSONValue, old: JSONValue? = nil, kind: WorkloadKind = .deployment,
+    variant: String? = nil
+  ) throws -> [String] {
+    try AnnotationCheck(identity: .exactlyOne(variant: variant), kind: kind).warnings(
+      for: JSONDocument(parsing: workload.encoded).root,
+      replacing: old.map { try JSONDocument(parsing: $0.encoded).root })
+  }
+
+  @Test(arguments: [
+    [prefix + "key": "k"], [optIn: "True"], [optIn: ""], [optIn + "s": "true"],
+    ["exactly-one-pod-hook.kaidoto.github.io/exactly-one-pod": "true"],
+  ])
+  func missingOptIn(annotations: [String: String]) throws {
+    let found = try warnings(Self.workload(annotations))
+    #expect(found.last?.hasPrefix("the Pods will not be guarded: set \(Self.optIn)") == true)
+  }
+
+  @Test(arguments: [
+    guarded, [optIn: "false", prefix + "key": "k"], [:], ["v." + optIn: "true"],
+    ["at-least-semaphore-pod-hook.kaidotio.github.io/key": "k"],
+  ])
+  func correctOrForeignAnnotations(annotations: [String: String]) throws {
+    #expect(try warnings(Self.workload(annotations)) == [])
+  }
+
+  @Test func variantChecksOnlyItsOwnAnnotations() throws {
+    #expect(try warnings(Self.workload([Self.optIn: "True"]), variant: "v") == [])
+    #expect(try warnings(Self.workload(["v." + Self.optIn: "True"]), variant: "v").count == 1)
+  }
+
+  @Test(arguments: ["polcy", "length"])
+  func unknownAnnotation(name: String) throws {
+    var annotations = Self.guarded
+    annotations[Self.prefix + name] = "1"
+    #expect(
+      try warnings(Self.workload(annotations)) == [
+        "unknown annotation \(Self.prefix)\(name) is ignored; check its spelling"
+      ])
+  }
+
+  @Test func annotationsOutsideThePodTemplate() throws {
+    var deployment = Self.workload([:])
+    deployment["metadata"] = Self.metadata(Self.guarded)
+    #expect(try warnings(deployment).first?.contains("move the annotations") == true)
+    let cronJob: JSONValue = ["spec": ["jobTemplate": deployment]]
+    #expect(try warnings(cronJob, kind: .cronJob).first?.contains("move the annotations") == true)
+    // Kustomize's commonAnnotations sets both places.
+    deployment["spec"] = Self.workload(Self.guarded)["spec"]
+    #expect(try warnings(deployment) == [])
+  }
+
+  @Test(
+    arguments: [
+      (["replicas": 1], true), (["terminatingReplicas": 1], true), (["active": [[:]]], true),
+      (["currentNumberScheduled": 2], true), (["replicas": 0], false), ([:], false),
+    ] as [(JSONValue, Bool)])
+  func guardingOrRenamingWhilePodsExist(status: JSONValue, isWarned: Bool) throws {
+    var renamed = Self.guarded
+    renamed[Self.prefix + "key"] = "other"
+    for before in [[:], renamed, Self.guarded] {
+      var old = Self.workload(before)
+      old["status"] = status
+      let found = try warnings(Self.workload(Self.guarded), old: old)
+      #expect(found.count == (isWarned && before != Self.guarded ? 1 : 0))
+    }
+  }
+}
