@@ -115,6 +115,9 @@ class Rollouts(Case):
         poll(lambda: self.stored(content)["status"].get("replicas"), "the Deployment has a Pod")
         warnings = self.kubectl("apply", "--dry-run=server", "-f", "-", content=guarded).warnings
         self.assertIn("existing Pods are not guarded by this key", warnings)
+        misplaced = [f"{name}={value}" for name, value in hook_annotations(LOCK, "key").items()]
+        self.assertIn("move the annotations",
+                      self.kubectl("annotate", "deployment", content["metadata"]["name"], *misplaced).warnings)
 
     def test_an_invalid_strategy_is_still_rejected(self):
         with self.assertRaisesRegex(Refused, "maxUnavailable"):

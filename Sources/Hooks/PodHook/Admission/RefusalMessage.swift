@@ -23,12 +23,14 @@ enum RefusalMessage {
         "expires in \(brief(seconds: Int(timeLeft.components.seconds))) unless renewed")
     }
     if !details.isEmpty { text += " (\(details.joined(separator: ", ")))" }
-    if let holder = owner.record.holder, holder.podUID == nil {
+    if let holder = owner.record.holder, holder.podUID == nil, holder.owner != nil {
       text += "; if that Pod does not exist, an earlier FailedCreate event says why"
-    } else if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
+    }
+    if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
       text +=
         "; both Pods belong to \(workload): this one can start once the other has stopped; "
-        + "to keep a second replica, set the annotation standby: ready"
+        + "to queue it in a rollout, set the annotation policy: wait; "
+        + "a second replica must be a hot standby"
     }
     return text
   }

@@ -291,7 +291,8 @@ struct OperatorPage: Sendable {
     let timeline = Timeline(window: query.window, now: end, observed: contents.observed)
     KeyTable(subject: subject, query: query, timeline: timeline).write(contents.keys, to: &html)
     html.element("p", ["class": "quiet legend"]) { html in
-      html.text("Not observed by this replica. A bar ends where its Pod was last seen, ")
+      html.text(
+        "Not observed by this replica, so bars are pale. A bar ends where its Pod was last seen, ")
       html.text("and short holds can be missing. A holder's application may not be running.")
       if contents.total > SamplingPolicy.keyLimit {
         html.text(" A store with this many keys is read only while this page is open.")

@@ -26,7 +26,7 @@ struct AnnotationCheck {
       if let old, Self.hasPods(old), guardedKey(of: old) != guardedKey(of: workload) {
         warnings.append(
           "existing Pods are not guarded by this key and can overlap with new Pods; "
-            + "scale the workload to zero before you add or change a key")
+            + "before you add or change a key, scale to zero and wait until they are gone")
       }
     default:
       let outer = [

@@ -22,7 +22,7 @@ import Testing
 
   @Test func aHolderThatHasOnlyBeenAdmittedIsStarting() async throws {
     let webhookFixture = AdmissionFixture()
-    _ = try await webhookFixture.admit(Pods.pod(name: nil))
+    _ = try await webhookFixture.admit(Pods.pod(name: nil, owner: "app-7d4b9c"))
     let message = try await webhookFixture.create(Pods.pod(name: nil)).response.denial?.message
     #expect(message?.hasPrefix("lock already taken by Pod app-…, which is starting (") == true)
     #expect(message?.contains("expires in 2 min unless renewed); if that Pod does not") == true)
@@ -43,14 +43,14 @@ import Testing
       ("web-7d4b9c", "ReplicaSet/api-55fcd8", false), ("web-7d4b9c", "StatefulSet/web", false),
       ("web-7d4b9c", nil, false), (nil, "ReplicaSet/web-7d4b9c", false),
     ] as [(String?, String?, Bool)])
-  func refusalWithinOneWorkloadSuggestsAStandby(
+  func refusalWithinOneWorkloadSuggestsWaiting(
     newcomer: String?, holder: String?, isHinted: Bool
   ) async throws {
     let webhookFixture = AdmissionFixture()
     try await webhookFixture.occupy(owner: holder)
     let message = try await webhookFixture.create(Pods.pod(owner: newcomer)).response.denial?
       .message
-    #expect(message?.contains("standby: ready") == isHinted)
+    #expect(message?.contains("policy: wait") == isHinted)
     #expect(message?.contains("belong to web:") == isHinted)
   }
 

@@ -97,9 +97,13 @@ webhooks:
           (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
           : [object, object.spec.template]).exists(t, has(t.metadata) && has(t.metadata.annotations) &&
           t.metadata.annotations.exists(name, name.startsWith('at-least-semaphore-pod-hook.')))
-      # Controllers update metadata, such as finalizers. That starts no rollout.
-      - name: spec-changed
-        expression: oldObject == null || object.spec != oldObject.spec
+      # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
+      - name: changed
+        expression: >-
+          oldObject == null || object.spec != oldObject.spec ||
+          (has(object.metadata.annotations) && object.metadata.annotations.exists(name,
+          name.startsWith('at-least-semaphore-pod-hook.') &&
+          !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations)))
     failurePolicy: Ignore
     matchPolicy: Equivalent
     reinvocationPolicy: Never

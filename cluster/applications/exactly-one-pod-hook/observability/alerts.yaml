@@ -51,7 +51,7 @@ groups:
           description: >-
             If the store loses its majority, all guarded applications are stopped. Restore this server. One Redis
             server of three may start empty while the other two are healthy.
-          runbook: docs/troubleshooting.md#exactlyonestorememberaway
+          runbook: docs/troubleshooting.md#the-store-is-degraded
 
       - alert: ExactlyOnePodsCutOff
         expr: |
