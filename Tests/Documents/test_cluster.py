@@ -46,6 +46,10 @@ etcdctl auth enable
 export ETCD_USERNAME=team-a ETCD_PASSWORD=PASSWORD
 hook=exactly-one-pod-hook take_turns --lock-mode etcd
 hook=at-least-semaphore-pod-hook take_turns --lock-mode etcd --queue-mode etcd --key-prefix _semaphore/
+# Every granted prefix names the namespace, so that tenants share no keys.
+etcdctl --user root:ROOT role get team-a | grep -o '(prefix .*)' >"$SCRATCH/grants"
+grep -F '(prefix team-a/)' "$SCRATCH/grants"
+if grep -v 'team-a/)$' "$SCRATCH/grants"; then exit 1; fi
 """
 EXAMPLES = """
 cluster

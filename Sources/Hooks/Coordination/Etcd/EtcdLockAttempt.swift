@@ -20,7 +20,7 @@ struct EtcdLockAttempt: Sendable {
 
   /// The key whose presence makes the attempt fail. It shares the attempt's lease, so it exists
   /// for as long as the attempt could succeed.
-  private var voidMarker: String { EtcdLockKeys.voidMarker(prefix: keys.prefix, nonce: nonce) }
+  private var voidMarker: String { keys.voidMarker(nonce: nonce) }
   var putVoidMarker: EtcdTransaction.Operation { .put(voidMarker, "", lease: lease.id) }
 
   /// Acquires the lock if it has no contender and no earlier waiter. Otherwise reads the first

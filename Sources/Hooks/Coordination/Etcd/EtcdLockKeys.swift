@@ -39,7 +39,7 @@ struct EtcdLockKeys: Sendable {
 
   /// The key whose presence makes an abandoned attempt to acquire the lock fail, in case its
   /// request is still in flight.
-  static func voidMarker(prefix: String, nonce: Token) -> String { "\(prefix)_void/\(nonce.text)" }
+  func voidMarker(nonce: Token) -> String { "\(prefix)_void/\(key.namespace)/\(nonce.text)" }
 
   /// Returns the lock that a contender key belongs to, or nil for any other key.
   static func lockKey(of etcdKey: [UInt8], prefix: String) -> NamespacedKey? {

@@ -492,7 +492,7 @@ package final class EtcdLockStore: LockStore {
 
   private var storeCheck: EtcdStoreCheck {
     let keys = keys(of: .probe)
-    let voidMarker = EtcdLockKeys.voidMarker(prefix: keys.prefix, nonce: Token("_check"))
+    let voidMarker = keys.voidMarker(nonce: Token("_check"))
     return EtcdStoreCheck(
       etcd: etcd,
       probeKeys: [keys.contenders, keys.waitQueue, keys.startRecord(of: "pod"), voidMarker])
