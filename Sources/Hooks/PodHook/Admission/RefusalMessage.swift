@@ -24,13 +24,13 @@ enum RefusalMessage {
     }
     if !details.isEmpty { text += " (\(details.joined(separator: ", ")))" }
     if let holder = owner.record.holder, holder.podUID == nil, holder.owner != nil {
-      text += "; if that Pod does not exist, an earlier FailedCreate event says why"
+      text += ". If that Pod does not exist, an earlier FailedCreate event says why"
     }
     if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
       text +=
-        "; both Pods belong to \(workload): this one can start once the other has stopped; "
-        + "to queue it in a rollout, set the annotation policy: wait; "
-        + "a second replica must be a hot standby"
+        ". Both Pods belong to \(workload), so this one can start once the other has stopped. "
+        + "To queue it in a rollout, set the annotation policy: wait. "
+        + "A second replica needs standby: ready, and its Services must select the holder label"
     }
     return text
   }

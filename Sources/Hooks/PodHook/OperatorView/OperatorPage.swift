@@ -91,7 +91,7 @@ struct OperatorPage: Sendable {
         case .acquired: "The Pod became a holder."
         case .refused: "The webhook refused the Pod."
         case .ended(.released):
-          "The Pod was last seen as a holder. Its sidecar, the webhook or an operator then released it."
+          "The Pod was last seen as a holder. Then its lease was released, or the store lost it."
         case .ended(.expired): "The Pod was last seen as a holder. Then its lease expired."
         case .ended(.unknown):
           "The Pod was last seen as a holder. Then its lease was released or expired."

@@ -22,10 +22,11 @@ final class RecentEvents: Sendable {
     event.key = event.key.truncated(toBytes: Self.textLimit)
     event.reason = event.reason.map { $0.truncated(toBytes: Self.reasonLimit) }
     events.withLock { events in
-      // A Pod that acquired at its admission needs no second entry.
+      // A Pod that acquired at its admission needs no second entry. A generated name is not known
+      // at admission, so each such Pod gets one.
       let isImplied = events.contains {
         event.kind == .acquired && $0.kind == .admitted && $0.key == event.key
-          && abs($0.time - event.time) <= 1 && Self.isName($0.pod, of: event.pod)
+          && abs($0.time - event.time) <= 1 && $0.pod == event.pod
       }
       if isImplied { return }
       // Controllers retry refused Pods constantly.
@@ -41,11 +42,6 @@ final class RecentEvents: Sendable {
       events.insert(event, at: events.firstIndex { $0.time <= event.time } ?? events.count)
       if events.count > Self.capacity { events.removeLast() }
     }
-  }
-
-  /// At admission, a generated name is known only as a prefix followed by an ellipsis.
-  private static func isName(_ admitted: String, of pod: String) -> Bool {
-    admitted.hasSuffix("…") ? pod.hasPrefix(admitted.dropLast()) : pod == admitted
   }
 
   /// Adds an event for an admission. `time` is Unix time in seconds.

@@ -23,10 +23,11 @@ struct AnnotationCheck {
     switch value(identity.guardAnnotation, in: annotations) {
     case "false": break
     case "true":
-      if let old, Self.hasPods(old), guardedKey(of: old) != guardedKey(of: workload) {
+      // A workload's status omits terminating Pods, so it cannot show that none is left.
+      if let old, guardedKey(of: old) != guardedKey(of: workload) {
         warnings.append(
-          "existing Pods are not guarded by this key and can overlap with new Pods; "
-            + "before you add or change a key, scale to zero and wait until they are gone")
+          "existing Pods are not guarded by this key, and can overlap with new Pods until they "
+            + "have terminated; ignore this warning if the workload has no Pods left")
       }
     default:
       let outer = [
@@ -64,13 +65,5 @@ struct AnnotationCheck {
     let annotations = templateAnnotations(of: workload)
     guard value(identity.guardAnnotation, in: annotations) == "true" else { return nil }
     return value(identity.keyAnnotation, in: annotations)
-  }
-
-  /// Each kind reports its Pods in different status fields. A CronJob lists its active Jobs.
-  private static func hasPods(_ workload: JSONNode) -> Bool {
-    ["replicas", "terminatingReplicas", "currentNumberScheduled", "active"].contains { name in
-      guard let field = try? workload.field("status", name) else { return false }
-      return field.integer ?? field.elementCount > 0
-    }
   }
 }

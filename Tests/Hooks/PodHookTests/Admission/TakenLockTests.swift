@@ -25,7 +25,7 @@ import Testing
     _ = try await webhookFixture.admit(Pods.pod(name: nil, owner: "app-7d4b9c"))
     let message = try await webhookFixture.create(Pods.pod(name: nil)).response.denial?.message
     #expect(message?.hasPrefix("lock already taken by Pod app-…, which is starting (") == true)
-    #expect(message?.contains("expires in 2 min unless renewed); if that Pod does not") == true)
+    #expect(message?.contains("expires in 2 min unless renewed). If that Pod does not") == true)
   }
 
   @Test(
@@ -51,7 +51,7 @@ import Testing
     let message = try await webhookFixture.create(Pods.pod(owner: newcomer)).response.denial?
       .message
     #expect(message?.contains("policy: wait") == isHinted)
-    #expect(message?.contains("belong to web:") == isHinted)
+    #expect(message?.contains("belong to web,") == isHinted)
   }
 
   @Test func refusalDoesNotContainTheToken() async throws {

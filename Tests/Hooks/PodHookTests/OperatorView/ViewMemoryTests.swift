@@ -29,11 +29,21 @@ import Testing
 
   @Test func acquisitionAtAdmissionIsListedOnce() {
     let events = RecentEvents()
-    events.add(.init(kind: .admitted, time: 10, pod: "web-…", key: "demo/k"))
+    events.add(.init(kind: .admitted, time: 10, pod: "web-1", key: "demo/k"))
     events.add(.init(kind: .acquired, time: 10, pod: "web-1", key: "demo/k"))
     events.add(.init(kind: .acquired, time: 11, pod: "job-1", key: "demo/k"))
     events.add(.init(kind: .acquired, time: 90, pod: "web-2", key: "demo/k"))
-    #expect(events.all.map(\.pod) == ["web-2", "job-1", "web-…"])
+    #expect(events.all.map(\.pod) == ["web-2", "job-1", "web-1"])
+    #expect(events.all.last?.kind == .admitted)
+  }
+
+  @Test func eachPodWithAGeneratedNameIsListed() {
+    let events = RecentEvents()
+    for _ in 1...3 { events.add(.init(kind: .admitted, time: 10, pod: "web-…", key: "demo/k")) }
+    for pod in ["web-1", "web-2", "web-3"] {
+      events.add(.init(kind: .acquired, time: 10, pod: pod, key: "demo/k"))
+    }
+    #expect(events.all.map(\.pod) == ["web-3", "web-2", "web-1", "web-…"])
   }
 
   @Test func longNamesAreNotKept() async throws {

@@ -71,19 +71,16 @@ struct AnnotationCheckTests {
     #expect(try warnings(deployment) == [])
   }
 
-  @Test(
-    arguments: [
-      (["replicas": 1], true), (["terminatingReplicas": 1], true), (["active": [[:]]], true),
-      (["currentNumberScheduled": 2], true), (["replicas": 0], false), ([:], false),
-    ] as [(JSONValue, Bool)])
-  func guardingOrRenamingWhilePodsExist(status: JSONValue, isWarned: Bool) throws {
+  /// Terminating Pods are not in the status, so no status prevents the warning.
+  @Test(arguments: [["replicas": 1], ["replicas": 0], [:]] as [JSONValue])
+  func guardingOrRenamingAnExistingWorkload(status: JSONValue) throws {
     var renamed = Self.guarded
     renamed[Self.prefix + "key"] = "other"
     for before in [[:], renamed, Self.guarded] {
       var old = Self.workload(before)
       old["status"] = status
       let found = try warnings(Self.workload(Self.guarded), old: old)
-      #expect(found.count == (isWarned && before != Self.guarded ? 1 : 0))
+      #expect(found.count == (before != Self.guarded ? 1 : 0))
     }
   }
 }
