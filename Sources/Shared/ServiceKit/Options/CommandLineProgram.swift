@@ -17,9 +17,22 @@ package enum CommandLineProgram {
 
   /// Runs the command that the arguments name, then exits.
   package static func main(_ root: any ParsableCommand.Type) async -> Never {
-    let code = await run(root, arguments: Array(CommandLine.arguments.dropFirst()))
+    let code = await run(root, arguments: Array(processArguments.dropFirst()))
     fflush(nil)
     exit(code)
+  }
+
+  /// The program's name and arguments.
+  ///
+  /// `CommandLine.arguments` is empty if a library in `LD_PRELOAD` has added an environment
+  /// variable (https://github.com/swiftlang/swift/issues/76080). The kernel's copy is used then.
+  private static var processArguments: [String] {
+    guard CommandLine.arguments.isEmpty,
+      let bytes = try? SmallFile.read("/proc/self/cmdline", limit: 8 << 20)
+    else { return CommandLine.arguments }
+    // Each argument ends with a NUL byte.
+    return bytes.split(separator: 0, omittingEmptySubsequences: false).dropLast()
+      .map { String(decoding: $0, as: UTF8.self) }
   }
 
   /// Runs the command that the arguments name and returns the exit code.
