@@ -22,8 +22,8 @@ final class RecentEvents: Sendable {
     event.key = event.key.truncated(toBytes: Self.textLimit)
     event.reason = event.reason.map { $0.truncated(toBytes: Self.reasonLimit) }
     events.withLock { events in
-      // A Pod that acquired at its admission needs no second entry. A generated name is not known
-      // at admission, so each such Pod gets one.
+      // A Pod that acquired at its admission needs no second entry. This never applies to a Pod
+      // with a generated name, because its admission entry has only the name's prefix.
       let isImplied = events.contains {
         event.kind == .acquired && $0.kind == .admitted && $0.key == event.key
           && abs($0.time - event.time) <= 1 && $0.pod == event.pod
