@@ -56,22 +56,22 @@ let hooks: [Target] = [
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),
-  optimized(library("Hooks/LeaseFile", [])),
+  optimized(library("Hooks/GrantFile", [])),
   library("Hooks/Coordination", ["EtcdClient", "JSON", "Kubernetes", "Redis", .metrics]),
   library(
     "Hooks/PodHook",
     [
-      "Coordination", "ImageRegistry", "Kubernetes", "LeaseFile", "OTLP", "ServiceKit", "TLS",
+      "Coordination", "ImageRegistry", "Kubernetes", "GrantFile", "OTLP", "ServiceKit", "TLS",
       .hummingbirdCore, .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras, .crypto, .x509,
     ]),
   .systemLibrary(name: "CSupervisor", path: "Sources/Hooks/CSupervisor"),
-  optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "LeaseFile"])),
+  optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "GrantFile"])),
   // Building a hook also builds the supervisor, which is part of its image.
   executable("Hooks/exactly-one-pod-hook", ["PodHook", "pod-supervisor"]),
   executable("Hooks/at-least-semaphore-pod-hook", ["PodHook", "pod-supervisor"]),
 
   tests("Hooks/ImageRegistry", [.crypto]),
-  tests("Hooks/LeaseFile"),
+  tests("Hooks/GrantFile"),
   tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
   tests("Hooks/Coordination", ["LockHistories"]),

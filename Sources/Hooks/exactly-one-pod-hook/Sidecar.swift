@@ -33,7 +33,7 @@ struct Sidecar: AsyncParsableCommand {
     @Argument(help: "The token of the lock that the webhook acquired for this Pod.")
     var unlockValue: String
 
-    @OptionGroup var lease: LeaseOptions
+    @OptionGroup var lease: LockOptions
     @OptionGroup var sidecar: SidecarOptions
     @OptionGroup(title: "Store") var store: StoreOptions
     @OptionGroup(title: "Store API") var remote: RemoteStoreOptions

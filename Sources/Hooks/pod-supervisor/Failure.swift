@@ -1,5 +1,5 @@
 import Glibc
-import LeaseFile
+import GrantFile
 
 /// Why the program exits with a status of its own.
 struct Failure: Error {

@@ -1,4 +1,4 @@
-import LeaseFile
+import GrantFile
 
 /// Decides from the lease and the time what happens to a running application.
 struct FenceState {
@@ -31,7 +31,7 @@ struct FenceState {
   /// Whether the stop signal was due. The application's exit status then no longer counts.
   var isStopping: Bool { killDeadline != nil }
 
-  mutating func nextAction(lease: LocalLease?, now: Duration) -> Action {
+  mutating func nextAction(lease: LocalGrant?, now: Duration) -> Action {
     guard let lease else { return .kill(isStopping ? .expired : .revoked) }
     guard lease.term == term else { return .kill(.superseded) }
     let nextPoll = now + Self.pollInterval

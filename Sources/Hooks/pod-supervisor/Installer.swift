@@ -1,5 +1,5 @@
 import Glibc
-import LeaseFile
+import GrantFile
 
 /// Prepares the shared directory for the Pod's other containers.
 enum Installer {

@@ -1,5 +1,5 @@
 import Glibc
-import LeaseFile
+import GrantFile
 
 /// The parsed command line.
 enum Invocation {

@@ -1,5 +1,5 @@
 import Glibc
-import LeaseFile
+import GrantFile
 
 /// A static program that runs a container's application only while the Pod's lease is valid.
 ///
@@ -28,8 +28,8 @@ enum PodSupervisor {
   /// Runs an exec probe or lifecycle hook if the application runs, and skips it if the supervisor
   /// waits. The kubelet can start a hook before the supervisor has reported either.
   private static func executeUnlessWaiting(_ options: Options) throws(Failure) {
-    let deadline = LocalLease.now + .seconds(10)
-    while LocalLease.now < deadline {
+    let deadline = LocalGrant.now + .seconds(10)
+    while LocalGrant.now < deadline {
       let state: SupervisorDirectory.State?
       do { state = try options.directory.state(of: options.container) } catch {
         throw Failure(error.description)

@@ -1,6 +1,6 @@
 import CSupervisor
 import Glibc
-import LeaseFile
+import GrantFile
 
 /// The container's first process. It waits for the lease, starts the application through a
 /// ``Watchdog``, forwards signals, and enforces the lease's deadlines.
@@ -45,8 +45,8 @@ struct Supervisor {
     }
   }
 
-  private var validLease: LocalLease? {
-    storage.read().flatMap { $0.isValid(at: LocalLease.now) ? $0 : nil }
+  private var validLease: LocalGrant? {
+    storage.read().flatMap { $0.isValid(at: LocalGrant.now) ? $0 : nil }
   }
 
   private func report(_ state: SupervisorDirectory.State) throws(Failure) -> Int32 {
@@ -57,7 +57,7 @@ struct Supervisor {
 
   /// Returns the term of the first valid lease. Exits on a stop signal.
   private func waitForLease() throws(Failure) -> UInt64 {
-    let start = LocalLease.now
+    let start = LocalGrant.now
     var responder = ProbeResponder(ports: options.probePorts, userAgents: options.probeUserAgents)
     var waitingReport: Int32?
     var hasLogged = false
@@ -75,7 +75,7 @@ struct Supervisor {
           exitCode: Self.restartExitCode)
       }
 
-      let now = LocalLease.now
+      let now = LocalGrant.now
       if !hasLogged, now - start >= Self.logDelay {
         Log.write("waiting until the Pod holds its lock or permit")
         hasLogged = true
@@ -100,7 +100,7 @@ struct Supervisor {
       }
       // The lease is read after the exit is seen, so that an exit past the deadline is fenced.
       let termination = ProcessTree.reap(watching: watchdog.pid)
-      let now = LocalLease.now
+      let now = LocalGrant.now
       switch (fence.nextAction(lease: storage.read(), now: now), termination) {
       case (.kill(let reason), _): return .failure(.fenced(reason, by: options.directory))
       case (_, .some) where fence.isStopping:
@@ -114,10 +114,10 @@ struct Supervisor {
   }
 }
 
-/// Waits until a descriptor is readable, or at most until an instant of `LocalLease.now`.
+/// Waits until a descriptor is readable, or at most until an instant of `LocalGrant.now`.
 func waitForInput(on descriptors: [Int32], until instant: Duration) {
   var requests = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-  let (seconds, attoseconds) = max(instant - LocalLease.now, .zero).components
+  let (seconds, attoseconds) = max(instant - LocalGrant.now, .zero).components
   let milliseconds = seconds * 1000 + attoseconds / 1_000_000_000_000_000 + 1
   poll(&requests, nfds_t(requests.count), Int32(milliseconds))
 }

@@ -1,6 +1,6 @@
 import CSupervisor
 import Glibc
-import LeaseFile
+import GrantFile
 
 /// A process between the supervisor and the application that enforces the kill deadline too.
 ///
@@ -84,7 +84,7 @@ struct Watchdog {
 
       // The state is not kept: only the supervisor decides whether a renewal came too late.
       var fence = FenceState(term: term)
-      let now = LocalLease.now
+      let now = LocalGrant.now
       let lease = storage.read()
       var action = fence.nextAction(lease: lease, now: now)
       if case .stop = action { action = fence.nextAction(lease: lease, now: now) }

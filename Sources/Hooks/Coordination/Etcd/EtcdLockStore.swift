@@ -145,7 +145,7 @@ package final class EtcdLockStore: LockStore {
     let token = Token(attempt.etcdKey)
     if attempt.hasOwnLease { remember(token, attempt.lease, ttl: ttl) }
     return .granted(
-      LockLease(token: token, fencingToken: UInt64(clamping: revision), validUntil: validUntil))
+      LockGrant(token: token, fencingToken: UInt64(clamping: revision), validUntil: validUntil))
   }
 
   /// Keeps an attempt that was sent to several members from succeeding again after the release.
@@ -200,7 +200,7 @@ package final class EtcdLockStore: LockStore {
   // MARK: Extending
 
   package func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     let keys = keys(of: key)
@@ -223,7 +223,7 @@ package final class EtcdLockStore: LockStore {
   /// Returns nil if the lock is gone or bound to another Pod.
   private func extend(
     _ token: Token, as holder: Holder, ttl: Duration, deadline: Duration
-  ) async throws(EtcdError) -> LockLease? {
+  ) async throws(EtcdError) -> LockGrant? {
     while true {
       guard let cached = held[token.text], cached.requestedTTL == ttl else {
         guard let entry = try await entry(token, deadline: deadline),
@@ -246,7 +246,7 @@ package final class EtcdLockStore: LockStore {
   }
 
   private enum Renewal {
-    case extended(LockLease)
+    case extended(LockGrant)
     case lost
     /// The responses are inconsistent, so the lock has to be read again.
     case retry
@@ -278,7 +278,7 @@ package final class EtcdLockStore: LockStore {
     let validUntil = start + ttl.minusClockDrift
     guard validUntil > time.now else { throw .lateResponse(mayHaveRun: false) }
     return .extended(
-      LockLease(token: token, fencingToken: entry.fencingToken, validUntil: validUntil))
+      LockGrant(token: token, fencingToken: entry.fencingToken, validUntil: validUntil))
   }
 
   /// Moves the lock's key to a new lease and writes its holder.
@@ -289,7 +289,7 @@ package final class EtcdLockStore: LockStore {
   /// - Returns: Nil if the lock changed concurrently.
   private func move(
     _ entry: EtcdLockEntry, _ token: Token, as holder: Holder, ttl: Duration, deadline: Duration
-  ) async throws(EtcdError) -> LockLease? {
+  ) async throws(EtcdError) -> LockGrant? {
     let lease = try await etcd.grantLease(ttl: ttl, deadline: deadline)
     let value = EtcdLockEntry.value(nonce: .random(), holder: holder)
     let etcdKey = token.text
@@ -317,7 +317,7 @@ package final class EtcdLockStore: LockStore {
     if entry.isBound { etcd.revokeInBackground(entry.keyValue.lease) }
     remember(token, lease, ttl: ttl)
     guard lease.validUntil > time.now else { throw .lateResponse(mayHaveRun: true) }
-    return LockLease(token: token, fencingToken: entry.fencingToken, validUntil: lease.validUntil)
+    return LockGrant(token: token, fencingToken: entry.fencingToken, validUntil: lease.validUntil)
   }
 
   // MARK: Start records

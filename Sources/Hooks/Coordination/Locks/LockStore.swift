@@ -35,7 +35,7 @@ package protocol LockStore: CoordinationStore {
   ///
   /// After a restart `lease` has only the token. Later it also has the last fencing token.
   func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension
 
@@ -93,20 +93,20 @@ extension LockStore {
 
 /// The result of an attempt to acquire a lock.
 package enum LockAcquisition: Sendable {
-  case granted(LockLease)
+  case granted(LockGrant)
   /// Another client holds the lock or is ahead in its wait queue.
   case taken(LockOwnership)
 }
 
 /// The result of an attempt to extend a lock.
 package enum LockExtension: Sendable {
-  case extended(LockLease)
+  case extended(LockGrant)
   /// The lock is free (nil) or has another owner. The token will never be valid again.
   case notHeld(LockOwnership?)
 }
 
 /// A granted or extended lock, as its holder sees it.
-package struct LockLease: Sendable, Hashable {
+package struct LockGrant: Sendable, Hashable {
   package let token: Token
   /// A number that increases with each new holder of the key.
   package let fencingToken: UInt64

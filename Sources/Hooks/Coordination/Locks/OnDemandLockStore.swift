@@ -46,7 +46,7 @@ package final class OnDemandLockStore: LockStore {
   }
 
   package func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     try await started.extend(key, lease, as: holder, ttl: ttl, deadline: deadline)

@@ -107,7 +107,7 @@ package final class RedlockStore: LockStore {
   }
 
   private enum Outcome {
-    case granted(LockLease)
+    case granted(LockGrant)
     case taken(LockOwnership)
     case split
     case unavailable
@@ -133,7 +133,7 @@ package final class RedlockStore: LockStore {
       let fencingToken = await agreeOnFencingToken(
         keys, token: token, tally: tally, ttl: ttl, deadline: deadline)
       let lease = fencingToken.map {
-        LockLease(token: token, fencingToken: $0, validUntil: start + ttl.minusClockDrift)
+        LockGrant(token: token, fencingToken: $0, validUntil: start + ttl.minusClockDrift)
       }
       if let lease, lease.validUntil > time.now { return (.granted(lease), tally) }
     }
@@ -220,7 +220,7 @@ package final class RedlockStore: LockStore {
   /// been seen for longer than an attempt takes, and only if the server still has exactly that
   /// token.
   package func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     if abandonedTokens.contains(lease.token, now: time.now) {
@@ -258,7 +258,7 @@ package final class RedlockStore: LockStore {
       ttl: ttl,
       on: tally.free.map { ($0, nil) } + stale, deadline: deadline)
     return .extended(
-      LockLease(token: lease.token, fencingToken: fencingToken, validUntil: validUntil))
+      LockGrant(token: lease.token, fencingToken: fencingToken, validUntil: validUntil))
   }
 
   /// Returns the servers that hold another token, with that token if it is safe to replace. The

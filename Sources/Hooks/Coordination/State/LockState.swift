@@ -62,7 +62,7 @@ package struct LockState: KeyState {
       fencingToken = max(min(fencingToken, .max - 1) + 1, context.version)
       owner = Owner(token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl))
     }
-    return .granted(LockLease(token: token, fencingToken: fencingToken, validUntil: validUntil))
+    return .granted(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
   }
 
   mutating func extend(
@@ -72,7 +72,7 @@ package struct LockState: KeyState {
     guard isOwned(by: token, podUID: holder.podUID) else { return .notHeld(ownership(now: now)) }
     owner = Owner(token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl))
     if let podUID = holder.podUID, hasStartRecord(podUID) { addStartRecord(podUID, now: now) }
-    return .extended(LockLease(token: token, fencingToken: fencingToken, validUntil: validUntil))
+    return .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
   }
 
   mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {

@@ -32,7 +32,7 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   }
 
   package func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     let validUntil = validUntil(ttl)

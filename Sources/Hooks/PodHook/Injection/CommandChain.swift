@@ -1,4 +1,4 @@
-import LeaseFile
+import GrantFile
 
 /// A container's command, or that of an exec probe or hook, split into the supervisor invocations
 /// that hooks put in front of it and the rest.

@@ -1,6 +1,6 @@
 import Coordination
 import JSON
-import LeaseFile
+import GrantFile
 
 /// Writes the JSON of the injected container that holds one Pod's lock or semaphore permit.
 struct SidecarContainer {

@@ -64,7 +64,7 @@ struct LeaderElection: Sendable {
     }
   }
 
-  private func acquire() async -> LockLease? {
+  private func acquire() async -> LockGrant? {
     do throws(StoreError) {
       let result = try await store.acquire(
         key, as: holder, ttl: Self.ttl, deadline: time.now + Self.storeTimeout)
@@ -76,7 +76,7 @@ struct LeaderElection: Sendable {
   }
 
   /// Returns when the lock is lost or could expire before the next renewal.
-  private func renewUntilLost(_ first: LockLease) async {
+  private func renewUntilLost(_ first: LockGrant) async {
     var lease = first
     while (try? await time.sleep(for: Self.interval)) != nil {
       do throws(StoreError) {

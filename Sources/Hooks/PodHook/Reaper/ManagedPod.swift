@@ -1,7 +1,7 @@
 import Coordination
 import JSON
 import Kubernetes
-import LeaseFile
+import GrantFile
 
 /// What the reaper, which releases the locks and permits of stopped Pods, keeps about one Pod. The
 /// webhook acquires these at admission as a *claim*, which the Pod's sidecar then takes over.

@@ -1,6 +1,6 @@
 package import Coordination
 import CoreMetrics
-import LeaseFile
+import GrantFile
 package import Logging
 import Metrics
 package import ServiceKit
@@ -30,7 +30,7 @@ package final class LockSidecar: PodSidecar {
   private static let minimumInterval = Duration.milliseconds(50)
 
   private let runtime: SidecarRuntime
-  private let timing: LeaseTiming
+  private let timing: LockTiming
   private let store: any LockStore
   private let metrics = LockMetrics()
   /// Returns Unix time in seconds.
@@ -47,7 +47,7 @@ package final class LockSidecar: PodSidecar {
   private var logger: Logger { runtime.logger }
 
   package init(
-    configuration: SidecarConfiguration, timing: LeaseTiming, store: any LockStore,
+    configuration: SidecarConfiguration, timing: LockTiming, store: any LockStore,
     time: any MonotonicTime = SystemTime(),
     wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds },
     effects: SidecarEffects, logger: Logger
@@ -118,7 +118,7 @@ package final class LockSidecar: PodSidecar {
   /// Records in the store that the application is starting, and then lets it start.
   ///
   /// - Returns: `false` if the lock was lost first.
-  private func openGate(_ lease: LockLease) async throws -> Bool {
+  private func openGate(_ lease: LockGrant) async throws -> Bool {
     let giveUpAt = timing.giveUpTime(lease)
     if usesStartRecord {
       let isRecorded = try await runtime.retrier.retry(
@@ -133,7 +133,7 @@ package final class LockSidecar: PodSidecar {
     return true
   }
 
-  private func renewUntilLost(_ first: LockLease, _ holder: Holder) async throws -> LossReason {
+  private func renewUntilLost(_ first: LockGrant, _ holder: Holder) async throws -> LossReason {
     var lease = first
     var next = timing.nextRenewal(of: lease, after: time.now, jitter: .random(in: -1...1))
     while true {
@@ -142,7 +142,7 @@ package final class LockSidecar: PodSidecar {
       let now = time.now
       if now >= giveUpAt { return .expiring }
       do throws(StoreError) {
-        let heldLease = LockLease.Reference(
+        let heldLease = LockGrant.Reference(
           token: lease.token, fencingToken: lease.fencingToken,
           hasStartRecord: usesStartRecord)
         let result = try await store.extend(
@@ -163,7 +163,7 @@ package final class LockSidecar: PodSidecar {
     }
   }
 
-  private func didAcquire(_ lease: LockLease, _ message: Logger.Message) -> LockLease {
+  private func didAcquire(_ lease: LockGrant, _ message: Logger.Message) -> LockGrant {
     runtime.recordAcquisition()
     logger.notice(message, metadata: ["fencingToken": "\(lease.fencingToken)"])
     publish(lease)
@@ -171,13 +171,13 @@ package final class LockSidecar: PodSidecar {
   }
 
   /// Makes a new or renewed lease visible to the supervisors, the probes and a restarted sidecar.
-  private func publish(_ lease: LockLease) {
+  private func publish(_ lease: LockGrant) {
     let giveUpAt = timing.giveUpTime(lease)
     status.hold(
       lease.token,
       .init(fencingToken: lease.fencingToken, validUntil: lease.validUntil, giveUpAt: giveUpAt))
     // This starts the application, which may read `/lock` at once.
-    supervisors?.publish(timing.localLease(lease))
+    supervisors?.publish(timing.localGrant(lease))
     if status.isGateOpen { marker?.write(giveUpAt: giveUpAt) }
   }
 
@@ -201,7 +201,7 @@ package final class LockSidecar: PodSidecar {
   /// Updates `token` and `holder` from the store's record if that belongs to this Pod.
   ///
   /// - Returns: The resumed lease, or `nil` if there is none to resume.
-  private func recover(_ token: inout Token, _ holder: inout Holder) async throws -> LockLease? {
+  private func recover(_ token: inout Token, _ holder: inout Holder) async throws -> LockGrant? {
     // No other Pod can acquire the previous sidecar's lock before this instant.
     let giveUpAt =
       configuration.usesNativeSidecar ? supervisors?.lease?.deadlines?.stop ?? marker?.read() : nil
@@ -240,7 +240,7 @@ package final class LockSidecar: PodSidecar {
   // MARK: - Acquiring
 
   /// Takes over the claim. If that fails, waits in the wait queue for the lock.
-  private func acquire(_ token: Token, _ holder: inout Holder) async throws -> LockLease {
+  private func acquire(_ token: Token, _ holder: inout Holder) async throws -> LockGrant {
     if case .extended(let lease) = try await takeOver(token, holder) {
       return didAcquire(lease, "lock taken over")
     }
@@ -256,7 +256,7 @@ package final class LockSidecar: PodSidecar {
 
   private func poll(
     _ waiter: inout Waiter, _ holder: inout Holder
-  ) async throws -> SidecarRuntime.PollResult<LockLease> {
+  ) async throws -> SidecarRuntime.PollResult<LockGrant> {
     let result = try await runtime.retrier.retry("lock could not be requested") {
       holder.since = wallClock()
       return try await store.acquire(key, as: holder, ttl: timing.ttl, waiter: waiter, deadline: $0)

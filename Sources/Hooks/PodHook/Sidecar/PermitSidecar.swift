@@ -1,6 +1,6 @@
 package import Coordination
 import CoreMetrics
-import LeaseFile
+import GrantFile
 package import Logging
 package import ServiceKit
 
@@ -28,7 +28,7 @@ package final class PermitSidecar: PodSidecar {
   /// The time from the stop signal until SIGKILL for a supervised application that lost its permit.
   private static let stopTimeout = Duration.seconds(2)
   /// Replacing a permit does not interrupt the application, so all permits share one term.
-  private static let localLease = LocalLease(term: 0)
+  private static let localGrant = LocalGrant(term: 0)
 
   private let runtime: SidecarRuntime
   private let settings: PermitSettings
@@ -94,7 +94,7 @@ package final class PermitSidecar: PodSidecar {
   private func hold() async throws {
     // An ordinary sidecar container starts together with the application.
     var isApplicationRunning = !configuration.usesNativeSidecar
-    if supervisors?.lease == Self.localLease || marker?.read() != nil {
+    if supervisors?.lease == Self.localGrant || marker?.read() != nil {
       // An earlier sidecar let the application start. Assume that its permit is still held.
       isApplicationRunning = true
       runtime.restarts.increment()
@@ -112,7 +112,7 @@ package final class PermitSidecar: PodSidecar {
         }
       resumed = nil
       try Task.checkCancellation()
-      supervisors?.publish(Self.localLease)
+      supervisors?.publish(Self.localGrant)
       if configuration.usesNativeSidecar, !status.isGateOpen {
         runtime.openGate(giveUpAt: time.now)
       }
@@ -201,7 +201,7 @@ package final class PermitSidecar: PodSidecar {
       "permit lost, and none is free",
       metadata: ["inFlight": "\(counts.inFlight)", "length": "\(length(counts))"])
     runtime.effects.setTerminationMessage("permit of \(key) lost, and none is free")
-    var ending = Self.localLease
+    var ending = Self.localGrant
     ending.deadlines = .init(stop: time.now, kill: time.now + Self.stopTimeout)
     supervisors?.publish(ending)
     guard configuration.exitRestartsPod else { return }

@@ -1,6 +1,6 @@
 package import Coordination
 import Glibc
-import LeaseFile
+import GrantFile
 package import Logging
 package import NIOCore
 package import ServiceKit

@@ -1,5 +1,5 @@
 import Coordination
-import LeaseFile
+import GrantFile
 import Logging
 
 /// The sidecar's side of the `supervisor` fence: it tells the supervisors in the Pod's other
@@ -8,7 +8,7 @@ import Logging
 /// Deadlines in leases are on the sidecar's `MonotonicTime`.
 protocol SupervisorLink: Sendable {
   /// The lease that this sidecar, or an earlier one of this Pod, published and did not revoke.
-  var lease: LocalLease? { get }
+  var lease: LocalGrant? { get }
   /// Whether any application may be running.
   var hasRunningApplication: Bool { get }
   /// Whether the Pod is known to be terminating. This can precede the sidecar's SIGTERM.
@@ -17,7 +17,7 @@ protocol SupervisorLink: Sendable {
   var hasPrerequisites: Bool { get }
 
   /// Lets applications run under `lease`. If that fails, the previous lease stays in force.
-  func publish(_ lease: LocalLease)
+  func publish(_ lease: LocalGrant)
 
   /// Makes the supervisors kill their applications and start no others.
   ///
@@ -33,20 +33,20 @@ struct SupervisorFiles: SupervisorLink {
   let time: any MonotonicTime
   let logger: Logger
 
-  var lease: LocalLease? {
+  var lease: LocalGrant? {
     guard let lease = directory.lease.read() else { return nil }
-    return lease.shifted(by: time.now - LocalLease.now)
+    return lease.shifted(by: time.now - LocalGrant.now)
   }
 
   var hasRunningApplication: Bool { directory.hasRunningApplication }
   var isTerminating: Bool { directory.isTerminating }
   var hasPrerequisites: Bool {
-    prerequisites.allSatisfy { $0.lease.read()?.isValid(at: LocalLease.now) == true }
+    prerequisites.allSatisfy { $0.lease.read()?.isValid(at: LocalGrant.now) == true }
   }
 
-  func publish(_ lease: LocalLease) {
+  func publish(_ lease: LocalGrant) {
     // In this order, a pause between the two readings makes the deadlines earlier, never later.
-    let sinceBoot = LocalLease.now
+    let sinceBoot = LocalGrant.now
     let offset = sinceBoot - time.now
     do {
       try directory.lease.write(lease.shifted(by: offset))
@@ -66,9 +66,9 @@ struct SupervisorFiles: SupervisorLink {
   }
 }
 
-extension LocalLease {
+extension LocalGrant {
   /// The same lease on a clock with another origin.
-  fileprivate func shifted(by offset: Duration) -> LocalLease {
+  fileprivate func shifted(by offset: Duration) -> LocalGrant {
     var lease = self
     lease.deadlines = deadlines.map { Deadlines(stop: $0.stop + offset, kill: $0.kill + offset) }
     return lease

@@ -36,7 +36,7 @@ struct RemoteLockStore: LockStore {
   }
 
   func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     let validUntil = client.time.now + ttl.minusClockDrift

@@ -48,7 +48,7 @@ struct StoreEndpoint: Sendable {
       }
     case .extend:
       // The fencing token is always read from the store, so that a Pod cannot choose it.
-      let lease = try LockLease.Reference(token: token, hasStartRecord: request.hasStartRecord)
+      let lease = try LockGrant.Reference(token: token, hasStartRecord: request.hasStartRecord)
       switch try await locks.extend(key, lease, as: boundHolder, ttl: ttl, deadline: deadline) {
       case .extended(let lease): return .json(["lease": StoreWire.json(lease)])
       case .notHeld(let owner): return .json(["owner": owner.map { StoreWire.json($0) } ?? .null])

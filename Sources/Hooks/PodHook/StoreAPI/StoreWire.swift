@@ -18,14 +18,14 @@ enum StoreWire {
   // MARK: - Locks
 
   /// `validUntil` is not sent, because it is on the webhook's clock.
-  static func json(_ lease: LockLease) -> JSONValue {
+  static func json(_ lease: LockGrant) -> JSONValue {
     ["token": .string(lease.token.text), "fencingToken": number(lease.fencingToken)]
   }
 
-  static func lease(_ json: JSONValue?, validUntil: Duration) -> LockLease? {
+  static func lease(_ json: JSONValue?, validUntil: Duration) -> LockGrant? {
     guard let token = json?["token"]?.string, let fencingToken = count(json?["fencingToken"])
     else { return nil }
-    return LockLease(
+    return LockGrant(
       token: Token(token), fencingToken: UInt64(fencingToken), validUntil: validUntil)
   }
 

@@ -1,4 +1,4 @@
-import LeaseFile
+import GrantFile
 
 /// The annotation, label and container names that one installation of the lock or semaphore
 /// admission webhook uses.

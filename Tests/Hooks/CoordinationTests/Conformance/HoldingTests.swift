@@ -88,7 +88,7 @@ extension StoreContractTests {
       let shortened = try await eventually("the lease is shortened") {
         try? await store.extend(key, first.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
       }
-      var second: LockLease?
+      var second: LockGrant?
       while second == nil {
         let acquisition = try await store.acquire(
           key, as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: later)

@@ -16,7 +16,7 @@ extension StoreContractTests {
     func keysMayContainSpecialCharacters(kind: StoreKind) async throws {
       let store = try store(kind)
       let keys = Self.specialKeys.map { NamespacedKey(namespace: "odd", key: $0) }
-      var leases: [NamespacedKey: LockLease] = [:]
+      var leases: [NamespacedKey: LockGrant] = [:]
       // Hold all at once, to show that none collide.
       for key in keys { leases[key] = try await store.take(key, as: .pod(key.key)) }
       #expect(leases.count == keys.count)

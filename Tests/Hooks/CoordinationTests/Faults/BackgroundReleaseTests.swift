@@ -129,7 +129,7 @@ import Testing
       }
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
-        var leases: [LockLease] = []
+        var leases: [LockGrant] = []
         for key in keys { leases.append(try await store.take(key)) }
         for (key, lease) in zip(keys, leases) {
           store.releaseInBackground(key, token: lease.token, podUID: nil)

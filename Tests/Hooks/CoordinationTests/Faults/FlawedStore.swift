@@ -18,7 +18,7 @@ struct FlawedStore: Sendable {
   let key = NamespacedKey(namespace: "team", key: "flawed")
   let ttl = Duration.milliseconds(400)
 
-  func acquire(as holder: Holder) async throws -> LockLease? {
+  func acquire(as holder: Holder) async throws -> LockGrant? {
     let acquisition = try await store.acquire(
       key, as: holder, ttl: ttl, deadline: time.now + .seconds(1))
     if flaw == .clientClock, let owner = acquisition.owner, !owner.isWaiting {
@@ -30,16 +30,16 @@ struct FlawedStore: Sendable {
   }
 
   /// - Returns: nil if the lock is lost.
-  func extend(_ lease: LockLease, as holder: Holder) async throws -> LockLease? {
-    let known = LockLease.Reference(token: lease.token, fencingToken: lease.fencingToken)
+  func extend(_ lease: LockGrant, as holder: Holder) async throws -> LockGrant? {
+    let known = LockGrant.Reference(token: lease.token, fencingToken: lease.fencingToken)
     let result = try await store.extend(
       key, known, as: holder, ttl: ttl, deadline: time.now + .seconds(1))
     guard flaw == .renewalWithoutDeadline, result.isNotHeld else { return result.lease }
-    return LockLease(
+    return LockGrant(
       token: lease.token, fencingToken: lease.fencingToken, validUntil: time.now + ttl)
   }
 
-  func release(_ lease: LockLease, as holder: Holder) async throws {
+  func release(_ lease: LockGrant, as holder: Holder) async throws {
     if flaw == .releaseWithoutComparison {
       let snapshot = try await store.inspect(key, podUID: nil, deadline: time.now + .seconds(1))
       if let record = snapshot.owner?.record { try await release(record) }

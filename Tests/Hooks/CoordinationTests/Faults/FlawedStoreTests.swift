@@ -88,7 +88,7 @@ import Testing
       try await store.release(lease, as: holder)
     }
 
-    private func work(_ lease: LockLease) {
+    private func work(_ lease: LockGrant) {
       let now = time.now
       if now < lease.validUntil {
         register.record {

@@ -31,7 +31,7 @@ enum RandomHolders {
       }
     }
 
-    mutating func recordGrant(_ lease: LockLease, _ pod: String) {
+    mutating func recordGrant(_ lease: LockGrant, _ pod: String) {
       let now = time.now
       // A holder that was stalled for the whole lease never held the lock.
       guard now < lease.validUntil else { return }
@@ -40,7 +40,7 @@ enum RandomHolders {
         last: lease.fencingToken)
     }
 
-    mutating func extended(_ lease: LockLease) {
+    mutating func extended(_ lease: LockGrant) {
       byToken[lease.token]?.until = lease.validUntil
       byToken[lease.token]?.last = lease.fencingToken
     }

@@ -14,7 +14,7 @@ import Testing
     try await withRedisServers(count: servers) { servers in
       try await withStores(on: servers, clock: clock) { cluster in
         let store = cluster.store
-        func take() async throws -> LockLease? {
+        func take() async throws -> LockGrant? {
           try await store.acquire(
             key, as: holder, ttl: .seconds(300), deadline: clock.now + .seconds(60)
           ).lease

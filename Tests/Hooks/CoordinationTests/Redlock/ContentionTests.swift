@@ -82,7 +82,7 @@ import Testing
     var tokens: [UInt64] = []
 
     /// - Returns: how many hold the lock now.
-    mutating func take(_ lease: LockLease) -> Int {
+    mutating func take(_ lease: LockGrant) -> Int {
       tokens.append(lease.fencingToken)
       holders += 1
       return holders

@@ -73,7 +73,7 @@ import Testing
   }
 
   /// A lock that two servers granted before the third, whose counter is ahead, ran the command.
-  private func lateGrant(_ cluster: Cluster) async throws -> LockLease {
+  private func lateGrant(_ cluster: Cluster) async throws -> LockGrant {
     while true {
       try await cluster.direct[2].command("SET", "_fence/\(key)", "1000")
       try await cluster.servers[2].pause()
@@ -95,7 +95,7 @@ import Testing
         let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
         #expect(lease.fencingToken > last)
         last = lease.fencingToken
-        @Sendable func extend() async throws -> LockLease? {
+        @Sendable func extend() async throws -> LockGrant? {
           try await cluster.store.extend(
             key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken
           ).lease

@@ -8,7 +8,7 @@ import Testing
   @Test func storesWithDifferentPrefixesAreIsolated() async throws {
     try await withCluster(1, stores: Self.prefixes.map { .prefix($0) }) { cluster in
       let key = NamespacedKey(namespace: "team", key: "a*")
-      var leases: [LockLease] = []
+      var leases: [LockGrant] = []
       for store in cluster.stores {
         leases.append(try await store.take(key))
         _ = try await store.take(NamespacedKey(namespace: "team", key: "b"))

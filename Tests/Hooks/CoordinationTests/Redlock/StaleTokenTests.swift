@@ -11,8 +11,8 @@ import Testing
   private let clock = ShiftedTime()
 
   private func extend(
-    _ cluster: Cluster, _ lease: LockLease, hasStartRecord: Bool = false
-  ) async throws -> LockLease? {
+    _ cluster: Cluster, _ lease: LockGrant, hasStartRecord: Bool = false
+  ) async throws -> LockGrant? {
     try await cluster.store.extend(
       key,
       .init(token: lease.token, fencingToken: lease.fencingToken, hasStartRecord: hasStartRecord),
@@ -20,7 +20,7 @@ import Testing
     ).lease
   }
 
-  private func take(_ cluster: Cluster) async throws -> LockLease {
+  private func take(_ cluster: Cluster) async throws -> LockGrant {
     let acquisition = try await cluster.store.acquire(
       key, as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: clock.now + .seconds(60))
     return try #require(acquisition.lease)

@@ -121,7 +121,7 @@ extension Cluster {
 
   /// Copies a lock from a quorum to every server, as its holder's first renewal would.
   func replicate(
-    _ lease: LockLease, _ key: NamespacedKey, of holder: Holder = .pod("a", uid: "u1")
+    _ lease: LockGrant, _ key: NamespacedKey, of holder: Holder = .pod("a", uid: "u1")
   ) async throws {
     let store = store
     try await waitUntil("every server has \(key)") {

@@ -16,12 +16,12 @@ extension Holder {
 }
 
 extension LockAcquisition {
-  var lease: LockLease? { if case .granted(let lease) = self { lease } else { nil } }
+  var lease: LockGrant? { if case .granted(let lease) = self { lease } else { nil } }
   var owner: LockOwnership? { if case .taken(let owner) = self { owner } else { nil } }
 }
 
 extension LockExtension {
-  var lease: LockLease? { if case .extended(let lease) = self { lease } else { nil } }
+  var lease: LockGrant? { if case .extended(let lease) = self { lease } else { nil } }
   var isNotHeld: Bool { if case .notHeld = self { true } else { false } }
   var owner: LockOwnership? { if case .notHeld(let owner) = self { owner } else { nil } }
 }
@@ -31,7 +31,7 @@ extension LockStore {
   func take(
     _ key: NamespacedKey, as holder: Holder = .pod("first"), ttl: Duration = .seconds(300),
     sourceLocation: SourceLocation = #_sourceLocation
-  ) async throws -> LockLease {
+  ) async throws -> LockGrant {
     let acquisition = try await acquire(key, as: holder, ttl: ttl, deadline: later)
     return try #require(acquisition.lease, sourceLocation: sourceLocation)
   }

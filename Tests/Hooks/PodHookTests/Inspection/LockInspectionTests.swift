@@ -89,7 +89,7 @@ import Testing
     let report = try await inspection.report(key)
     let holder = Holder(pod: "pod-a", podUID: "uid", since: 0)
     _ = try await store.extend(
-      key, LockLease.Reference(token: token), as: holder, ttl: .seconds(30),
+      key, LockGrant.Reference(token: token), as: holder, ttl: .seconds(30),
       deadline: .zero)
     #expect(try await store.owner(key)?.record.holder?.podUID == "uid")
     guard case .released = try await inspection.release(report, token: nil) else {

@@ -41,7 +41,7 @@ struct WebhookCommand: ParsableArguments {
 struct SidecarCommand: ParsableArguments {
   @Argument var unlockKey: String
   @Argument var unlockValue: String
-  @OptionGroup var lease: LeaseOptions
+  @OptionGroup var lease: LockOptions
   @OptionGroup var sidecar: SidecarOptions
   @OptionGroup var store: StoreOptions
   @OptionGroup var hook: HookOptions
@@ -50,7 +50,7 @@ struct SidecarCommand: ParsableArguments {
 
   struct Read {
     let configuration: SidecarConfiguration
-    let terms: LeaseTiming
+    let terms: LockTiming
     let address: ListenAddress
     let store: StoreConfiguration
     let faults: [OptionError]

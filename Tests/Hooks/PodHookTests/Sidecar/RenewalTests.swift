@@ -61,9 +61,9 @@ import Testing
   }
 }
 
-@Suite struct LeaseTimingTests {
-  private func schedule(_ expiration: Duration, _ margin: Duration = .zero) -> LeaseTiming {
-    LeaseTiming(expiration: expiration, fenceMargin: margin)
+@Suite struct LockTimingTests {
+  private func schedule(_ expiration: Duration, _ margin: Duration = .zero) -> LockTiming {
+    LockTiming(expiration: expiration, fenceMargin: margin)
   }
 
   @Test(arguments: [
@@ -83,13 +83,13 @@ import Testing
   }
 
   @Test func aRetryComesAfterATenthOfTheInterval() {
-    let lease = LockLease(token: Token("t"), fencingToken: 1, validUntil: .seconds(60))
+    let lease = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(60))
     let retry = schedule(.seconds(60)).nextAttempt(for: lease, start: .zero, failedAt: .seconds(5))
     #expect(retry == .seconds(6))
   }
 
   @Test func giveUpTimeIsExpiryMinusTheMargin() {
-    let lease = LockLease(token: .random(), fencingToken: 1, validUntil: .seconds(100))
+    let lease = LockGrant(token: .random(), fencingToken: 1, validUntil: .seconds(100))
     #expect(schedule(.seconds(60), .seconds(7)).giveUpTime(lease) == .seconds(93))
   }
 }

@@ -1,5 +1,5 @@
 import Coordination
-import LeaseFile
+import GrantFile
 import LocalServers
 import Logging
 import NIOHTTP1
@@ -45,10 +45,10 @@ import Testing
 
   @Test(arguments: [1, 2])
   func theKillPrecedesTheExpiryEvenWithoutAMargin(seconds: Int) {
-    let lease = LockLease(token: Token("t"), fencingToken: 1, validUntil: .seconds(seconds))
-    let timing = LeaseTiming(expiration: .seconds(seconds), fenceMargin: .zero)
+    let lease = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(seconds))
+    let timing = LockTiming(expiration: .seconds(seconds), fenceMargin: .zero)
     let kill = Duration.seconds(seconds) - .milliseconds(100)
-    #expect(timing.localLease(lease).deadlines == .init(stop: kill, kill: kill))
+    #expect(timing.localGrant(lease).deadlines == .init(stop: kill, kill: kill))
   }
 
   @Test func aWaiterPublishesNothing() async throws {
@@ -256,11 +256,11 @@ import Testing
   /// The stores deduct 1 % and 2 ms from the TTL.
   @Test(arguments: [0, 30, 3600, 31_536_000])
   func coveringTheGracePeriodDoesNotShortenTheLease(grace: Int) {
-    let timing = LeaseTiming(
+    let timing = LockTiming(
       expiration: .seconds(15), fenceMargin: .seconds(5), coveredGracePeriod: .seconds(grace))
     let validUntil = timing.ttl - timing.ttl / 100 - .milliseconds(2)
     let giveUpAt = timing.giveUpTime(
-      LockLease(token: Token("t"), fencingToken: 1, validUntil: validUntil))
+      LockGrant(token: Token("t"), fencingToken: 1, validUntil: validUntil))
     #expect(giveUpAt >= .milliseconds(9848) && giveUpAt < .seconds(11))
     #expect(validUntil - giveUpAt == .seconds(5 + grace))
   }
@@ -275,7 +275,7 @@ import Testing
       }
       let start = ContinuousClock.now
       files(.seconds(5)).publish(
-        LocalLease(term: 3, deadlines: .init(stop: .seconds(17), kill: .seconds(19))))
+        LocalGrant(term: 3, deadlines: .init(stop: .seconds(17), kill: .seconds(19))))
       let other = files(.seconds(1_000_000))
       let left = try #require(other.lease?.deadlines).stop - .seconds(1_000_000)
       // The file rounds down to milliseconds.

@@ -52,7 +52,7 @@ struct LockSidecarFixture {
     effects.exit = { [exits] in exits.note($0) }
     sidecar = LockSidecar(
       configuration: configuration,
-      timing: LeaseTiming(
+      timing: LockTiming(
         expiration: expiration, fenceMargin: margin, releaseDelay: releaseDelay,
         outlastsOutages: outlastsOutages),
       store: self.store, time: self.time,

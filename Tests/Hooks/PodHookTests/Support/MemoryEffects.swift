@@ -1,5 +1,5 @@
 import Core
-import LeaseFile
+import GrantFile
 import Synchronization
 
 @testable import PodHook
@@ -24,8 +24,8 @@ final class MemoryExits: Sendable {
 /// In-memory supervisors, which do only what a test tells them to.
 final class MemorySupervisors: SupervisorLink {
   private struct State {
-    var lease: LocalLease?
-    var published: [LocalLease] = []
+    var lease: LocalGrant?
+    var published: [LocalGrant] = []
     var revocations = 0
     var isRunning = false
     var isTerminating = false
@@ -35,8 +35,8 @@ final class MemorySupervisors: SupervisorLink {
 
   private let state = Observed(State())
 
-  var lease: LocalLease? { state.current.lease }
-  var published: [LocalLease] { state.current.published }
+  var lease: LocalGrant? { state.current.lease }
+  var published: [LocalGrant] { state.current.published }
   var revocations: Int { state.current.revocations }
   var hasRunningApplication: Bool {
     get { state.current.isRunning }
@@ -52,7 +52,7 @@ final class MemorySupervisors: SupervisorLink {
     set { state.update { $0.hasPrerequisites = newValue } }
   }
 
-  func publish(_ lease: LocalLease) {
+  func publish(_ lease: LocalGrant) {
     state.update {
       $0.lease = lease
       $0.published.append(lease)
@@ -79,7 +79,7 @@ final class MemorySupervisors: SupervisorLink {
     _ = try await state.first { $0.published.count >= count ? true : nil }
   }
 
-  func waitForLease(_ lease: LocalLease) async throws {
+  func waitForLease(_ lease: LocalGrant) async throws {
     _ = try await state.first { $0.lease == lease ? true : nil }
   }
 }

@@ -48,7 +48,7 @@ final class ScriptedStore: LockStore, Scripted {
   }
 
   func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     try script.enter(.extend)

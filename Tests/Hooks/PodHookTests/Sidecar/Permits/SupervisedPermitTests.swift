@@ -1,5 +1,5 @@
 import Coordination
-import LeaseFile
+import GrantFile
 import ServiceLifecycle
 import Testing
 
@@ -7,7 +7,7 @@ import Testing
 
 /// The permit sidecar with the `supervisor` fence.
 @Suite(.timeLimit(.minutes(2))) struct SupervisedPermitTests {
-  private static let unlimited = LocalLease(term: 0)
+  private static let unlimited = LocalGrant(term: 0)
 
   @Test func neitherAnOutageNorAReplacedPermitInterruptsTheLease() async throws {
     let fixture = try await PermitSidecarFixture.claimed(fence: .supervisor)

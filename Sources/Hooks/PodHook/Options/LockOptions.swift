@@ -3,7 +3,7 @@ package import ServiceKit
 
 /// The lease options of the sidecar that holds a Pod's lock. The webhook sets them from the Pod's
 /// annotations.
-package struct LeaseOptions: ParsableArguments {
+package struct LockOptions: ParsableArguments {
   @Option(help: "Seconds from the last renewal until the lock expires (default: 60).")
   package var expirationSeconds: String?
 
@@ -30,14 +30,14 @@ package struct LeaseOptions: ParsableArguments {
   ///   - usesLeases: Whether the store is Kubernetes Leases.
   package func resolve(
     _ reader: inout OptionReader, gracePeriod: Duration, usesLeases: Bool = false
-  ) -> LeaseTiming {
+  ) -> LockTiming {
     let expiration = reader.integer(
       "expiration-seconds", flag: expirationSeconds, default: 60,
       in: LockClaimProvider.expirationRange)
     let margin = reader.integer(
       "fence-margin-seconds", flag: fenceMarginSeconds,
       default: min(3, expiration / Self.marginDivisor), in: 0...31_536_000)
-    return LeaseTiming(
+    return LockTiming(
       expiration: .seconds(expiration),
       fenceMargin: .seconds(min(margin, expiration / Self.marginDivisor)),
       releaseDelay: release.resolve(&reader),

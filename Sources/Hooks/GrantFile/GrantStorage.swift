@@ -1,7 +1,7 @@
 import Glibc
 
 /// A failed system call on a file that a Pod's sidecar and supervisors share.
-package struct LeaseFileError: Error, CustomStringConvertible {
+package struct GrantFileError: Error, CustomStringConvertible {
   package let description: String
 
   /// Describes the current `errno`.
@@ -10,8 +10,8 @@ package struct LeaseFileError: Error, CustomStringConvertible {
   }
 }
 
-/// The file that contains a Pod's ``LocalLease``. Only the sidecar writes it.
-package struct LeaseStorage: Sendable {
+/// The file that contains a Pod's ``LocalGrant``. Only the sidecar writes it.
+package struct GrantStorage: Sendable {
   /// More than the longest valid lease, in bytes.
   private static let sizeLimit = 128
 
@@ -20,30 +20,30 @@ package struct LeaseStorage: Sendable {
   package init(path: String) { self.path = path }
 
   /// The current lease, or `nil` if the file is missing, unreadable or malformed.
-  package func read() -> LocalLease? {
+  package func read() -> LocalGrant? {
     let file = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
     guard file >= 0 else { return nil }
     defer { close(file) }
     var bytes = [UInt8](repeating: 0, count: Self.sizeLimit)
     let count = Glibc.read(file, &bytes, bytes.count)
-    return count > 0 ? LocalLease(parsing: Array(bytes[..<count])) : nil
+    return count > 0 ? LocalGrant(parsing: Array(bytes[..<count])) : nil
   }
 
   /// Replaces the lease atomically. Every user can read the file, because containers can run as any
   /// user.
-  package func write(_ lease: LocalLease) throws(LeaseFileError) {
+  package func write(_ lease: LocalGrant) throws(GrantFileError) {
     let temporary = path + ".new"
     let file = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0o644)
-    guard file >= 0 else { throw LeaseFileError("create", temporary) }
+    guard file >= 0 else { throw GrantFileError("create", temporary) }
     defer { close(file) }
     let bytes = lease.encoded
     guard fchmod(file, 0o644) == 0, Glibc.write(file, bytes, bytes.count) == bytes.count,
       rename(temporary, path) == 0
-    else { throw LeaseFileError("write", path) }
+    else { throw GrantFileError("write", path) }
   }
 
   /// Revokes the lease. Supervisors kill their applications as soon as they notice.
-  package func remove() throws(LeaseFileError) {
-    guard unlink(path) == 0 || errno == ENOENT else { throw LeaseFileError("remove", path) }
+  package func remove() throws(GrantFileError) {
+    guard unlink(path) == 0 || errno == ENOENT else { throw GrantFileError("remove", path) }
   }
 }

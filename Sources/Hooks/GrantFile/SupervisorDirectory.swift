@@ -35,7 +35,7 @@ package struct SupervisorDirectory: Sendable {
   package init(path: String) { self.path = path }
 
   package var programPath: String { "\(path)/\(Self.programName)" }
-  package var lease: LeaseStorage { LeaseStorage(path: "\(path)/lease") }
+  package var lease: GrantStorage { GrantStorage(path: "\(path)/lease") }
   private var statePath: String { "\(path)/state" }
   private var terminationPath: String { "\(path)/terminating" }
 
@@ -44,7 +44,7 @@ package struct SupervisorDirectory: Sendable {
   package var isTerminating: Bool { access(terminationPath, F_OK) == 0 }
 
   /// Sets ``isTerminating``.
-  package func beginTermination() throws(LeaseFileError) { try Self.create(terminationPath) }
+  package func beginTermination() throws(GrantFileError) { try Self.create(terminationPath) }
 
   /// Clears ``isTerminating``, which is also set when the kubelet restarts only the sidecar.
   package func cancelTermination() { unlink(terminationPath) }
@@ -61,24 +61,24 @@ package struct SupervisorDirectory: Sendable {
   }
 
   /// Creates the state file unless it exists. It must never be replaced, which would hide its locks.
-  package func createStateFile() throws(LeaseFileError) { try Self.create(statePath) }
+  package func createStateFile() throws(GrantFileError) { try Self.create(statePath) }
 
-  private static func create(_ path: String) throws(LeaseFileError) {
+  private static func create(_ path: String) throws(GrantFileError) {
     let file = open(path, O_RDONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o644)
-    guard file >= 0 else { throw LeaseFileError("create", path) }
+    guard file >= 0 else { throw GrantFileError("create", path) }
     defer { close(file) }
-    guard fchmod(file, 0o644) == 0 else { throw LeaseFileError("set the mode of", path) }
+    guard fchmod(file, 0o644) == 0 else { throw GrantFileError("set the mode of", path) }
   }
 
   /// Reports a container's state.
   ///
   /// - Returns: A close-on-exec file descriptor. The report lasts until all its copies are closed.
-  package func report(_ state: State, container: String) throws(LeaseFileError) -> Int32 {
+  package func report(_ state: State, container: String) throws(GrantFileError) -> Int32 {
     let file = open(statePath, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
-    guard file >= 0 else { throw LeaseFileError("open", statePath) }
+    guard file >= 0 else { throw GrantFileError("open", statePath) }
     var lock = Self.lock(F_RDLCK, start: Self.offset(state, container), length: 1)
     guard fcntl(file, Self.setLock, &lock) == 0 else {
-      let error = LeaseFileError("lock", statePath)
+      let error = GrantFileError("lock", statePath)
       close(file)
       throw error
     }
@@ -86,7 +86,7 @@ package struct SupervisorDirectory: Sendable {
   }
 
   /// The state of a container, or `nil` if its supervisor reports none.
-  package func state(of container: String) throws(LeaseFileError) -> State? {
+  package func state(of container: String) throws(GrantFileError) -> State? {
     for state in State.allCases where try isLocked(start: Self.offset(state, container), length: 1)
     {
       return state
@@ -100,16 +100,16 @@ package struct SupervisorDirectory: Sendable {
       ?? true
   }
 
-  private func isLocked(start: Int64, length: Int64) throws(LeaseFileError) -> Bool {
+  private func isLocked(start: Int64, length: Int64) throws(GrantFileError) -> Bool {
     let file = open(statePath, O_RDONLY | O_CLOEXEC | O_NOFOLLOW)
     guard file >= 0 else {
       if errno == ENOENT { return false }
-      throw LeaseFileError("open", statePath)
+      throw GrantFileError("open", statePath)
     }
     defer { close(file) }
     var lock = Self.lock(F_WRLCK, start: start, length: length)
     guard fcntl(file, Self.testLock, &lock) == 0 else {
-      throw LeaseFileError("read the locks of", statePath)
+      throw GrantFileError("read the locks of", statePath)
     }
     return lock.l_type != F_UNLCK
   }

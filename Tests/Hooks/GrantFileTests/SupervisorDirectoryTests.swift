@@ -1,6 +1,6 @@
 import FoundationEssentials
 import Glibc
-import LeaseFile
+import GrantFile
 import Testing
 
 @Suite final class SupervisorDirectoryTests {
@@ -16,7 +16,7 @@ import Testing
 
   @Test func storesAndRevokesALease() throws {
     #expect(directory.lease.read() == nil)
-    for lease in [LocalLease(term: .max, fencingToken: .max), LocalLease(term: 2)] {
+    for lease in [LocalGrant(term: .max, fencingToken: .max), LocalGrant(term: 2)] {
       try directory.lease.write(lease)
       #expect(directory.lease.read() == lease)
     }
@@ -44,7 +44,7 @@ import Testing
   }
 
   @Test func nothingRunsWithoutAStateFile() {
-    #expect(throws: LeaseFileError.self) { try self.directory.report(.running, container: "a") }
+    #expect(throws: GrantFileError.self) { try self.directory.report(.running, container: "a") }
     #expect(!directory.hasRunningApplication)
   }
 

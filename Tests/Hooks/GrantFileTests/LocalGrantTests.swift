@@ -1,24 +1,24 @@
-import LeaseFile
+import GrantFile
 import TestSupport
 import Testing
 
-@Suite struct LocalLeaseTests {
+@Suite struct LocalGrantTests {
   private static let leases = [
-    LocalLease(term: 0),
-    LocalLease(term: .max, fencingToken: .max),
-    LocalLease(term: 7, deadlines: .init(stop: .zero, kill: .zero)),
-    LocalLease(
+    LocalGrant(term: 0),
+    LocalGrant(term: .max, fencingToken: .max),
+    LocalGrant(term: 7, deadlines: .init(stop: .zero, kill: .zero)),
+    LocalGrant(
       term: 7, fencingToken: 8, deadlines: .init(stop: .milliseconds(1500), kill: .seconds(1 << 40))
     ),
   ]
 
-  @Test(arguments: leases) func roundTrips(lease: LocalLease) {
-    #expect(LocalLease(parsing: lease.encoded) == lease)
+  @Test(arguments: leases) func roundTrips(lease: LocalGrant) {
+    #expect(LocalGrant(parsing: lease.encoded) == lease)
   }
 
-  @Test(arguments: leases) func rejectsEveryTruncation(lease: LocalLease) {
+  @Test(arguments: leases) func rejectsEveryTruncation(lease: LocalGrant) {
     for length in 0..<lease.encoded.count {
-      #expect(LocalLease(parsing: Array(lease.encoded.prefix(length))) == nil)
+      #expect(LocalGrant(parsing: Array(lease.encoded.prefix(length))) == nil)
     }
   }
 
@@ -28,20 +28,20 @@ import Testing
     "v1 1  - -\n", "v1 1 x - -\n", "v1 18446744073709551616 - - -\n", "v1 1 - - -\n\n",
   ])
   func rejectsMalformedLines(line: String) {
-    #expect(LocalLease(parsing: Array(line.utf8)) == nil)
+    #expect(LocalGrant(parsing: Array(line.utf8)) == nil)
   }
 
   @Test func roundsDeadlinesDown() {
-    let lease = LocalLease(
+    let lease = LocalGrant(
       term: 1, deadlines: .init(stop: .microseconds(1999), kill: .microseconds(2999)))
     #expect(String(decoding: lease.encoded, as: UTF8.self) == "v1 1 - 1 2\n")
   }
 
   @Test func isValidUntilTheStopDeadline() {
-    let lease = LocalLease(term: 1, deadlines: .init(stop: .seconds(2), kill: .seconds(3)))
+    let lease = LocalGrant(term: 1, deadlines: .init(stop: .seconds(2), kill: .seconds(3)))
     #expect(lease.isValid(at: .milliseconds(1999)))
     #expect(!lease.isValid(at: .seconds(2)))
-    #expect(LocalLease(term: 1).isValid(at: .seconds(1 << 40)))
+    #expect(LocalGrant(term: 1).isValid(at: .seconds(1 << 40)))
   }
 
   @Test func aMutatedLineIsRejectedOrRoundTrips() {
@@ -56,9 +56,9 @@ import Testing
           .random(in: 0...2, using: &random))
         bytes.replaceSubrange(index...index, with: replacement)
       }
-      guard let lease = LocalLease(parsing: bytes) else { continue }
+      guard let lease = LocalGrant(parsing: bytes) else { continue }
       accepted += 1
-      #expect(LocalLease(parsing: lease.encoded) == lease)
+      #expect(LocalGrant(parsing: lease.encoded) == lease)
     }
     #expect(accepted > 0)
   }

@@ -1,8 +1,8 @@
 import Coordination
-import LeaseFile
+import GrantFile
 
 /// Computes when a lock's lease is renewed and when it counts as lost.
-package struct LeaseTiming: Sendable, Hashable {
+package struct LockTiming: Sendable, Hashable {
   /// The time from the last renewal until the lock expires.
   var expiration: Duration
   /// How long before expiry the sidecar gives up, leaving time to stop the application.
@@ -38,39 +38,39 @@ package struct LeaseTiming: Sendable, Hashable {
   }
 
   /// When to renew a lease that was obtained at `now`. With `outlastsOutages`, the jitter is 3 %.
-  func nextRenewal(of lease: LockLease, after now: Duration, jitter: Double) -> Duration {
+  func nextRenewal(of lease: LockGrant, after now: Duration, jitter: Double) -> Duration {
     guard outlastsOutages else { return nextRenewal(after: now, jitter: jitter) }
     let requestedAt = min(now, lease.validUntil - expiration - coveredGracePeriod)
     return requestedAt + interval * (0.8 * (1 + 0.03 * jitter))
   }
 
   /// When a renewal that starts at `start` times out.
-  func attemptDeadline(for lease: LockLease, start: Duration) -> Duration {
+  func attemptDeadline(for lease: LockGrant, start: Duration) -> Duration {
     min(start + StoreRetrier.attemptTimeout, cutoff(for: lease, after: start))
   }
 
   /// When to retry a renewal that started at `start` and failed at `now`.
-  func nextAttempt(for lease: LockLease, start: Duration, failedAt now: Duration) -> Duration {
+  func nextAttempt(for lease: LockGrant, start: Duration, failedAt now: Duration) -> Duration {
     min((outlastsOutages ? start : now) + interval / 10, cutoff(for: lease, after: start))
   }
 
   /// The next instant that neither an attempt nor the pause after it may pass. A request that was
   /// lost during an outage must not use up the time that is left after it.
-  private func cutoff(for lease: LockLease, after start: Duration) -> Duration {
+  private func cutoff(for lease: LockGrant, after start: Duration) -> Duration {
     let lastChance = giveUpTime(lease) - interval * 0.12
     return outlastsOutages && start < lastChance ? lastChance : giveUpTime(lease)
   }
 
   /// When the lock counts as lost, even though the store may still have it.
-  func giveUpTime(_ lease: LockLease) -> Duration {
+  func giveUpTime(_ lease: LockGrant) -> Duration {
     lease.validUntil - fenceMargin - coveredGracePeriod
   }
 
   /// The lease for the supervisors. Applications have two thirds of the margin to stop, and the rest
   /// is reserved for killing them.
-  func localLease(_ lease: LockLease) -> LocalLease {
+  func localGrant(_ lease: LockGrant) -> LocalGrant {
     let kill = lease.validUntil - max(fenceMargin / 3, .milliseconds(100))
-    return LocalLease(
+    return LocalGrant(
       // A token is never valid again once it is lost, so it identifies the term.
       term: UInt64(lease.token.publicID, radix: 16) ?? lease.fencingToken,
       fencingToken: lease.fencingToken,
