@@ -78,17 +78,3 @@ extension [String] {
     drop { $0 != option }.dropFirst().first
   }
 }
-
-extension String {
-  /// The string with `$` escaped as `$$`, so that the kubelet does not expand `$(NAME)` in it.
-  var escapingDollars: String {
-    guard utf8.contains(UInt8(ascii: "$")) else { return self }
-    // Iterate over scalars: the kubelet also sees a `$` that is part of a grapheme cluster.
-    var text = ""
-    for scalar in unicodeScalars {
-      text.unicodeScalars.append(scalar)
-      if scalar == "$" { text.unicodeScalars.append(scalar) }
-    }
-    return text
-  }
-}

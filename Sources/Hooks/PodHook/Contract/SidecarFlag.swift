@@ -1,0 +1,13 @@
+/// The options with a value that ``SidecarSettings`` writes and reads.
+enum SidecarFlag: String, CaseIterable {
+  case expiration = "--expiration-seconds"
+  case releaseDelay = "--release-delay-seconds"
+  case length = "--length"
+  case lockTTL = "--lock-seconds"
+  case heartbeatInterval = "--heartbeat-interval-seconds"
+  case staleThreshold = "--stale-threshold-seconds"
+  case gracePeriod = "--termination-grace-period-seconds"
+  case probeAddress = "--probe-address"
+  case sharedDirectory = "--shared-directory"
+  case prerequisiteDirectory = "--prerequisite-directory"
+}
