@@ -3,7 +3,7 @@ import Glibc
 /// What a Pod's sidecar tells the supervisors in the same Pod: that applications may run, and until
 /// when.
 package struct LocalGrant: Sendable, Hashable {
-  /// When a running application is stopped unless the lease is renewed. Both are instants of
+  /// When a running application is stopped unless the grant is renewed. Both are instants of
   /// ``LocalGrant/now``.
   package struct Deadlines: Sendable, Hashable {
     /// When the application receives its stop signal. No application starts after this.

@@ -1,19 +1,19 @@
 import Glibc
 
 /// The volume that a Pod's sidecar shares with the supervisors. It contains the supervisor program,
-/// the lease, and an empty file on which supervisors report their state.
+/// the grant file, and an empty file on which supervisors report their state.
 ///
 /// Supervisors mount the volume read-only, so they report with read locks on single bytes of that
 /// file (open file description locks; see fcntl(2)). The kernel drops a lock when its holder dies.
 ///
-/// A supervisor reports ``State/running`` and *then* reads the lease. The sidecar removes the lease
+/// A supervisor reports ``State/running`` and *then* reads the grant. The sidecar removes the grant
 /// and *then* checks ``hasRunningApplication``. At least one of them therefore sees the other.
 package struct SupervisorDirectory: Sendable {
   /// What the supervisor of one container is doing.
   package enum State: Int64, Sendable, CaseIterable {
     /// The application may be running.
     case running
-    /// The application has not started, because there is no valid lease.
+    /// The application has not started, because there is no valid grant.
     case waiting
   }
 
@@ -35,7 +35,7 @@ package struct SupervisorDirectory: Sendable {
   package init(path: String) { self.path = path }
 
   package var programPath: String { "\(path)/\(Self.programName)" }
-  package var lease: GrantStorage { GrantStorage(path: "\(path)/lease") }
+  package var grantFile: GrantStorage { GrantStorage(path: "\(path)/grant") }
   private var statePath: String { "\(path)/state" }
   private var terminationPath: String { "\(path)/terminating" }
 
@@ -50,12 +50,12 @@ package struct SupervisorDirectory: Sendable {
   package func cancelTermination() { unlink(terminationPath) }
 
   /// The termination message of a fenced container. It distinguishes the container from an
-  /// application that exits with the same code, and names the lease in case the Pod has several.
+  /// application that exits with the same code, and names the grant in case the Pod has several.
   package func fencedMessage(_ reason: String) -> String {
     "\(Self.fencedMessagePrefix)\(reason) (\(path))"
   }
 
-  /// Whether a termination message says that this directory's lease was lost.
+  /// Whether a termination message says that this directory's grant was lost.
   package func isFencedMessage(_ message: String) -> Bool {
     message.hasPrefix(Self.fencedMessagePrefix) && message.hasSuffix(" (\(path))")
   }

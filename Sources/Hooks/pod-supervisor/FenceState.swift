@@ -1,11 +1,11 @@
 import GrantFile
 
-/// Decides from the lease and the time what happens to a running application.
+/// Decides from the grant and the time what happens to a running application.
 struct FenceState {
   /// Why an application was stopped. The raw value is part of the termination message.
   enum Reason: String {
     case expired = "the Pod's lock or permit was lost or not renewed in time"
-    case revoked = "the Pod's lease was revoked or is unreadable"
+    case revoked = "the Pod's grant was revoked or is unreadable"
     case superseded = "the Pod's lock or permit was lost and then acquired again"
     case watchdogEnded = "the supervisor or its watchdog process was suspended or killed"
   }
@@ -31,17 +31,17 @@ struct FenceState {
   /// Whether the stop signal was due. The application's exit status then no longer counts.
   var isStopping: Bool { killDeadline != nil }
 
-  mutating func nextAction(lease: LocalGrant?, now: Duration) -> Action {
-    guard let lease else { return .kill(isStopping ? .expired : .revoked) }
-    guard lease.term == term else { return .kill(.superseded) }
+  mutating func nextAction(grant: LocalGrant?, now: Duration) -> Action {
+    guard let grant else { return .kill(isStopping ? .expired : .revoked) }
+    guard grant.term == term else { return .kill(.superseded) }
     let nextPoll = now + Self.pollInterval
 
     if let promised = killDeadline {
-      let deadline = min(promised, lease.deadlines?.kill ?? promised)
+      let deadline = min(promised, grant.deadlines?.kill ?? promised)
       killDeadline = deadline
       return now < deadline ? .wait(until: min(deadline, nextPoll)) : .kill(.expired)
     }
-    guard let deadlines = lease.deadlines else { return .wait(until: nextPoll) }
+    guard let deadlines = grant.deadlines else { return .wait(until: nextPoll) }
     if now < deadlines.stop { return .wait(until: min(deadlines.stop, nextPoll)) }
     killDeadline = deadlines.kill
     return now < deadlines.kill ? .stop : .kill(.expired)

@@ -1,7 +1,7 @@
 import Glibc
 import GrantFile
 
-/// A static program that runs a container's application only while the Pod's lease is valid.
+/// A static program that runs a container's application only while the Pod's grant is valid.
 ///
 /// It runs in images that contain nothing else and counts against their memory limits, so it uses
 /// only Glibc and one thread.

@@ -2,8 +2,8 @@ import CSupervisor
 import Glibc
 import GrantFile
 
-/// The container's first process. It waits for the lease, starts the application through a
-/// ``Watchdog``, forwards signals, and enforces the lease's deadlines.
+/// The container's first process. It waits for the grant, starts the application through a
+/// ``Watchdog``, forwards signals, and enforces the grant's deadlines.
 struct Supervisor {
   private static let pollInterval = Duration.milliseconds(25)
   /// A shorter wait is not logged.
@@ -14,25 +14,25 @@ struct Supervisor {
   private static let restartExitCode: Int32 = 75
 
   private let options: Options
-  private let storage: LeaseStorage
+  private let storage: GrantStorage
   private let signals: Signals
 
   init(_ options: Options) throws(Failure) {
     self.options = options
-    storage = options.directory.lease
+    storage = options.directory.grantFile
     signals = try Signals()
   }
 
   /// Runs the application and exits with its status.
   func run() throws(Failure) -> Never {
     do throws(Failure) {
-      let term = try waitForLease()
+      let term = try waitForGrant()
       // The descriptor stays open until this process exits, which is after the kill.
       _ = try report(.running)
-      guard let lease = validLease, lease.term == term else {
+      guard let grant = validGrant, grant.term == term else {
         throw Failure.fenced(.revoked, by: options.directory)
       }
-      if let token = lease.fencingToken { setenv("HIPPOCAMPUS_FENCING_TOKEN", String(token), 1) }
+      if let token = grant.fencingToken { setenv("HIPPOCAMPUS_FENCING_TOKEN", String(token), 1) }
 
       try ProcessTree.adoptOrphans()
       let watchdog = try Watchdog(starting: options, term: term, signals: signals)
@@ -45,7 +45,7 @@ struct Supervisor {
     }
   }
 
-  private var validLease: LocalGrant? {
+  private var validGrant: LocalGrant? {
     storage.read().flatMap { $0.isValid(at: LocalGrant.now) ? $0 : nil }
   }
 
@@ -55,8 +55,8 @@ struct Supervisor {
     }
   }
 
-  /// Returns the term of the first valid lease. Exits on a stop signal.
-  private func waitForLease() throws(Failure) -> UInt64 {
+  /// Returns the term of the first valid grant. Exits on a stop signal.
+  private func waitForGrant() throws(Failure) -> UInt64 {
     let start = LocalGrant.now
     var responder = ProbeResponder(ports: options.probePorts, userAgents: options.probeUserAgents)
     var waitingReport: Int32?
@@ -68,8 +68,8 @@ struct Supervisor {
 
     while true {
       for signal in signals.takePending() where signal.isStopRequest { exit(128 + signal.number) }
-      if let lease = validLease {
-        guard options.restartsAfterWait, waitingReport != nil else { return lease.term }
+      if let grant = validGrant {
+        guard options.restartsAfterWait, waitingReport != nil else { return grant.term }
         throw Failure(
           "restarting: the Pod now holds its lock or permit; postStart and probes start again",
           exitCode: Self.restartExitCode)
@@ -98,10 +98,10 @@ struct Supervisor {
       for signal in signals.takePending() {
         if signal.isAboutChild { watchdog.resume() } else { watchdog.forward(signal.number) }
       }
-      // The lease is read after the exit is seen, so that an exit past the deadline is fenced.
+      // The grant is read after the exit is seen, so that an exit past the deadline is fenced.
       let termination = ProcessTree.reap(watching: watchdog.pid)
       let now = LocalGrant.now
-      switch (fence.nextAction(lease: storage.read(), now: now), termination) {
+      switch (fence.nextAction(grant: storage.read(), now: now), termination) {
       case (.kill(let reason), _): return .failure(.fenced(reason, by: options.directory))
       case (_, .some) where fence.isStopping:
         return .failure(.fenced(.expired, by: options.directory))

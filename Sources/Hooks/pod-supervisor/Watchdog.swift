@@ -38,7 +38,7 @@ struct Watchdog {
     let application = try Self.startApplication(options, terminal, signals)
     options.command.hideFromProcessList()
     supervisor_release_code_pages()
-    let termination = watch(application, options.directory.lease, term: term, signals: signals)
+    let termination = watch(application, options.directory.grantFile, term: term, signals: signals)
     kill(-application, SIGKILL)
     ProcessTree.killAll()
     if termination == nil { raise(SIGKILL) }
@@ -71,7 +71,7 @@ struct Watchdog {
 
   /// Returns how the application ended, or `nil` if it must be killed.
   private func watch(
-    _ application: pid_t, _ storage: LeaseStorage, term: UInt64, signals: Signals
+    _ application: pid_t, _ storage: GrantStorage, term: UInt64, signals: Signals
   ) -> ProcessTree.Termination? {
     while true {
       _ = signals.takePending()
@@ -85,9 +85,9 @@ struct Watchdog {
       // The state is not kept: only the supervisor decides whether a renewal came too late.
       var fence = FenceState(term: term)
       let now = LocalGrant.now
-      let lease = storage.read()
-      var action = fence.nextAction(lease: lease, now: now)
-      if case .stop = action { action = fence.nextAction(lease: lease, now: now) }
+      let grant = storage.read()
+      var action = fence.nextAction(grant: grant, now: now)
+      if case .stop = action { action = fence.nextAction(grant: grant, now: now) }
       guard case .wait(let instant) = action else { return nil }
       waitForInput(on: [signals.descriptor, channel], until: instant)
     }

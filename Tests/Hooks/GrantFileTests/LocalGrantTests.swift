@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @Suite struct LocalGrantTests {
-  private static let leases = [
+  private static let grants = [
     LocalGrant(term: 0),
     LocalGrant(term: .max, fencingToken: .max),
     LocalGrant(term: 7, deadlines: .init(stop: .zero, kill: .zero)),
@@ -12,13 +12,13 @@ import Testing
     ),
   ]
 
-  @Test(arguments: leases) func roundTrips(lease: LocalGrant) {
-    #expect(LocalGrant(parsing: lease.encoded) == lease)
+  @Test(arguments: grants) func roundTrips(grant: LocalGrant) {
+    #expect(LocalGrant(parsing: grant.encoded) == grant)
   }
 
-  @Test(arguments: leases) func rejectsEveryTruncation(lease: LocalGrant) {
-    for length in 0..<lease.encoded.count {
-      #expect(LocalGrant(parsing: Array(lease.encoded.prefix(length))) == nil)
+  @Test(arguments: grants) func rejectsEveryTruncation(grant: LocalGrant) {
+    for length in 0..<grant.encoded.count {
+      #expect(LocalGrant(parsing: Array(grant.encoded.prefix(length))) == nil)
     }
   }
 
@@ -32,15 +32,15 @@ import Testing
   }
 
   @Test func roundsDeadlinesDown() {
-    let lease = LocalGrant(
+    let grant = LocalGrant(
       term: 1, deadlines: .init(stop: .microseconds(1999), kill: .microseconds(2999)))
-    #expect(String(decoding: lease.encoded, as: UTF8.self) == "v1 1 - 1 2\n")
+    #expect(String(decoding: grant.encoded, as: UTF8.self) == "v1 1 - 1 2\n")
   }
 
   @Test func isValidUntilTheStopDeadline() {
-    let lease = LocalGrant(term: 1, deadlines: .init(stop: .seconds(2), kill: .seconds(3)))
-    #expect(lease.isValid(at: .milliseconds(1999)))
-    #expect(!lease.isValid(at: .seconds(2)))
+    let grant = LocalGrant(term: 1, deadlines: .init(stop: .seconds(2), kill: .seconds(3)))
+    #expect(grant.isValid(at: .milliseconds(1999)))
+    #expect(!grant.isValid(at: .seconds(2)))
     #expect(LocalGrant(term: 1).isValid(at: .seconds(1 << 40)))
   }
 
@@ -49,16 +49,16 @@ import Testing
     let alphabet = Array("0159 -+\nv".utf8) + [0, 0xff]
     var accepted = 0
     for round in 0..<5000 {
-      var bytes = Self.leases[round % Self.leases.count].encoded
+      var bytes = Self.grants[round % Self.grants.count].encoded
       for _ in 0...(round % 3) {
         let index = Int.random(in: bytes.indices, using: &random)
         let replacement = alphabet.shuffled(using: &random).prefix(
           .random(in: 0...2, using: &random))
         bytes.replaceSubrange(index...index, with: replacement)
       }
-      guard let lease = LocalGrant(parsing: bytes) else { continue }
+      guard let grant = LocalGrant(parsing: bytes) else { continue }
       accepted += 1
-      #expect(LocalGrant(parsing: lease.encoded) == lease)
+      #expect(LocalGrant(parsing: grant.encoded) == grant)
     }
     #expect(accepted > 0)
   }

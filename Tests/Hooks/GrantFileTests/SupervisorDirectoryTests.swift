@@ -14,15 +14,15 @@ import Testing
 
   deinit { try? FileManager.default.removeItem(atPath: directory.path) }
 
-  @Test func storesAndRevokesALease() throws {
-    #expect(directory.lease.read() == nil)
-    for lease in [LocalGrant(term: .max, fencingToken: .max), LocalGrant(term: 2)] {
-      try directory.lease.write(lease)
-      #expect(directory.lease.read() == lease)
+  @Test func storesAndRevokesAGrant() throws {
+    #expect(directory.grantFile.read() == nil)
+    for grant in [LocalGrant(term: .max, fencingToken: .max), LocalGrant(term: 2)] {
+      try directory.grantFile.write(grant)
+      #expect(directory.grantFile.read() == grant)
     }
-    try directory.lease.remove()
-    try directory.lease.remove()
-    #expect(directory.lease.read() == nil)
+    try directory.grantFile.remove()
+    try directory.grantFile.remove()
+    #expect(directory.grantFile.read() == nil)
   }
 
   @Test func reportsLastUntilTheirDescriptorsAreClosed() throws {

@@ -89,7 +89,7 @@ import Testing
     #expect(metrics.samples["lock_acquired_total"] == 1)
     for name in [
       "lock_renewed_total", "lock_renewal_failures_total", "lock_released_total",
-      "lock_sidecar_crashes_total", "lock_lease_left_seconds",
+      "lock_sidecar_crashes_total", "lock_time_left_seconds",
     ] { #expect(metrics.kinds[name] != nil, "\(name)") }
     #expect(!reply.text.contains(try #require(pod.object.sidecarToken)))
   }

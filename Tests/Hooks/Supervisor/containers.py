@@ -50,24 +50,24 @@ class Volume:
     """The directory that a sidecar shares, in memory as in a Pod."""
 
     def __init__(self):
-        self.path = pathlib.Path(tempfile.mkdtemp(prefix="lease-", dir="/dev/shm"))
+        self.path = pathlib.Path(tempfile.mkdtemp(prefix="grant-", dir="/dev/shm"))
         self.path.chmod(0o755)
         self.program = self.path / "pod-supervisor"
         subprocess.run([PROGRAM, "install", self.path], check=True)
 
     def write(self, text):
-        (self.path / "lease.new").write_text(text)
-        (self.path / "lease.new").chmod(0o644)
-        (self.path / "lease.new").rename(self.path / "lease")
+        (self.path / "grant.new").write_text(text)
+        (self.path / "grant.new").chmod(0o644)
+        (self.path / "grant.new").rename(self.path / "grant")
 
     def grant(self, term=1, token="-", stop=HOUR, kill=HOUR):
-        """Writes a lease with deadlines in seconds from now, and returns them as instants."""
+        """Writes a grant with deadlines in seconds from now, and returns them as instants."""
         instants = [int((now() + seconds) * 1000) for seconds in (stop, kill)]
         self.write(f"v1 {term} {token} {instants[0]} {instants[1]}\n")
         return [instant / 1000 for instant in instants]
 
     def revoke(self):
-        (self.path / "lease").unlink()
+        (self.path / "grant").unlink()
 
     def reports(self, state):
         """Whether any supervisor reports that it is `running` or `waiting`."""
@@ -132,7 +132,7 @@ class Container:
 
 
 class SupervisorTest(unittest.TestCase):
-    """Provides a volume without a lease."""
+    """Provides a volume without a grant."""
 
     is_pid_1 = True
 
@@ -152,7 +152,7 @@ class SupervisorTest(unittest.TestCase):
         return container
 
     def start_holding(self, command, *options, **settings):
-        """Starts an application under a valid lease, and waits until it prints `started`."""
+        """Starts an application under a valid grant, and waits until it prints `started`."""
         self.volume.grant()
         container = self.start(command, *options, **settings)
         self.assertEqual(container.line(), "started")

@@ -40,7 +40,7 @@ class Install(containers.SupervisorTest):
 
 
 class Waiting(containers.SupervisorTest):
-    def test_starts_only_with_a_valid_lease(self):
+    def test_starts_only_with_a_valid_grant(self):
         self.volume.grant(token=1, stop=-1)
         container = self.start(shell("echo $HIPPOCAMPUS_FENCING_TOKEN"))
         self.assertEqual(container.line("stderr"), WAITING)

@@ -1,4 +1,4 @@
-"""Tests that no process of an application outlives its lease."""
+"""Tests that no process of an application outlives its grant."""
 
 import fcntl
 import os

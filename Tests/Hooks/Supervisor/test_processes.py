@@ -154,7 +154,7 @@ class Namespace(containers.SupervisorTest):
         self.assertEqual(container.line(), "started")
         processes = [container.supervisor, container.watchdog]
         polls = int(status(processes[0], "voluntary_ctxt_switches"))
-        eventually(lambda: int(status(processes[0], "voluntary_ctxt_switches")) > polls + 5, "the lease is polled")
+        eventually(lambda: int(status(processes[0], "voluntary_ctxt_switches")) > polls + 5, "the grant is polled")
         for pid in processes:
             self.assertLess(kibibytes(pid, "Rss"), 3072)
         # The two share their code, which Pss counts once.

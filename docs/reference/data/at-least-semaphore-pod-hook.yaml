@@ -34,5 +34,4 @@ metrics:
   permit_heartbeats_total: "Sidecar: successful heartbeats."
   permit_heartbeat_failures_total: "Sidecar: heartbeats that failed with a store error."
   permit_lost_total: "Sidecar: permits that were reclaimed from this Pod."
-  permit_over_length_seconds_total: "Sidecar: seconds that the application kept running after a known loss. Only with the fences `liveness` and `none`."
   permit_sidecar_crashes_total: "Sidecar: restarts while the application was running."

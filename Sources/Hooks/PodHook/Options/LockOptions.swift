@@ -14,9 +14,6 @@ package struct LockOptions: ParsableArguments {
       """)
   package var fenceMarginSeconds: String?
 
-  @Flag(help: "Add the termination grace period to the lock's lifetime in the store.")
-  package var coverGracePeriod = false
-
   @OptionGroup package var release: ReleaseOptions
 
   package init() {}
@@ -41,7 +38,7 @@ package struct LockOptions: ParsableArguments {
       expiration: .seconds(expiration),
       fenceMargin: .seconds(min(margin, expiration / Self.marginDivisor)),
       releaseDelay: release.resolve(&reader),
-      coveredGracePeriod: coverGracePeriod ? gracePeriod : .zero, outlastsOutages: usesLeases)
+      outlastsOutages: usesLeases)
   }
 }
 

@@ -5,14 +5,6 @@ package import ServiceKit
 /// The options of the sidecar that holds a Pod's lock or semaphore permit. The fence is how the
 /// application is stopped if that is lost.
 package struct SidecarOptions: ParsableArguments {
-  @Option(
-    help: """
-      How to stop the Pod if it loses its lock or permit: supervisor, restart-all, liveness or \
-      none (default: restart-all).
-      """,
-    completion: .choices(of: Fence.self))
-  package var fence: String?
-
   @Option(help: "Seconds from SIGTERM until the kubelet sends SIGKILL (default: 10).")
   package var terminationGracePeriodSeconds: String?
 
@@ -34,9 +26,6 @@ package struct SidecarOptions: ParsableArguments {
       """,
     completion: .directory)
   package var prerequisiteDirectory: [String] = []
-
-  @Flag(help: "Run as an ordinary container, which the application does not wait for.")
-  package var ungated = false
 
   package init() {}
 
@@ -68,25 +57,18 @@ package struct SidecarOptions: ParsableArguments {
       reader.rejectVariable(
         "POD_UID", value: nil, allowed: "the UID of the Pod, without white space")
     }
-    var configuration = SidecarConfiguration(
+    let configuration = SidecarConfiguration(
       key: key ?? NamespacedKey(namespace: "", key: ""), token: Token(token.value),
-      fence: reader.choice("fence", flag: fence, default: Fence.restartAll),
-      usesNativeSidecar: !ungated,
       gracePeriod: .seconds(
         reader.integer(
           "termination-grace-period-seconds", flag: terminationGracePeriodSeconds, default: 10,
           in: 0...Self.maximumGracePeriod)),
+      sharedDirectory: reader.string(
+        "shared-directory", flag: sharedDirectory, default: "/dev/shm"),
+      prerequisiteDirectories: prerequisiteDirectory,
       holder: Holder(
         pod: environment["POD_NAME"] ?? "", podUID: podUID, node: environment["NODE_NAME"],
         since: now))
-    configuration.sharedDirectory = reader.string(
-      "shared-directory", flag: sharedDirectory, default: configuration.sharedDirectory)
-    configuration.prerequisiteDirectories = prerequisiteDirectory
-    if configuration.isSupervised, ungated {
-      reader.reject(
-        "fence", value: Fence.supervisor.rawValue,
-        allowed: "restart-all, liveness or none with --ungated")
-    }
     let address = reader.address(
       "probe-address", flag: probeAddress, default: .tcp(host: "", port: defaultPort))
     return (configuration, address)

@@ -5,10 +5,8 @@ package import Logging
 package import ServiceKit
 
 /// Holds one Pod's semaphore permit in the store: takes over the *claim* (the permit that the
-/// webhook acquired at admission), sends heartbeats and releases it on shutdown. With the
-/// `supervisor` fence, it publishes a lease without deadlines to the supervisors. With the other
-/// fences, the *gate* is the startup probe that holds back the application, and a *marker* file
-/// tells a restarted sidecar that it was opened.
+/// webhook acquired at admission), sends heartbeats and releases it on shutdown. It publishes a
+/// grant without deadlines to the supervisors.
 ///
 /// Unlike ``LockSidecar``, it fails open. The application keeps running while the store is
 /// unavailable, and is stopped (*fenced*) only if its permit was reclaimed after missed heartbeats
@@ -19,13 +17,13 @@ package import ServiceKit
 ///  claiming ─────────────▶ waiting ────────▶ holding ─────────────▶ reacquiring
 ///      │                                      ▲ │  ▲  a permit is free  │  │ none is free
 ///      └─────────── claim taken over ─────────┘ │  └────────────────────┘  ▼
-///                                       SIGTERM ▼                restart-all: exit 42
-///                                            released           supervisor: waiting
+///                                       SIGTERM ▼                       waiting
+///                                            released
 /// ```
 package final class PermitSidecar: PodSidecar {
   /// How often to poll while no permit is free.
   private static let pollInterval = Duration.seconds(1)
-  /// The time from the stop signal until SIGKILL for a supervised application that lost its permit.
+  /// The time from the stop signal until SIGKILL for an application that lost its permit.
   private static let stopTimeout = Duration.seconds(2)
   /// Replacing a permit does not interrupt the application, so all permits share one term.
   private static let localGrant = LocalGrant(term: 0)
@@ -41,11 +39,20 @@ package final class PermitSidecar: PodSidecar {
   private var store: any SemaphoreStore { semaphore.store }
   private var configuration: SidecarConfiguration { runtime.configuration }
   private var key: NamespacedKey { configuration.key }
-  private var marker: (any StartMarker)? { runtime.effects.marker }
-  private var supervisors: (any SupervisorLink)? { runtime.effects.supervisors }
+  private var supervisors: any SupervisorLink { runtime.effects.supervisors }
   private var time: any MonotonicTime { runtime.time }
   private var logger: Logger { runtime.logger }
 
+  /// Creates a sidecar, which does nothing until ``run()``.
+  ///
+  /// - Parameters:
+  ///   - configuration: The semaphore's key, the claim and the Pod.
+  ///   - settings: The number of permits and the heartbeat interval.
+  ///   - semaphore: The source of permits. The caller must run its stores.
+  ///   - time: The clock of the store's deadlines.
+  ///   - wallClock: Returns Unix time in seconds, for the holder's description only.
+  ///   - effects: The effects that ``SidecarProcess`` provides.
+  ///   - logger: Receives the key and the Pod's name as metadata.
   package init(
     configuration: SidecarConfiguration, settings: PermitSettings, semaphore: Semaphore,
     time: any MonotonicTime = SystemTime(),
@@ -65,15 +72,8 @@ package final class PermitSidecar: PodSidecar {
   }
 
   package func run() async throws {
-    try await runtime.run(hold: { try await self.hold() }, release: { await self.release() })
-  }
-
-  private func release() async {
-    let token = status.lease(at: time.now) == nil ? nil : status.lastToken
-    await runtime.release { try await release(token, deadline: $0) }
-    // The kubelet stops a native sidecar after the application, so the next sidecar must wait for
-    // a permit even if the release failed.
-    if configuration.usesNativeSidecar, !Task.isCancelled { marker?.erase() }
+    try await runtime.run(
+      hold: { try await self.hold() }, release: { try await self.release(deadline: $0) })
   }
 
   package func routes(
@@ -82,21 +82,13 @@ package final class PermitSidecar: PodSidecar {
     runtime.routes(registry: registry, wallClock: wallClock)
   }
 
-  /// Exits without triggering the fence. The restarted sidecar resumes the permit.
-  package func abort(_ service: String, _ error: any Error) {
-    logger.critical("service stopped", metadata: ["service": "\(service)", "reason": "\(error)"])
-    runtime.effects.exit(1)
-  }
-
   // MARK: - Holding
 
   /// Acquires a permit and sends heartbeats, and starts over after a loss. Ends only by throwing.
   private func hold() async throws {
-    // An ordinary sidecar container starts together with the application.
-    var isApplicationRunning = !configuration.usesNativeSidecar
-    if supervisors?.lease == Self.localGrant || marker?.read() != nil {
+    var isApplicationRunning = supervisors.grant == Self.localGrant
+    if isApplicationRunning {
       // An earlier sidecar let the application start. Assume that its permit is still held.
-      isApplicationRunning = true
       runtime.restarts.increment()
       runtime.held.record(1)
       status.hold(nil, .init())
@@ -112,12 +104,9 @@ package final class PermitSidecar: PodSidecar {
         }
       resumed = nil
       try Task.checkCancellation()
-      supervisors?.publish(Self.localGrant)
-      if configuration.usesNativeSidecar, !status.isGateOpen {
-        runtime.openGate(giveUpAt: time.now)
-      }
+      supervisors.publish(Self.localGrant)
+      runtime.openGate()
       isApplicationRunning = true
-      runtime.effects.didStart()
       let overLength = try await sendHeartbeatsUntilLost(token, holder)
       metrics.lost.increment()
       logger.warning(
@@ -194,8 +183,8 @@ package final class PermitSidecar: PodSidecar {
     }
   }
 
-  /// Reports that the permit is lost and none is free. With the `restart-all` fence, exits.
-  private func handleLoss(_ counts: SemaphoreCounts) throws {
+  /// Makes the supervisors stop the application, because its permit is lost and none is free.
+  private func handleLoss(_ counts: SemaphoreCounts) {
     runtime.recordNotHeld()
     logger.error(
       "permit lost, and none is free",
@@ -203,10 +192,7 @@ package final class PermitSidecar: PodSidecar {
     runtime.effects.setTerminationMessage("permit of \(key) lost, and none is free")
     var ending = Self.localGrant
     ending.deadlines = .init(stop: time.now, kill: time.now + Self.stopTimeout)
-    supervisors?.publish(ending)
-    guard configuration.exitRestartsPod else { return }
-    marker?.erase()
-    try runtime.fence()
+    supervisors.publish(ending)
   }
 
   // MARK: - Acquiring
@@ -218,28 +204,19 @@ package final class PermitSidecar: PodSidecar {
     return try await runtime.waitInQueue { try await poll(&$0, &holder) }
   }
 
-  /// Replaces the lost permit of a running application, or triggers the fence if none is free.
+  /// Replaces the lost permit of a running application, or stops it if none is free.
   ///
   /// Bypasses the wait queue, because the application is still using the capacity.
   ///
   /// - Returns: `nil` if the supervisors are stopping the application.
   private func reacquire(_ holder: inout Holder) async throws -> Token? {
-    var isLost = false
-    var countedUntil = time.now
-    while true {
-      let sentAt = time.now
-      if isLost { metrics.overLength.increment(by: (sentAt - countedUntil).inSeconds) }
-      countedUntil = sentAt
-      let counts = try await runtime.retrier.retry("semaphore could not be read") {
-        try await store.counts(key, deadline: $0)
-      }
-      let result = try await tryAcquire(counts, ahead: 0, &holder, sentAt: sentAt)
-      if let token = result.token { return token }
-      if !isLost { try handleLoss(result.counts) }
-      if supervisors != nil { return nil }
-      isLost = true
-      try await time.sleep(for: Self.pollInterval.jittered)
+    let sentAt = time.now
+    let counts = try await runtime.retrier.retry("semaphore could not be read") {
+      try await store.counts(key, deadline: $0)
     }
+    let result = try await tryAcquire(counts, ahead: 0, &holder, sentAt: sentAt)
+    if result.token == nil { handleLoss(result.counts) }
+    return result.token
   }
 
   private func poll(
@@ -301,15 +278,14 @@ package final class PermitSidecar: PodSidecar {
 
   // MARK: - Releasing
 
-  /// - Parameter token: The held permit. If `nil`, releases the webhook's claim, or else the permit
-  ///   that an earlier sidecar of this Pod acquired.
-  private func release(_ token: Token?, deadline: Duration) async throws(StoreError) -> Bool {
+  /// Releases the last known permit, or the webhook's claim if there was none. Failing that, looks
+  /// for a permit that an earlier sidecar or an interrupted request acquired.
+  private func release(deadline: Duration) async throws(StoreError) -> Bool {
+    let token = status.lastToken ?? configuration.token
     let podUID = configuration.podUID
-    let isReleased = try await store.release(
-      key, token: token ?? configuration.token, podUID: podUID, deadline: deadline)
-    // Only a missing marker proves that no earlier sidecar acquired a permit.
-    let mayHoldAnother = token == nil && (marker == nil || marker?.read() != nil)
-    guard !isReleased, mayHoldAnother else { return isReleased }
+    if try await store.release(key, token: token, podUID: podUID, deadline: deadline) {
+      return true
+    }
     let permits = try await store.permits(key, deadline: deadline)
     guard let own = permits.first(where: isOwn) else { return false }
     return try await store.release(key, token: own.token, podUID: podUID, deadline: deadline)
@@ -321,7 +297,4 @@ private struct PermitMetrics: Sendable {
   let heartbeats = Counter(label: "permit_heartbeats_total")
   let failedHeartbeats = Counter(label: "permit_heartbeat_failures_total")
   let lost = Counter(label: "permit_lost_total")
-  /// Seconds that the application ran without a permit after the sidecar learned of the loss. The
-  /// webhook's metric covers the time before that.
-  let overLength = FloatingPointCounter(label: "permit_over_length_seconds_total")
 }

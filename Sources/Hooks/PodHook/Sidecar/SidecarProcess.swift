@@ -14,31 +14,31 @@ package struct SidecarProcess: Sendable {
   /// Binds the probe address.
   ///
   /// - Parameters:
-  ///   - stores: The stores that must run while the sidecar does.
+  ///   - configuration: The shared directories and the grace period.
+  ///   - probeAddress: Where the probes, `/lock` and `/metrics` are served.
+  ///   - stores: The stores that must run while the sidecar does. If one stops, the process exits.
+  ///   - registry: The metrics that `/metrics` serves.
+  ///   - eventLoopGroup: Runs the probe server.
+  ///   - time: The clock of the sidecar that `makeSidecar` creates.
+  ///   - logger: Receives the failures of the services and of the grant file.
   ///   - makeSidecar: Creates the sidecar with the real side effects.
+  /// - Throws: `FatalError` if the probe address cannot be bound.
   package init(
     configuration: SidecarConfiguration, probeAddress: ListenAddress,
     stores: [any CoordinationStore], registry: PrometheusRegistry,
     eventLoopGroup: any EventLoopGroup, time: any MonotonicTime = SystemTime(), logger: Logger,
     makeSidecar: (SidecarEffects) -> any PodSidecar
   ) throws(FatalError) {
-    var effects = SidecarEffects()
-    effects.didStart = ResidentCode.release
-    effects.exit = { _exit($0) }
-    effects.setTerminationMessage = { Self.writeTerminationMessage($0) }
-    if configuration.isSupervised {
-      let directory = SupervisorDirectory(path: configuration.sharedDirectory)
-      directory.cancelTermination()
-      effects.supervisors = SupervisorFiles(
-        directory: directory,
-        prerequisites: configuration.prerequisiteDirectories.map(SupervisorDirectory.init(path:)),
-        time: time, logger: logger)
-    } else if configuration.usesNativeSidecar {
-      effects.marker = SharedMemoryMarker(
-        directory: configuration.sharedDirectory,
-        name: "hippocampus-\(configuration.podUID)-\(configuration.token.publicID)", time: time)
-    }
-    let sidecar = makeSidecar(effects)
+    let directory = SupervisorDirectory(path: configuration.sharedDirectory)
+    directory.cancelTermination()
+    let supervisors = SupervisorFiles(
+      directory: directory,
+      prerequisites: configuration.prerequisiteDirectories.map(SupervisorDirectory.init(path:)),
+      time: time, logger: logger)
+    let sidecar = makeSidecar(
+      SidecarEffects(
+        supervisors: supervisors, didStart: ResidentCode.release,
+        setTerminationMessage: { Self.writeTerminationMessage($0) }))
     let routes = sidecar.routes(registry: registry) { WallClock.now }
     let probes = try MonitorServer(
       name: "probes", address: probeAddress, option: "probe-address",
@@ -47,15 +47,15 @@ package struct SidecarProcess: Sendable {
     runner = ServiceRunner(
       stores.map {
         .init(
-          CriticalService(service: StoreService(store: $0), name: "store", sidecar: sidecar),
+          CriticalService(service: StoreService(store: $0), name: "store", logger: logger),
           name: "store")
       } + [
-        .init(CriticalService(service: probes, name: "probes", sidecar: sidecar), name: "probes"),
+        .init(CriticalService(service: probes, name: "probes", logger: logger), name: "probes"),
         .init(sidecar, name: "sidecar", whenFinished: .stop),
       ], grace: configuration.shutdownLimit, logger: logger)
   }
 
-  /// Runs until SIGTERM or until the process exits because the lock or permit was lost.
+  /// Runs until SIGTERM, the exit of the applications and the release, in that order.
   package func run() async throws { try await runner.run() }
 
   /// Replaces the container's termination message. Does nothing outside Kubernetes.
@@ -67,27 +67,5 @@ package struct SidecarProcess: Sendable {
     defer { close(file) }
     // The text is short enough for a single write.
     _ = Glibc.write(file, text, text.utf8.count)
-  }
-}
-
-/// Aborts the sidecar if the wrapped service stops unexpectedly.
-///
-/// Otherwise its failure would start a graceful shutdown, which would release the lock while the
-/// application is still running.
-private struct CriticalService: Service {
-  let service: any Service
-  let name: String
-  let sidecar: any PodSidecar
-
-  private struct UnexpectedStop: Error {}
-
-  func run() async throws {
-    do {
-      try await service.run()
-      if !Task.isShuttingDownGracefully, !Task.isCancelled { throw UnexpectedStop() }
-    } catch {
-      if !Task.isShuttingDownGracefully, !Task.isCancelled { sidecar.abort(name, error) }
-      throw error
-    }
   }
 }

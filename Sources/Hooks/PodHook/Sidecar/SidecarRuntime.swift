@@ -8,7 +8,7 @@ import ServiceKit
 import ServiceLifecycle
 
 /// The behavior that `LockSidecar` and `PermitSidecar` share: shutdown, probes, polling in the wait
-/// queue, release and fencing (stopping the application when its lock or permit is lost).
+/// queue and release.
 ///
 /// The "gate" is the sidecar's startup probe. If the Pod has one, the kubelet starts the application
 /// only after it succeeds.
@@ -68,41 +68,44 @@ struct SidecarRuntime: Sendable {
 
   // MARK: - Holding
 
-  /// Runs `hold` until it throws, or until the shutdown delay has passed after graceful shutdown.
-  /// Then calls `release`, unless a supervised application may still be running.
+  /// Runs `hold` until graceful shutdown has begun and the applications have exited. Then releases,
+  /// unless an application may still be running.
+  ///
+  /// The kubelet stops a native sidecar after the applications, but an ordinary container together
+  /// with them. This order is safe for both.
+  ///
+  /// - Parameters:
+  ///   - hold: Acquires and renews the lock or permit until it is cancelled.
+  ///   - attempt: One attempt to release it. Returns `false` if it was not held.
   func run(
     hold: @escaping @Sendable () async throws -> Void,
-    release: @escaping @Sendable () async -> Void
+    release attempt: @escaping @Sendable (_ deadline: Duration) async throws -> Bool
   ) async throws {
     held.record(0)
-    let supervision = effects.supervisors.map { Supervision(supervisors: $0, time: time) }
+    let supervision = Supervision(supervisors: effects.supervisors, time: time)
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
-          guard let supervision, !configuration.prerequisiteDirectories.isEmpty else {
-            return try await hold()
-          }
+          if configuration.prerequisiteDirectories.isEmpty { return try await hold() }
           try await supervision.run(hold) { mayRelease in
-            if mayRelease { await release() } else { recordNotHeld() }
+            if mayRelease { await release(attempt) } else { recordNotHeld() }
             let reason = "another hook's lock or permit"
             reportWaiting("after \(reason)", ahead: 0, metadata: ["after": "\(reason)"])
           }
         }
         group.addTask {
           try await gracefulShutdown()
-          let limit = time.now + configuration.shutdownDelay
-          guard let supervision else { return try await time.sleep(until: limit) }
-          try await supervision.waitForApplications(until: limit)
+          status.beginShutdown()
+          try await supervision.waitForApplications(until: time.now + configuration.shutdownTimeout)
         }
         defer { group.cancelAll() }
         try await group.next()
       }
     } catch is CancellationError {}
-    status.beginShutdown()
-    guard await supervision?.prepareForFinalRelease() ?? true else {
+    guard await supervision.prepareForFinalRelease() else {
       return logger.warning("\(resource) not released, because an application may still be running")
     }
-    await release()
+    await release(attempt)
   }
 
   /// Updates the metrics and clears the termination message that was set while waiting.
@@ -118,32 +121,23 @@ struct SidecarRuntime: Sendable {
     held.record(0)
   }
 
-  /// Lets the startup probe succeed, so that the kubelet starts the application.
-  func openGate(giveUpAt: Duration) {
-    // Written first, so that a restarted sidecar knows that the application may be running.
-    effects.marker?.write(giveUpAt: giveUpAt)
-    status.openGate()
-    logger.notice("gate opened")
-  }
-
-  /// Exits with the code that makes the kubelet restart every container of the Pod.
-  func fence() throws -> Never {
-    // A graceful shutdown would wait for open connections.
-    effects.exit(Fence.exitCode)
-    throw ExitWithCode(Fence.exitCode)
+  /// Lets the startup probe succeed, so that the kubelet starts the next container. Call this after
+  /// the grant is published, or that container's supervisor would have to wait.
+  func openGate() {
+    if !status.isGateOpen {
+      status.openGate()
+      logger.notice("gate opened")
+    }
+    effects.didStart()
   }
 
   /// Leaves the wait queue and calls `attempt` until the store responds or the grace period ends.
   ///
   /// Do not call this from a cancelled task, which cannot reach the store.
-  ///
-  /// - Parameter attempt: Releases the lock or permit. Returns `false` if it was not held.
-  /// - Returns: Whether the store responded.
-  @discardableResult
-  func release(_ attempt: (_ deadline: Duration) async throws -> Bool) async -> Bool {
-    let wasHeld = status.lease(at: time.now) != nil
+  private func release(_ attempt: (_ deadline: Duration) async throws -> Bool) async {
+    let wasHeld = status.grant(at: time.now) != nil
     recordNotHeld()
-    let end = time.now + configuration.releaseTimeout
+    let end = time.now + configuration.shutdownTimeout
     if status.waitReason != nil {
       await leaveWaitQueue(deadline: min(time.now + StoreRetrier.attemptTimeout, end))
     }
@@ -155,13 +149,12 @@ struct SidecarRuntime: Sendable {
         } else if wasHeld {
           logger.notice("\(resource) was gone before it was released")
         }
-        return true
+        return
       } catch {
         logger.warning("\(resource) could not be released", metadata: ["reason": "\(error)"])
       }
       guard (try? await time.sleep(for: .milliseconds(100))) != nil else { break }
     }
-    return false
   }
 
   // MARK: - Wait queue
@@ -217,10 +210,10 @@ struct SidecarRuntime: Sendable {
     }
   }
 
-  /// Keeps a terminating Pod from starting its application during a slow preStop hook. In such a Pod
-  /// this ends only by cancellation.
+  /// Keeps a terminating Pod from starting an application during a slow preStop hook, or while
+  /// another application is still stopping. In such a Pod this ends only by cancellation.
   private func leaveWaitQueueIfTerminating() async throws {
-    guard effects.supervisors?.isTerminating == true else { return }
+    guard status.isShuttingDown || effects.supervisors.isTerminating else { return }
     logger.notice("leaving the wait queue, because the Pod is terminating")
     await leaveWaitQueue(deadline: time.now + StoreRetrier.attemptTimeout)
     while true { try await time.sleep(for: .seconds(3600)) }
@@ -232,7 +225,7 @@ struct SidecarRuntime: Sendable {
 
   // MARK: - Routes
 
-  /// The startup probe, the readiness or liveness probe, `/lock` and `/metrics`.
+  /// The startup probe, the readiness probe, `/lock` and `/metrics`.
   ///
   /// Probe paths contain the token's public ID, so that the sidecar never responds to a probe that
   /// was meant for another Pod at the same address.
@@ -243,7 +236,7 @@ struct SidecarRuntime: Sendable {
     var routes = MonitorRoutes()
     routes.add("/startupz/\(id)") { request in
       if request.query == "wait" { await waitForGate() }
-      guard status.lease(at: time.now) != nil else {
+      guard status.grant(at: time.now) != nil else {
         return Self.unavailable(status.waitReason ?? waitingMessage)
       }
       return status.isGateOpen
@@ -251,7 +244,7 @@ struct SidecarRuntime: Sendable {
         : Self.unavailable("the \(resource) is held; the application starts shortly")
     }
     routes.add("/held/\(id)") { _ in
-      status.lease(at: time.now) != nil
+      status.grant(at: time.now) != nil
         ? .text("held") : Self.unavailable(status.waitReason ?? "the \(resource) is not held")
     }
     routes.add("/lock") { _ in .json(statusJSON(wallClock: wallClock())) }
@@ -275,15 +268,15 @@ struct SidecarRuntime: Sendable {
   /// The body of `GET /lock`.
   private func statusJSON(wallClock: (seconds: Int, ms: Int)) -> [UInt8] {
     let now = time.now
-    let lease = status.lease(at: now)
+    let grant = status.grant(at: now)
     var writer = JSONWriter(reserving: 128)
     writer.object { lock in
       lock.field("key", configuration.key.description)
-      lock.field("held", lease != nil)
+      lock.field("held", grant != nil)
       lock.key("fencingToken")
-      if let fencingToken = lease?.fencingToken { lock.integer(fencingToken) } else { lock.null() }
+      if let fencingToken = grant?.fencingToken { lock.integer(fencingToken) } else { lock.null() }
       lock.key("expiresAt")
-      if let validUntil = lease?.validUntil {
+      if let validUntil = grant?.validUntil {
         let expiry =
           wallClock.seconds * 1000 + wallClock.ms + Int((validUntil - now).inMilliseconds)
         lock.string(WallClock.timestamp(seconds: expiry / 1000, milliseconds: expiry % 1000))

@@ -7,7 +7,7 @@ import Core
 /// lost even before its renewal loop runs again.
 final class SidecarStatus: Sendable {
   /// A held lock or permit. Instants are on the sidecar's `MonotonicTime`.
-  struct Lease: Sendable, Hashable {
+  struct Grant: Sendable, Hashable {
     var fencingToken: UInt64?
     /// When the store may expire it; `nil` until that has been confirmed.
     var validUntil: Duration?
@@ -16,7 +16,7 @@ final class SidecarStatus: Sendable {
   }
 
   private struct State: Sendable {
-    var lease: Lease?
+    var grant: Grant?
     var lastToken: Token?
     var isGateOpen = false
     var waitReason: String?
@@ -31,33 +31,35 @@ final class SidecarStatus: Sendable {
   var isGateOpen: Bool { state.current.isGateOpen }
   /// Why the sidecar is in the wait queue; `nil` if it is not.
   var waitReason: String? { state.current.waitReason }
+  /// Whether the sidecar has received SIGTERM.
+  var isShuttingDown: Bool { state.current.isShuttingDown }
 
-  /// The current lease, or `nil` if nothing is held at `now`.
-  func lease(at now: Duration) -> Lease? {
-    guard let lease = state.current.lease else { return nil }
-    if let giveUpAt = lease.giveUpAt, now >= giveUpAt { return nil }
-    return lease
+  /// The current grant, or `nil` if nothing is held at `now`.
+  func grant(at now: Duration) -> Grant? {
+    guard let grant = state.current.grant else { return nil }
+    if let giveUpAt = grant.giveUpAt, now >= giveUpAt { return nil }
+    return grant
   }
 
   /// - Parameter token: `nil` if a restarted sidecar does not know its token yet.
-  func hold(_ token: Token?, _ lease: Lease) {
+  func hold(_ token: Token?, _ grant: Grant) {
     state.update {
-      $0.lease = lease
+      $0.grant = grant
       $0.lastToken = token
       $0.waitReason = nil
     }
   }
 
-  func clear() { state.update { $0.lease = nil } }
+  func clear() { state.update { $0.grant = nil } }
 
   func openGate() { state.update { $0.isGateOpen = true } }
 
   /// Ends all calls of `waitForGate()`, which would otherwise delay the shutdown.
   func beginShutdown() { state.update { $0.isShuttingDown = true } }
 
-  /// Waits until the gate is open and a lease is held, or until the shutdown begins.
+  /// Waits until the gate is open and a grant is held, or until the shutdown begins.
   func waitForGate() async throws {
-    _ = try await state.first { $0.isShuttingDown || $0.isGateOpen && $0.lease != nil ? true : nil }
+    _ = try await state.first { $0.isShuttingDown || $0.isGateOpen && $0.grant != nil ? true : nil }
   }
 
   /// - Returns: Whether the reason changed.

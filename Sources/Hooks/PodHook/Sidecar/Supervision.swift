@@ -1,13 +1,13 @@
 import Coordination
 
-/// Decides when a sidecar with the `supervisor` fence may, or must, release its lock or permit.
+/// Decides when a sidecar may, or must, release its lock or permit.
 ///
-/// A published lease is a promise to the supervisors. Before a release it is therefore revoked, and
+/// A published grant is a promise to the supervisors. Before a release it is therefore revoked, and
 /// every application must have stopped.
 struct Supervision: Sendable {
   /// How often to check whether the applications have stopped. This delay is part of a handover.
   private static let applicationPollInterval = Duration.milliseconds(10)
-  /// How long supervisors have to notice a revoked lease and kill their applications.
+  /// How long supervisors have to notice a revoked grant and kill their applications.
   private static let revocationTimeout = Duration.seconds(1)
   private static let prerequisitePollInterval = Duration.milliseconds(100)
   /// How long a prerequisite may be missing. It covers the start of the other sidecar, and the time
@@ -47,7 +47,7 @@ struct Supervision: Sendable {
 
   /// Returns whether the sidecar may release as it exits.
   ///
-  /// A running application keeps its lease. In that case only the sidecar is being stopped, for
+  /// A running application keeps its grant. In that case only the sidecar is being stopped, for
   /// example for an image update, and the next sidecar resumes the renewals.
   func prepareForFinalRelease() async -> Bool {
     guard !Task.isCancelled, !supervisors.hasRunningApplication else { return false }
@@ -62,7 +62,7 @@ struct Supervision: Sendable {
     }
   }
 
-  /// Revokes the lease, and returns whether no application runs or can start.
+  /// Revokes the grant, and returns whether no application runs or can start.
   private func revokeAndConfirm() async -> Bool {
     guard supervisors.revoke() else { return false }
     try? await waitForApplications(until: time.now + Self.revocationTimeout)

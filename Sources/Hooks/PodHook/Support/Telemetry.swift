@@ -47,7 +47,7 @@ package struct Telemetry: Sendable {
     "lock_released_total": "Locks released.",
     "lock_lost_total": "Locks lost, by reason.",
     "lock_sidecar_crashes_total": "Sidecar restarts while the application was running.",
-    "lock_lease_left_seconds": "Time left on the lease when it was renewed.",
+    "lock_time_left_seconds": "Time until the lock would have expired, at each renewal.",
     "at_least_semaphore_queue": "Free permits of a semaphore.",
     "at_least_semaphore_inflight": "Permits of a semaphore that Pods hold.",
     "at_least_semaphore_length": "The most recently set number of permits.",
@@ -60,8 +60,6 @@ package struct Telemetry: Sendable {
     "permit_heartbeats_total": "Heartbeats that succeeded.",
     "permit_heartbeat_failures_total": "Heartbeats that failed with a store error.",
     "permit_lost_total": "Permits lost because they were reclaimed.",
-    "permit_over_length_seconds_total":
-      "Time that the application ran without a permit after the loss was detected.",
     "permit_released_total": "Permits released.",
     "permit_sidecar_crashes_total": "Sidecar restarts while the application was running.",
   ]

@@ -50,7 +50,7 @@ rows:
         about: The first percentile of the time left when a lock is renewed. Near zero, applications are about to be stopped.
         unit: s
         queries:
-          "{{namespace}}": histogram_quantile(0.01, sum by (le, namespace) (rate(lock_lease_left_seconds_bucket{namespace=~"$applications"}[$__rate_interval])))
+          "{{namespace}}": histogram_quantile(0.01, sum by (le, namespace) (rate(lock_time_left_seconds_bucket{namespace=~"$applications"}[$__rate_interval])))
       - title: Sidecar failures
         about: Failed renewals, lost locks and sidecar restarts. With the `restart-all` fence, a lost lock appears only as a restart.
         unit: short

@@ -1,0 +1,52 @@
+import Coordination
+import GrantFile
+import Logging
+
+/// Communicates with the supervisors through the files in their shared volume.
+struct SupervisorFiles: SupervisorLink {
+  let directory: SupervisorDirectory
+  var prerequisites: [SupervisorDirectory] = []
+  let time: any MonotonicTime
+  let logger: Logger
+
+  var grant: LocalGrant? {
+    guard let grant = directory.grantFile.read() else { return nil }
+    return grant.shifted(by: time.now - LocalGrant.now)
+  }
+
+  var hasRunningApplication: Bool { directory.hasRunningApplication }
+  var isTerminating: Bool { directory.isTerminating }
+  var hasPrerequisites: Bool {
+    prerequisites.allSatisfy { $0.grantFile.read()?.isValid(at: LocalGrant.now) == true }
+  }
+
+  func publish(_ grant: LocalGrant) {
+    // In this order, a pause between the two readings makes the deadlines earlier, never later.
+    let sinceBoot = LocalGrant.now
+    let offset = sinceBoot - time.now
+    do {
+      try directory.grantFile.write(grant.shifted(by: offset))
+    } catch {
+      logger.error("grant could not be published", metadata: ["reason": "\(error)"])
+    }
+  }
+
+  func revoke() -> Bool {
+    do {
+      try directory.grantFile.remove()
+      return true
+    } catch {
+      logger.error("grant could not be revoked", metadata: ["reason": "\(error)"])
+      return false
+    }
+  }
+}
+
+extension LocalGrant {
+  /// The same grant on a clock with another origin.
+  fileprivate func shifted(by offset: Duration) -> LocalGrant {
+    var grant = self
+    grant.deadlines = deadlines.map { Deadlines(stop: $0.stop + offset, kill: $0.kill + offset) }
+    return grant
+  }
+}
