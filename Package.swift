@@ -62,7 +62,7 @@ let hooks: [Target] = [
     "Hooks/PodHook",
     [
       "Coordination", "ImageRegistry", "Kubernetes", "GrantFile", "OTLP", "ServiceKit", "TLS",
-      .hummingbirdCore, .hummingbirdHTTP2, .hummingbirdTLS, .nioExtras, .crypto, .x509,
+      "HTTPServer", .crypto, .x509,
     ]),
   .systemLibrary(name: "CSupervisor", path: "Sources/Hooks/CSupervisor"),
   optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "GrantFile"])),
@@ -155,7 +155,7 @@ let support: [Target] = [
       "demo", "admission-constant", "exposition-parse", "provider-constant", "s3-constant",
     ]).map { .target(name: $0) }),
 
-  tool("Benchmarks/admission-constant", [.hummingbirdCore, .hummingbirdTLS, .unixSignals]),
+  tool("Benchmarks/admission-constant", ["HTTPServer", "TLS", .unixSignals]),
   tool("Benchmarks/exposition-parse", ["Prometheus"]),
   tool("Benchmarks/provider-constant", [.nioCore, .nioPosix]),
   tool("Benchmarks/s3-constant", [.nioCore, .nioPosix]),
@@ -182,7 +182,6 @@ let package = Package(
     github("grpc/grpc-swift-2", "2.4.3"),
     github("grpc/grpc-swift-nio-transport", "2.9.2"),
     github("grpc/grpc-swift-protobuf", "2.4.1"),
-    github("hummingbird-project/hummingbird", "2.28.1", traits: []),
     github("jpsim/Yams", "6.2.2"),
     github("swift-server/async-http-client", "1.37.0"),
     github("swift-server/swift-service-lifecycle", "2.13.0"),
@@ -204,15 +203,11 @@ extension Target.Dependency {
   static let grpcProtobuf = product("GRPCProtobuf", "grpc-swift-protobuf")
   static let grpcTransport = product("GRPCNIOTransportHTTP2Posix", "grpc-swift-nio-transport")
   static let heap = product("HeapModule", "swift-collections")
-  static let hummingbirdCore = product("HummingbirdCore", "hummingbird")
-  static let hummingbirdHTTP2 = product("HummingbirdHTTP2", "hummingbird")
-  static let hummingbirdTLS = product("HummingbirdTLS", "hummingbird")
   static let lifecycle = product("ServiceLifecycle", "swift-service-lifecycle")
   static let logging = product("Logging", "swift-log")
   static let metrics = product("Metrics", "swift-metrics")
   static let nioCore = product("NIOCore", "swift-nio")
   static let nioEmbedded = product("NIOEmbedded", "swift-nio")
-  static let nioExtras = product("NIOExtras", "swift-nio-extras")
   static let nioHTTP1 = product("NIOHTTP1", "swift-nio")
   static let nioPosix = product("NIOPosix", "swift-nio")
   static let nioSOCKS = product("NIOSOCKS", "swift-nio-extras")

@@ -7,7 +7,7 @@ import NIOSSL
 import TestSupport
 import Testing
 
-/// Keep-alive, slow clients, HTTP/2 and mutual TLS.
+/// Keep-alive, slow clients, ALPN and mutual TLS.
 @Suite(.serialized) struct WebhookConnectionTests {
   private let plain = review(plainPod("plain")).encoded
 
@@ -67,20 +67,29 @@ import Testing
     }
   }
 
-  @Test(arguments: [(["--enable-http2"], HTTPVersion.http2), ([], HTTPVersion.http1_1)])
-  func http2IsServedOnlyIfEnabled(_ flags: [String], _ version: HTTPVersion) async throws {
-    try await withHook(flags) { hook, certificates, _ in
-      // This client offers both protocols.
+  @Test func aClientThatAlsoOffersHTTP2GetsHTTP1() async throws {
+    try await withHook { hook, certificates, _ in
       try await withClient(trusting: certificates.authorityPath) { client in
         let reply = try await client.post(hook.address, plain)
-        #expect(reply.version == version)
+        #expect(reply.version == .http1_1)
         #expect(reply.response?["allowed"] == true)
-        // `WebhookRequestTests` has the errors over HTTP/1.1.
-        guard version == .http2 else { return }
-        let large = [UInt8](repeating: UInt8(ascii: "x"), count: 9 << 20)
-        #expect(try await client.post(hook.address, large).status == 413)
-        #expect(try await client.post(hook.address, Array("x".utf8)).status == 400)
       }
+    }
+  }
+
+  @Test(arguments: ["keep-alive", "close"])
+  func aDeliveredClaimOutlastsItsConnection(_ persistence: String) async throws {
+    try await withHook(["--claim-seconds", "3600"]) { hook, certificates, _ in
+      let first = review(guardedPod("first", key: "kept")).encoded
+      let head = head(first.count).replacing("host:", with: "connection: \(persistence)\r\nhost:")
+      try await RawConnection.with(port: hook.port) { connection in
+        try await connection.write(head + String(decoding: first, as: UTF8.self))
+        #expect(try await connection.response().contains(#""allowed":true"#))
+      }
+      let second = try await withClient(trusting: certificates.authorityPath) {
+        try await $0.post(hook.address, review(guardedPod("second", key: "kept")).encoded)
+      }
+      #expect(second.response?["status"]?["message"]?.string?.contains("Pod first") == true)
     }
   }
 

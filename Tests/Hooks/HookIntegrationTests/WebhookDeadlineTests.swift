@@ -89,7 +89,7 @@ import Testing
             ? true : nil
         }
       }
-      // Closing has waited 5 s for the webhook's TLS close_notify, so it has seen the hang-up.
+      // Closing has waited for the webhook's TLS close_notify, so it has seen the hang-up.
       for server in cluster.redis { server.resume() }
       _ = try await cluster.kubelet.admitEventually(guardedPod("next", key: "gone"))
     }

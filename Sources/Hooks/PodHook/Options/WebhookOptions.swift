@@ -29,11 +29,6 @@ package struct WebhookOptions: ParsableArguments {
       """)
   package var operatorView: String?
 
-  @Flag(
-    name: .customLong("enable-http2"), inversion: .prefixedNo,
-    help: "Also serve HTTP/2 (default: no).")
-  package var enableHTTP2: Bool?
-
   @Option(
     name: .customLong("client-ca-file"),
     help: "Require a client certificate signed by a CA in this PEM file.",
@@ -66,7 +61,6 @@ package struct WebhookOptions: ParsableArguments {
         "health-probe-bind-address", flag: healthProbeBindAddress,
         default: .tcp(host: "0.0.0.0", port: 8081)),
       viewAccess: reader.choice("operator-view", flag: operatorView, default: .local),
-      isHTTP2Enabled: reader.bool("enable-http2", flag: enableHTTP2, default: false),
       clientCAFile: reader.string("client-ca-file", flag: clientCAFile),
       claimTTL: .seconds(
         reader.integer("claim-seconds", flag: claimSeconds, default: 120, in: 1...3600)),
@@ -84,7 +78,6 @@ package struct WebhookConfiguration: Sendable {
   var isMetricsSecure: Bool
   var probeAddress: ListenAddress
   var viewAccess: ViewAccess
-  var isHTTP2Enabled: Bool
   var clientCAFile: String?
   /// How long a lock or permit acquired at admission lasts if no sidecar takes it over.
   package var claimTTL: Duration

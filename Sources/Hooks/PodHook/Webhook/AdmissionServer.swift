@@ -1,99 +1,33 @@
-import Core
-import HummingbirdCore
-import HummingbirdHTTP2
-import HummingbirdTLS
+import HTTPServer
 import Logging
 import NIOCore
 import NIOPosix
-import NIOSSL
 import ServiceKit
 import ServiceLifecycle
-import TLS
 
-/// The admission webhook's HTTPS server. If a response cannot be delivered, it releases the claim:
-/// the lock or permit that was acquired for the Pod.
+/// The HTTPS server to which the API server sends admission requests.
 struct AdmissionServer: Service {
-  private let server: any Service
-  private let address: ListenAddress
-  private let isListening = Observed(false)
-
-  /// Further connections wait until others close. An API server uses only a few.
-  private static let connectionLimit = 1024
-  /// Long, because the API server reuses its connections.
-  private static let idleTimeout = TimeAmount.seconds(120)
-
-  init(
-    configuration: WebhookConfiguration, certificates: ServingCertificates,
-    endpoint: WebhookEndpoint, logger: Logger
-  ) throws(FatalError) {
-    let isHTTP2Enabled = configuration.isHTTP2Enabled
-    let tls = try certificates.serverConfiguration(
-      clientCAFile: configuration.clientCAFile,
-      applicationProtocols: isHTTP2Enabled ? ["h2", "http/1.1"] : ["http/1.1"])
-    var serverLogger = logger
-    // Do not log dropped connections.
-    serverLogger.logLevel = max(logger.logLevel, .warning)
-    do {
-      let http1 = HTTP1Channel.Configuration(idleTimeout: Self.idleTimeout)
-      let respond: HTTPChannelHandler.Responder = { request, writer, _ in
-        let reply = await endpoint.respond(to: request)
-        do {
-          try await writer.write(response: reply.response.head, body: reply.response.body)
-        } catch {
-          endpoint.releaseClaim(of: reply)
-          throw error
-        }
-      }
-      if isHTTP2Enabled {
-        let channel = try HTTP2UpgradeChannel(
-          tlsConfiguration: tls,
-          configuration: .init(idleTimeout: .seconds(120), streamConfiguration: http1),
-          responder: respond)
-        server = Self.server(channel, configuration, isListening, serverLogger)
-      } else {
-        let channel = try TLSChannel(
-          WriteCoalescingChannel(HTTP1Channel(responder: respond, configuration: http1)),
-          tlsConfiguration: tls)
-        server = Self.server(channel, configuration, isListening, serverLogger)
-      }
-    } catch {
-      throw FatalError("the admission server cannot be set up: \(error)", cause: error)
-    }
-    address = ListenAddress.tcp(host: configuration.host, port: configuration.port)
-  }
-
-  private static func server(
-    _ channel: some ServerChildChannel, _ configuration: WebhookConfiguration,
-    _ isListening: Observed<Bool>, _ logger: Logger
-  ) -> any Service {
-    let group = MultiThreadedEventLoopGroup.singleton
-    return EventLoopPinnedChannel(channel, executors: EventLoopTaskExecutors(group)).server(
-      configuration: ServerConfiguration(
-        address: .hostname(configuration.host, port: configuration.port),
-        availableConnectionsDelegate: MaximumAvailableConnections(connectionLimit)),
-      onServerRunning: { channel in
-        isListening.update { $0 = true }
-        let address = channel.localAddress.map { "\($0)" } ?? ""
-        logger.notice("Serving admission", metadata: ["address": "\(address)"])
-      }, eventLoopGroup: group, logger: logger)
-  }
-
-  /// Healthy once the port is bound, which can be later than the first probe.
-  var healthCheck: HealthCheck {
-    HealthCheck("admission") { isListening.current ? .healthy : .unhealthy("not listening yet") }
-  }
+  let socket: ListenSocket
+  let tls: HTTPServer.TLSHandlerFactory
+  let endpoint: WebhookEndpoint
+  let logger: Logger
 
   func run() async throws {
-    do {
-      try await server.run()
-    } catch let error as IOError where error.errnoCode == EADDRINUSE {
-      throw FatalError(
-        "\(address) is in use: stop what listens there or choose another --port",
-        code: .addressInUse, cause: error)
-    } catch let error as IOError {
-      throw FatalError(
-        "\(address) cannot be bound (\(error)): choose another --host or --port",
-        code: .addressUnavailable, cause: error)
+    guard let descriptor = socket.takeDescriptor() else {
+      throw FatalError("the admission server is already running", code: .serviceFailed)
     }
+    var limits = HTTPServerLimits()
+    // An API server has one connection for each request in flight.
+    limits.connections = 1024
+    // An API server that closes its side has given up, so the response must count as undelivered.
+    limits.allowsHalfClosure = false
+    // Only a store call that runs to its end tells for certain which claim there is to release.
+    limits.cancelsOnDisconnect = false
+    logger.notice("Serving admission", metadata: ["address": "\(socket.address)"])
+    try await HTTPServer(
+      descriptor: descriptor, limits: limits, tls: tls,
+      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger,
+      respond: endpoint.respond
+    ).run()
   }
 }

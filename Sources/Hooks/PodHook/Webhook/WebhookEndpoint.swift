@@ -1,12 +1,12 @@
 import Coordination
 import Core
 import CoreMetrics
-import HTTPTypes
-import HummingbirdCore
+import HTTPServer
 import Kubernetes
 import Logging
 import Metrics
 import NIOCore
+import NIOHTTP1
 import OTLP
 import ServiceContextModule
 import ServiceKit
@@ -49,53 +49,71 @@ struct WebhookEndpoint: Sendable {
 
   /// An HTTP error for a request that cannot be reviewed.
   private struct HTTPError: Error {
-    let status: HTTPResponse.Status
+    let status: HTTPResponseStatus
     let message: String
   }
 
-  /// A response, with the claim (the lock or permit acquired for the Pod) to release if it cannot
-  /// be delivered.
-  struct Reply: Sendable {
-    let response: Response
-    fileprivate let claim: (key: NamespacedKey, token: Token)?
+  /// An encoded AdmissionReview, and the verdict behind it if it is about a Pod.
+  private struct Reply {
+    let body: [UInt8]
+    var verdict: PodAdmission.Verdict?
   }
 
-  /// Releases the claim of an undelivered reply, whose Pod will never start.
-  func releaseClaim(of reply: Reply) {
-    guard let claim = reply.claim else { return }
-    admission.claims.releaseInBackground(claim.key, token: claim.token)
-  }
-
-  func respond(to request: Request) async -> Reply {
-    let start = time.now
-    do throws(HTTPError) {
-      let deadline = start + Self.timeLimit(query: request.uri.query)
-      let length = try bodyLength(request)
-      let reservation = budget.makeReservation()
-      guard reservation.add(length) else {
-        throw HTTPError(status: .serviceUnavailable, message: "too many large requests at once")
-      }
-      defer { reservation.resize(to: 0) }
-      let review = try await read(request, deadline: deadline)
-      if let kind = WorkloadKind(review.kind) {
-        return await reviewWorkload(review, kind: kind, deadline: deadline)
-      }
-      let verdict = await decide(request, review, deadline: deadline)
-      metrics.record(verdict.outcome, time.now - start)
-      events?.add(verdict, at: admission.wallClock())
-      let response = Self.response(verdict.response, to: review)
-      guard let key = verdict.key, let token = verdict.claim else {
-        return Reply(response: response, claim: nil)
-      }
-      return Reply(response: response, claim: (key, token))
+  /// Responds to one request.
+  ///
+  /// - Throws: If the response cannot be delivered. The Pod will then never start, so its claim
+  ///   (the lock or permit that was acquired for it) is released.
+  func respond(_ exchange: HTTPExchange) async throws {
+    let reply: Reply
+    do {
+      reply = try await review(exchange)
     } catch {
-      metrics.malformed.increment()
-      logger.notice(
-        "request refused",
-        metadata: ["status": "\(error.status.code)", "reason": "\(error.message)"])
-      let text = ByteBuffer(string: error.message + "\n")
-      return Reply(response: Self.response(error.status, "text/plain", text), claim: nil)
+      return try await refuse(error, exchange)
     }
+    var head = HTTPServerResponseHead(.ok)
+    head.add("content-type", "application/json")
+    do {
+      try await exchange.deliver(head, ByteBuffer(bytes: reply.body))
+    } catch {
+      if let key = reply.verdict?.key, let token = reply.verdict?.claim {
+        admission.claims.releaseInBackground(key, token: token)
+      }
+      throw error
+    }
+  }
+
+  private func refuse(_ error: HTTPError, _ exchange: HTTPExchange) async throws {
+    metrics.malformed.increment()
+    logger.notice(
+      "request refused",
+      metadata: ["status": "\(error.status.code)", "reason": "\(error.message)"])
+    var head = HTTPServerResponseHead(error.status)
+    head.add("content-type", "text/plain")
+    try await exchange.respond(head, ByteBuffer(string: error.message + "\n"))
+  }
+
+  private func review(_ exchange: HTTPExchange) async throws(HTTPError) -> Reply {
+    let start = time.now
+    let request = exchange.request
+    let target = request.uri.split(separator: "?", maxSplits: 1).map(String.init)
+    guard target.first == Self.path else {
+      throw HTTPError(status: .notFound, message: "only \(Self.path) is served here")
+    }
+    let deadline = start + Self.timeLimit(query: target.dropFirst().first)
+    let length = try bodyLength(request)
+    let reservation = budget.makeReservation()
+    guard reservation.add(length) else {
+      throw HTTPError(status: .serviceUnavailable, message: "too many large requests at once")
+    }
+    defer { reservation.resize(to: 0) }
+    let review = try await read(exchange, deadline: deadline)
+    if let kind = WorkloadKind(review.kind) {
+      return await reviewWorkload(review, kind: kind, deadline: deadline)
+    }
+    let verdict = await decide(request.headers, review, deadline: deadline)
+    metrics.record(verdict.outcome, time.now - start)
+    events?.add(verdict, at: admission.wallClock())
+    return Reply(body: verdict.response.encoded(uid: review.uid), verdict: verdict)
   }
 
   /// Workloads are only logged. The admission metrics and the status page describe Pods.
@@ -112,25 +130,22 @@ struct WebhookEndpoint: Sendable {
           "name": "\(review.name)", "reason": "\(warning)",
         ])
     }
-    return Reply(response: Self.response(response, to: review), claim: nil)
+    return Reply(body: response.encoded(uid: review.uid))
   }
 
   /// Validates the request head and returns the maximum size of its body.
-  private func bodyLength(_ request: Request) throws(HTTPError) -> Int {
-    guard request.uri.path == Self.path else {
-      throw HTTPError(status: .notFound, message: "only \(Self.path) is served here")
-    }
-    guard request.method == .post else {
+  private func bodyLength(_ request: HTTPRequestHead) throws(HTTPError) -> Int {
+    guard request.method == .POST else {
       throw HTTPError(status: .methodNotAllowed, message: "only POST is allowed")
     }
-    let type = request.headers.value(of: .contentType) ?? ""
+    let type = request.headers.first(name: "content-type") ?? ""
     guard
       type == "application/json"
         || type.prefix(while: { $0 != ";" }).lowercased() == "application/json"
     else {
       throw HTTPError(status: .badRequest, message: "content type must be application/json")
     }
-    guard let length = request.headers.value(of: .contentLength).flatMap({ Int($0) }) else {
+    guard let length = request.headers.first(name: "content-length").flatMap({ Int($0) }) else {
       return Self.bodyLimit
     }
     guard length <= Self.bodyLimit else { throw Self.tooLarge }
@@ -138,28 +153,28 @@ struct WebhookEndpoint: Sendable {
   }
 
   private static let tooLarge = HTTPError(
-    status: .contentTooLarge, message: "the body is larger than \(bodyLimit) bytes")
+    status: .payloadTooLarge, message: "the body is larger than \(bodyLimit) bytes")
 
   private func read(
-    _ request: Request, deadline: Duration
+    _ exchange: HTTPExchange, deadline: Duration
   ) async throws(HTTPError) -> AdmissionRequest {
-    var body = ByteBuffer()
+    var body: [UInt8] = []
     do {
-      for try await chunk in request.body {
-        guard body.readableBytes + chunk.readableBytes <= Self.bodyLimit else {
+      while let chunk = try await exchange.nextBodyChunk() {
+        guard body.count + chunk.readableBytes <= Self.bodyLimit else {
           throw Self.tooLarge
         }
         guard time.now < deadline else {
           throw HTTPError(status: .requestTimeout, message: "the body did not arrive in time")
         }
-        if body.readableBytes == 0 { body = chunk } else { body.writeImmutableBuffer(chunk) }
+        body += chunk.readableBytesView
       }
     } catch {
       throw error as? HTTPError
         ?? HTTPError(status: .badRequest, message: "the body did not arrive")
     }
     do throws(AdmissionReviewError) {
-      return try AdmissionRequest(parsing: Array(body.readableBytesView))
+      return try AdmissionRequest(parsing: body)
     } catch {
       throw HTTPError(status: .badRequest, message: error.description)
     }
@@ -187,31 +202,17 @@ struct WebhookEndpoint: Sendable {
     return subtractingMargin(timeout)
   }
 
-  private static func response(_ body: AdmissionResponse, to review: AdmissionRequest) -> Response {
-    response(.ok, "application/json", ByteBuffer(bytes: body.encoded(uid: review.uid)))
-  }
-
-  private static func response(
-    _ status: HTTPResponse.Status, _ type: String, _ body: ByteBuffer
-  ) -> Response {
-    Response(
-      status: status,
-      headers: [.contentType: type, .contentLength: String(body.readableBytes)],
-      body: ResponseBody(byteBuffer: body))
-  }
-
   // MARK: - Tracing and logging
 
   /// Reviews the request in the caller's trace context, and in a span if tracing is enabled.
   private func decide(
-    _ request: Request, _ review: AdmissionRequest, deadline: Duration
+    _ headers: HTTPHeaders, _ review: AdmissionRequest, deadline: Duration
   ) async -> PodAdmission.Verdict {
-    guard isTracing || request.headers.contains(where: { $0.name.canonicalName == "traceparent" })
-    else {
+    guard isTracing || headers.contains(name: "traceparent") else {
       return await decide(review, deadline: deadline)
     }
     var context = ServiceContext.topLevel
-    tracer.extract(request.headers, into: &context, using: HTTPFieldsExtractor())
+    tracer.extract(headers, into: &context, using: HTTPHeadersExtractor())
     guard isTracing else {
       return await ServiceContext.withValue(context) {
         await decide(review, deadline: deadline)
@@ -251,21 +252,6 @@ struct WebhookEndpoint: Sendable {
     logger.log(
       level: level, verdict.outcome.isAllowed ? "pod admitted" : "pod refused",
       metadata: metadata)
-  }
-}
-
-extension HTTPFields {
-  /// The same as `self[name]`, which builds a new string even if the header occurs only once.
-  fileprivate func value(of name: HTTPField.Name) -> String? {
-    let fields = self[fields: name]
-    return fields.count == 1 ? fields[0].value : self[name]
-  }
-}
-
-/// Extracts the trace context from request headers.
-private struct HTTPFieldsExtractor: Extractor {
-  func extract(key: String, from fields: HTTPFields) -> String? {
-    HTTPField.Name(key).flatMap { fields[$0] }
   }
 }
 

@@ -14,7 +14,7 @@ package struct WebhookProcess: Sendable {
   private let lameDuck: Duration
   private let logger: Logger
 
-  /// Reads the API server's version, loads the certificates, and binds the metrics and probe ports.
+  /// Reads the API server's version, loads the certificates, and binds the ports.
   ///
   /// - Parameters:
   ///   - claimTTL: How long a lock or permit acquired at admission lasts if no sidecar takes it
@@ -74,10 +74,12 @@ package struct WebhookProcess: Sendable {
       logger: logger, respond: probeRoutes.respond)
     let endpoint = WebhookEndpoint(
       admission: admission, time: time, telemetry: telemetry, events: view?.events)
-    let server = try AdmissionServer(
-      configuration: configuration, certificates: certificates, endpoint: endpoint,
-      logger: logger)
-    readiness.require(server.healthCheck)
+    let server = AdmissionServer(
+      socket: try ListenSocket(
+        .tcp(host: configuration.host, port: configuration.port), option: "port"),
+      tls: try certificates.handlerFactory(
+        server: "admission", clientCAFile: configuration.clientCAFile),
+      endpoint: endpoint, logger: logger)
     let exporter = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     let background = services + cluster.services
     let storeServices: [ServiceRunner.Entry] =

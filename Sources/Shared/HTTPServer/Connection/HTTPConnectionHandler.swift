@@ -33,6 +33,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private let meter: HTTPHeadMeter
   /// Called for each error response that is sent without calling the request handler.
   private let onRefusal: @Sendable (HTTPResponseStatus) -> Void
+  private let cancelsOnDisconnect: Bool
   private var context: ChannelHandlerContext?
   private var timeouts: ConnectionTimeouts
   private var timer: Scheduled<Void>?
@@ -41,6 +42,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private var hasPendingRead = false
   /// Whether the previous response is still being flushed while the task waits for a request.
   private var isDraining = false
+  /// Whether the task waits for the current response to be flushed.
+  private var isAwaitingFlush = false
   private var requestWaiter: UnsafeContinuation<HTTPRequestHead?, Never>?
   private var bodyWaiter: UnsafeContinuation<ByteBuffer?, any Error>?
   private var writeWaiter: UnsafeContinuation<Void, any Error>?
@@ -53,6 +56,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     self.registryEntry = registryEntry
     self.meter = meter
     self.onRefusal = onRefusal
+    cancelsOnDisconnect = limits.cancelsOnDisconnect
     state = HTTPConnectionStateMachine(limits: limits)
     timeouts = ConnectionTimeouts(limits, now: .now())
   }
@@ -131,7 +135,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     state.channelClosed()
     timer.take()?.cancel()
     stopHeartbeat()
-    if state.isResponding { task?.cancel() }
+    if state.isResponding, cancelsOnDisconnect { task?.cancel() }
     requestWaiter.take()?.resume(returning: nil)
     bodyWaiter.take()?.resume(throwing: HTTPServerError.closed)
     writeWaiter.take()?.resume(throwing: HTTPServerError.closed)
@@ -248,6 +252,23 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     }
     timeouts.recordWrite(at: .now())
     try await waitUntilWritable()
+  }
+
+  /// Ends the response and waits until all of it is flushed. Throws if a write fails.
+  func finishAndFlushResponse() async throws {
+    guard let context else { throw HTTPServerError.closed }
+    let action = try closingOnLengthMismatch { try state.finishResponse() }
+    markWriteStalled()
+    isAwaitingFlush = true
+    defer { isAwaitingFlush = false }
+    // Writes complete in order, so an empty one stands for those before it.
+    try await context.writeAndFlush(wrapOutboundOut(action.bytes ?? ByteBuffer())).get()
+    timeouts.recordWrite(at: .now())
+    switch action {
+    case .write: break
+    case .writeAndClose: close()
+    case .writeAndLinger: linger()
+    }
   }
 
   /// Responds with 101 and replaces the HTTP handlers with `handlers`.
@@ -386,7 +407,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
 
   private var currentWait: ConnectionTimeouts.Wait? {
     if let start = state.lingerStart { return .linger(since: start) }
-    if writeWaiter != nil { return .write }
+    if writeWaiter != nil || isAwaitingFlush { return .write }
     if bodyWaiter != nil { return .body }
     guard requestWaiter != nil else { return state.isClosing ? .write : nil }
     if let start = meter.start { return .head(since: start, isFirst: !state.hasSeenRequest) }

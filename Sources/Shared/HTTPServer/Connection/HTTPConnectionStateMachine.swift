@@ -254,6 +254,12 @@ struct HTTPConnectionStateMachine {
     case writeAndClose(ByteBuffer?)
     /// Write the bytes, then linger because the client may still be sending.
     case writeAndLinger(ByteBuffer?)
+
+    var bytes: ByteBuffer? {
+      switch self {
+      case .write(let bytes), .writeAndClose(let bytes), .writeAndLinger(let bytes): bytes
+      }
+    }
   }
 
   mutating func finishResponse() throws(HTTPServerError) -> FinishAction {

@@ -28,6 +28,15 @@ package struct HTTPExchange {
     try await connection.finishResponse()
   }
 
+  /// Sends a complete response, and waits until the socket has taken its last byte.
+  ///
+  /// - Throws: If the connection closes first, so that the client cannot have the whole response.
+  package func deliver(_ head: HTTPServerResponseHead, _ body: ByteBuffer) async throws {
+    try connection.beginResponse(head, length: body.readableBytes)
+    try connection.writeWithoutWaiting(body)
+    try await connection.finishAndFlushResponse()
+  }
+
   /// Begins a streamed response, which ``finish()`` ends. For a HEAD request the body is discarded.
   ///
   /// - Parameters:

@@ -11,7 +11,7 @@ import ServiceLifecycle
 /// Each connection has one task, which runs on the connection's event loop and handles its requests
 /// in order. A responder must therefore never block.
 ///
-/// HummingbirdCore, which serves the webhooks, was measured at 30 µs of CPU per constant response
+/// HummingbirdCore was measured at 30 µs of CPU per constant response
 /// (two cores, 1 KiB, 32 connections, tasks on the event loop). That is the entire budget for
 /// reading a stored value. It also gives handlers no control over `Expect` and has no timeout for
 /// stalled clients.

@@ -22,6 +22,9 @@ package struct HTTPServerLimits: Sendable {
   /// section 9.6). If `false`, the responder is cancelled: a half-close is rare, and looks the same
   /// as a client that has left.
   package var allowsHalfClosure = true
+  /// Whether a responder is cancelled when its connection closes. If `false`, it runs on, and only
+  /// its reads and writes fail.
+  package var cancelsOnDisconnect = true
   /// The bytes buffered in each direction before backpressure applies; one chunk may exceed it.
   package var bufferedBytes = 256 * 1024
   /// The `Allow` header of the 405 response to an unknown method. If `nil`, the response is 400.

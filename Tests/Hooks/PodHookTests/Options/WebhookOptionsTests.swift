@@ -80,7 +80,7 @@ import Testing
     #expect(read.webhook.certificates == .files(directory: "/var/k8s-webhook-server/serving-certs"))
     #expect(read.webhook.metricsAddress == .tcp(host: "0.0.0.0", port: 8080))
     #expect(read.webhook.probeAddress == .tcp(host: "0.0.0.0", port: 8081))
-    #expect(!read.webhook.isMetricsSecure && !read.webhook.isHTTP2Enabled)
+    #expect(!read.webhook.isMetricsSecure)
     #expect(read.webhook.clientCAFile == nil)
     #expect(read.webhook.claimTTL == .seconds(120))
     let template = read.template
@@ -103,13 +103,13 @@ import Testing
       [
         "PORT": "2", "CERT_DIR": "/c", "ENABLE_SIDECAR_CONTAINERS": "true", "VARIANT": "blue",
         "SIDECAR_CPU_REQUEST": "1", "SIDECAR_POSITION": "last", "FENCE": "none",
-        "ENABLE_HTTP2": "true", "CLAIM_SECONDS": "30", "CLIENT_CA_FILE": "/ca", "HOST": "",
+        "METRICS_SECURE": "true", "CLAIM_SECONDS": "30", "CLIENT_CA_FILE": "/ca", "HOST": "",
       ])
     #expect(read.faults == [])
     #expect(read.webhook.port == 1 && read.webhook.certificates == .files(directory: "/c"))
     #expect(!read.template.usesNativeSidecar && read.template.cpuRequest == "1")
     #expect(read.template.position == .last && read.template.fence == .none)
-    #expect(read.webhook.isHTTP2Enabled && read.webhook.claimTTL == .seconds(30))
+    #expect(read.webhook.isMetricsSecure && read.webhook.claimTTL == .seconds(30))
     #expect(read.webhook.clientCAFile == "/ca" && read.webhook.host == "0.0.0.0")
     #expect(read.variant == "blue")
   }
