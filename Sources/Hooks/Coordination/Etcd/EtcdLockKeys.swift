@@ -27,12 +27,7 @@ struct EtcdLockKeys: Sendable {
     return Self.isLeaseID(token.text.utf8.dropFirst(contenders.count))
   }
 
-  /// The key that records that a Pod's application was started. No namespace starts with `_`.
-  func startRecord(of podUID: String) -> String {
-    "\(prefix)_opened/\(key.namespace)/\(Self.encoded(key.key))/\(Self.encoded(podUID))"
-  }
-
-  /// The prefix of all waiters' keys.
+  /// The prefix of all waiters' keys. No namespace starts with `_`.
   var waitQueue: String { "\(prefix)_line/\(key.namespace)/\(Self.encoded(key.key))/" }
 
   func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }

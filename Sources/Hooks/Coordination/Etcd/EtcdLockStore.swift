@@ -8,7 +8,7 @@ package import Logging
 /// the lock. The token is that key, and the fencing token is its create revision.
 ///
 /// A claim is a lock that the webhook took before the Pod had a UID; the Pod's sidecar later binds
-/// it to that UID. A start record is a key that notes that the Pod's application was started.
+/// it to that UID.
 ///
 /// Every decision is one transaction. The client retries a request on the next member if one does
 /// not respond, so every write is safe to apply twice, even much later: values are unique to their
@@ -26,13 +26,8 @@ package final class EtcdLockStore: LockStore {
   struct HeldLock: HeldLease {
     var lease: GrantedLease
     let requestedTTL: Duration
-    var startRecordRenewedAt: Duration?
     var pending: GrantedLease?
   }
-
-  /// How long a start record outlives its last renewal.
-  private static let startRecordTTL = Duration.seconds(30 * 86_400)
-  private static let startRecordRenewalInterval = Duration.seconds(3600)
 
   let etcd: EtcdBackend
   /// Held locks by token. A missing entry is rebuilt on the next extension.
@@ -176,9 +171,7 @@ package final class EtcdLockStore: LockStore {
   }
 
   private func remember(_ token: Token, _ lease: GrantedLease, ttl: Duration) {
-    held.update(token.text) {
-      $0 = HeldLock(lease: lease, requestedTTL: ttl, startRecordRenewedAt: $0?.startRecordRenewedAt)
-    }
+    held[token.text] = HeldLock(lease: lease, requestedTTL: ttl)
   }
 
   // MARK: Wait queue
@@ -205,11 +198,8 @@ package final class EtcdLockStore: LockStore {
   ) async throws(StoreError) -> LockExtension {
     let keys = keys(of: key)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockExtension in
-      if let podUID = holder.podUID, keys.mayOwn(lease.token) {
+      if holder.podUID != nil, keys.mayOwn(lease.token) {
         if let extended = try await extend(lease.token, as: holder, ttl: ttl, deadline: deadline) {
-          if lease.hasStartRecord {
-            await renewStartRecord(keys, token: lease.token, podUID: podUID, deadline: deadline)
-          }
           return .extended(extended)
         }
         held[lease.token.text] = nil
@@ -320,99 +310,24 @@ package final class EtcdLockStore: LockStore {
     return LockGrant(token: token, fencingToken: entry.fencingToken, validUntil: lease.validUntil)
   }
 
-  // MARK: Start records
-
-  package func writeStartRecord(
-    _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
-  ) async throws(StoreError) -> Bool {
-    try await etcd.withStoreError(for: key) { () throws(EtcdError) in
-      try await putStartRecord(keys(of: key), token: token, podUID: podUID, deadline: deadline)
-    }
-  }
-
-  private func putStartRecord(
-    _ keys: EtcdLockKeys, token: Token, podUID: String, deadline: Duration
-  ) async throws(EtcdError) -> Bool {
-    guard keys.mayOwn(token) else { return false }
-    let etcdKey = keys.startRecord(of: podUID)
-    while let entry = try await entry(token, deadline: deadline), entry.holder?.podUID == podUID {
-      let lease = try await etcd.grantLease(ttl: Self.startRecordTTL, deadline: deadline).id
-      let result: EtcdTransactionResult
-      do throws(EtcdError) {
-        result = try await etcd.transact(
-          if: [.value(of: token.text, is: entry.keyValue.value)],
-          then: [.get(etcdKey), .put(etcdKey, token.text, lease: lease)], deadline: deadline)
-      } catch {
-        if !error.mayHaveRun { etcd.revokeInBackground(lease) }
-        throw error
-      }
-      if result.succeeded {
-        // The previous record's lease is now unused, unless a retry of this request wrote it.
-        let previous = result.keyValues(at: 0).first?.lease
-        if previous != lease { etcd.revokeInBackground(previous) }
-        held.update(token.text) { $0?.startRecordRenewedAt = time.now }
-        return true
-      }
-      // The lock has a new owner, or only a new lease.
-      if !result.mayHaveRunBefore { etcd.revokeInBackground(lease) }
-      try await etcd.pause(until: deadline)
-    }
-    return false
-  }
-
-  /// Renews the start record on the first call and then hourly. The next call retries a failure.
-  private func renewStartRecord(
-    _ keys: EtcdLockKeys, token: Token, podUID: String, deadline: Duration
-  ) async {
-    let now = time.now
-    let last = held[token.text]?.startRecordRenewedAt
-    if let last, now - last < Self.startRecordRenewalInterval { return }
-    do throws(EtcdError) {
-      let record = try await etcd.get(keys.startRecord(of: podUID), deadline: deadline)
-      if let lease = record?.lease, try await etcd.keepAlive(lease, deadline: deadline) {
-        held.update(token.text) { $0?.startRecordRenewedAt = now }
-      } else {
-        _ = try await putStartRecord(keys, token: token, podUID: podUID, deadline: deadline)
-      }
-    } catch {
-      etcd.logger.info("start record could not be renewed", metadata: ["reason": "\(error)"])
-    }
-  }
-
-  package func deleteStartRecord(
-    _ key: NamespacedKey, podUID: String, deadline: Duration
-  ) async throws(StoreError) {
-    let etcdKey = keys(of: key).startRecord(of: podUID)
-    let result = try await etcd.withStoreError(for: key) { () throws(EtcdError) in
-      try await etcd.transact(then: [.get(etcdKey), .delete(.key(etcdKey))], deadline: deadline)
-    }
-    etcd.revokeInBackground(result.keyValues(at: 0).first?.lease)
-  }
-
   // MARK: Releasing
 
   package func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
-    let keys = keys(of: key)
-    guard keys.mayOwn(token) else { return false }
-    var operations: [EtcdTransaction.Operation] = [.delete(.key(token.text))]
-    if let record = podUID.map(keys.startRecord) {
-      operations += [.get(record), .delete(.key(record))]
-    }
+    guard keys(of: key).mayOwn(token) else { return false }
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) in
       var mayBeReleased = false
       while let entry = try await entry(token, deadline: deadline) {
         guard entry.isAvailable(to: podUID) else { return false }
         let result = try await etcd.transact(
-          if: [.value(of: token.text, is: entry.keyValue.value)], then: operations,
+          if: [.value(of: token.text, is: entry.keyValue.value)], then: [.delete(.key(token.text))],
           deadline: deadline)
         if result.succeeded {
           // The lease of an unbound claim is shared, unless this process granted it for the claim.
           let hasOwnLease = entry.isBound || held[token.text] != nil
           held[token.text] = nil
           if hasOwnLease { etcd.revokeInBackground(entry.keyValue.lease) }
-          etcd.revokeInBackground(result.keyValues(at: 1).first?.lease)
           return true
         }
         // The lock was bound or moved concurrently, or deleted by a request whose response was lost.
@@ -433,11 +348,10 @@ package final class EtcdLockStore: LockStore {
   // MARK: Reading
 
   package func inspect(
-    _ key: NamespacedKey, podUID: String?, deadline: Duration
+    _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
     let keys = keys(of: key)
-    var reads = [.range(keys.ownerRange), EtcdWaitQueue.readWaiters(keys.waitQueue, limit: 1000)]
-    if let podUID { reads.append(.get(keys.startRecord(of: podUID))) }
+    let reads = [.range(keys.ownerRange), EtcdWaitQueue.readWaiters(keys.waitQueue, limit: 1000)]
     let result = try await etcd.withStoreError(for: key) { () throws(EtcdError) in
       try await etcd.transact(then: reads, deadline: deadline)
     }
@@ -446,7 +360,6 @@ package final class EtcdLockStore: LockStore {
     if let entry { owner = await ownership(entry, deadline: deadline) }
     return LockSnapshot(
       owner: owner, fencingToken: UInt64(clamping: entry?.createRevision ?? 0),
-      hasStartRecord: !result.keyValues(at: 2).isEmpty,
       waiters: result.keyValues(at: 1).compactMap(\.holder))
   }
 
@@ -494,7 +407,6 @@ package final class EtcdLockStore: LockStore {
     let keys = keys(of: .probe)
     let voidMarker = keys.voidMarker(nonce: Token("_check"))
     return EtcdStoreCheck(
-      etcd: etcd,
-      probeKeys: [keys.contenders, keys.waitQueue, keys.startRecord(of: "pod"), voidMarker])
+      etcd: etcd, probeKeys: [keys.contenders, keys.waitQueue, voidMarker])
   }
 }

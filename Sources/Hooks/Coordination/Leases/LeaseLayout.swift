@@ -23,7 +23,6 @@ extension LockState: LeaseState {
 
   package mutating func cleanUp(_ context: ChangeContext) -> Bool {
     removeExpired(now: context.now)
-    if owner == nil { removeOldStartRecords() }
     return isEmpty
   }
 

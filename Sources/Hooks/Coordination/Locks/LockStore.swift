@@ -1,73 +1,8 @@
-/// Keeps the distributed locks that the admission webhook and the Pods' sidecars take, in the
-/// store. Locks have TTLs, fencing tokens and wait queues.
-///
-/// Every call takes a deadline on the store's ``MonotonicTime`` and returns or throws by then. A
-/// lock that a failed call may have taken is released in the background. A lock that is already
-/// taken is a result, whereas an unavailable store is an error.
-package protocol LockStore: CoordinationStore {
-  /// Acquires the lock if it is free and no earlier waiter is queued.
-  ///
-  /// - Parameters:
-  ///   - key: The lock.
-  ///   - holder: With a `podUID`, the lock is bound to that Pod at once. Without one it is a claim:
-  ///     the webhook takes it before the Pod has a UID, and the first sidecar that presents the
-  ///     token binds it to its Pod.
-  ///   - ttl: How long the lock lives without an extension.
-  ///   - waiter: Joins the wait queue, or renews its entry for ``Waiter/lifetime``. Acquiring the
-  ///     lock removes the entry. With nil, the caller does not queue and ranks behind all waiters.
-  ///   - deadline: When the call fails at the latest.
-  func acquire(
-    _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
-  ) async throws(StoreError) -> LockAcquisition
-
-  /// Removes a waiter from the wait queue.
-  func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
-    async throws(StoreError)
-
-  /// Calls `onWakeup` when the lock may be available to this waiter, until the task is cancelled.
-  ///
-  /// A release just before this call also causes a wakeup. Wakeups can be spurious, and are lost if
-  /// a connection fails, so waiters must also poll.
-  func watchWaitQueue(
-    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
-
-  /// Renews a lock and, if it is an unbound claim, binds it to `holder.podUID`, atomically.
-  ///
-  /// After a restart `lease` has only the token. Later it also has the last fencing token.
-  func extend(
-    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
-    deadline: Duration
-  ) async throws(StoreError) -> LockExtension
-
-  /// Writes the start record, which says that a Pod's application is about to start under this
-  /// lock.
-  ///
-  /// The record outlives the lock, so a sidecar that restarts after the lock has expired knows that
-  /// the application kept running.
-  ///
-  /// - Returns: False if the lock is not held by this token and Pod.
-  func writeStartRecord(
-    _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
-  ) async throws(StoreError) -> Bool
-
-  /// Deletes a Pod's start record.
-  func deleteStartRecord(_ key: NamespacedKey, podUID: String, deadline: Duration)
-    async throws(StoreError)
-
-  /// Releases the lock if it has this token and is unbound or bound to this Pod.
-  ///
-  /// - Returns: False if there was nothing to release.
-  func release(
-    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
-  ) async throws(StoreError) -> Bool
-
-  /// Schedules ``release(_:token:podUID:deadline:)`` and returns at once, even in a cancelled task.
+/// Keeps distributed locks. It adds what admission, the controllers and the status commands need to
+/// the operations of a holder.
+package protocol LockStore: LockHolderStore, CoordinationStore {
+  /// Schedules a release and returns at once, even in a cancelled task.
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
-
-  /// Reads a lock, and the start record of `podUID` if given, without changing anything.
-  func inspect(
-    _ key: NamespacedKey, podUID: String?, deadline: Duration
-  ) async throws(StoreError) -> LockSnapshot
 
   /// Returns the lock's holder, for callers that poll. It may be a few seconds out of date.
   func recentHolder(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> Holder?
@@ -80,14 +15,7 @@ extension LockStore {
   package func recentHolder(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> Holder? {
-    try await inspect(key, podUID: nil, deadline: deadline).owner?.record.holder
-  }
-
-  /// Acquires the lock without joining its wait queue.
-  package func acquire(
-    _ key: NamespacedKey, as holder: Holder, ttl: Duration, deadline: Duration
-  ) async throws(StoreError) -> LockAcquisition {
-    try await acquire(key, as: holder, ttl: ttl, waiter: nil, deadline: deadline)
+    try await inspect(key, deadline: deadline).owner?.record.holder
   }
 }
 
@@ -125,14 +53,10 @@ package struct LockGrant: Sendable, Hashable {
     package let token: Token
     /// Nil if only the token is known. The extension then reads the fencing token.
     package let fencingToken: UInt64?
-    /// Whether the application was started, in which case the extension also renews the start
-    /// record.
-    package let hasStartRecord: Bool
 
-    package init(token: Token, fencingToken: UInt64? = nil, hasStartRecord: Bool = false) {
+    package init(token: Token, fencingToken: UInt64? = nil) {
       self.token = token
       self.fencingToken = fencingToken
-      self.hasStartRecord = hasStartRecord
     }
   }
 }
@@ -170,17 +94,12 @@ package struct LockSnapshot: Sendable {
   package let owner: LockOwnership?
   /// The greatest fencing token issued so far, or 0 if none is known.
   package let fencingToken: UInt64
-  /// Whether the Pod named in the request has a start record.
-  package let hasStartRecord: Bool
   /// The waiting Pods in arrival order. A long queue is truncated.
   package let waiters: [Holder]
 
-  package init(
-    owner: LockOwnership?, fencingToken: UInt64, hasStartRecord: Bool, waiters: [Holder] = []
-  ) {
+  package init(owner: LockOwnership?, fencingToken: UInt64, waiters: [Holder] = []) {
     self.owner = owner
     self.fencingToken = fencingToken
-    self.hasStartRecord = hasStartRecord
     self.waiters = waiters
   }
 }

@@ -1,6 +1,6 @@
-/// The lifecycle and health checks that lock stores and semaphore stores share. A store is a set of
-/// Kubernetes Leases, Redis servers, an etcd cluster, or this process's memory.
-package protocol CoordinationStore: Sendable {
+/// The health checks that lock stores and semaphore stores share. A store is a set of Kubernetes
+/// Leases, Redis servers, an etcd cluster, or this process's memory.
+package protocol CoordinationStore: RunnableStore {
   /// Succeeds if enough servers accept writes for the store to grant a lock or a permit.
   ///
   /// Changes no data. The error names each failing server and, if it responded, what to change.
@@ -11,9 +11,6 @@ package protocol CoordinationStore: Sendable {
 
   /// Returns the health of each server, in configuration order. Empty for an in-memory store.
   func members(deadline: Duration) async -> [StoreMember]
-
-  /// Runs the store's connections and background work until cancellation or graceful shutdown.
-  func run() async throws
 }
 
 extension CoordinationStore {

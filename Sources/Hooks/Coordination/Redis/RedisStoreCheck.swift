@@ -18,7 +18,7 @@ struct RedisStoreCheck: Sendable {
     let keys = RedlockKeys(prefix: keyPrefix, key: .probe)
     return RedisStoreCheck(
       contents: "locks and fencing counters", keyPrefix: keyPrefix,
-      keys: [keys.lock, keys.fencingCounter, keys.startRecord(of: "pod")] + keys.waitQueue.all,
+      keys: [keys.lock, keys.fencingCounter] + keys.waitQueue.all,
       scripts: RedlockScripts.all, essentialCommands: "exists get incr pexpire set",
       write: "'SET', KEYS[1], '', 'XX'")
   }

@@ -1,23 +1,19 @@
-/// The Redis keys of one lock: the lock itself, the counter that issues its fencing tokens, its
-/// wait queue, and a start record for each Pod whose application was started under it.
+/// The Redis keys of one lock: the lock itself, the counter that issues its fencing tokens, and its
+/// wait queue.
 struct RedlockKeys: Sendable {
-  /// How long fencing counters and start records outlive their lock.
+  /// How long a fencing counter outlives its lock.
   static let retention = Duration.seconds(30 * 24 * 3600)
 
   let lock: String
   let fencingCounter: String
   let waitQueue: RedisWaitQueueKeys
-  private let startRecordPrefix: String
 
   init(prefix: String, key: NamespacedKey) {
     // No Kubernetes namespace starts with `_`, so auxiliary keys never collide with a lock.
     lock = "\(prefix)\(key)"
     fencingCounter = "\(prefix)_fence/\(key)"
     waitQueue = RedisWaitQueueKeys(prefix: "\(prefix)_line", key: key)
-    startRecordPrefix = "\(prefix)_opened/\(key)/"
   }
-
-  func startRecord(of podUID: String) -> String { startRecordPrefix + podUID }
 
   /// Returns the lock that a Redis key names, or nil for any other key.
   static func lockKey(of redisKey: String, prefix: String) -> NamespacedKey? {

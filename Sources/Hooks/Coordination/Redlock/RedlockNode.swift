@@ -1,8 +1,6 @@
 import Redis
 
 /// Runs the lock scripts on one of Redlock's independent Redis servers and decodes the replies.
-///
-/// A start record is a key that notes that a Pod's application was started under the lock.
 struct RedlockNode: Sendable {
   /// One server's view of who holds a lock.
   enum Vote: Sendable {
@@ -16,7 +14,6 @@ struct RedlockNode: Sendable {
   struct Snapshot: Sendable {
     let owner: LockOwnership?
     let counter: UInt64
-    let hasStartRecord: Bool
     let waiters: [Holder]
   }
 
@@ -59,16 +56,14 @@ struct RedlockNode: Sendable {
 
   func extend(
     _ keys: RedlockKeys, record: LockRecord, podUID: String, fencingToken: UInt64?,
-    hasStartRecord: Bool,
     ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Vote {
     vote(
       try await server.run(
-        RedlockScripts.extend, [keys.lock, keys.fencingCounter, keys.startRecord(of: podUID)],
+        RedlockScripts.extend, [keys.lock, keys.fencingCounter],
         [
           record.token.text, podUID, record.text, milliseconds(ttl),
           milliseconds(ttl + RedlockKeys.retention), String(fencingToken ?? 0),
-          hasStartRecord ? record.token.text : "",
         ], timeout))
   }
 
@@ -89,63 +84,46 @@ struct RedlockNode: Sendable {
   /// - Parameter stale: A token that may be overwritten.
   /// - Returns: Whether the lock was written.
   func restore(
-    _ keys: RedlockKeys, record: LockRecord, podUID: String, counter: UInt64, hasStartRecord: Bool,
+    _ keys: RedlockKeys, record: LockRecord, counter: UInt64,
     replacing stale: Token?, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
-      RedlockScripts.restore, [keys.lock, keys.fencingCounter, keys.startRecord(of: podUID)],
+      RedlockScripts.restore, [keys.lock, keys.fencingCounter],
       [
         record.text, milliseconds(ttl), String(counter),
-        milliseconds(ttl + RedlockKeys.retention), hasStartRecord ? record.token.text : "",
-        stale?.text ?? "",
+        milliseconds(ttl + RedlockKeys.retention), stale?.text ?? "",
       ], timeout)
     return reply.integer == 1
   }
 
-  func writeStartRecord(
-    _ keys: RedlockKeys, token: Token, podUID: String, timeout: Duration
-  ) async throws(RedisError) -> Bool {
-    let reply = try await server.run(
-      RedlockScripts.writeStartRecord, [keys.lock, keys.startRecord(of: podUID)],
-      [token.text, podUID, milliseconds(RedlockKeys.retention)], timeout)
-    return reply.integer == 1
-  }
-
-  func deleteStartRecord(
-    _ keys: RedlockKeys, podUID: String, timeout: Duration
-  ) async throws(RedisError) {
-    _ = try await server.send(RESPCommand("DEL", .string(keys.startRecord(of: podUID))), timeout)
-  }
-
-  /// Deletes the lock and the start record. Returns false if there was nothing to release.
+  /// Deletes the lock. Returns false if there was nothing to release.
   ///
   /// - Parameter wakesWaiter: Whether to notify the first waiter.
   func release(
     _ keys: RedlockKeys, token: Token, podUID: String?, wakesWaiter: Bool, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
-      RedlockScripts.release, [keys.lock, keys.startRecord(of: podUID ?? "")] + keys.waitQueue.all,
+      RedlockScripts.release, [keys.lock] + keys.waitQueue.all,
       [token.text, podUID ?? "", wakesWaiter ? keys.waitQueue.wakeupPrefix : ""], timeout)
     return reply.integer == 1
   }
 
   func inspect(
-    _ keys: RedlockKeys, podUID: String?, timeout: Duration
+    _ keys: RedlockKeys, timeout: Duration
   ) async throws(RedisError) -> Snapshot {
     let reply = try await server.run(
       RedlockScripts.inspect,
-      [keys.lock, keys.fencingCounter, keys.startRecord(of: podUID ?? "")] + keys.waitQueue.all, [],
+      [keys.lock, keys.fencingCounter] + keys.waitQueue.all, [],
       timeout)
     let fields = reply.array ?? []
-    guard fields.count == 5 else {
-      return Snapshot(owner: nil, counter: 0, hasStartRecord: false, waiters: [])
+    guard fields.count == 4 else {
+      return Snapshot(owner: nil, counter: 0, waiters: [])
     }
     return Snapshot(
       // A TTL of -2 means that the key does not exist.
       owner: fields[1].integer == -2 ? nil : ownership(fields[0].string ?? "", fields[1]),
       counter: fields[2].integer.flatMap { UInt64(exactly: $0) } ?? 0,
-      hasStartRecord: !(fields[3].string ?? "").isEmpty,
-      waiters: fields[4].holders)
+      waiters: fields[3].holders)
   }
 
   func ping(timeout: Duration) async throws(RedisError) { try await server.ping(timeout: timeout) }

@@ -2,15 +2,13 @@ import Redis
 
 /// The Lua scripts that implement a lock on one Redis server. Each runs atomically.
 ///
-/// A script takes the KEYS that it needs in this order: the lock, its fencing counter, a Pod's
-/// start record, and the wait queue's keys. The value of a lock is a ``LockRecord``, `<token> <Pod
-/// UID or -> <JSON>`. A lock without a UID is unbound: the webhook took it before the Pod existed.
-/// The counter issues fencing tokens, and the start record notes that the Pod's application was
-/// started under the lock.
+/// A script takes the KEYS that it needs in this order: the lock, the counter that issues its
+/// fencing tokens, and the wait queue's keys. The value of a lock is a ``LockRecord``, `<token> <Pod
+/// UID or -> <JSON>`. A lock without a UID is a claim: the webhook took it before the Pod existed.
 enum RedlockScripts {
   /// Every script; ``RedisStoreCheck`` verifies that their commands are allowed.
   static let all: [RedisScript] = [
-    acquire, leaveWaitQueue, extend, raiseCounter, restore, writeStartRecord, release, inspect,
+    acquire, leaveWaitQueue, extend, raiseCounter, restore, release, inspect,
   ]
 
   /// Defines `owns(value, token, uid)`: whether a lock has this token and is unbound or bound to
@@ -68,13 +66,10 @@ enum RedlockScripts {
 
   /// Renews and binds the lock.
   ///
-  /// Given a token for the start record, it writes that record, which this server may have missed
-  /// while it was unavailable. Otherwise it only renews an existing one. It also raises a lagging
-  /// counter to the fencing token, so that the next token is greater even if more servers lose
-  /// their data.
+  /// It also raises a lagging counter to the fencing token, so that the next token is greater even
+  /// if more servers lose their data.
   ///
-  /// - ARGV: token, Pod UID, value, TTL in ms, counter and record TTL in ms, fencing token or 0,
-  ///   record token or ''.
+  /// - ARGV: token, Pod UID, value, TTL in ms, counter TTL in ms, fencing token or 0.
   /// - Returns: {1, counter} if extended, {0} if free, or {0, value, TTL} if taken.
   static let extend = RedisScript(
     name: "extend",
@@ -95,11 +90,6 @@ enum RedlockScripts {
         counter = tonumber(ARGV[6])
       end
       redis.call('PEXPIRE', KEYS[2], ARGV[5])
-      if ARGV[7] ~= '' then
-        redis.call('SET', KEYS[3], ARGV[7], 'PX', ARGV[5])
-      else
-        redis.call('PEXPIRE', KEYS[3], ARGV[5])
-      end
       return {1, counter}
       """)
 
@@ -122,65 +112,46 @@ enum RedlockScripts {
 
   /// Copies a lock that has a quorum to a server that lost it or has a stale one.
   ///
-  /// - ARGV: value, TTL in ms, counter, counter and record TTL in ms, record token or '', stale
-  ///   token or ''.
+  /// - ARGV: value, TTL in ms, counter, counter TTL in ms, stale token or ''.
   /// - Returns: 1, or 0 if the server has any other lock, which is left unchanged.
   static let restore = RedisScript(
     name: "restore",
     source: """
       local current = redis.call('GET', KEYS[1])
-      if current and (ARGV[6] == '' or string.match(current, '^%S+') ~= ARGV[6]) then return 0 end
+      if current and (ARGV[5] == '' or string.match(current, '^%S+') ~= ARGV[5]) then return 0 end
       redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
       if (tonumber(redis.call('GET', KEYS[2]) or '0') or 0) < tonumber(ARGV[3]) then
         redis.call('SET', KEYS[2], ARGV[3])
       end
       redis.call('PEXPIRE', KEYS[2], ARGV[4])
-      if ARGV[5] ~= '' then redis.call('SET', KEYS[3], ARGV[5], 'PX', ARGV[4]) end
       return 1
       """)
 
-  /// Writes the start record.
+  /// Deletes the lock.
   ///
-  /// - KEYS: lock, record. ARGV: token, Pod UID, record TTL in ms.
-  /// - Returns: 1, or 0 if the lock is not bound to this token and Pod.
-  static let writeStartRecord = RedisScript(
-    name: "writeStartRecord",
-    source: """
-      local current = redis.call('GET', KEYS[1])
-      if not current then return 0 end
-      local token, uid = string.match(current, '^(%S+) ?(%S*)')
-      if token ~= ARGV[1] or uid ~= ARGV[2] then return 0 end
-      redis.call('SET', KEYS[2], ARGV[1], 'PX', ARGV[3])
-      return 1
-      """)
-
-  /// Deletes the lock and the start record.
-  ///
-  /// - KEYS: lock, record, wait queue.
+  /// - KEYS: lock, wait queue.
   /// - ARGV: token, Pod UID or '', prefix of the wakeup lists or '' to notify no waiter.
   /// - Returns: 1, or 0 if there was nothing to release.
   static let release = RedisScript(
     name: "release",
-    source: "local arrivals, renewals, waitingPods = KEYS[3], KEYS[4], KEYS[5]\n"
+    source: "local arrivals, renewals, waitingPods = KEYS[2], KEYS[3], KEYS[4]\n"
       + RedisWaitQueueScripts.prelude + ownership
         + """
         local current = redis.call('GET', KEYS[1])
         if not current or not owns(current, ARGV[1], ARGV[2]) then return 0 end
         redis.call('DEL', KEYS[1])
-        if ARGV[2] ~= '' then redis.call('DEL', KEYS[2]) end
         if ARGV[3] ~= '' then wake(ARGV[3], 1) end
         return 1
         """)
 
-  /// Returns {value or '', TTL (-2 if free), counter, start record or '', waiters}. Read-only.
+  /// Returns {value or '', TTL (-2 if free), counter, waiters}. Read-only.
   static let inspect = RedisScript(
     name: "inspect",
-    source: "local arrivals, renewals, waitingPods = KEYS[4], KEYS[5], KEYS[6]\n"
+    source: "local arrivals, renewals, waitingPods = KEYS[3], KEYS[4], KEYS[5]\n"
       + RedisWaitQueueScripts.prelude + """
         return {
           redis.call('GET', KEYS[1]) or '', redis.call('PTTL', KEYS[1]),
-          tonumber(redis.call('GET', KEYS[2]) or '0') or 0, redis.call('GET', KEYS[3]) or '',
-          listWaiters()
+          tonumber(redis.call('GET', KEYS[2]) or '0') or 0, listWaiters()
         }
         """)
 }

@@ -237,7 +237,7 @@ package final class RedlockStore: LockStore {
     let tally = await vote { node throws(RedisError) in
       try await node.extend(
         keys, record: record, podUID: podUID, fencingToken: lease.fencingToken,
-        hasStartRecord: lease.hasStartRecord, ttl: ttl, timeout: timeout)
+        ttl: ttl, timeout: timeout)
     }
     guard tally.ours.count >= quorum else {
       if tally.isCertainlyNotOurs || tally.majorityOwner != nil {
@@ -254,9 +254,8 @@ package final class RedlockStore: LockStore {
     guard let fencingToken, validUntil > time.now else { throw unavailable(tally, key) }
     let stale = staleTokens(tally, key, since: start)
     await restore(
-      keys, record, podUID: podUID, counter: fencingToken, hasStartRecord: lease.hasStartRecord,
-      ttl: ttl,
-      on: tally.free.map { ($0, nil) } + stale, deadline: deadline)
+      keys, record, counter: fencingToken, ttl: ttl, on: tally.free.map { ($0, nil) } + stale,
+      deadline: deadline)
     return .extended(
       LockGrant(token: lease.token, fencingToken: fencingToken, validUntil: validUntil))
   }
@@ -277,9 +276,8 @@ package final class RedlockStore: LockStore {
 
   /// Writes the lock to servers that lack it, so that the quorum does not erode.
   private func restore(
-    _ keys: RedlockKeys, _ record: LockRecord, podUID: String, counter: UInt64,
-    hasStartRecord: Bool, ttl: Duration, on targets: [(node: Int, stale: Token?)],
-    deadline: Duration
+    _ keys: RedlockKeys, _ record: LockRecord, counter: UInt64, ttl: Duration,
+    on targets: [(node: Int, stale: Token?)], deadline: Duration
   ) async {
     if targets.isEmpty { return }
     let (nodes, timeout) = (connections[connections.currentIndex], timeout(until: deadline))
@@ -288,8 +286,7 @@ package final class RedlockStore: LockStore {
         group.addTask {
           do throws(RedisError) {
             let isRestored = try await nodes[node].restore(
-              keys, record: record, podUID: podUID, counter: counter,
-              hasStartRecord: hasStartRecord, replacing: stale, ttl: ttl, timeout: timeout)
+              keys, record: record, counter: counter, replacing: stale, ttl: ttl, timeout: timeout)
             if isRestored, stale != nil {
               self.logger.notice(
                 "stale lock replaced on a server",
@@ -304,35 +301,6 @@ package final class RedlockStore: LockStore {
         }
       }
     }
-  }
-
-  /// Records on a quorum that the Pod's application is about to start under this lock.
-  package func writeStartRecord(
-    _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
-  ) async throws(StoreError) -> Bool {
-    let keys = keys(of: key)
-    let timeout = timeout(until: deadline)
-    let tally = await vote(
-      { node throws(RedisError) in
-        try await node.writeStartRecord(keys, token: token, podUID: podUID, timeout: timeout)
-          ? .ours(counter: 0) : .free
-      }, until: { $0.ours.count >= $0.quorum || $0.isCertainlyNotOurs })
-    if tally.ours.count >= quorum { return true }
-    if tally.isCertainlyNotOurs { return false }
-    throw unavailable(tally, key)
-  }
-
-  package func deleteStartRecord(
-    _ key: NamespacedKey, podUID: String, deadline: Duration
-  ) async throws(StoreError) {
-    let keys = keys(of: key)
-    let timeout = timeout(until: deadline)
-    let tally = await vote { node throws(RedisError) in
-      try await node.deleteStartRecord(keys, podUID: podUID, timeout: timeout)
-      return .free
-    }
-    // Without a quorum, a later read could still find the record.
-    if tally.free.count < quorum { throw unavailable(tally, key) }
   }
 
   package func release(
@@ -379,12 +347,12 @@ package final class RedlockStore: LockStore {
   // MARK: Reading
 
   package func inspect(
-    _ key: NamespacedKey, podUID: String?, deadline: Duration
+    _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
     let keys = keys(of: key)
     let timeout = timeout(until: deadline)
     let (snapshots, tally) = await collect { node throws(RedisError) in
-      try await node.inspect(keys, podUID: podUID, timeout: timeout)
+      try await node.inspect(keys, timeout: timeout)
     }
     guard snapshots.count >= quorum else { throw unavailable(tally, key) }
     var owners = QuorumTally(members: nodes.count)
@@ -394,7 +362,6 @@ package final class RedlockStore: LockStore {
     return LockSnapshot(
       owner: owners.majorityOwner,
       fencingToken: snapshots.map(\.value.counter).max() ?? 0,
-      hasStartRecord: snapshots.contains { $0.value.hasStartRecord },
       // The newest waiters may not have reached every server yet.
       waiters: snapshots.map(\.value.waiters).max { $0.count < $1.count } ?? [])
   }

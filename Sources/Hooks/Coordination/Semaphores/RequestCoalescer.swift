@@ -1,7 +1,7 @@
 import Synchronization
 
 /// Lets concurrent callers share one reconciliation of a semaphore (the single-flight pattern). A
-/// reconciliation refills the semaphore's free permits while holding its distributed lock.
+/// reconciliation refills the semaphore's free permits, under its lock if it has one.
 ///
 /// Each key has at most one leader in this process. Callers that arrive while the leader waits for
 /// the lock join its batch and receive its result. Later callers wait for the next batch. If the

@@ -1,13 +1,12 @@
-import Core
-import Glibc
-
 /// A distributed counting semaphore, which limits how many Pods run at once.
 ///
-/// It follows the protocol that other implementations use: under a distributed lock, reconcile the
-/// queue of free permits (reclaim those of dead holders and apply the requested number), then pop a
-/// permit. Concurrent calls for a key share one reconciliation, so a burst of a hundred Pods takes
-/// the lock only a few times.
-package final class Semaphore: Sendable {
+/// To acquire a permit, it reconciles the queue of free permits (reclaims those of dead holders and
+/// applies the requested number), then pops one. Concurrent calls for a key share one
+/// reconciliation, so a burst of a hundred Pods causes only a few.
+///
+/// Each step is atomic in every store. Permits in Redis can be shared with other implementations,
+/// whose steps are not, so there the reconciliation runs under the distributed lock that they use.
+package final class Semaphore: RunnableStore {
   /// The result of an attempt to acquire a permit.
   package enum Acquisition: Sendable {
     case granted(Token)
@@ -15,15 +14,13 @@ package final class Semaphore: Sendable {
     case exhausted(SemaphoreCounts)
   }
 
-  /// The delays between attempts to take the lock. Jitter separates competing replicas.
-  private static let lockBackoff = Backoff(.milliseconds(5) ... .milliseconds(50), jitter: 0.5...1)
   /// How long to wait for the lock's release before continuing it in the background. This bounds
   /// the delay that an unavailable store server causes.
   private static let unlockTimeout = Duration.milliseconds(100)
 
-  package let store: any SemaphoreStore
-  private let locks: any LockStore
-  private let name: String
+  /// The store of the permits, for heartbeats, releases and reads.
+  package let store: any PermitHolderStore
+  private let lock: ReconciliationLock?
   private let time: any MonotonicTime
   let coalescer: RequestCoalescer
 
@@ -31,18 +28,27 @@ package final class Semaphore: Sendable {
   ///
   /// - Parameters:
   ///   - store: The store of the permits.
-  ///   - locks: The store of the lock that guards reconciliation. The lock has the semaphore's key.
+  ///   - locks: The store of the lock that guards reconciliation, or nil to take no lock. Only
+  ///     permits in Redis need it. The lock has the semaphore's key.
   ///   - name: The owner name that other clients see while this one holds the lock.
   ///   - time: The clock that deadlines refer to.
   package init(
-    store: any SemaphoreStore, locks: any LockStore, name: String,
+    store: any PermitHolderStore, locks: (any LockStore)? = nil, name: String = "",
     time: any MonotonicTime = SystemTime()
   ) {
     self.store = store
-    self.locks = locks
-    self.name = name
     self.time = time
+    lock = locks.map { ReconciliationLock(store: $0, name: name, time: time) }
     coalescer = RequestCoalescer(time: time)
+  }
+
+  /// Runs the store of the permits, and the lock store from its first use. A process that runs both
+  /// stores itself must not call this.
+  package func run() async throws {
+    try await withThrowingDiscardingTaskGroup { group in
+      if let lock { group.addTask { try await lock.run() } }
+      try await store.run()
+    }
   }
 
   /// Acquires a permit if one is available. It waits for the semaphore's lock, but not for a
@@ -53,11 +59,13 @@ package final class Semaphore: Sendable {
   /// - Parameters:
   ///   - key: The semaphore.
   ///   - length: The number of permits. If callers disagree, the last value wins.
-  ///   - lockTTL: How long the lock lives if this process crashes.
+  ///   - lockTTL: How long the lock, if there is one, lives if this process crashes.
   ///   - holder: The Pod that the permit is for.
   ///   - lifetime: How long the permit lives without a heartbeat.
   ///   - ahead: The number of waiters ahead of the caller, or nil to rank behind all of them.
   ///   - deadline: When the call fails at the latest.
+  /// - Returns: The permit's token, or the counts if no permit is available.
+  /// - Throws: ``SemaphoreError`` if a store fails or the lock is not free before the deadline.
   package func acquire(
     _ key: NamespacedKey, length: Int, lockTTL: Duration, as holder: Holder, lifetime: Duration,
     ahead: Int? = nil, deadline: Duration
@@ -65,28 +73,30 @@ package final class Semaphore: Sendable {
     let reconciliation = try await reconcile(
       key, length: length, lockTTL: lockTTL, deadline: deadline)
     // Release the lock concurrently with taking the permit.
-    async let unlocked: Void = unlock(
-      key, reconciliation.lock, until: min(deadline, time.now + Self.unlockTimeout))
+    async let finished: Void = finish(
+      key, after: reconciliation, until: min(deadline, time.now + Self.unlockTimeout))
     do throws(SemaphoreError) {
       let result = try await popPermit(
         key, length: length, after: reconciliation.counts, ahead: ahead, as: holder,
-        lifetime: lifetime,
-        deadline: deadline)
-      await unlocked
+        lifetime: lifetime, deadline: deadline)
+      await finished
       return result
     } catch {
-      await unlocked
+      await finished
       throw error
     }
   }
 
   /// Changes the number of permits without acquiring one. The next Pod's length overrides it.
+  ///
+  /// - Returns: The counts after the change.
+  /// - Throws: ``SemaphoreError`` if a store fails or the lock is not free before the deadline.
   package func resize(
     _ key: NamespacedKey, to length: Int, lockTTL: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> SemaphoreCounts {
     let reconciliation = try await reconcile(
       key, length: length, lockTTL: lockTTL, deadline: deadline)
-    await unlock(key, reconciliation.lock, until: deadline)
+    await finish(key, after: reconciliation, until: deadline)
     return reconciliation.counts
   }
 
@@ -117,25 +127,32 @@ package final class Semaphore: Sendable {
 
   // MARK: Reconciling
 
-  /// Reconciles under the semaphore's lock, or shares a concurrent caller's result.
-  ///
-  /// - Returns: The counts, and the lock's token if this call was the leader and must release it.
+  private struct Reconciliation: Sendable {
+    let counts: SemaphoreCounts
+    /// Whether this call reconciled, and did not share another caller's result.
+    var isLeader = false
+    var lockToken: Token?
+  }
+
+  /// Reconciles, or shares a concurrent caller's result. The caller must then call `finish`.
   private func reconcile(
     _ key: NamespacedKey, length: Int, lockTTL: Duration, deadline: Duration
-  ) async throws(SemaphoreError) -> (counts: SemaphoreCounts, lock: Token?) {
+  ) async throws(SemaphoreError) -> Reconciliation {
     switch await coalescer.role(of: key, length: length, deadline: deadline) {
-    case .follower(let result): return (try result.get(), nil)
+    case .follower(let result): return Reconciliation(counts: try result.get())
     case .leader: break
     }
     do throws(SemaphoreError) {
-      let lock = try await lock(key, for: lockTTL, deadline: deadline)
+      let token = try await lock?.acquire(key, ttl: lockTTL, deadline: deadline) {
+        coalescer.recordOwner($0, of: key)
+      }
       do throws(StoreError) {
         let counts = try await store.reconcile(
           key, length: coalescer.closeBatch(key) ?? length, deadline: deadline)
         coalescer.completeBatch(key, counts)
-        return (counts, lock)
+        return Reconciliation(counts: counts, isLeader: true, lockToken: token)
       } catch {
-        locks.releaseInBackground(key, token: lock, podUID: nil)
+        if let token { lock?.releaseInBackground(key, token: token) }
         throw SemaphoreError.store(error)
       }
     } catch {
@@ -145,48 +162,13 @@ package final class Semaphore: Sendable {
   }
 
   /// Releases the lock and lets the next reconciliation start.
-  private func unlock(_ key: NamespacedKey, _ lock: Token?, until deadline: Duration) async {
-    guard let lock else { return }
-    do throws(StoreError) {
-      _ = try await locks.release(key, token: lock, podUID: nil, deadline: deadline)
-    } catch {
-      locks.releaseInBackground(key, token: lock, podUID: nil)
+  private func finish(
+    _ key: NamespacedKey, after reconciliation: Reconciliation, until deadline: Duration
+  ) async {
+    guard reconciliation.isLeader else { return }
+    if let token = reconciliation.lockToken {
+      await lock?.release(key, token: token, deadline: deadline)
     }
     coalescer.finish(key)
-  }
-
-  /// Acquires the semaphore's lock, retrying while another client holds it.
-  private func lock(
-    _ key: NamespacedKey, for lockTTL: Duration, deadline: Duration
-  ) async throws(SemaphoreError) -> Token {
-    let holder = Holder(pod: "", owner: name, since: Glibc.time(nil))
-    var backoff = Self.lockBackoff
-    var owner: LockOwnership?
-    while true {
-      do throws(StoreError) {
-        let acquisition = try await locks.acquire(
-          key, as: holder, ttl: lockTTL, deadline: deadline)
-        switch acquisition {
-        case .granted(let lease): return lease.token
-        case .taken(let other): owner = other
-        }
-      } catch {
-        // If the deadline interrupted a retry, report the lock's owner and not the timeout.
-        guard let owner, error.kind == .noQuorum, RequestCoalescer.isAtDeadline(deadline, time.now)
-        else {
-          throw .store(error)
-        }
-        throw .lockHeld(key, by: owner.record, timeLeft: owner.timeLeft)
-      }
-      if let other = owner?.record.holder, !other.pod.isEmpty || other.podUID != nil {
-        throw .foreignLock(key, by: other)
-      }
-      coalescer.recordOwner(owner, of: key)
-      let delay = backoff.next()
-      guard time.now + delay < deadline, (try? await time.sleep(for: delay)) != nil else {
-        if Task.isCancelled { throw .store(.cancelled(key)) }
-        throw RequestCoalescer.timeoutError(key, owner)
-      }
-    }
   }
 }

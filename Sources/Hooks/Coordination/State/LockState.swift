@@ -1,5 +1,4 @@
-/// The state of one lock: its owner, its wait queue and its start records. ``LockStore`` describes
-/// the operations.
+/// The state of one lock: its owner and its wait queue. ``LockStore`` describes the operations.
 package struct LockState: KeyState {
   struct Owner: Sendable, Equatable, Codable {
     let token: Token
@@ -7,41 +6,23 @@ package struct LockState: KeyState {
     var renewal: Renewal
   }
 
-  private struct StartRecord: Sendable, Equatable, Codable {
-    let podUID: String
-    let renewal: Renewal
-  }
-
-  private static let startRecordTTL = Duration.seconds(30 * 86_400)
-  /// Older records belong to Pods that lost the lock many holders ago.
-  private static let maximumStartRecords = 16
-
   /// Nil if the lock is free. It may have expired.
   private(set) var owner: Owner?
   /// The last fencing token that was issued.
   private var fencingToken: UInt64 = 0
   var waitQueue = WaitQueueState()
-  private var startRecords: [StartRecord] = []
 
   package init() {}
 
   package var nextInQueue: [String]? { owner == nil ? Array(waitQueue.ids.prefix(1)) : nil }
 
-  var isEmpty: Bool { owner == nil && waitQueue.ids.isEmpty && startRecords.isEmpty }
+  var isEmpty: Bool { owner == nil && waitQueue.ids.isEmpty }
 
   /// Every change starts with this. Processes can disagree about whether an owner has expired, so
   /// one that says so must also store it.
   mutating func removeExpired(now: Duration) {
     if let owner, owner.renewal.expiresAt <= now { self.owner = nil }
     waitQueue.removeExpired(now: now)
-    startRecords.removeAll { $0.renewal.expiresAt <= now }
-  }
-
-  /// Drops the start records that have expired by the time of day. Few processes live long enough to
-  /// observe that.
-  mutating func removeOldStartRecords() {
-    let oldest = Timestamp.currentUnixMilliseconds - Int(Self.startRecordTTL / .milliseconds(1))
-    startRecords.removeAll { Timestamp.unixMilliseconds(of: $0.renewal.at.id) < oldest }
   }
 
   /// Acquires the lock with `token`. A repeated call has the same result.
@@ -71,7 +52,6 @@ package struct LockState: KeyState {
     removeExpired(now: now)
     guard isOwned(by: token, podUID: holder.podUID) else { return .notHeld(ownership(now: now)) }
     owner = Owner(token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl))
-    if let podUID = holder.podUID, hasStartRecord(podUID) { addStartRecord(podUID, now: now) }
     return .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
   }
 
@@ -79,25 +59,13 @@ package struct LockState: KeyState {
     removeExpired(now: now)
     guard isOwned(by: token, podUID: podUID) else { return false }
     owner = nil
-    if let podUID { deleteStartRecord(podUID) }
     return true
   }
 
-  mutating func writeStartRecord(_ token: Token, podUID: String, now: Duration) -> Bool {
-    removeExpired(now: now)
-    guard owner?.token == token, owner?.holder.podUID == podUID else { return false }
-    addStartRecord(podUID, now: now)
-    return true
-  }
-
-  mutating func deleteStartRecord(_ podUID: String) {
-    startRecords.removeAll { $0.podUID == podUID }
-  }
-
-  func snapshot(podUID: String?, now: Duration) -> LockSnapshot {
+  func snapshot(now: Duration) -> LockSnapshot {
     LockSnapshot(
       owner: ownership(now: now), fencingToken: fencingToken,
-      hasStartRecord: podUID.map(hasStartRecord) ?? false, waiters: waitQueue.waitingPods(now: now))
+      waiters: waitQueue.waitingPods(now: now))
   }
 
   /// Returns nil if the lock is free or has expired.
@@ -111,15 +79,5 @@ package struct LockState: KeyState {
   /// Whether the lock has this token and belongs to this Pod or to no Pod yet.
   private func isOwned(by token: Token, podUID: String?) -> Bool {
     owner.map { $0.token == token && $0.holder.isAvailable(to: podUID) } ?? false
-  }
-
-  private func hasStartRecord(_ podUID: String) -> Bool {
-    startRecords.contains { $0.podUID == podUID }
-  }
-
-  private mutating func addStartRecord(_ podUID: String, now: Duration) {
-    deleteStartRecord(podUID)
-    let record = StartRecord(podUID: podUID, renewal: Renewal(now: now, ttl: Self.startRecordTTL))
-    startRecords = startRecords.suffix(Self.maximumStartRecords - 1) + [record]
   }
 }

@@ -41,21 +41,6 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
     }
   }
 
-  package func writeStartRecord(
-    _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
-  ) async throws(StoreError) -> Bool {
-    try await storage.update(key, deadline: deadline) {
-      $0.writeStartRecord(token, podUID: podUID, now: $1.now)
-    }
-  }
-
-  package func deleteStartRecord(
-    _ key: NamespacedKey, podUID: String, deadline: Duration
-  ) async throws(StoreError) {
-    try await storage.update(key, deadline: deadline) { state, _ in state.deleteStartRecord(podUID)
-    }
-  }
-
   package func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
@@ -67,9 +52,9 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   }
 
   package func inspect(
-    _ key: NamespacedKey, podUID: String?, deadline: Duration
+    _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
-    try await storage.read(key, deadline: deadline).snapshot(podUID: podUID, now: time.now)
+    try await storage.read(key, deadline: deadline).snapshot(now: time.now)
   }
 
   package func recentHolder(

@@ -47,7 +47,7 @@ package struct LockClaimProvider: ClaimProvider {
   package func dryRunAcquire(
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
-    let snapshot = try await store.inspect(key, podUID: nil, deadline: deadline)
+    let snapshot = try await store.inspect(key, deadline: deadline)
     let owner = snapshot.owner ?? snapshot.waiters.first.map { .waiting($0, position: nil) }
     if let owner { return taken(owner, holder) }
     return .granted(ClaimResult.placeholder, fencingToken: snapshot.fencingToken + 1)
@@ -60,7 +60,7 @@ package struct LockClaimProvider: ClaimProvider {
   package func pendingHolder(
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws -> Holder? {
-    let owner = try await store.inspect(key, podUID: nil, deadline: deadline).owner
+    let owner = try await store.inspect(key, deadline: deadline).owner
     guard let record = owner?.record, record.token == token, record.holder?.podUID == nil
     else { return nil }
     return record.holder

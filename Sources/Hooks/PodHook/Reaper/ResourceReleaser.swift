@@ -22,7 +22,7 @@ struct LockReleaser: ResourceReleaser {
   func release(
     _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
   ) async throws(StoreError) -> [ManagedPod] {
-    let owner = try await store.inspect(key, podUID: nil, deadline: deadline).owner
+    let owner = try await store.inspect(key, deadline: deadline).owner
     guard let record = owner?.record,
       let pod = pods.first(where: { $0.holds(record.token, record.holder) })
     else { return [] }

@@ -23,7 +23,7 @@ package enum HookStore: Sendable {
 
 /// Runs a store's connections as a `Service`.
 struct StoreService: Service {
-  let store: any CoordinationStore
+  let store: any RunnableStore
 
   func run() async throws { try await store.run() }
 }
@@ -32,7 +32,7 @@ struct StoreService: Service {
 ///
 /// - Throws: The error of `body`. A store error is wrapped in `FatalError` for the command line.
 package func withRunningStores<Value: Sendable>(
-  _ stores: [any CoordinationStore], _ body: @escaping @Sendable () async throws -> Value
+  _ stores: [any RunnableStore], _ body: @escaping @Sendable () async throws -> Value
 ) async throws -> Value {
   do {
     return try await withThrowingTaskGroup(of: Value?.self) { group in

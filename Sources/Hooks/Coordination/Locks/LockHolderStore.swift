@@ -1,0 +1,69 @@
+/// The operations with which a Pod's sidecar acquires, keeps and releases a distributed lock. Locks
+/// have TTLs, fencing tokens and wait queues.
+///
+/// Every call takes a deadline on the store's `MonotonicTime` and returns or throws ``StoreError``
+/// by then. A lock that a failed call may have taken is released in the background. A lock that is
+/// already taken is a result, whereas an unavailable store is an error.
+package protocol LockHolderStore: RunnableStore {
+  /// Acquires the lock if it is free and no earlier waiter is queued.
+  ///
+  /// - Parameters:
+  ///   - key: The lock.
+  ///   - holder: With a `podUID`, the lock is bound to that Pod at once. Without one it is a claim:
+  ///     the webhook takes it before the Pod has a UID, and the first sidecar that presents the
+  ///     token binds it to its Pod.
+  ///   - ttl: How long the lock lives without an extension.
+  ///   - waiter: Joins the wait queue, or renews its entry for ``Waiter/lifetime``. Acquiring the
+  ///     lock removes the entry. With nil, the caller does not queue and ranks behind all waiters.
+  ///   - deadline: When the call fails at the latest.
+  /// - Returns: The grant, or who holds the lock or is first in its wait queue.
+  func acquire(
+    _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
+  ) async throws(StoreError) -> LockAcquisition
+
+  /// Removes a waiter from the wait queue.
+  func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
+    async throws(StoreError)
+
+  /// Calls `onWakeup` when the lock may be available to this waiter, until the task is cancelled.
+  ///
+  /// A release just before this call also causes a wakeup. Wakeups can be spurious, and are lost if
+  /// a connection fails, so waiters must also poll.
+  func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
+
+  /// Renews a lock and, if it is a claim, binds it to `holder.podUID`, atomically.
+  ///
+  /// - Parameters:
+  ///   - key: The lock.
+  ///   - grant: The token, and the last fencing token if it is known.
+  ///   - holder: Replaces the stored description of the holder.
+  ///   - ttl: How long the lock lives from now. It may be less than the time that is left.
+  ///   - deadline: When the call fails at the latest.
+  /// - Returns: The new grant, or the lock's owner if this token and Pod do not hold it.
+  /// - Throws: ``StoreError`` if the outcome is unknown. The previous grant stays valid, unless
+  ///   `ttl` would have shortened it.
+  func extend(
+    _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> LockExtension
+
+  /// Releases the lock if it has this token and is a claim or is bound to this Pod.
+  ///
+  /// - Returns: False if there was nothing to release.
+  func release(
+    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> Bool
+
+  /// Reads a lock without changing anything.
+  func inspect(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> LockSnapshot
+}
+
+extension LockHolderStore {
+  /// Acquires the lock without joining its wait queue.
+  package func acquire(
+    _ key: NamespacedKey, as holder: Holder, ttl: Duration, deadline: Duration
+  ) async throws(StoreError) -> LockAcquisition {
+    try await acquire(key, as: holder, ttl: ttl, waiter: nil, deadline: deadline)
+  }
+}

@@ -1,0 +1,5 @@
+/// A store whose connections and background work run in a task of their own.
+package protocol RunnableStore: Sendable {
+  /// Runs until cancellation or graceful shutdown. The store's other calls need it to be running.
+  func run() async throws
+}
