@@ -165,7 +165,6 @@ let support: [Target] = [
 
 let package = Package(
   name: "hippocampus",
-  platforms: [.macOS(.v15)],
   products: (executables + ["pod-supervisor"]).map { .executable(name: $0, targets: [$0]) },
   dependencies: [
     github("apple/swift-argument-parser", "1.8.2"),
