@@ -32,7 +32,7 @@ help: ## List the commands
 
 .PHONY: demo
 demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars and supervisors
-	@[ -x .build/release/demo ] || echo "The first build takes about 6 minutes on two cores."
+	@[ -x .build/release/demo ] || echo "The first build takes 6 to 10 minutes on two cores."
 	@echo "The demo itself takes about 40 seconds."
 	@scripts/install redis-server
 	@scripts/build demo
@@ -94,10 +94,16 @@ format: ## Format the Swift sources in place
 
 .PHONY: manifests
 manifests: ## Render and validate everything in cluster/, including alerts
-	@scripts/install helm kubectl promtool redis-server
+	@scripts/install helm kubectl promtool redis-server python3
+	@scripts/generate-manifests --check
 	@python=$$(scripts/python-environment) \
 	  && "$$python" scripts/check-manifests && "$$python" scripts/check-observability \
 	  && "$$python" -B -m unittest discover -q -s scripts/manifest_checks_tests -t scripts
+
+.PHONY: hook-manifests
+hook-manifests: ## Regenerate the hooks' Kustomize bases from the chart, and the semaphore's overlays
+	@scripts/install helm python3
+	@scripts/generate-manifests
 
 .PHONY: reference
 reference: ## Regenerate docs/reference/ from the built executables and the manifests

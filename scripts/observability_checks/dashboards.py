@@ -20,6 +20,7 @@ SOURCE = {"type": "prometheus", "uid": "${datasource}"}
 def make(name: str, description: dict) -> dict:
     """Builds the dashboard of the component `name`."""
     return {
+        "__comment": "Generated from dashboard.yaml by scripts/generate-dashboards. Do not edit.",
         # Grafana limits a UID to 40 characters.
         "uid": f"hippocampus-{name}"[:40],
         "title": f"Hippocampus / {name}",

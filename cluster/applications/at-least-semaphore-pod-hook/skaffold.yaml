@@ -1,3 +1,4 @@
+# Generated from cluster/applications/exactly-one-pod-hook/skaffold.yaml by `make hook-manifests`. Do not edit.
 # For `make dev` and `skaffold dev --port-forward`. Add `--profile istio` in a cluster with Istio.
 apiVersion: skaffold/v4beta11
 kind: Config

@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/Makefile by `make hook-manifests`. Do not edit.
 # Deploys to a local cluster, and redeploys whenever a source file changes. See CONTRIBUTING.md.
 .PHONY: dev
 dev:

@@ -1,8 +1,13 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: at-least-semaphore-pod-hook-ca
   namespace: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   secretName: at-least-semaphore-pod-hook-ca
   commonName: at-least-semaphore-pod-hook-ca
@@ -23,6 +28,10 @@ kind: Certificate
 metadata:
   name: at-least-semaphore-pod-hook
   namespace: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   secretName: at-least-semaphore-pod-hook-serving-cert
   dnsNames:

@@ -1,3 +1,4 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 # The self-signed issuer signs only a private CA, which signs the serving certificate. The CA that
 # the API server trusts (caBundle) outlives each serving certificate, so renewals cause no trust
 # gap.
@@ -6,6 +7,10 @@ kind: Issuer
 metadata:
   name: at-least-semaphore-pod-hook-self-signed
   namespace: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   selfSigned: {}
 ---
@@ -14,6 +19,10 @@ kind: Issuer
 metadata:
   name: at-least-semaphore-pod-hook
   namespace: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   ca:
     secretName: at-least-semaphore-pod-hook-ca

@@ -1,9 +1,15 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
   name: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
   annotations:
     cert-manager.io/inject-ca-from: at-least-semaphore-pod-hook/at-least-semaphore-pod-hook
+# There is no caBundle here, so an upgrade keeps the one that the webhook or cert-manager wrote.
 webhooks:
   - name: at-least-semaphore-pod-hook.kaidotio.github.io
     admissionReviewVersions:

@@ -1,8 +1,13 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: at-least-semaphore-pod-hook
   namespace: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow

@@ -1,7 +1,12 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: at-least-semaphore-pod-hook
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   policyName: at-least-semaphore-pod-hook
   validationActions:
@@ -11,6 +16,10 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: at-least-semaphore-pod-hook-holder-label
+  labels:
+    app.kubernetes.io/name: at-least-semaphore-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   policyName: at-least-semaphore-pod-hook-holder-label
   validationActions:

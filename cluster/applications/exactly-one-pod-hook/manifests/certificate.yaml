@@ -1,8 +1,13 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: exactly-one-pod-hook-ca
   namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   secretName: exactly-one-pod-hook-ca
   commonName: exactly-one-pod-hook-ca
@@ -23,6 +28,10 @@ kind: Certificate
 metadata:
   name: exactly-one-pod-hook
   namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   secretName: exactly-one-pod-hook-serving-cert
   dnsNames:

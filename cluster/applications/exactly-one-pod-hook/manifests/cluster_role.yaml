@@ -1,23 +1,17 @@
-# The reaper watches Pods that have the sidecar and records Events about them.
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 rules:
-  - apiGroups:
-      - ""
-    resources:
-      - pods
-    verbs:
-      - get
-      - list
-      - watch
-      # For the holder label. validating_admission_policy.yaml forbids every other change.
-      - patch
-  - apiGroups:
-      - events.k8s.io
-    resources:
-      - events
-    verbs:
-      - create
-      - patch
+  # The reaper watches Pods that have the sidecar. A policy limits `patch` to the holder label.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list, watch, patch]
+  - apiGroups: [events.k8s.io]
+    resources: [events]
+    verbs: [create, patch]

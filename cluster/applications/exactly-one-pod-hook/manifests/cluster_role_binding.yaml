@@ -1,7 +1,12 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole

@@ -1,10 +1,14 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: exactly-one-pod-hook
   namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
-  # Two replicas, because guarded Pods cannot start while the webhook is down (failurePolicy: Fail).
   replicas: 2
   strategy:
     type: RollingUpdate
@@ -17,6 +21,10 @@ spec:
       app.kubernetes.io/component: webhook
   template:
     metadata:
+      labels:
+        app.kubernetes.io/name: exactly-one-pod-hook
+        app.kubernetes.io/component: webhook
+        app.kubernetes.io/part-of: hippocampus
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
@@ -58,14 +66,11 @@ spec:
           imagePullPolicy: IfNotPresent
           args:
             - webhook
-          # An overlay must add the store's addresses.
           env:
-            # Releases the locks and permits of stopped Pods immediately, and labels holders.
-            - name: ENABLE_REAPER
+            - name: "ENABLE_REAPER"
               value: "true"
-            # The image injected into guarded Pods. Kustomize's `images` also changes it.
-            - name: SIDECAR_IMAGE
-              value: localhost/hippocampus/exactly-one-pod-hook:dev
+            - name: "SIDECAR_IMAGE"
+              value: "localhost/hippocampus/exactly-one-pod-hook:dev"
           ports:
             - name: webhook
               containerPort: 9443
@@ -76,15 +81,13 @@ spec:
             - name: probes
               containerPort: 8081
               protocol: TCP
-          # No equivalent of GOMAXPROCS or GOMEMLIMIT is needed: SwiftNIO derives its thread count
-          # from the cgroup's CPU quota, and there is no garbage collector.
           resources:
-            requests:
-              cpu: 100m
-              memory: 64Mi
             limits:
               cpu: "1"
               memory: 128Mi
+            requests:
+              cpu: 100m
+              memory: 64Mi
           livenessProbe:
             httpGet:
               path: /healthz
@@ -96,9 +99,9 @@ spec:
             httpGet:
               path: /readyz
               port: probes
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 2
+            failureThreshold: 5
           lifecycle:
             # Keeps serving until every API server has observed the endpoint's removal.
             preStop:

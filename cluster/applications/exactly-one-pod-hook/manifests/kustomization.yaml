@@ -1,13 +1,8 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 # Each file sets its own namespace. Kustomize's `namespace` would also apply to the admission policy
-# and its binding, which are cluster-scoped.
+# and its binding, which are cluster-scoped. An overlay must add the store's addresses.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
-labels:
-  - pairs:
-      app.kubernetes.io/name: exactly-one-pod-hook
-      app.kubernetes.io/component: webhook
-      app.kubernetes.io/part-of: hippocampus
-    includeTemplates: true
 resources:
   - certificate.yaml
   - cluster_role.yaml

@@ -1,8 +1,13 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 apiVersion: v1
 kind: Service
 metadata:
   name: exactly-one-pod-hook
   namespace: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   type: ClusterIP
   selector:

@@ -1,3 +1,4 @@
+# Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
 # removed it or this webhook's configuration is missing. Also rejects a new image for a container
 # whose command the webhook took from the old image.
@@ -5,6 +6,10 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: exactly-one-pod-hook
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -69,6 +74,10 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: exactly-one-pod-hook-holder-label
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
 spec:
   failurePolicy: Fail
   matchConstraints:

@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/components/read-pull-secrets/cluster_role_binding.yaml by `make hook-manifests`. Do not edit.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/components/read-pull-secrets/deployment.yaml by `make hook-manifests`. Do not edit.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

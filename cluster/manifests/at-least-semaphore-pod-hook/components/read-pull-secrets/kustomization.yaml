@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/components/read-pull-secrets/kustomization.yaml by `make hook-manifests`. Do not edit.
 # Lets the webhook log in to registries with a Pod's imagePullSecrets.
 # It can then read every Secret whose name it knows. To limit that, add resourceNames to the role,
 # or replace the binding with a RoleBinding in each namespace that has guarded Pods.

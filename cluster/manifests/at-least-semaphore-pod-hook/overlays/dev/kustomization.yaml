@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/kustomization.yaml by `make hook-manifests`. Do not edit.
 # Each file sets its own namespace. Kustomize's `namespace` would also apply to the admission policy
 # and its binding, which are cluster-scoped.
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/namespace.yaml by `make hook-manifests`. Do not edit.
 apiVersion: v1
 kind: Namespace
 metadata:

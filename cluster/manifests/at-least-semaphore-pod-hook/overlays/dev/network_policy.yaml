@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/network_policy.yaml by `make hook-manifests`. Do not edit.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -30,7 +31,7 @@ spec:
     - Egress
   ingress:
     # API servers cannot be matched by a Pod selector. List their addresses here if you know them:
-    # any client that reaches this port can claim permits.
+    # any client that reaches this port can claim locks or permits.
     - ports:
         - port: 9443
           protocol: TCP

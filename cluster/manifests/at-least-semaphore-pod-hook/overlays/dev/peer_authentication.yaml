@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/peer_authentication.yaml by `make hook-manifests`. Do not edit.
 apiVersion: security.istio.io/v1
 kind: PeerAuthentication
 metadata:

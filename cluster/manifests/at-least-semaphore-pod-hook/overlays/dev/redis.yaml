@@ -1,4 +1,5 @@
-# Three independent Redis masters for Redlock. The first also stores the permits.
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/redis.yaml by `make hook-manifests`. Do not edit.
+# Three independent Redis masters for Redlock. For the semaphore, the first also stores the permits.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,7 +14,7 @@ spec:
   replicas: 3
   podManagementPolicy: Parallel
   # Before a rollout restarts the next master, sidecars must resolve this one's new address, which
-  # DNS may cache for 30 s, and reconnect.
+  # DNS may cache for 30 s, and renew there.
   minReadySeconds: 45
   selector:
     matchLabels:
@@ -61,7 +62,7 @@ spec:
           command:
             - redis-server
           args:
-            # Permits must survive a restart, so every write is synced.
+            # Locks, permits and fencing counters must survive a restart, so every write is synced.
             - --dir
             - /data
             - --appendonly

@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/service_entry.yaml by `make hook-manifests`. Do not edit.
 # Redis runs outside the mesh. This lets the webhook's proxy connect to each server by hostname,
 # even right after its address changes. It is exported only to this namespace, because elsewhere it
 # would open port 6379 to any destination.

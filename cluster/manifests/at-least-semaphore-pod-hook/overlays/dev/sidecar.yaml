@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/sidecar.yaml by `make hook-manifests`. Do not edit.
 apiVersion: networking.istio.io/v1
 kind: Sidecar
 metadata:

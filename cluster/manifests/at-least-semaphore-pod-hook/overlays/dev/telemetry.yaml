@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/telemetry.yaml by `make hook-manifests`. Do not edit.
 apiVersion: telemetry.istio.io/v1
 kind: Telemetry
 metadata:

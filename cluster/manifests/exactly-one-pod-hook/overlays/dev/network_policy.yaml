@@ -30,7 +30,7 @@ spec:
     - Egress
   ingress:
     # API servers cannot be matched by a Pod selector. List their addresses here if you know them:
-    # any client that reaches this port can claim locks.
+    # any client that reaches this port can claim locks or permits.
     - ports:
         - port: 9443
           protocol: TCP

@@ -1,4 +1,4 @@
-# Three independent Redis masters for Redlock.
+# Three independent Redis masters for Redlock. For the semaphore, the first also stores the permits.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -13,7 +13,7 @@ spec:
   replicas: 3
   podManagementPolicy: Parallel
   # Before a rollout restarts the next master, sidecars must resolve this one's new address, which
-  # DNS may cache for 30 s, and renew their locks there.
+  # DNS may cache for 30 s, and renew there.
   minReadySeconds: 45
   selector:
     matchLabels:
@@ -61,7 +61,7 @@ spec:
           command:
             - redis-server
           args:
-            # Locks and fencing counters must survive a restart, so every write is synced.
+            # Locks, permits and fencing counters must survive a restart, so every write is synced.
             - --dir
             - /data
             - --appendonly

@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/patches/certificate.yaml by `make hook-manifests`. Do not edit.
 # Renews every 10 days instead of every 60, so that renewal problems appear here first.
 apiVersion: cert-manager.io/v1
 kind: Certificate

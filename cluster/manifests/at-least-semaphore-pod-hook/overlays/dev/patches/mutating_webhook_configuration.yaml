@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/patches/mutating_webhook_configuration.yaml by `make hook-manifests`. Do not edit.
 # Allows for a development cluster that shares its CPUs with a build.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration

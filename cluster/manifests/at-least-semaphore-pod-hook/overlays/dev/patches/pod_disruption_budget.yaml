@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/patches/pod_disruption_budget.yaml by `make hook-manifests`. Do not edit.
 # One of the two replicas, and more if you scale the Deployment up.
 apiVersion: policy/v1
 kind: PodDisruptionBudget

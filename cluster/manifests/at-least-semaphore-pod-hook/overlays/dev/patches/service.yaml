@@ -1,3 +1,4 @@
+# Generated from cluster/manifests/exactly-one-pod-hook/overlays/dev/patches/service.yaml by `make hook-manifests`. Do not edit.
 # Declares the protocols to the mesh. The webhook terminates TLS itself.
 apiVersion: v1
 kind: Service
