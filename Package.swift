@@ -81,7 +81,7 @@ let hooks: [Target] = [
 
 let cortex: [Target] = [
   .systemLibrary(name: "CGumbo", path: "Sources/Cortex/CGumbo"),
-  library("Cortex/LLMProtocols", ["JSON"]),
+  library("Cortex/LLMProtocols", ["Core", "JSON"]),
   library("Cortex/ResumableStreams", ["Redis"]),
   library("Cortex/Agent", ["Core", "LLMProtocols", .logging]),
   library(

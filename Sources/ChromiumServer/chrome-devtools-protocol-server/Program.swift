@@ -23,7 +23,8 @@ struct ServeCommand: AsyncParsableCommand {
     let configuration = serving.resolve(&reader)
     let level = logging.resolve(&reader)
     try reader.finish()
-    let telemetry = ChromiumTelemetry(bootstrap: level)
+    let telemetry = Telemetry(
+      bootstrap: level, component: "chrome-devtools-protocol-server", metrics: .chromium)
     configuration.warn(telemetry.logger)
     let process = try await ChromiumProcess(
       configuration: configuration,

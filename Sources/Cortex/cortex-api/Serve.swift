@@ -23,7 +23,8 @@ struct Serve: AsyncParsableCommand {
     try reader.finish()
     let process = try GatewayProcess(
       configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-      telemetry: GatewayTelemetry(bootstrap: level, traces: traces))
+      telemetry: TracedTelemetry(
+        bootstrap: level, component: "cortex-api", metrics: .gateway, traces: traces))
     try await process.run()
   }
 }

@@ -23,7 +23,7 @@ struct MergeCommand: AsyncParsableCommand {
     let configuration = merger.resolve(&reader)
     let level = logging.resolve(&reader)
     try reader.finish()
-    JSONLogHandler.bootstrap(level: level)
-    try await MergerProcess(configuration, logger: Logger(label: "exporter-merger")).run()
+    let telemetry = Telemetry(bootstrap: level, component: "exporter-merger")
+    try await MergerProcess(configuration, logger: telemetry.logger).run()
   }
 }

@@ -1,3 +1,4 @@
+import Core
 import Redis
 import ServiceLifecycle
 
@@ -26,7 +27,7 @@ struct BackgroundReleaser: Sendable {
 
   /// Queues a Redis command that is retried after transient errors.
   func submit(
-    time: any MonotonicTime,
+    time: any TimeSource,
     retrying attempt: @escaping @Sendable (_ timeout: Duration) async throws(RedisError) -> Void
   ) {
     submit {

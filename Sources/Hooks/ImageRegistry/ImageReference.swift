@@ -63,14 +63,10 @@ package struct ContentDigest: Sendable, Hashable, CustomStringConvertible {
   }
 
   /// Computes the SHA-256 digest.
-  package init(of bytes: [UInt8]) { description = "sha256:" + Self.hex(SHA256.hash(data: bytes)) }
+  package init(of bytes: [UInt8]) { description = "sha256:" + SHA256.hash(data: bytes).hexString }
 
   func matches(_ bytes: [UInt8]) -> Bool {
     description.hasPrefix("sha512:")
-      ? description == "sha512:" + Self.hex(SHA512.hash(data: bytes)) : self == Self(of: bytes)
-  }
-
-  private static func hex(_ hash: some Sequence<UInt8>) -> String {
-    hash.map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+      ? description == "sha512:" + SHA512.hash(data: bytes).hexString : self == Self(of: bytes)
   }
 }

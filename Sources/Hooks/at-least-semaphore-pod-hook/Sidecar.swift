@@ -1,5 +1,6 @@
 import ArgumentParser
 import Coordination
+import Core
 import NIOPosix
 import PodHook
 import ServiceKit
@@ -53,7 +54,8 @@ struct Sidecar: AsyncParsableCommand {
       try reader.finish()
 
       let telemetry = Telemetry(
-        bootstrap: level, label: "sidecar", component: "at-least-semaphore-pod-sidecar")
+        bootstrap: level, component: "at-least-semaphore-pod-sidecar", label: "sidecar",
+        metrics: .hooks)
       // One thread is enough for occasional heartbeats and one probe per second.
       let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
       let (locks, permits) = stores.make(

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Logging
 import NIOCore
 import NIOPosix
@@ -60,7 +61,7 @@ struct InspectionRunner {
     _ body: @escaping @Sendable (SemaphoreInspection) async throws -> Value
   ) async throws -> Value {
     // Logging is suppressed, because the command prints its own errors.
-    let telemetry = Telemetry(bootstrap: max(level, .critical), label: "command")
+    let telemetry = Telemetry(bootstrap: max(level, .critical), component: "command")
     let (locks, permits) = stores.make(
       clientName: AtLeastSemaphorePodHook.name, isReclaiming: false,
       eventLoopGroup: MultiThreadedEventLoopGroup(numberOfThreads: 1), logger: telemetry.logger)

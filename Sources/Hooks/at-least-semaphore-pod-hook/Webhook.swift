@@ -1,5 +1,6 @@
 import ArgumentParser
 import Coordination
+import Core
 import Logging
 import NIOPosix
 import OTLP
@@ -42,8 +43,9 @@ struct Webhook: AsyncParsableCommand {
     let traces = OTLPConfiguration(reader: &reader, serviceName: AtLeastSemaphorePodHook.name)
     try reader.finish()
 
-    let telemetry = Telemetry(
-      bootstrap: level, label: "webhook", component: "at-least-semaphore-pod-hook", traces: traces)
+    let telemetry = TracedTelemetry(
+      bootstrap: level, component: "at-least-semaphore-pod-hook", label: "webhook", metrics: .hooks,
+      traces: traces)
     stores.warn(telemetry.logger)
     template.warn(telemetry.logger)
     let (locks, permits) = stores.make(

@@ -55,7 +55,7 @@ struct Sidecar: AsyncParsableCommand {
       try reader.finish()
 
       let telemetry = Telemetry(
-        bootstrap: level, label: "sidecar", component: "exactly-one-pod-sidecar")
+        bootstrap: level, component: "exactly-one-pod-sidecar", label: "sidecar", metrics: .hooks)
       // One thread is enough for one connection per server and one probe per second.
       let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
       let locks = storeConfiguration.makeStore(

@@ -43,7 +43,7 @@ extension StoreOptions {
     let level = logging.resolve(&reader)
     return {
       // Logging is suppressed, because the command prints its own errors.
-      let telemetry = Telemetry(bootstrap: max(level, .critical), label: "command")
+      let telemetry = Telemetry(bootstrap: max(level, .critical), component: "command")
       return configuration.makeStore(
         clientName: "exactly-one-pod-hook",
         eventLoopGroup: MultiThreadedEventLoopGroup(numberOfThreads: 1),

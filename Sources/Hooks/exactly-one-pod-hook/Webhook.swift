@@ -41,8 +41,9 @@ struct Webhook: AsyncParsableCommand {
     let traces = OTLPConfiguration(reader: &reader, serviceName: "exactly-one-pod-hook")
     try reader.finish()
 
-    let telemetry = Telemetry(
-      bootstrap: level, label: "webhook", component: "exactly-one-pod-hook", traces: traces)
+    let telemetry = TracedTelemetry(
+      bootstrap: level, component: "exactly-one-pod-hook", label: "webhook", metrics: .hooks,
+      traces: traces)
     storeConfiguration.warn(telemetry.logger)
     template.warn(telemetry.logger)
     let lockStore = storeConfiguration.makeStore(

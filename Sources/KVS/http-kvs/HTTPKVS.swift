@@ -33,7 +33,8 @@ struct HTTPKVS: AsyncParsableCommand {
     let traces = OTLPConfiguration(reader: &reader, serviceName: "http-kvs")
     try reader.finish()
 
-    let telemetry = KeyValueTelemetry(bootstrap: level, traces: traces)
+    let telemetry = TracedTelemetry(
+      bootstrap: level, component: "http-kvs", metrics: .keyValue, traces: traces)
     configuration.logWarnings(to: telemetry.logger)
     let group = MultiThreadedEventLoopGroup.singleton
     let process = try KeyValueProcess(

@@ -34,12 +34,12 @@ struct Proxy: AsyncParsableCommand {
     let level = logging.resolve(&reader)
     try reader.finish()
 
-    JSONLogHandler.bootstrap(level: level)
+    let telemetry = Telemetry(bootstrap: level, component: "redis-proxy")
     OpenFiles.raiseLimit()
     let process = try await ProxyProcess(
       configuration: configuration, monitorAddress: monitor, keepsAlive: keepsAlive,
-      lameDuck: lameDuck, grace: grace, registry: PrometheusRegistry(component: "redis-proxy"),
-      logger: Logger(label: "redis-proxy"))
+      lameDuck: lameDuck, grace: grace, registry: telemetry.registry,
+      logger: telemetry.logger)
     ResidentCode.release()
     try await process.run()
   }

@@ -1,5 +1,3 @@
-import Glibc
-
 /// Formats and parses the dates in HTTP headers (RFC 9110, section 5.6.7).
 ///
 /// Times are whole seconds since 1970. Both directions run once per request, so they work on bytes
@@ -12,13 +10,6 @@ package enum HTTPDate {
   private static let months: [StaticString] = [
     "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
   ]
-
-  /// The current system time.
-  package static var now: Int64 {
-    var time = timespec()
-    clock_gettime(CLOCK_REALTIME, &time)
-    return Int64(time.tv_sec)
-  }
 
   /// Formats a time in the years 0 to 9999 as an IMF-fixdate: `Sun, 06 Nov 1994 08:49:37 GMT`.
   package static func text(_ seconds: Int64) -> String {

@@ -1,4 +1,5 @@
 import AsyncHTTPClient
+import Core
 import Crypto
 import FoundationEssentials
 package import JSON
@@ -106,9 +107,9 @@ package struct RegistryServer: Sendable {
 
   private static func descriptor(of content: JSONValue, type: String) -> JSONValue {
     let bytes = content.encoded
-    let hash = SHA256.hash(data: bytes).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }
+    let hash = SHA256.hash(data: bytes).hexString
     return [
-      "mediaType": .string(type), "digest": .string("sha256:" + hash.joined()),
+      "mediaType": .string(type), "digest": .string("sha256:" + hash),
       "size": .number(String(bytes.count)),
     ]
   }

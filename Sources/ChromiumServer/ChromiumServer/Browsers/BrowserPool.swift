@@ -135,7 +135,7 @@ final class BrowserPool: Service, CustomStringConvertible {
   }
 
   private func start(_ state: inout State) -> Browser? {
-    let name = Hex.random(bytes: 4)
+    let name = UInt32.random(in: .min ... .max).hexString
     let browser = Browser(name: name, tree: launch.directory.tree.subtree(name))
     guard case .enqueued = startContinuation.yield(browser) else { return nil }
     state.running[name] = browser

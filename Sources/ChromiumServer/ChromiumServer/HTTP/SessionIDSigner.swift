@@ -1,3 +1,4 @@
+import Core
 import Crypto
 
 /// Creates the IDs in `/devtools/browser/ID` and `/devtools/page/ID` URLs, and verifies them by
@@ -15,7 +16,7 @@ struct SessionIDSigner: Sendable {
   private let key = SymmetricKey(size: .bits256)
 
   func new(_ kind: Kind) -> String {
-    let name = Hex.random(bytes: 12)
+    let name = (0..<12).map { _ in UInt8.random(in: .min ... .max) }.hexString
     return name + signature(name, kind)
   }
 
@@ -41,7 +42,7 @@ struct SessionIDSigner: Sendable {
 
   private func sign(_ text: String) -> String {
     let code = HMAC<SHA256>.authenticationCode(for: Array(text.utf8), using: key)
-    return Hex.text(Array(code).prefix(16))
+    return Array(code).prefix(16).hexString
   }
 }
 
@@ -51,6 +52,6 @@ struct SessionOwner: Sendable, Hashable {
   let digest: String
 
   init(token: String?) {
-    digest = token.map { Hex.text(Array(SHA256.hash(data: Array($0.utf8)))) } ?? ""
+    digest = token.map { SHA256.hash(data: Array($0.utf8)).hexString } ?? ""
   }
 }

@@ -22,7 +22,7 @@ package struct ChromiumProcess: Sendable {
   /// Binds the addresses, reads the configured files, and cleans up after a previous run.
   package init(
     configuration: ChromiumConfiguration, eventLoopGroup: any EventLoopGroup,
-    telemetry: ChromiumTelemetry
+    telemetry: Telemetry
   ) async throws {
     let logger = telemetry.logger
     let limits = Observed(configuration.limits)

@@ -1,4 +1,5 @@
 import Agent
+import Core
 import Crypto
 
 /// Encrypts an agent's cached values with AES-GCM. Both the key and the storage name derive from a
@@ -25,9 +26,7 @@ struct EncryptedAgentStore: AgentStore {
   private static func key(_ secret: String) -> SymmetricKey { derive(secret, "value") }
 
   private static func name(_ secret: String) -> String {
-    derive(secret, "name").withUnsafeBytes { bytes in
-      bytes.prefix(16).map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
-    }
+    derive(secret, "name").withUnsafeBytes { $0.prefix(16).hexString }
   }
 
   private static func derive(_ secret: String, _ purpose: String) -> SymmetricKey {

@@ -117,7 +117,7 @@ struct SpendHandler: Sendable {
 
   private static func period(_ query: String?) throws(APIError) -> Period {
     let text = try parameter("period", query) ?? "month"
-    guard let period = Period(parsing: text, now: HTTPDate.now) else {
+    guard let period = Period(parsing: text, now: Int64(SystemTime().unixSeconds)) else {
       throw .invalidRequest(
         "period must be day, month, or a date such as 2027-01 or 2027-01-31.", param: "period")
     }

@@ -63,7 +63,7 @@ final class SpendLimiter: Sendable {
   init(
     _ configuration: GatewayConfiguration, prices: @escaping @Sendable () -> PriceTable?,
     upstreams: @escaping Upstreams, store: any TokenBudgetStore,
-    now: @escaping @Sendable () -> Int64 = { HTTPDate.now }, logger: Logger
+    now: @escaping @Sendable () -> Int64 = { Int64(SystemTime().unixSeconds) }, logger: Logger
   ) {
     var logger = logger
     logger[metadataKey: "budget"] = "money"

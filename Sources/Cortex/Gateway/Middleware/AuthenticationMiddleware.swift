@@ -52,7 +52,7 @@ struct AuthenticationMiddleware: Middleware {
     guard let entry = keys.value.find(key) ?? (keys.refresh() ? keys.value.find(key) : nil) else {
       throw .unauthenticated("The API key is unknown.")
     }
-    guard !entry.isExpired(at: HTTPDate.now) else {
+    guard !entry.isExpired(at: Int64(SystemTime().unixSeconds)) else {
       throw .unauthenticated("The API key has expired.")
     }
     return Caller(

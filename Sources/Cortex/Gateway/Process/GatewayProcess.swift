@@ -2,7 +2,7 @@ import HTTPServer
 import LLMProtocols
 import Logging
 package import NIOCore
-import OTLP
+package import OTLP
 import ResumableStreams
 package import ServiceKit
 import ServiceLifecycle
@@ -23,7 +23,7 @@ package struct GatewayProcess: Sendable {
   /// - Throws: If a file is invalid or an address is unavailable.
   package init(
     configuration: GatewayConfiguration, eventLoopGroup: any EventLoopGroup,
-    telemetry: GatewayTelemetry
+    telemetry: TracedTelemetry
   ) throws(FatalError) {
     let logger = telemetry.logger
     let metrics = GatewayMetrics(providers: configuration.providers.map(\.name))

@@ -176,6 +176,6 @@ struct GenerationExchange: Sendable {
 extension ResponseIdentity {
   /// Creates an identity with a random ID and the current time.
   init(model: String?) {
-    self.init(id: RandomID().text, model: model, created: Int(HTTPDate.now))
+    self.init(id: RandomID().text, model: model, created: SystemTime().unixSeconds)
   }
 }

@@ -14,7 +14,7 @@ enum RetryAfter {
   ///   - milliseconds: The nonstandard `retry-after-ms`, which takes precedence.
   ///   - now: The Unix time.
   static func duration(
-    header: String?, milliseconds: String? = nil, now: Int64 = HTTPDate.now
+    header: String?, milliseconds: String? = nil, now: Int64 = Int64(SystemTime().unixSeconds)
   ) -> Duration? {
     func secondsUntil(_ date: String) -> Double? {
       HTTPDate.seconds(parsing: trimmed(date), now: now).map { Double($0 - now) }

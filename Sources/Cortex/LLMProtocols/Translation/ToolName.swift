@@ -1,3 +1,5 @@
+import Core
+
 /// A tool's name as the client knows it.
 struct ToolName: Sendable, Hashable {
   private static let maximumBytes = 64
@@ -37,8 +39,6 @@ extension String {
   /// Returns `length` hexadecimal digits, at most 16. FNV-1a suffices, because the hash only has to
   /// distinguish the names or IDs in one request.
   func shortHash(length: Int) -> String {
-    var hash: UInt64 = 0xCBF2_9CE4_8422_2325
-    for byte in utf8 { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01B3 }
-    return String((String(repeating: "0", count: 16) + String(hash, radix: 16)).suffix(length))
+    String(FNV1a.hash64(utf8).hexString.suffix(length))
   }
 }

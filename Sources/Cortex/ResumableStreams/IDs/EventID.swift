@@ -1,3 +1,5 @@
+import Core
+
 /// The ID of a server-sent event, sent in its `id:` line and returned in `Last-Event-ID`.
 ///
 /// It has 76 characters. The first 60 are base64url: a version byte, and the stream's identifier
@@ -51,7 +53,7 @@ struct EventIDEncoder: Sendable {
 
   init(_ secret: StreamSecret) {
     prefix = Array(([EventID.version] + secret.identifier + secret.key).base64URL.utf8)
-    prefixChecksum = prefix.reduce(0x811C_9DC5, Self.addToChecksum)
+    prefixChecksum = FNV1a.hash32(prefix)
   }
 
   func id(_ number: UInt32) -> String {
@@ -65,12 +67,8 @@ struct EventIDEncoder: Sendable {
         }
       }
       appendDigits(of: number)
-      appendDigits(of: text[prefix.count..<count].reduce(prefixChecksum, Self.addToChecksum))
+      appendDigits(of: FNV1a.hash32(text[prefix.count..<count], after: prefixChecksum))
       return count
     }
-  }
-
-  private static func addToChecksum(_ checksum: UInt32, _ byte: UInt8) -> UInt32 {
-    (checksum ^ UInt32(byte)) &* 0x0100_0193
   }
 }

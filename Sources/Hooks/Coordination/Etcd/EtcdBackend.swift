@@ -1,3 +1,4 @@
+import Core
 import EtcdClient
 import Logging
 import ServiceLifecycle
@@ -10,11 +11,11 @@ final class EtcdBackend: Sendable {
   let client: EtcdClient
   /// The prefix of every key that the store writes.
   let keyPrefix: String
-  let time: any MonotonicTime
+  let time: any TimeSource
   let logger: Logger
   private let releaser = BackgroundReleaser(concurrency: 64)
 
-  init(client: EtcdClient, keyPrefix: String, time: any MonotonicTime, logger: Logger) {
+  init(client: EtcdClient, keyPrefix: String, time: any TimeSource, logger: Logger) {
     self.client = client
     self.keyPrefix = keyPrefix
     self.time = time

@@ -1,3 +1,4 @@
+package import Core
 package import EtcdClient
 package import Logging
 
@@ -32,14 +33,14 @@ package final class EtcdLockStore: LockStore {
   let etcd: EtcdBackend
   /// Held locks by token. A missing entry is rebuilt on the next extension.
   let held = EtcdKeyCache<HeldLock>()
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let leasePool: LeasePool
   private let waitQueue: EtcdWaitQueue
 
   /// - Parameter client: The client to use. ``run()`` runs it.
   package init(
     client: EtcdClient, configuration: Configuration = Configuration(),
-    time: any MonotonicTime = SystemTime(), logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.time = time
     etcd = EtcdBackend(

@@ -28,12 +28,12 @@ final class LeasePool: Sendable {
   private static let grantTimeout = Duration.seconds(5)
 
   private let state = Mutex(State())
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   /// Requests a lease, given a TTL and a timeout.
   private let grant: @Sendable (Duration, Duration) async -> Result<GrantedLease, EtcdError>
 
   init(
-    time: any MonotonicTime,
+    time: any TimeSource,
     grant: @escaping @Sendable (Duration, Duration) async -> Result<GrantedLease, EtcdError>
   ) {
     self.time = time

@@ -1,3 +1,4 @@
+import Core
 import Kubernetes
 import Synchronization
 
@@ -18,10 +19,10 @@ final class LeaseCache<State: LeaseState>: Sendable {
 
   let wakeups = WakeupRegistry()
   private let layout: LeaseLayout<State>
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let entries = Mutex<[NamespacedKey: Entry]>([:])
 
-  init(layout: LeaseLayout<State>, time: any MonotonicTime) {
+  init(layout: LeaseLayout<State>, time: any TimeSource) {
     self.layout = layout
     self.time = time
   }

@@ -1,3 +1,4 @@
+import Core
 import Crypto
 import FoundationEssentials
 package import Kubernetes
@@ -76,8 +77,7 @@ struct LeaseLayout<State: LeaseState>: Sendable {
   /// Returns the name of the key's Lease: the kind, and 160 bits of a SHA-256.
   func name(of key: NamespacedKey) -> String {
     let digest = SHA256.hash(data: Array("\(keyPrefix.utf8.count):\(keyPrefix)\(key)".utf8))
-    let digits = digest.prefix(20).map { String(Int($0) + 256, radix: 16).dropFirst() }
-    return "\(State.kind)-\(digits.joined())"
+    return "\(State.kind)-\(digest.prefix(20).hexString)"
   }
 
   /// Returns the key of a Lease, or nil if the Lease does not belong to this store.

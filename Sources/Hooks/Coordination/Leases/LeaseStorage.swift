@@ -29,7 +29,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private let configuration: LeaseStoreConfiguration
   private let layout: LeaseLayout<State>
   let cache: LeaseCache<State>
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
   private let releaser = BackgroundReleaser(concurrency: 8)
   /// The keys that this process is changing. Concurrent writes of one key would only conflict.
@@ -40,7 +40,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     label: "lock_store_duration_seconds", dimensions: [("node", "leases")])
 
   init(
-    _ client: KubernetesClient, _ configuration: LeaseStoreConfiguration, time: any MonotonicTime,
+    _ client: KubernetesClient, _ configuration: LeaseStoreConfiguration, time: any TimeSource,
     logger: Logger
   ) {
     self.client = LeaseClient(
@@ -216,7 +216,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private func displayedState(_ entry: Entry) throws(KubernetesError) -> State {
     guard configuration.isOneShot else { return entry.state }
-    let (now, unixNow) = (time.now, Timestamp.currentUnixMilliseconds)
+    let (now, unixNow) = (time.now, SystemTime().unixMilliseconds)
     let observer = TimestampObserver {
       now - .milliseconds(max(0, unixNow - Timestamp.unixMilliseconds(of: $0)))
     }
@@ -288,9 +288,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   package func run() async throws {
     guard !configuration.isOneShot else { return await releaser.run(clients: []) }
-    let reflector = client.reflector(
-      time: WatchTime(now: { self.time.now }, sleep: { try await self.time.sleep(for: $0) }),
-      logger: logger)
+    let reflector = client.reflector(time: time, logger: logger)
     await releaser.run(clients: [
       // They end only on cancellation.
       { try? await self.cache.follow(reflector) }, { try? await self.cleanUpPeriodically() },

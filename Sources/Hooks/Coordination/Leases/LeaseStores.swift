@@ -1,3 +1,4 @@
+package import Core
 package import Kubernetes
 package import Logging
 
@@ -32,7 +33,7 @@ package typealias LeaseSemaphoreStore = StateSemaphoreStore<LeaseStorage<Semapho
 extension LeaseLockStore {
   package init(
     client: KubernetesClient, configuration: LeaseStoreConfiguration,
-    time: any MonotonicTime = SystemTime(), logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.init(
       storage: LeaseStorage(client, configuration, time: time, logger: logger), time: time,
@@ -43,7 +44,7 @@ extension LeaseLockStore {
 extension LeaseSemaphoreStore {
   package init(
     client: KubernetesClient, configuration: LeaseStoreConfiguration, staleAfter: Duration,
-    time: any MonotonicTime = SystemTime(), logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.init(
       storage: LeaseStorage(client, configuration, time: time, logger: logger),

@@ -1,7 +1,7 @@
 /// The operations with which a Pod's sidecar acquires, keeps and releases a distributed lock. Locks
 /// have TTLs, fencing tokens and wait queues.
 ///
-/// Every call takes a deadline on the store's `MonotonicTime` and returns or throws ``StoreError``
+/// Every call takes a deadline on the store's `TimeSource` and returns or throws ``StoreError``
 /// by then. A lock that a failed call may have taken is released in the background. A lock that is
 /// already taken is a result, whereas an unavailable store is an error.
 package protocol LockHolderStore: RunnableStore {

@@ -38,7 +38,7 @@ package struct LockGrant: Sendable, Hashable {
   package let token: Token
   /// A number that increases with each new holder of the key.
   package let fencingToken: UInt64
-  /// The time on the store's ``MonotonicTime`` until which the lock is certainly held. It is
+  /// The time on the store's ``TimeSource`` until which the lock is certainly held. It is
   /// counted from before the request was sent, minus clock drift.
   package let validUntil: Duration
 

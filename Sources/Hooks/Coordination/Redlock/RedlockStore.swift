@@ -1,4 +1,4 @@
-import Core
+package import Core
 package import Logging
 package import NIOCore
 package import Redis
@@ -35,7 +35,7 @@ package final class RedlockStore: LockStore {
   private let configuration: Configuration
   /// One set of connections for each event loop.
   private let connections: PerEventLoop<[RedlockNode]>
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
   private let strayTokens = Mutex(StrayTokens())
   let abandonedTokens = AbandonedTokens()
@@ -60,7 +60,7 @@ package final class RedlockStore: LockStore {
   /// Creates a store with clients on at least one event loop. ``run()`` runs them.
   package init(
     clients perEventLoop: [EventLoopClients], configuration: Configuration = Configuration(),
-    time: any MonotonicTime = SystemTime(), logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
     self.time = time

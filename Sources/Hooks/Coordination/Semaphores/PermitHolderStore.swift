@@ -6,7 +6,7 @@
 /// reclaimed. Reconciliation reclaims a permit whose last heartbeat is older than ``staleAfter``.
 /// Heartbeat ages use the store's clock and never a client's.
 ///
-/// Deadlines are on the store's `MonotonicTime`, and errors are as in ``LockHolderStore``.
+/// Deadlines are on the store's `TimeSource`, and errors are as in ``LockHolderStore``.
 package protocol PermitHolderStore: RunnableStore {
   /// How long after its last heartbeat a holder counts as dead.
   var staleAfter: Duration { get }

@@ -9,11 +9,11 @@ struct ReconciliationLock: Sendable {
 
   private let store: any LockStore
   private let name: String
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let isUsed = Observed(false)
 
   /// - Parameter name: The owner name that other clients see while this one holds the lock.
-  init(store: any LockStore, name: String, time: any MonotonicTime) {
+  init(store: any LockStore, name: String, time: any TimeSource) {
     self.store = store
     self.name = name
     self.time = time

@@ -1,3 +1,4 @@
+import Core
 import Synchronization
 
 /// Lets concurrent callers share one reconciliation of a semaphore (the single-flight pattern). A
@@ -44,10 +45,10 @@ final class RequestCoalescer: Sendable {
     var lastID: UInt64 = 0
   }
 
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let state = Mutex(State())
 
-  init(time: any MonotonicTime) { self.time = time }
+  init(time: any TimeSource) { self.time = time }
 
   /// Whether a failure at `now` may have been caused by the deadline. Timers are not exact.
   static func isAtDeadline(_ deadline: Duration, _ now: Duration) -> Bool {

@@ -1,3 +1,5 @@
+package import Core
+
 /// A distributed counting semaphore, which limits how many Pods run at once.
 ///
 /// To acquire a permit, it reconciles the queue of free permits (reclaims those of dead holders and
@@ -21,7 +23,7 @@ package final class Semaphore: RunnableStore {
   /// The store of the permits, for heartbeats, releases and reads.
   package let store: any PermitHolderStore
   private let lock: ReconciliationLock?
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   let coalescer: RequestCoalescer
 
   /// Creates a semaphore.
@@ -34,7 +36,7 @@ package final class Semaphore: RunnableStore {
   ///   - time: The clock that deadlines refer to.
   package init(
     store: any PermitHolderStore, locks: (any LockStore)? = nil, name: String = "",
-    time: any MonotonicTime = SystemTime()
+    time: any TimeSource = SystemTime()
   ) {
     self.store = store
     self.time = time

@@ -1,3 +1,4 @@
+package import Core
 import ServiceLifecycle
 import Synchronization
 
@@ -7,24 +8,24 @@ package typealias MemoryLockStore = StateLockStore<MemoryStorage<LockState>>
 package typealias MemorySemaphoreStore = StateSemaphoreStore<MemoryStorage<SemaphoreState>>
 
 extension MemoryLockStore {
-  package init(time: any MonotonicTime = SystemTime()) {
+  package init(time: any TimeSource = SystemTime()) {
     self.init(storage: MemoryStorage(time: time), time: time, allowsForClockDrift: false)
   }
 }
 
 extension MemorySemaphoreStore {
-  package init(staleAfter: Duration = .seconds(120), time: any MonotonicTime = SystemTime()) {
+  package init(staleAfter: Duration = .seconds(120), time: any TimeSource = SystemTime()) {
     self.init(storage: MemoryStorage(time: time), staleAfter: staleAfter, time: time)
   }
 }
 
 /// Keeps states in this process. Its calls never fail.
 package final class MemoryStorage<State: KeyState>: StateStorage {
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let states = Mutex<[NamespacedKey: State]>([:])
   private let wakeups = WakeupRegistry()
 
-  init(time: any MonotonicTime) { self.time = time }
+  init(time: any TimeSource) { self.time = time }
 
   package func update<Result: Sendable>(
     _ key: NamespacedKey, allowsCached: Bool, deadline: Duration,

@@ -1,7 +1,9 @@
+import Core
+
 /// A lock store that keeps each lock as one ``LockState``: in memory, or in a Kubernetes Lease.
 package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   let storage: Storage
-  let time: any MonotonicTime
+  let time: any TimeSource
   /// Whether other machines decide on expiry, whose clocks may run faster.
   let allowsForClockDrift: Bool
 

@@ -1,9 +1,11 @@
+import Core
+
 /// A semaphore store that keeps each semaphore as one ``SemaphoreState``: in memory, or in a
 /// Kubernetes Lease.
 package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: SemaphoreStore {
   let storage: Storage
   package let staleAfter: Duration
-  let time: any MonotonicTime
+  let time: any TimeSource
 
   package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration

@@ -64,7 +64,7 @@ package typealias StateChange<State, Result> = @Sendable (inout State, ChangeCon
 
 /// What a ``StateChange`` needs to know about its storage.
 package struct ChangeContext: Sendable {
-  /// The time on the store's ``MonotonicTime``.
+  /// The time on the store's ``TimeSource``.
   let now: Duration
   /// The storage's version of the state that is being changed, or 0 if it has no versions.
   var version: UInt64 = 0

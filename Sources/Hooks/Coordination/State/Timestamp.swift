@@ -1,4 +1,4 @@
-import Glibc
+import Core
 import Synchronization
 
 /// An event in a stored state, such as a renewal, whose age each process measures on its own
@@ -9,12 +9,12 @@ import Synchronization
 struct Timestamp: Sendable, Equatable, Codable {
   /// `<Unix milliseconds>-<random>`. The time of day is only for display.
   let id: String
-  /// When this process first saw the event, on its ``MonotonicTime``.
+  /// When this process first saw the event, on its ``TimeSource``.
   let observedAt: Duration
 
   /// Creates a new event.
   init(now: Duration) {
-    id = "\(Self.currentUnixMilliseconds)-\(String(UInt64.random(in: 0 ... .max), radix: 36))"
+    id = "\(SystemTime().unixMilliseconds)-\(String(UInt64.random(in: 0 ... .max), radix: 36))"
     observedAt = now
   }
 
@@ -39,12 +39,6 @@ struct Timestamp: Sendable, Equatable, Codable {
   /// The writer's time of day, at most in the year 9999.
   static func unixMilliseconds(of id: String) -> Int {
     min(Int(id.prefix { $0 != "-" }) ?? 0, 253_402_300_799_000)
-  }
-
-  static var currentUnixMilliseconds: Int {
-    var time = timespec()
-    clock_gettime(CLOCK_REALTIME, &time)
-    return max(0, time.tv_sec * 1000 + time.tv_nsec / 1_000_000)
   }
 }
 

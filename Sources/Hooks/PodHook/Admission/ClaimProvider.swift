@@ -5,7 +5,7 @@ package import Coordination
 /// A Pod has no UID at admission, so the webhook acquires a *claim*: a lock or permit that the
 /// Pod's sidecar later takes over and binds to the UID. A claim that is never taken over expires.
 ///
-/// Deadlines are on the stores' `MonotonicTime`. Methods throw a ``ClaimError`` if the store cannot
+/// Deadlines are on the stores' `TimeSource`. Methods throw a ``ClaimError`` if the store cannot
 /// decide.
 package protocol ClaimProvider: Sendable {
   /// The stores that must be running and healthy.

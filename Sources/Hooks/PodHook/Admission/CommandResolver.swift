@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import JSON
 import Synchronization
 
@@ -19,7 +20,7 @@ struct CommandResolver {
   let annotated: [String: ImageCommand]
   let pod: PodManifest
   let namespace: String
-  let time: any MonotonicTime
+  let time: any TimeSource
   /// When all look-ups must have ended.
   let deadline: Duration
 

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import JSON
 import Kubernetes
 
@@ -35,7 +36,7 @@ struct PodAdmission: Sendable {
   /// Knows how sidecars reach the store API; `nil` unless the store is Leases.
   var storeRoutes: StoreRouteMonitor?
   /// The clock of the deadlines.
-  var time: any MonotonicTime = SystemTime()
+  var time: any TimeSource = SystemTime()
   /// Returns Unix time in seconds.
   var wallClock: @Sendable () -> Int = { WallClock.now.seconds }
 

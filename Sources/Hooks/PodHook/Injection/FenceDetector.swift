@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Kubernetes
 import Logging
 import ServiceLifecycle
@@ -13,13 +14,13 @@ final class FenceDetector: Service {
   private static let retryInterval = Duration.seconds(10)
 
   private let version: @Sendable () async throws -> KubernetesVersion
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
   /// `nil` until the version has been read.
   private let isSupported = Mutex<Bool?>(nil)
 
   init(
-    time: any MonotonicTime, logger: Logger,
+    time: any TimeSource, logger: Logger,
     version: @escaping @Sendable () async throws -> KubernetesVersion
   ) {
     self.version = version

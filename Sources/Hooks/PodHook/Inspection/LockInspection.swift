@@ -1,15 +1,16 @@
 package import Coordination
+package import Core
 import ServiceKit
 
 /// Implements the `status` and `release` commands for locks.
 package struct LockInspection: Sendable {
   private let store: any LockStore
-  private let time: any MonotonicTime
+  private let time: any TimeSource
 
   /// The timeout for a whole operation.
   private static let timeout = Duration.seconds(10)
 
-  package init(store: any LockStore, time: any MonotonicTime = SystemTime()) {
+  package init(store: any LockStore, time: any TimeSource = SystemTime()) {
     self.store = store
     self.time = time
   }

@@ -1,17 +1,18 @@
 package import Coordination
+package import Core
 import ServiceKit
 
 /// Implements the `status`, `release` and `resize` commands for semaphores.
 package struct SemaphoreInspection: Sendable {
   private let semaphore: Semaphore
-  private let time: any MonotonicTime
+  private let time: any TimeSource
 
   /// The timeout for a whole operation.
   private static let timeout = Duration.seconds(10)
   /// The TTL of the lock that protects the queue of free permits, in case the command crashes.
   private static let lockTTL = Duration.seconds(10)
 
-  package init(semaphore: Semaphore, time: any MonotonicTime = SystemTime()) {
+  package init(semaphore: Semaphore, time: any TimeSource = SystemTime()) {
     self.semaphore = semaphore
     self.time = time
   }

@@ -1,4 +1,5 @@
 package import Coordination
+package import Core
 import ServiceKit
 
 /// Prints the locks or semaphores that `status` selects, either once or on every change
@@ -7,7 +8,7 @@ package struct StatusPrinter: Sendable {
   private let format: OutputFormat
   private let isWatching: Bool
   private let output: TerminalOutput
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let wallClock: @Sendable () -> Int
 
   /// The polling interval of `--watch`.
@@ -15,7 +16,7 @@ package struct StatusPrinter: Sendable {
 
   package init(
     format: OutputFormat, isWatching: Bool, output: TerminalOutput = .standard(),
-    time: any MonotonicTime = SystemTime(),
+    time: any TimeSource = SystemTime(),
     wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
   ) {
     self.format = format

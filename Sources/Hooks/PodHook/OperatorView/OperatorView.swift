@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import JSON
 import NIOHTTP1
 import ServiceKit
@@ -16,7 +17,7 @@ protocol OperatorViewService: Service {
 ///   - replica: The name of this webhook Pod.
 ///   - wallClock: Returns Unix time in seconds.
 func makeOperatorView(
-  of store: HookStore, identity: HookIdentity, replica: String, time: any MonotonicTime,
+  of store: HookStore, identity: HookIdentity, replica: String, time: any TimeSource,
   wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
 ) -> any OperatorViewService {
   switch store {
@@ -46,7 +47,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   private let subject: OperatorPage.Subject
   private let permitLifetime: Duration
   private let history: PermitHistory?
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let wallClock: @Sendable () -> Int
   private let observer: StoreObserver<Report>
 
@@ -56,7 +57,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   init(
     _ identity: HookIdentity, replica: String, _ subject: OperatorPage.Subject,
     _ reader: StoreReader<Report>, stores: [any CoordinationStore],
-    permitLifetime: Duration = .zero, history: PermitHistory? = nil, time: any MonotonicTime,
+    permitLifetime: Duration = .zero, history: PermitHistory? = nil, time: any TimeSource,
     wallClock: @escaping @Sendable () -> Int
   ) {
     let name = String(identity.executable.dropFirst())

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 
 /// The health of a hook's stores and their servers, as this webhook replica sees it.
 struct StoreHealth: Sendable {
@@ -15,7 +16,7 @@ struct StoreHealth: Sendable {
   var error: String?
 
   /// Checks each store and each of its servers. Changes no data.
-  static func of(_ stores: [any CoordinationStore], time: any MonotonicTime) async -> Self {
+  static func of(_ stores: [any CoordinationStore], time: any TimeSource) async -> Self {
     var health = Self()
     for store in stores {
       let deadline = time.now + .seconds(1)

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import ServiceLifecycle
 
 /// Reads the store for the status page: on demand, and slowly in the background, so that the
@@ -42,7 +43,7 @@ struct StoreObserver<Report: KeyReport>: Service {
   private static var readTimeout: Duration { .seconds(20) }
 
   private let reader: StoreReader<Report>
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let snapshots: ThrottledSnapshot<Snapshot>
   /// Separate from `snapshots`, because a read of an unavailable store can take long to fail.
   private let healthChecks: ThrottledSnapshot<StoreHealth>
@@ -54,7 +55,7 @@ struct StoreObserver<Report: KeyReport>: Service {
   ///   - wallClock: Returns Unix time in seconds.
   init(
     _ reader: StoreReader<Report>, stores: [any CoordinationStore], permitLifetime: Duration,
-    events: RecentEvents, time: any MonotonicTime, wallClock: @escaping @Sendable () -> Int
+    events: RecentEvents, time: any TimeSource, wallClock: @escaping @Sendable () -> Int
   ) {
     self.reader = reader
     self.time = time

@@ -15,7 +15,7 @@ final class ThrottledSnapshot<Value: Sendable>: Service {
     var nextReadAt: Duration?
   }
 
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let read: @Sendable (Value) async -> Value
   private let state: Observed<State>
 
@@ -29,7 +29,7 @@ final class ThrottledSnapshot<Value: Sendable>: Service {
   ///   - value: The value before the first read.
   ///   - read: Produces the next value from the previous one. It must enforce its own deadline.
   init(
-    _ value: Value, time: any MonotonicTime, read: @escaping @Sendable (Value) async -> Value
+    _ value: Value, time: any TimeSource, read: @escaping @Sendable (Value) async -> Value
   ) {
     self.time = time
     self.read = read

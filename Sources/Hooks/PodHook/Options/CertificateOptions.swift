@@ -64,7 +64,7 @@ enum CertificateSource: Sendable, Equatable {
 
   /// Returns the certificates and the service that keeps them up to date.
   func makeCertificates(
-    cluster: ClusterConfiguration, identity: HookIdentity, telemetry: Telemetry
+    cluster: ClusterConfiguration, identity: HookIdentity, telemetry: TracedTelemetry
   ) throws(FatalError) -> (ServingCertificates, any Service) {
     let (metrics, logger) = (telemetry.registry, telemetry.logger)
     switch self {

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Kubernetes
 import Logging
 import NIOPosix
@@ -23,7 +24,7 @@ struct ClusterServices: Sendable {
   init(
     _ configuration: ClusterConfiguration, identity: HookIdentity, template: SidecarTemplate,
     claims: any ClaimProvider, claimTTL: Duration, store: HookStore, replica: String,
-    time: any MonotonicTime, logger: Logger
+    time: any TimeSource, logger: Logger
   ) {
     guard let access = configuration.access else {
       if let reason = configuration.accessError {
@@ -58,7 +59,7 @@ struct ClusterServices: Sendable {
           now: WallClock.now.seconds, time: time, logger: logger),
         events: PodEventRecorder(
           client, as: EventReporter(controller: identity.name("webhook"), instance: replica),
-          time: .init(time), wallClock: { Self.eventTime() }, logger: logger),
+          time: time, wallClock: { Self.eventTime() }, logger: logger),
         metrics: metrics, time: time, logger: logger))
     // With an ordinary sidecar, the application may be running before the claim is taken over.
     guard template.usesNativeSidecar else { return }

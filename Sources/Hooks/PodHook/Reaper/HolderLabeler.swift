@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import CoreMetrics
 import Kubernetes
 import Logging
@@ -37,13 +38,13 @@ final class HolderLabeler: Sendable {
   private let store: HookStore
   private let setLabel: @Sendable (PodReference, _ isHolder: Bool) async throws -> Void
   private let metrics: ReaperMetrics
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
   private let keys = Mutex<[NamespacedKey: KeyState]>([:])
 
   /// - Parameter setLabel: Adds or removes the label.
   init(
-    _ store: HookStore, metrics: ReaperMetrics, time: any MonotonicTime, logger: Logger,
+    _ store: HookStore, metrics: ReaperMetrics, time: any TimeSource, logger: Logger,
     setLabel: @escaping @Sendable (PodReference, _ isHolder: Bool) async throws -> Void
   ) {
     self.store = store

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Logging
 
 /// Uses a lock in the store to elect the webhook replica that runs the reaper, which releases the
@@ -17,7 +18,7 @@ struct LeaderElection: Sendable {
   private let store: any LockStore
   private let key: NamespacedKey
   private let holder: Holder
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
 
   /// - Parameters:
@@ -25,7 +26,7 @@ struct LeaderElection: Sendable {
   ///   - candidate: This replica's display name.
   ///   - now: Unix time in seconds.
   init(
-    _ store: any LockStore, of name: String, candidate: String, now: Int, time: any MonotonicTime,
+    _ store: any LockStore, of name: String, candidate: String, now: Int, time: any TimeSource,
     logger: Logger
   ) {
     self.store = store

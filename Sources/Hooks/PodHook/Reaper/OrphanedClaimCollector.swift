@@ -30,7 +30,7 @@ final class OrphanedClaimCollector: Service {
   private let claimTTL: Duration
   private let hasPod: @Sendable (NamespacedKey, Token) async throws -> Bool
   private let metrics: ReaperMetrics
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
   /// Sorted by `dueAt`.
   private let pendingClaims = Mutex<[Claim]>([])
@@ -42,7 +42,7 @@ final class OrphanedClaimCollector: Service {
   init(
     _ claims: any ClaimProvider, claimTTL: Duration,
     hasPod: @escaping @Sendable (NamespacedKey, Token) async throws -> Bool,
-    metrics: ReaperMetrics, time: any MonotonicTime, logger: Logger
+    metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
     self.claims = claims
     self.claimTTL = claimTTL

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import CoreMetrics
 import JSON
 import Kubernetes
@@ -22,7 +23,7 @@ struct PodReaper: Service {
   let election: LeaderElection
   let events: PodEventRecorder
   let metrics: ReaperMetrics
-  let time: any MonotonicTime
+  let time: any TimeSource
   let logger: Logger
 
   private static let waitingCheckInterval = Duration.seconds(1)
@@ -120,7 +121,7 @@ private final class LeaderTerm: Sendable {
     let time = reaper.time
     let watch = PodWatch(
       reaper.client, PodSelector(label: "\(reaper.identity.managedLabel)=true"),
-      time: .init(time), logger: reaper.logger,
+      time: time, logger: reaper.logger,
       onFailure: { [metrics = reaper.metrics] in metrics.watchFailures.increment() })
     try await watch.run { change in
       do throws(JSONError) {
@@ -188,11 +189,5 @@ private final class LeaderTerm: Sendable {
       // A missing RBAC permission will not change on retry, so log it only once.
       return error.kind == .forbidden
     }
-  }
-}
-
-extension WatchTime {
-  init(_ time: any MonotonicTime) {
-    self.init(now: { time.now }, sleep: { try await time.sleep(for: $0) })
   }
 }

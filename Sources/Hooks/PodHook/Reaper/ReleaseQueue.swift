@@ -23,7 +23,7 @@ final class ReleaseQueue: Sendable {
 
   private let releaser: any ResourceReleaser
   private let isGone: @Sendable (ManagedPod) async throws -> Bool
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
   private let onDone: @Sendable (_ pod: ManagedPod, _ wasHolding: Bool) -> Void
   private let pending = Mutex<[NamespacedKey: Batch]>([:])
@@ -35,7 +35,7 @@ final class ReleaseQueue: Sendable {
   ///   - onDone: Called for each processed Pod, with whether it still held a lock or permit.
   init(
     _ releaser: any ResourceReleaser, isGone: @escaping @Sendable (ManagedPod) async throws -> Bool,
-    time: any MonotonicTime, logger: Logger,
+    time: any TimeSource, logger: Logger,
     onDone: @escaping @Sendable (_ pod: ManagedPod, _ wasHolding: Bool) -> Void
   ) {
     self.releaser = releaser

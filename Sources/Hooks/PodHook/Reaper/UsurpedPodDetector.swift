@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Kubernetes
 
 /// Finds usurped Pods: those that keep running while another Pod holds their lock, for example
@@ -55,7 +56,7 @@ struct UsurpedPodDeleter: Sendable {
   let client: KubernetesClient
   let identity: HookIdentity
   let locks: any LockStore
-  let time: any MonotonicTime
+  let time: any TimeSource
 
   /// The UID of the lock's holder, or `nil` if it is free or unknown.
   func owner(of key: NamespacedKey) async -> String? {

@@ -1,4 +1,5 @@
 package import Coordination
+package import Core
 import CoreMetrics
 import GrantFile
 package import Logging
@@ -38,7 +39,7 @@ package final class LockSidecar: PodSidecar {
   private var key: NamespacedKey { configuration.key }
   private var podUID: String { configuration.podUID }
   private var supervisors: any SupervisorLink { runtime.effects.supervisors }
-  private var time: any MonotonicTime { runtime.time }
+  private var time: any TimeSource { runtime.time }
   private var logger: Logger { runtime.logger }
 
   /// Creates a sidecar, which does nothing until ``run()``.
@@ -53,7 +54,7 @@ package final class LockSidecar: PodSidecar {
   ///   - logger: Receives the key and the Pod's name as metadata.
   package init(
     configuration: SidecarConfiguration, timing: LockTiming, store: any LockStore,
-    time: any MonotonicTime = SystemTime(),
+    time: any TimeSource = SystemTime(),
     wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds },
     effects: SidecarEffects, logger: Logger
   ) {

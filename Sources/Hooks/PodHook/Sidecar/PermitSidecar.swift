@@ -1,4 +1,5 @@
 package import Coordination
+package import Core
 import CoreMetrics
 import GrantFile
 package import Logging
@@ -40,7 +41,7 @@ package final class PermitSidecar: PodSidecar {
   private var configuration: SidecarConfiguration { runtime.configuration }
   private var key: NamespacedKey { configuration.key }
   private var supervisors: any SupervisorLink { runtime.effects.supervisors }
-  private var time: any MonotonicTime { runtime.time }
+  private var time: any TimeSource { runtime.time }
   private var logger: Logger { runtime.logger }
 
   /// Creates a sidecar, which does nothing until ``run()``.
@@ -55,7 +56,7 @@ package final class PermitSidecar: PodSidecar {
   ///   - logger: Receives the key and the Pod's name as metadata.
   package init(
     configuration: SidecarConfiguration, settings: PermitSettings, semaphore: Semaphore,
-    time: any MonotonicTime = SystemTime(),
+    time: any TimeSource = SystemTime(),
     wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds },
     effects: SidecarEffects, logger: Logger
   ) {

@@ -1,4 +1,5 @@
 package import Coordination
+package import Core
 import Glibc
 import GrantFile
 package import Logging
@@ -26,7 +27,7 @@ package struct SidecarProcess: Sendable {
   package init(
     configuration: SidecarConfiguration, probeAddress: ListenAddress,
     stores: [any CoordinationStore], registry: PrometheusRegistry,
-    eventLoopGroup: any EventLoopGroup, time: any MonotonicTime = SystemTime(), logger: Logger,
+    eventLoopGroup: any EventLoopGroup, time: any TimeSource = SystemTime(), logger: Logger,
     makeSidecar: (SidecarEffects) -> any PodSidecar
   ) throws(FatalError) {
     let directory = SupervisorDirectory(path: configuration.sharedDirectory)

@@ -31,7 +31,7 @@ struct SidecarRuntime: Sendable {
   static let gateWait = Duration.seconds(20)
 
   let configuration: SidecarConfiguration
-  let time: any MonotonicTime
+  let time: any TimeSource
   let effects: SidecarEffects
   let logger: Logger
   let retrier: StoreRetrier
@@ -48,7 +48,7 @@ struct SidecarRuntime: Sendable {
 
   init(
     _ resource: ResourceKind, configuration: SidecarConfiguration, waitQueue: WaitQueue,
-    time: any MonotonicTime, effects: SidecarEffects, logger: Logger
+    time: any TimeSource, effects: SidecarEffects, logger: Logger
   ) {
     var logger = logger
     logger[metadataKey: "key"] = "\(configuration.key)"

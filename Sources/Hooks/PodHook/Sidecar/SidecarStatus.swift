@@ -6,7 +6,7 @@ import Core
 /// Expiry is evaluated on each read. A sidecar that was frozen therefore reports an expired lock as
 /// lost even before its renewal loop runs again.
 final class SidecarStatus: Sendable {
-  /// A held lock or permit. Instants are on the sidecar's `MonotonicTime`.
+  /// A held lock or permit. Instants are on the sidecar's `TimeSource`.
   struct Grant: Sendable, Hashable {
     var fencingToken: UInt64?
     /// When the store may expire it; `nil` until that has been confirmed.

@@ -11,7 +11,7 @@ struct StoreRetrier: Sendable {
   /// A constant delay with jitter.
   private static let backoff = Backoff(initial: .seconds(1), maximum: .seconds(1), jitter: 0.5...1)
 
-  let time: any MonotonicTime
+  let time: any TimeSource
   let logger: Logger
 
   /// Retries without a time limit.

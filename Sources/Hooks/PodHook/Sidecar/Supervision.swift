@@ -1,4 +1,5 @@
 import Coordination
+import Core
 
 /// Decides when a sidecar may, or must, release its lock or permit.
 ///
@@ -15,7 +16,7 @@ struct Supervision: Sendable {
   private static let prerequisiteTimeout = Duration.seconds(3)
 
   let supervisors: any SupervisorLink
-  let time: any MonotonicTime
+  let time: any TimeSource
 
   /// Runs `hold` whenever the Pod has the prerequisites: the locks and permits of the sidecars that
   /// start before this one. Ends only by throwing.

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import GrantFile
 import Logging
 
@@ -6,7 +7,7 @@ import Logging
 struct SupervisorFiles: SupervisorLink {
   let directory: SupervisorDirectory
   var prerequisites: [SupervisorDirectory] = []
-  let time: any MonotonicTime
+  let time: any TimeSource
   let logger: Logger
 
   var grant: LocalGrant? {

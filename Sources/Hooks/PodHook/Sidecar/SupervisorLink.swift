@@ -3,7 +3,7 @@ import GrantFile
 /// The sidecar's side of the fence: it tells the supervisors in the Pod's other
 /// containers whether their applications may run, and learns whether any still does.
 ///
-/// Deadlines in grants are on the sidecar's `MonotonicTime`.
+/// Deadlines in grants are on the sidecar's `TimeSource`.
 protocol SupervisorLink: Sendable {
   /// The grant that this sidecar, or an earlier one of this Pod, published and did not revoke.
   var grant: LocalGrant? { get }

@@ -47,11 +47,11 @@ final class PodAuthenticator: Sendable {
   }
 
   private let limits: Limits
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let review: Review
   private let state = Mutex(State())
 
-  init(limits: Limits = Limits(), time: any MonotonicTime, review: @escaping Review) {
+  init(limits: Limits = Limits(), time: any TimeSource, review: @escaping Review) {
     self.limits = limits
     self.time = time
     self.review = review

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import JSON
 
 /// The lock store of a sidecar with `--lock-mode kubernetes`, which is the webhook's store API.

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Kubernetes
 import Logging
 import NIOPosix
@@ -17,7 +18,7 @@ struct StoreAPI: Sendable {
   init(
     _ configuration: StoreAPIConfiguration, webhook: WebhookConfiguration, store: HookStore,
     checking stores: [any CoordinationStore], certificates: ServingCertificates,
-    time: any MonotonicTime, logger: Logger
+    time: any TimeSource, logger: Logger
   ) throws(FatalError) {
     if case .files(let directory) = webhook.certificates, certificates.trustBundle == nil {
       throw FatalError(

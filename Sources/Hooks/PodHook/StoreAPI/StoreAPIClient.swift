@@ -41,7 +41,7 @@ final class StoreAPIClient: Sendable {
   private static let reconnectInterval = Duration.seconds(2)
   private static let maximumResponseBytes = 512 << 10
 
-  let time: any MonotonicTime
+  let time: any TimeSource
   private let settings: Settings
   private let eventLoopGroup: any EventLoopGroup
   private let state = Mutex(State())
@@ -51,7 +51,7 @@ final class StoreAPIClient: Sendable {
   private let background = AsyncStream.makeStream(
     of: (StoreOperation, StoreRequest).self, bufferingPolicy: .bufferingNewest(16))
 
-  init(_ settings: Settings, eventLoopGroup: any EventLoopGroup, time: any MonotonicTime) {
+  init(_ settings: Settings, eventLoopGroup: any EventLoopGroup, time: any TimeSource) {
     self.settings = settings
     self.eventLoopGroup = eventLoopGroup
     self.time = time

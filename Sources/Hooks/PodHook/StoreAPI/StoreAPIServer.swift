@@ -18,7 +18,7 @@ struct StoreAPIServer: Service {
   let tls: HTTPServer.TLSHandlerFactory
   let authenticator: PodAuthenticator
   let endpoint: StoreEndpoint
-  let time: any MonotonicTime
+  let time: any TimeSource
   let logger: Logger
   private let quota = PodQuota()
 

@@ -42,7 +42,7 @@ struct StoreRouteMonitor: Service {
   let check: @Sendable () async throws -> Void
   let findAddress: @Sendable () async throws -> ListenAddress
   let trustBundle: @Sendable () -> String?
-  let time: any MonotonicTime
+  let time: any TimeSource
   let logger: Logger
   private let address = Observed<Result<ListenAddress, NotReady>>(
     .failure(NotReady(description: "the API server has not been checked yet")))

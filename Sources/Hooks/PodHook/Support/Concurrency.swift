@@ -16,7 +16,7 @@ func concurrentForEach<Element: Sendable>(
 
 extension WakeupSignal {
   /// Waits for a signal, or returns when `timeout` has passed.
-  func wait(timeout: Duration, time: any MonotonicTime) async throws {
+  func wait(timeout: Duration, time: any TimeSource) async throws {
     guard timeout > .zero else { return }
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }

@@ -1,4 +1,5 @@
 package import Coordination
+package import Core
 import CoreMetrics
 package import Logging
 import Metrics
@@ -11,7 +12,7 @@ import Synchronization
 /// heartbeats. Aggregate them with `max`, not `sum`.
 package final class SemaphoreGauges: Service {
   private let store: any SemaphoreStore
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
   /// Recent usage, for the status web page.
   package let history = PermitHistory()
@@ -33,7 +34,7 @@ package final class SemaphoreGauges: Service {
   }
 
   package init(
-    store: any SemaphoreStore, time: any MonotonicTime = SystemTime(), logger: Logger
+    store: any SemaphoreStore, time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.store = store
     self.time = time

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Logging
 import ServiceLifecycle
 
@@ -11,7 +12,7 @@ struct StoreMonitor: Service {
   private static let retryInterval = Duration.seconds(2)
 
   let stores: [any CoordinationStore]
-  let time: any MonotonicTime
+  let time: any TimeSource
   let logger: Logger
 
   func run() async throws {

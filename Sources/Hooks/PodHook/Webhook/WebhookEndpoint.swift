@@ -25,7 +25,7 @@ struct WebhookEndpoint: Sendable {
   static let defaultTimeout = Duration.seconds(10)
 
   private let admission: PodAdmission
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let metrics = WebhookMetrics()
   private let logger: Logger
   private let tracer: OTLPTracer
@@ -36,7 +36,7 @@ struct WebhookEndpoint: Sendable {
   private let isTracing: Bool
 
   init(
-    admission: PodAdmission, time: any MonotonicTime, telemetry: Telemetry,
+    admission: PodAdmission, time: any TimeSource, telemetry: TracedTelemetry,
     events: RecentEvents? = nil
   ) {
     self.admission = admission

@@ -1,6 +1,7 @@
 import Coordination
+import Core
 import Logging
-import OTLP
+package import OTLP
 import ServiceKit
 package import ServiceLifecycle
 import TLS
@@ -26,7 +27,7 @@ package struct WebhookProcess: Sendable {
     configuration: WebhookConfiguration, cluster: ClusterConfiguration,
     registries: RegistryConfiguration?, identity: HookIdentity,
     template: SidecarTemplate, claims: any ClaimProvider, claimTTL: Duration, store: HookStore,
-    storeAPI: StoreAPIConfiguration?, services: [any Service] = [], telemetry: Telemetry
+    storeAPI: StoreAPIConfiguration?, services: [any Service] = [], telemetry: TracedTelemetry
   ) async throws {
     let (time, logger) = (SystemTime(), telemetry.logger)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
@@ -113,7 +114,7 @@ package struct WebhookProcess: Sendable {
   }
 
   private static func storeCheck(
-    _ store: any CoordinationStore, _ time: any MonotonicTime
+    _ store: any CoordinationStore, _ time: any TimeSource
   ) -> CachedCheck {
     CachedCheck(
       HealthCheck("store") {

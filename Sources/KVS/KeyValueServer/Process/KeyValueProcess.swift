@@ -3,7 +3,7 @@ import HTTPServer
 import Logging
 package import NIOCore
 import NIOHTTP1
-import OTLP
+package import OTLP
 package import ObjectStore
 package import ServiceKit
 import ServiceLifecycle
@@ -23,7 +23,7 @@ package struct KeyValueProcess: Sendable {
   /// startup.
   package init(
     configuration: KeyValueConfiguration, store: any ObjectStore, clock: WallClock = .system,
-    eventLoopGroup: any EventLoopGroup, telemetry: KeyValueTelemetry
+    eventLoopGroup: any EventLoopGroup, telemetry: TracedTelemetry
   ) throws(FatalError) {
     let logger = telemetry.logger
     let tokens = try configuration.tokensFile.map { path throws(FatalError) in

@@ -133,7 +133,7 @@ struct ResponseEncoder {
   }
 
   private mutating func currentDate() -> String {
-    let second = HTTPDate.now
+    let second = Int64(SystemTime().unixSeconds)
     if cachedDate.second != second { cachedDate = (second, HTTPDate.text(second)) }
     return cachedDate.text
   }

@@ -1,3 +1,4 @@
+import Core
 import Crypto
 import NIOCore
 
@@ -34,11 +35,7 @@ package struct RedisScript: Sendable {
     self.name = name
     self.source = source
     // Redis identifies cached scripts by SHA-1. It has no security purpose here.
-    let hexDigits = Array("0123456789abcdef")
-    digest = String(
-      Insecure.SHA1.hash(data: Array(source.utf8)).flatMap { byte in
-        [hexDigits[Int(byte >> 4)], hexDigits[Int(byte & 15)]]
-      })
+    digest = Insecure.SHA1.hash(data: Array(source.utf8)).hexString
     evalSHAPrefix = Prefix("EVALSHA", digest, scriptName: name)
     evalPrefix = Prefix("EVAL", source, scriptName: name)
   }

@@ -1,3 +1,4 @@
+import Core
 import EtcdClient
 import LocalServers
 import TestSupport
@@ -28,7 +29,7 @@ import Testing
   }
 
   @Test func claimsShareALeaseButNeverForTheSameKey() async throws {
-    try await withEtcdStore(1, clock: StoppedTime()) { servers, store in
+    try await withEtcdStore(1, clock: ManualTime(.stopped)) { servers, store in
       var tokens: Set<Token> = []
       for _ in 0..<10 {
         let claim = try await store.take(key)

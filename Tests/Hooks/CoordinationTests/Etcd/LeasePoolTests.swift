@@ -1,6 +1,7 @@
 import Core
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @testable import Coordination
@@ -8,7 +9,7 @@ import Testing
 @Suite struct LeasePoolTests {
   /// A pool whose clock moves on by `delay` while a lease is granted.
   private func pool(
-    delay: Duration, _ clock: StoppedTime, _ granted: Observed<Int>
+    delay: Duration, _ clock: ManualTime, _ granted: Observed<Int>
   ) -> LeasePool {
     LeasePool(time: clock) { ttl, _ in
       let start = clock.now
@@ -23,7 +24,7 @@ import Testing
   }
 
   @Test func aLeaseIsSharedButOnlyOncePerLock() async throws {
-    let (clock, granted) = (StoppedTime(), Observed(0))
+    let (clock, granted) = (ManualTime(.stopped), Observed(0))
     let pool = pool(delay: .zero, clock, granted)
     let ttl = Duration.seconds(60)
     let key = NamespacedKey(namespace: "team", key: "a")
@@ -45,7 +46,7 @@ import Testing
 
   /// Otherwise a slow etcd would never yield a lease.
   @Test func aSlowlyGrantedLeaseIsStillUsed() async throws {
-    let (clock, granted) = (StoppedTime(), Observed(0))
+    let (clock, granted) = (ManualTime(.stopped), Observed(0))
     let pool = pool(delay: LeasePool.sharingWindow * 3, clock, granted)
     let ttl = Duration.seconds(60)
     let lease = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))

@@ -61,7 +61,8 @@ import Testing
   }
 
   @Test func aReleaseIsRetriedAfterAServerRestart() async throws {
-    try await withCluster(1, settings: .init(appendOnly: true), clock: StoppedTime()) { cluster in
+    try await withCluster(1, settings: .init(appendOnly: true), clock: ManualTime(.stopped)) {
+      cluster in
       let lease = try await cluster.store.take(key)
       try await cluster.servers[0].kill()
       try await waitUntil("the connection is gone") {
@@ -75,7 +76,8 @@ import Testing
   }
 
   @Test func aReleaseReachesAServerThatWasUnavailable() async throws {
-    try await withCluster(3, settings: .init(appendOnly: true), clock: StoppedTime()) { cluster in
+    try await withCluster(3, settings: .init(appendOnly: true), clock: ManualTime(.stopped)) {
+      cluster in
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       try await cluster.replicate(lease, key)
       try await cluster.servers[2].kill()
@@ -89,7 +91,7 @@ import Testing
 
   /// A release is retried if the server is temporarily busy.
   @Test func aReleaseIsRetriedOnABusyServer() async throws {
-    try await withCluster(1, clock: StoppedTime()) { cluster in
+    try await withCluster(1, clock: ManualTime(.stopped)) { cluster in
       let redis = cluster.direct[0]
       let blocking = client(of: cluster.servers[0])
       try await withThrowingTaskGroup(of: Void.self) { group in

@@ -1,4 +1,6 @@
 import Coordination
+import Core
+import TestSupport
 
 /// A lock store and its client logic, optionally with a deliberate bug.
 struct FlawedStore: Sendable {

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import LocalServers
 import Redis
 import TestSupport
@@ -74,7 +75,7 @@ import Testing
 
   @Test(arguments: [1, 3])
   func theDeadlineEndsACallToHungServers(servers: Int) async throws {
-    let clock = StoppedTime()
+    let clock = ManualTime(.stopped)
     try await withCluster(servers, clock: clock) { cluster in
       for server in cluster.servers { try await server.pause() }
       // The node timeout is an hour, so only the deadline can end the call.

@@ -1,5 +1,7 @@
 import Coordination
+import Core
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct FindingsTests {

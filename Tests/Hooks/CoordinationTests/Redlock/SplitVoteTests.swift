@@ -40,7 +40,7 @@ import Testing
 
   /// The deadline cuts the second attempt short, so the error has to describe the first.
   @Test func aSplitVoteNamesTheServerThatIsDown() async throws {
-    try await withCluster(3, clock: JumpingTime()) { cluster in
+    try await withCluster(3, clock: ManualTime(.skipping(atLeast: .seconds(3600)))) { cluster in
       try await cluster.direct[0].command("SET", key.description, "x")
       try await cluster.servers[1].kill()
       let error = try await storeError {

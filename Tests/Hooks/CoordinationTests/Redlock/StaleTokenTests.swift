@@ -1,3 +1,4 @@
+import Core
 import LocalServers
 import Redis
 import TestSupport
@@ -8,7 +9,7 @@ import Testing
 /// A token that is left on a minority does not weaken the current holder's quorum.
 @Suite(.serialized) struct StaleTokenTests {
   private let key = NamespacedKey(namespace: "team", key: "stale")
-  private let clock = ShiftedTime()
+  private let clock = ManualTime(.running)
 
   private func extend(
     _ cluster: Cluster, _ lease: LockGrant, hasStartRecord: Bool = false

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import LocalServers
 import Logging
 import NIOPosix
@@ -20,7 +21,7 @@ struct Cluster: Sendable {
 ///   store names the servers in another order.
 func withCluster<Result: Sendable>(
   _ count: Int, stores: [RedlockStore.Configuration] = [.withoutTimeout],
-  settings: RedisServer.Settings = RedisServer.Settings(), clock: any MonotonicTime = SystemTime(),
+  settings: RedisServer.Settings = RedisServer.Settings(), clock: any TimeSource = SystemTime(),
   _ body: (Cluster) async throws -> Result
 ) async throws -> Result {
   try await withRedisServers(count: count, settings: settings) { servers in
@@ -31,7 +32,7 @@ func withCluster<Result: Sendable>(
 /// Like ``withCluster(_:stores:settings:clock:_:)``, on servers that run already.
 func withStores<Result: Sendable>(
   on servers: [RedisServer], _ configurations: [RedlockStore.Configuration] = [.withoutTimeout],
-  clock: any MonotonicTime = SystemTime(), _ body: (Cluster) async throws -> Result
+  clock: any TimeSource = SystemTime(), _ body: (Cluster) async throws -> Result
 ) async throws -> Result {
   let direct = servers.map(client)
   let sets = configurations.indices.map { turn in

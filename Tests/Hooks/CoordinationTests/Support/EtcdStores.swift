@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import EtcdClient
 import LocalServers
 import Logging
@@ -43,7 +44,7 @@ enum EtcdFault: CaseIterable {
 
 /// Runs `body` with a cluster of etcd and a store on it.
 func withEtcdStore<Result: Sendable>(
-  _ count: Int, settings: EtcdServer.Settings? = nil, clock: any MonotonicTime = SystemTime(),
+  _ count: Int, settings: EtcdServer.Settings? = nil, clock: any TimeSource = SystemTime(),
   configure: (inout EtcdConfiguration) -> Void = { _ in },
   _ body: ([EtcdServer], EtcdLockStore) async throws -> Result
 ) async throws -> Result {
@@ -56,7 +57,7 @@ func withEtcdStore<Result: Sendable>(
 
 /// Runs `body` with another store on a cluster that runs already.
 func withEtcdStore<Result: Sendable>(
-  on servers: [EtcdServer], prefix: String = "", clock: any MonotonicTime = SystemTime(),
+  on servers: [EtcdServer], prefix: String = "", clock: any TimeSource = SystemTime(),
   configure: (inout EtcdConfiguration) -> Void = { _ in },
   _ body: (EtcdLockStore) async throws -> Result
 ) async throws -> Result {

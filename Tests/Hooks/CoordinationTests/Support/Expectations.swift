@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import LocalServers
+import TestSupport
 import Testing
 
 /// The clock of the stores under test.

@@ -1,5 +1,6 @@
 import JSON
 import Logging
+import TestSupport
 import Testing
 
 @testable import Kubernetes
@@ -23,11 +24,11 @@ struct PodEventTests {
 
   @Test("An Event is created, and its repeats update its series")
   func sendsCreateAndPatchRequests() async throws {
-    let time = FakeTime()
+    let time = ManualTime(mode: .skipping())
     try await StubAPIServer.with([.json(201, "{}"), .json("{}")]) { client, api in
       let events = PodEventRecorder(
         client, as: EventReporter(controller: "example.com/hook", instance: "hook-1"),
-        time: time.time, wallClock: { "2026-01-02T03:04:05.006000Z" },
+        time: time, wallClock: { "2026-01-02T03:04:05.006000Z" },
         logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
       let requests = try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await events.run() }

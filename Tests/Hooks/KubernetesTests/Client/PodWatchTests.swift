@@ -1,5 +1,6 @@
 import Core
 import Logging
+import TestSupport
 import Testing
 
 @testable import Kubernetes
@@ -7,7 +8,7 @@ import Testing
 @Suite("Kubernetes: watching Pods")
 struct PodWatchTests {
   private typealias Response = StubAPIServer.Response
-  private let time = FakeTime()
+  private let time = ManualTime(mode: .skipping())
 
   /// Returns the changes up to `last`, and the requests that produced them.
   private func runWatch(
@@ -17,7 +18,7 @@ struct PodWatchTests {
       let changes = Observed<[String]>([])
       let time = time
       let watch = PodWatch(
-        client, PodSelector(label: "managed=true"), time: time.time,
+        client, PodSelector(label: "managed=true"), time: time,
         logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
@@ -59,7 +60,7 @@ struct PodWatchTests {
     #expect(seen.requests[0] == "GET /api/v1/pods?limit=100&labelSelector=managed%3Dtrue")
     #expect(seen.requests[1].contains("continue=more%2F1"))
     #expect(seen.requests[2].contains("watch=1&allowWatchBookmarks=true&resourceVersion=7&"))
-    #expect(time.sleeps.isEmpty)
+    #expect(time.pauses.isEmpty)
   }
 
   @Test("A watch resumes from the last version, including a bookmark's")
@@ -73,7 +74,7 @@ struct PodWatchTests {
     #expect(seen.changes == ["listing", "listed", "+a", "-a"])
     #expect(seen.requests[2].contains("resourceVersion=20&"))
     #expect(seen.requests[3].contains("resourceVersion=31&"))
-    #expect(time.sleeps.isEmpty)
+    #expect(time.pauses.isEmpty)
   }
 
   @Test(
@@ -101,7 +102,7 @@ struct PodWatchTests {
       ], until: "+a")
     #expect(seen.changes == ["listing", "listed", "+a"])
     #expect(seen.requests.dropFirst().allSatisfy { $0.contains("resourceVersion=7&") })
-    let sleeps = time.sleeps
+    let sleeps = time.pauses
     #expect(sleeps.count >= 3)
     for (number, delay) in sleeps.prefix(3).enumerated() {
       let base = Duration.milliseconds(800 << number)
@@ -117,6 +118,6 @@ struct PodWatchTests {
         .json(Pods.list([Pods.pod("a")], version: 8)),
       ], until: "listed")
     #expect(seen.changes == ["listing", "+a", "listing", "+a", "listed"])
-    #expect(time.sleeps.count == 1)
+    #expect(time.pauses.count == 1)
   }
 }

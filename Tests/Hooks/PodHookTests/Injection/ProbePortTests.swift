@@ -1,6 +1,7 @@
 import Coordination
 import JSON
 import Kubernetes
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,6 +1,7 @@
 import Coordination
 import JSON
 import ServiceKit
+import TestSupport
 import Testing
 
 @testable import PodHook

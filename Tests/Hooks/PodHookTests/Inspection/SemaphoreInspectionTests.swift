@@ -1,5 +1,6 @@
 import Coordination
 import ServiceKit
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,6 +1,8 @@
 import Coordination
+import Core
 import JSON
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,8 +1,10 @@
 import Coordination
+import Core
 import JSON
 import NIOHTTP1
 import ServiceKit
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

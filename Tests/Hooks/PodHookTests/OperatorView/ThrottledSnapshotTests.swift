@@ -1,5 +1,6 @@
 import Core
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -2,6 +2,7 @@ import Coordination
 import Core
 import Kubernetes
 import Logging
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -3,6 +3,7 @@ import Core
 import CoreMetrics
 import Logging
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,5 +1,7 @@
 import Coordination
+import Core
 import Kubernetes
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,6 +1,8 @@
+import Core
 import JSON
 import JSONPatchSupport
 import Kubernetes
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,5 +1,7 @@
 import Coordination
+import Core
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

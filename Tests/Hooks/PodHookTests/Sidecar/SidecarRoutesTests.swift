@@ -3,6 +3,7 @@ import JSON
 import NIOHTTP1
 import ServiceKit
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,10 +1,12 @@
 import Coordination
+import Core
 import GrantFile
 import LocalServers
 import Logging
 import NIOHTTP1
 import ServiceKit
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

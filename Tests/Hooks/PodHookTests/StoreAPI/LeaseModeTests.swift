@@ -6,6 +6,7 @@ import Kubernetes
 import Logging
 import ServiceKit
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

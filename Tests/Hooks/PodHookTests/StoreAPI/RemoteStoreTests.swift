@@ -9,6 +9,7 @@ import NIOPosix
 import ServiceKit
 import ServiceLifecycle
 import TLS
+import TestSupport
 import Testing
 
 @testable import PodHook

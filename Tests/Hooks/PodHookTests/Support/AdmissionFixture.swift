@@ -1,7 +1,9 @@
 import Coordination
+import Core
 import JSON
 import JSONPatchSupport
 import Kubernetes
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,6 +1,8 @@
 import Coordination
+import Core
 import Logging
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

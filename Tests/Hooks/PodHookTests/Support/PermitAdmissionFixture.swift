@@ -1,7 +1,9 @@
 import Coordination
+import Core
 import JSON
 import Kubernetes
 import Logging
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,9 +1,11 @@
 import Coordination
+import Core
 import JSON
 import LocalServers
 import NIOHTTP1
 import NIOPosix
 import ServiceKit
+import TestSupport
 
 @testable import Kubernetes
 @testable import PodHook

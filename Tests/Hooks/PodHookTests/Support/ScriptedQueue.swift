@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Synchronization
 
 /// An in-memory semaphore store with scripted failures.
@@ -9,11 +10,11 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
   }
 
   let staleAfter: Duration
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let present: Mutex<MemorySemaphoreStore>
   let script = CallScript<Operation>()
 
-  init(staleAfter: Duration = .seconds(120), time: any MonotonicTime) {
+  init(staleAfter: Duration = .seconds(120), time: any TimeSource) {
     self.staleAfter = staleAfter
     self.time = time
     present = Mutex(MemorySemaphoreStore(staleAfter: staleAfter, time: time))

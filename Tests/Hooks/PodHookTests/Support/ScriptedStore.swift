@@ -1,4 +1,5 @@
 import Coordination
+import Core
 
 /// An in-memory lock store with scripted failures.
 final class ScriptedStore: LockStore, Scripted {
@@ -13,7 +14,7 @@ final class ScriptedStore: LockStore, Scripted {
   /// Simulates a remote store: decides whether an extension arrives before its deadline.
   private let network: (@Sendable (_ deadline: Duration) async -> Bool)?
 
-  init(time: any MonotonicTime, network: (@Sendable (_ deadline: Duration) async -> Bool)? = nil) {
+  init(time: any TimeSource, network: (@Sendable (_ deadline: Duration) async -> Bool)? = nil) {
     memory = MemoryLockStore(time: time)
     self.network = network
   }

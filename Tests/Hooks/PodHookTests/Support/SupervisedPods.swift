@@ -1,7 +1,9 @@
+import Core
 import JSON
 import Kubernetes
 import Logging
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,8 +1,10 @@
 import Coordination
+import Core
 import CoreMetrics
 import Logging
 import ServiceKit
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

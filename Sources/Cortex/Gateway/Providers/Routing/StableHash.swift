@@ -1,3 +1,5 @@
+import Core
+
 /// A 64-bit hash that is the same in every process, unlike `Hasher`. It is not cryptographic.
 ///
 /// It is FNV-1a (http://www.isthe.com/chongo/tech/comp/fnv/) with the finalizer of SplitMix64,
@@ -5,17 +7,15 @@
 struct StableHash {
   private var state: UInt64
 
-  init(seed: UInt64 = 0) { state = 0xCBF2_9CE4_8422_2325 ^ seed }
+  init(seed: UInt64 = 0) { state = FNV1a.hash64(EmptyCollection()) ^ seed }
 
   /// Adds text. Adding it in several parts gives the same hash.
-  mutating func add(_ text: String) {
-    for byte in text.utf8 { add(byte) }
-  }
+  mutating func add(_ text: String) { state = FNV1a.hash64(text.utf8, after: state) }
 
   /// Adds text and a terminator that does not occur in UTF-8.
   mutating func add(field text: String) {
     add(text)
-    add(0xFF)
+    state = FNV1a.hash64(CollectionOfOne(0xFF), after: state)
   }
 
   /// Adds long data eight bytes at a time. Unlike with text, the hash depends on how it is divided.
@@ -28,7 +28,7 @@ struct StableHash {
         // Multiplying moves differences only upwards, so the halves are swapped.
         state = ((state << 32 | state >> 32) ^ word) &* 0x9E37_79B9_7F4A_7C15
       }
-      for byte in bytes[wholeWords...] { add(byte) }
+      state = FNV1a.hash64(bytes[wholeWords...], after: state)
     }
   }
 
@@ -37,6 +37,4 @@ struct StableHash {
     value = (value ^ (value >> 27)) &* 0x94D0_49BB_1331_11EB
     return value ^ (value >> 31)
   }
-
-  private mutating func add(_ byte: UInt8) { state = (state ^ UInt64(byte)) &* 0x100_0000_01B3 }
 }

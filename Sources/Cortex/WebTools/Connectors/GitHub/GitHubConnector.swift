@@ -18,7 +18,7 @@ package struct GitHubConnector: Connector {
     api: WebAddress = WebAddress(
       origin: HTTPOrigin(usesTLS: true, host: "api.github.com"), path: ""),
     site: HTTPOrigin = HTTPOrigin(usesTLS: true, host: "github.com"),
-    now: @escaping @Sendable () -> Int64 = { HTTPDate.now }
+    now: @escaping @Sendable () -> Int64 = { Int64(SystemTime().unixSeconds) }
   ) {
     self.api = GitHubAPI(
       ServiceAPI(name: "GitHub", client: client, base: api), token: token, now: now)

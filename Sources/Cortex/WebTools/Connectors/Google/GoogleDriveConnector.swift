@@ -24,7 +24,7 @@ package struct GoogleDriveConnector: Connector {
       origin: HTTPOrigin(usesTLS: true, host: "sheets.googleapis.com"), path: "/v4"),
     tokens: WebAddress = WebAddress(
       origin: HTTPOrigin(usesTLS: true, host: "oauth2.googleapis.com"), path: "/token"),
-    now: @escaping @Sendable () -> Int64 = { HTTPDate.now }
+    now: @escaping @Sendable () -> Int64 = { Int64(SystemTime().unixSeconds) }
   ) {
     let service = { ServiceAPI(name: "Google", client: client, base: $0) }
     let account =

@@ -1,3 +1,5 @@
+import Core
+
 /// Maps the tool names of a Model Context Protocol (MCP) server to unique function names of at most
 /// 64 letters, digits, underscores and hyphens
 /// (https://platform.openai.com/docs/guides/function-calling).
@@ -40,9 +42,5 @@ struct ToolNames {
   }
 
   /// Returns 32-bit FNV-1a as 8 hexadecimal digits, which is stable across processes.
-  private static func digest(_ text: String) -> String {
-    let hash = text.utf8.reduce(0x811c_9dc5 as UInt32) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
-    let digits = String(hash, radix: 16)
-    return String(repeating: "0", count: 8 - digits.count) + digits
-  }
+  private static func digest(_ text: String) -> String { FNV1a.hash32(text.utf8).hexString }
 }

@@ -1,3 +1,4 @@
+package import Core
 package import EtcdClient
 package import Logging
 
@@ -38,7 +39,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   let etcd: EtcdBackend
   /// Held permits by etcd key. A missing entry is rebuilt on the next heartbeat.
   let held = EtcdKeyCache<HeldPermit>()
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let leasePool: LeasePool
   private let waitQueue: EtcdWaitQueue
   private let reconciler: EtcdSemaphoreReconciler
@@ -46,7 +47,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   /// - Parameter client: The client to use. ``run()`` runs it.
   package init(
     client: EtcdClient, configuration: Configuration = Configuration(),
-    time: any MonotonicTime = SystemTime(), logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.time = time
     staleAfter = configuration.staleAfter

@@ -1,4 +1,4 @@
-import Core
+package import Core
 package import Logging
 package import NIOCore
 package import Redis
@@ -39,7 +39,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   /// One connection for each event loop.
   let connections: PerEventLoop<RedisNode>
   private let releaser = BackgroundReleaser(concurrency: 1024)
-  private let time: any MonotonicTime
+  private let time: any TimeSource
   private let logger: Logger
 
   package var staleAfter: Duration { configuration.staleAfter }
@@ -47,7 +47,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   /// Creates a store with at least one client, all of the same server. ``run()`` runs them.
   package init(
     clients perEventLoop: [EventLoopClient], configuration: Configuration = Configuration(),
-    time: any MonotonicTime = SystemTime(), logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
     self.connections = PerEventLoop(

@@ -1,3 +1,4 @@
+package import Core
 package import Logging
 
 /// Sends Events about Pods to the API server, sequentially and with a rate limit.
@@ -7,7 +8,7 @@ package import Logging
 package struct PodEventRecorder: Sendable {
   private let client: KubernetesClient
   private let reporter: EventReporter
-  private let time: WatchTime
+  private let time: any TimeSource
   /// Returns the current time in RFC 3339 with microseconds.
   private let wallClock: @Sendable () -> String
   private let logger: Logger
@@ -20,7 +21,7 @@ package struct PodEventRecorder: Sendable {
   private static let interval = Duration.milliseconds(100)
 
   package init(
-    _ client: KubernetesClient, as reporter: EventReporter, time: WatchTime,
+    _ client: KubernetesClient, as reporter: EventReporter, time: any TimeSource,
     wallClock: @escaping @Sendable () -> String, logger: Logger
   ) {
     self.client = client
@@ -40,11 +41,11 @@ package struct PodEventRecorder: Sendable {
     // The rate limiter's scheduled time for the previous Event.
     var sendTime = Duration.zero
     for await event in queue {
-      let now = time.now()
+      let now = time.now
       let action = deduplicator.record(event, now: now, suffix: .random(in: 0 ... .max))
       if action == .suppress { continue }
       sendTime = max(sendTime + Self.interval, now - Self.interval * Self.burst)
-      if sendTime > now { try await time.sleep(sendTime - now) }
+      if sendTime > now { try await time.sleep(until: sendTime) }
       await send(event, action)
     }
     try Task.checkCancellation()

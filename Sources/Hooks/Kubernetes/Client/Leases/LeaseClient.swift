@@ -1,4 +1,4 @@
-import Core
+package import Core
 import JSON
 package import Logging
 import NIOHTTP1
@@ -72,7 +72,7 @@ package struct LeaseClient: ObjectSelector {
   }
 
   /// Returns a watch of the Leases that have the label.
-  package func reflector(time: WatchTime, logger: Logger) -> Reflector<KubernetesLease> {
+  package func reflector(time: any TimeSource, logger: Logger) -> Reflector<KubernetesLease> {
     Reflector(
       client: client, selector: self, resource: "Leases", time: time, logger: logger,
       decode: { node throws(KubernetesError) in try KubernetesLease(decoding: node) },

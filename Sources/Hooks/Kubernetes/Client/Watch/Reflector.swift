@@ -1,22 +1,8 @@
-import Core
+package import Core
 import HTTPClient
 import JSON
 package import Logging
 import NIOCore
-
-/// A monotonic clock for watches and Events, which tests replace.
-package struct WatchTime: Sendable {
-  let now: @Sendable () -> Duration
-  let sleep: @Sendable (Duration) async throws -> Void
-
-  package init(
-    now: @escaping @Sendable () -> Duration,
-    sleep: @escaping @Sendable (Duration) async throws -> Void
-  ) {
-    self.now = now
-    self.sleep = sleep
-  }
-}
 
 /// Watches Pods.
 package typealias PodWatch = Reflector<KubernetesPod>
@@ -24,7 +10,7 @@ package typealias PodWatch = Reflector<KubernetesPod>
 extension Reflector<KubernetesPod> {
   /// Creates a watch that calls `onFailure` after each failed list or watch request.
   package init(
-    _ client: KubernetesClient, _ selector: PodSelector, time: WatchTime, logger: Logger,
+    _ client: KubernetesClient, _ selector: PodSelector, time: any TimeSource, logger: Logger,
     onFailure: @escaping @Sendable () -> Void = {}
   ) {
     self.init(
@@ -55,7 +41,7 @@ package struct Reflector<Object: Sendable>: Sendable {
   let selector: any ObjectSelector
   /// The plural of the objects' kind, for the log.
   let resource: String
-  let time: WatchTime
+  let time: any TimeSource
   let logger: Logger
   let decode: @Sendable (JSONNode) throws(KubernetesError) -> Object
   let onFailure: @Sendable () -> Void
@@ -78,7 +64,7 @@ package struct Reflector<Object: Sendable>: Sendable {
     var version: String?
     var listedAt: Duration?
     while true {
-      let start = time.now()
+      let start = time.now
       var hasEvents = false
       do throws(KubernetesError) {
         if version == nil {
@@ -90,7 +76,7 @@ package struct Reflector<Object: Sendable>: Sendable {
           hasEvents = true
           if let change { await receive(change) }
         }
-        if hasEvents || time.now() - start >= .seconds(1) { continue }
+        if hasEvents || time.now - start >= .seconds(1) { continue }
         throw KubernetesError(.unreachable, "the watch ended immediately")
       } catch {
         if error.kind == .cancelled { throw CancellationError() }
@@ -101,10 +87,10 @@ package struct Reflector<Object: Sendable>: Sendable {
         onFailure()
         logger.warning("\(resource) could not be watched", metadata: ["reason": "\(error)"])
       }
-      let now = time.now()
+      let now = time.now
       if let lastFailure, now - lastFailure > Self.backoffResetInterval { backoff.reset() }
       lastFailure = now
-      try await time.sleep(backoff.next())
+      try await time.sleep(for: backoff.next())
     }
   }
 

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import Kubernetes
 import Logging
 import NIOCore
@@ -34,7 +35,7 @@ enum LeaseAccess: Sendable {
   }
 
   func makeLockStore(
-    eventLoopGroup: any EventLoopGroup, time: any MonotonicTime, logger: Logger
+    eventLoopGroup: any EventLoopGroup, time: any TimeSource, logger: Logger
   ) -> any LockStore {
     switch self {
     case .apiServer(let access, let configuration):
@@ -47,7 +48,7 @@ enum LeaseAccess: Sendable {
   }
 
   func makeSemaphoreStore(
-    staleAfter: Duration, eventLoopGroup: any EventLoopGroup, time: any MonotonicTime,
+    staleAfter: Duration, eventLoopGroup: any EventLoopGroup, time: any TimeSource,
     logger: Logger
   ) -> any SemaphoreStore {
     switch self {

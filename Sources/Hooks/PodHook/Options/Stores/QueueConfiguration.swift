@@ -1,4 +1,5 @@
 package import Coordination
+package import Core
 import EtcdClient
 package import Logging
 package import NIOCore
@@ -27,7 +28,7 @@ package struct QueueConfiguration: Sendable {
   ///   and Leases always use each holder's own threshold.
   package func makeStore(
     clientName: String, isReclaiming: Bool = true, eventLoopGroup: any EventLoopGroup,
-    time: any MonotonicTime = SystemTime(), logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) -> any SemaphoreStore {
     switch mode {
     case .memory: return MemorySemaphoreStore(staleAfter: staleAfter, time: time)

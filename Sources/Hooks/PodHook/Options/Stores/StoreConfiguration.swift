@@ -1,4 +1,5 @@
 package import Coordination
+package import Core
 import EtcdClient
 package import Logging
 package import NIOCore
@@ -32,7 +33,7 @@ package struct StoreConfiguration: Sendable {
 
   /// Creates the store. It serves requests only while its `run()` is running.
   package func makeStore(
-    clientName: String, eventLoopGroup: any EventLoopGroup, time: any MonotonicTime = SystemTime(),
+    clientName: String, eventLoopGroup: any EventLoopGroup, time: any TimeSource = SystemTime(),
     logger: Logger
   ) -> any LockStore {
     switch mode {

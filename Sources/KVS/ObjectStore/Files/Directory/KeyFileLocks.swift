@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import Synchronization
 
@@ -33,7 +34,7 @@ final class KeyFileLocks: Sendable {
   func tryWithLock<Value: Sendable>(
     _ key: ObjectKey, _ body: () throws(ObjectStoreError) -> Value
   ) throws(ObjectStoreError) -> Value? {
-    let lockIndex = StableHash.of(key.text.utf8) % UInt64(Self.count)
+    let lockIndex = FNV1a.hash64(key.text.utf8) % UInt64(Self.count)
     let lock = locks[Int(lockIndex)]
     return try lock.file.withLock { (file) throws(ObjectStoreError) -> Value? in
       let isLocked = try withStoreError("cannot lock a key") { () throws(FileError) in

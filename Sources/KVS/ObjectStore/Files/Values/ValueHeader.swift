@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 
 /// The metadata at the start of a value's file, where one rename replaces it with the content.
@@ -54,7 +55,7 @@ struct ValueHeader: Sendable {
       endianness: .little)
     buffer.writeString(key.text)
     if let contentType { buffer.writeString(contentType) }
-    let checksum = buffer.withUnsafeReadableBytes { StableHash.of($0[16..<length]) }
+    let checksum = buffer.withUnsafeReadableBytes { FNV1a.hash64($0[16..<length]) }
     buffer.setInteger(checksum, at: 8, endianness: .little)
     return buffer
   }
@@ -83,7 +84,7 @@ struct ValueHeader: Sendable {
     let typeCount = typeLength == noContentType ? 0 : Int(typeLength)
     let length = fixedLength + Int(keyLength) + typeCount
     guard buffer.readableBytes >= length else { return .incomplete }
-    let actualChecksum = buffer.withUnsafeReadableBytes { StableHash.of($0[16..<length]) }
+    let actualChecksum = buffer.withUnsafeReadableBytes { FNV1a.hash64($0[16..<length]) }
     guard checksum == actualChecksum,
       let keyBytes = buffer.getBytes(at: start + fixedLength, length: Int(keyLength)),
       let type = buffer.getString(at: start + fixedLength + Int(keyLength), length: typeCount)
@@ -96,14 +97,5 @@ struct ValueHeader: Sendable {
         key: key, size: size, etag: (high, low), modified: modified,
         expires: expires == .max ? nil : expires,
         contentType: typeLength == noContentType ? nil : type))
-  }
-}
-
-/// The 64-bit FNV-1a hash, which unlike `Hasher` is the same in every process.
-enum StableHash {
-  static func of(_ bytes: some Sequence<UInt8>) -> UInt64 {
-    var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-    for byte in bytes { hash = (hash ^ UInt64(byte)) &* 0x100_0000_01b3 }
-    return hash
   }
 }

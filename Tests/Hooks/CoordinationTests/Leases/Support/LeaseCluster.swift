@@ -15,7 +15,7 @@ import Testing
 struct LeaseReplica: Sendable {
   let locks: LeaseLockStore
   let permits: LeaseSemaphoreStore
-  let clock: ShiftedTime
+  let clock: ManualTime
   let proxy: APIServerProxy
 
   /// Lets the replica see the key's current state, and then advances its clock.
@@ -67,7 +67,7 @@ struct LeaseCluster: Sendable {
     var configuration = LeaseStoreConfiguration(namespace: namespace)
     configuration.idleTimeout = .seconds(100 * 86_400)
     configure(&configuration)
-    let clock = ShiftedTime()
+    let clock = ManualTime(.running)
     clock.advance(by: clockOffset)
     let replica = LeaseReplica(
       locks: LeaseLockStore(

@@ -10,7 +10,7 @@ import Testing
   private let key = NamespacedKey(namespace: "team", key: "shared")
   private let store = GatedStore()
   private let locks = MemoryLockStore(time: time)
-  private let clock = StoppedTime()
+  private let clock = ManualTime(.stopped)
   private let semaphore: Semaphore
 
   init() { semaphore = Semaphore(store: store, locks: locks, name: "test", time: clock) }

@@ -10,7 +10,7 @@ import Testing
 
   /// - Parameter lockServers: With 0, the lock is on the semaphore's Redis server, under a prefix.
   private func withReplicas(
-    _ count: Int, lockServers: Int = 1, clock: any MonotonicTime = SystemTime(),
+    _ count: Int, lockServers: Int = 1, clock: any TimeSource = SystemTime(),
     _ body: ([Semaphore], SemaphoreRedis, Cluster) async throws -> Void
   ) async throws {
     let locks = Array(repeating: RedlockStore.Configuration.withoutTimeout, count: count)
@@ -144,7 +144,8 @@ import Testing
   }
 
   @Test func atTheDeadlineTheHolderOfTheLockIsNamed() async throws {
-    try await withReplicas(1, clock: JumpingTime()) { replicas, queue, cluster in
+    try await withReplicas(1, clock: ManualTime(.skipping(atLeast: .seconds(3600)))) {
+      replicas, queue, cluster in
       _ = try await cluster.stores[0].take(
         key, as: Holder(pod: "", owner: "somebody", since: 1), ttl: .seconds(600))
       let error = try await semaphoreError {

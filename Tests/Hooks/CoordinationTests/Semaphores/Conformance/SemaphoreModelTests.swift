@@ -29,7 +29,7 @@ extension StoreContractTests {
 
     private func compare(_ subject: SemaphoreSubject, _ seed: UInt64) async throws {
       let key = NamespacedKey(namespace: "model", key: "same-\(seed)")
-      let clock = ShiftedTime()
+      let clock = ManualTime(.running)
       let store = subject.store
       let model = MemorySemaphoreStore(staleAfter: store.staleAfter, time: clock)
       var random = SeededRandom(seed: seed)

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import EtcdClient
 import LocalServers
 import TestSupport

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import LocalServers
 import Logging
 import NIOPosix
@@ -106,7 +107,8 @@ import Testing
 
   @Test func aPermitReleaseIsRetriedAfterAServerRestart() async throws {
     // On a stopped clock, a slow restart cannot use up the time for which a release is retried.
-    try await withSemaphoreRedis(settings: .init(appendOnly: true), clock: StoppedTime()) { queue in
+    try await withSemaphoreRedis(settings: .init(appendOnly: true), clock: ManualTime(.stopped)) {
+      queue in
       let token = try await queue.store.permit(key, of: 3)
       try await queue.server.kill()
       try await waitUntil("the connection is gone") {

@@ -78,7 +78,7 @@ func store(_ kind: SemaphoreKind) throws -> any SemaphoreStore {
 func subject(_ kind: SemaphoreKind) throws -> SemaphoreSubject {
   switch kind {
   case .memory:
-    let clock = ShiftedTime()
+    let clock = ManualTime(.running)
     let store = MemorySemaphoreStore(staleAfter: SemaphoreSubject.staleAfter, time: clock)
     return SemaphoreSubject(store: store) { duration, _ in clock.advance(by: duration) }
   case .redis, .redis6, .redis8:
@@ -94,7 +94,7 @@ func subject(_ kind: SemaphoreKind) throws -> SemaphoreSubject {
 /// etcd's own clock cannot be set, so passing time revokes the leases that would have expired.
 /// `EtcdSemaphoreLeaseTests` waits for a real expiry. The store does not run its background releases.
 private func etcdSubject(client: EtcdClient) -> SemaphoreSubject {
-  let clock = ShiftedTime()
+  let clock = ManualTime(.running)
   // Starts in the past, so that deadlines on the machine's clock stay in the future.
   clock.advance(by: .seconds(-86_400))
   var configuration = EtcdSemaphoreStore.Configuration()

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import LocalServers
 import Logging
 import NIOPosix
@@ -17,7 +18,7 @@ struct SemaphoreRedis: Sendable {
 /// Runs `body` once all stores, each with a connection of its own, are connected to a new server.
 func withSemaphoreRedis<Result: Sendable>(
   stores: [RedisSemaphoreStore.Configuration] = [.withoutTimeout],
-  settings: RedisServer.Settings = RedisServer.Settings(), clock: any MonotonicTime = SystemTime(),
+  settings: RedisServer.Settings = RedisServer.Settings(), clock: any TimeSource = SystemTime(),
   _ body: (SemaphoreRedis) async throws -> Result
 ) async throws -> Result {
   try await withRedisServers(count: 1, settings: settings) { servers in
@@ -28,7 +29,7 @@ func withSemaphoreRedis<Result: Sendable>(
 /// Like ``withSemaphoreRedis(stores:settings:clock:_:)``, on a server that runs already.
 func withSemaphoreStores<Result: Sendable>(
   on server: RedisServer, _ configurations: [RedisSemaphoreStore.Configuration] = [.withoutTimeout],
-  clock: any MonotonicTime = SystemTime(), _ body: (SemaphoreRedis) async throws -> Result
+  clock: any TimeSource = SystemTime(), _ body: (SemaphoreRedis) async throws -> Result
 ) async throws -> Result {
   let direct = client(of: server)
   let clients = configurations.map { _ in client(of: server) }

@@ -1,5 +1,6 @@
 import Coordination
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

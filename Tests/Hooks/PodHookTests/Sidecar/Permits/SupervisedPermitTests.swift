@@ -1,6 +1,8 @@
 import Coordination
+import Core
 import GrantFile
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import PodHook

@@ -1,36 +1,8 @@
-package import Logging
-import Metrics
-package import OTLP
 package import ServiceKit
 
-/// The logger, metrics registry and tracer of a webhook, sidecar or command-line process.
-package struct Telemetry: Sendable {
-  package let logger: Logger
-  package let registry: PrometheusRegistry
-  let tracer: OTLPTracer
-  /// `nil` unless an OTLP endpoint is configured.
-  let exporter: OTLPExporter?
-
-  /// Bootstraps process-wide logging and metrics. Call it once, before anything logs.
-  ///
-  /// - Parameters:
-  ///   - component: The program's name in its metrics.
-  ///   - traces: If `nil`, incoming trace IDs are logged but no spans are recorded.
-  package init(
-    bootstrap level: Logger.Level, label: String, component: String? = nil,
-    traces: OTLPConfiguration? = nil
-  ) {
-    JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
-    registry = PrometheusRegistry(component: component)
-    for (name, help) in Self.helpTexts.merging(ReaperMetrics.helpTexts, uniquingKeysWith: { $1 }) {
-      registry.describe(name, help: help)
-    }
-    MetricsSystem.bootstrap(registry)
-    let logger = Logger(label: label)
-    self.logger = logger
-    exporter = traces.map { OTLPExporter($0, logger: logger) }
-    tracer = OTLPTracer(exporter: exporter)
-  }
+extension MetricCatalog {
+  /// The metrics of the webhooks and their sidecars.
+  package static let hooks = MetricCatalog(help: helpTexts.merging(ReaperMetrics.helpTexts) { $1 })
 
   private static let helpTexts = [
     "admissions_total": "Admission decisions, by outcome.",

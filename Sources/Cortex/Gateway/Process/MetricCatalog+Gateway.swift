@@ -1,33 +1,12 @@
-package import Logging
-import Metrics
-package import OTLP
-import ServiceKit
+package import ServiceKit
 
-/// The logger, metrics registry and tracer of the process.
-package struct GatewayTelemetry: Sendable {
-  package let logger: Logger
-  let registry: PrometheusRegistry
-  let tracer: OTLPTracer
-  /// `nil` unless an OTLP endpoint is configured.
-  let exporter: OTLPExporter?
-
-  /// Bootstraps logging and metrics for the whole process. Call it once, before using either.
-  package init(bootstrap level: Logger.Level, traces: OTLPConfiguration?) {
-    JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
-    registry = PrometheusRegistry(
-      component: "cortex-api", seriesLimit: GatewayMetrics.maximumSeries)
-    for (name, help) in Self.helpTexts {
-      registry.describe(name, help: help, buckets: Self.buckets[name])
-    }
-    MetricsSystem.bootstrap(registry)
-    let logger = Logger(label: "cortex-api")
-    self.logger = logger
-    exporter = traces.map { OTLPExporter($0, logger: logger) }
-    tracer = OTLPTracer(exporter: exporter)
-  }
+extension MetricCatalog {
+  /// The metrics of `cortex-api`.
+  package static let gateway = MetricCatalog(
+    help: helpTexts, buckets: bucketBounds, seriesLimit: GatewayMetrics.maximumSeries)
 
   /// OpenTelemetry's recommended buckets, extended because responses can take minutes.
-  private static let buckets: [String: [Double]] = [
+  private static let bucketBounds: [String: [Double]] = [
     "gen_ai_client_token_usage": (0..<14).map { Double(1 << (2 * $0)) },
     "gen_ai_server_request_duration_seconds": (0..<17).map { 0.01 * Double(1 << $0) },
     "gen_ai_server_time_to_first_token_seconds": [

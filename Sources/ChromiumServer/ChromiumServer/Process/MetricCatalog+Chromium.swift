@@ -1,24 +1,10 @@
-package import Logging
-import Metrics
-import ServiceKit
+package import ServiceKit
 
-/// The process's logger and metrics registry.
-package struct ChromiumTelemetry: Sendable {
-  package let logger: Logger
-  let registry: PrometheusRegistry
+extension MetricCatalog {
+  /// The metrics of `chrome-devtools-protocol-server`.
+  package static let chromium = MetricCatalog(help: helpTexts, buckets: bucketBounds)
 
-  /// Bootstraps logging and metrics for the process. Call it once, before anything else.
-  package init(bootstrap level: Logger.Level) {
-    JSONLogHandler.bootstrap(level: level)
-    registry = PrometheusRegistry(component: "chrome-devtools-protocol-server")
-    for (name, help) in Self.helpTexts {
-      registry.describe(name, help: help, buckets: Self.buckets[name])
-    }
-    MetricsSystem.bootstrap(registry)
-    logger = Logger(label: "chrome-devtools-protocol-server")
-  }
-
-  private static let buckets: [String: [Double]] = [
+  private static let bucketBounds: [String: [Double]] = [
     // From 64 MiB to 4 GiB.
     "chromium_session_memory_bytes": (0..<13).map { exponent in
       (64.0 * 1_048_576) * Double(1 << (exponent / 2)) * (exponent.isMultiple(of: 2) ? 1 : 1.5)
