@@ -20,6 +20,8 @@ package struct SidecarSettings: Sendable, Hashable {
   package static let gracePeriodRange = 0...31_536_000
   package static let defaultGracePeriodSeconds = 10
   package static let defaultSharedDirectory = "/dev/shm"
+  /// Where the Secret with the store's credentials is mounted in a sidecar.
+  package static let secretDirectory = "/var/run/secrets/hippocampus"
 
   package var key: NamespacedKey
   /// Proves ownership of the lock or permit that the webhook acquired. If none was free and the Pod
@@ -35,9 +37,6 @@ package struct SidecarSettings: Sendable, Hashable {
   /// The shared directories of the sidecars that start before this one. Their locks and permits are
   /// this one's *prerequisites*.
   package var prerequisiteDirectories: [String] = []
-  /// Whether the sidecar is a native sidecar, which starts before the application and stops after
-  /// it. Otherwise it is an ordinary container.
-  package var usesNativeSidecar = true
   /// The arguments that say how to reach the store. They contain no secrets.
   package var storeArguments: [String] = []
 
@@ -48,8 +47,6 @@ package struct SidecarSettings: Sendable, Hashable {
   }
 
   // MARK: - Writing
-
-  private static let ordinaryContainerArgument = "--enable-sidecar-containers=false"
 
   /// The container's `args`, with `$` escaped so that the kubelet expands nothing.
   package var containerArguments: [String] {
@@ -72,7 +69,6 @@ package struct SidecarSettings: Sendable, Hashable {
     if let probeAddress { add(.probeAddress, probeAddress) }
     add(.sharedDirectory, sharedDirectory)
     for directory in prerequisiteDirectories { add(.prerequisiteDirectory, directory) }
-    if !usesNativeSidecar { list.append(Self.ordinaryContainerArgument) }
     return (list + storeArguments).map(\.escapingDollars)
   }
 
@@ -111,11 +107,7 @@ package struct SidecarSettings: Sendable, Hashable {
     var words = arguments.dropFirst(3).lazy.map(\.unescapingDollars).makeIterator()
     while let word = words.next() {
       guard let flag = SidecarFlag(rawValue: word) else {
-        if word == Self.ordinaryContainerArgument {
-          usesNativeSidecar = false
-        } else {
-          storeArguments.append(word)
-        }
+        storeArguments.append(word)
         continue
       }
       guard let value = words.next() else { return nil }
