@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -7,17 +8,17 @@ import Testing
 @testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct HandOverTests {
-  @Test func theClaimIsBoundRecordedAndThenTheGateOpens() async throws {
+  @Test func theClaimIsBoundThenPublishedAndThenTheGateOpens() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.before { operation in
-      // The application must not start before the store has recorded the start.
-      if operation == .extend { #expect(!fixture.isHeld) }
-      if operation == .writeStartRecord { #expect(fixture.isHeld && !fixture.isReady) }
+      if operation == .extend { #expect(!fixture.isHeld && fixture.supervisors.grant == nil) }
     }
-    let ending = try await fixture.run { group async throws in
+    // The application may read `/lock` as soon as it starts.
+    fixture.supervisors.beforePublishing { #expect(fixture.isHeld && !fixture.isReady) }
+    try await fixture.run { group async throws in
       await fixture.time.settle()
-      #expect(fixture.store.calls == [.inspect, .extend, .writeStartRecord])
-      #expect(fixture.isReady)
+      #expect(fixture.store.calls == [.inspect, .extend])
+      #expect(fixture.isReady && fixture.supervisors.published.count == 1)
       let owner = try await fixture.owner()
       #expect(owner?.record.token == fixture.configuration.token)
       #expect(owner?.timeLeft == .seconds(60))
@@ -25,21 +26,18 @@ import Testing
       #expect(holder?.podUID == LockSidecarFixture.uid && holder?.node == "node-1")
       // The owner and start time are kept from admission.
       #expect(holder?.owner == "ReplicaSet/app" && holder?.since == LockSidecarFixture.today - 5)
-      #expect(
-        try await fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned)
   }
 
   @Test func expiredClaimIsReacquired() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.time.advance(by: .seconds(120))
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.owner()?.record.token != fixture.configuration.token)
-      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 2)
+      #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 2)
       await group.triggerGracefulShutdown()
     }
   }
@@ -47,7 +45,7 @@ import Testing
   @Test func whileAnotherHoldsItTheSidecarWaits() async throws {
     let fixture = LockSidecarFixture()
     let other = try await fixture.occupy(ttl: .seconds(2))
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       for _ in 0..<3 {
@@ -56,13 +54,14 @@ import Testing
         await fixture.time.step()
       }
       #expect(!fixture.isHeld && !fixture.sidecar.status.isGateOpen)
+      #expect(fixture.supervisors.published.isEmpty)
       #expect(try await fixture.owner()?.record.token == other)
       #expect(fixture.logs.lines.filter { $0.contains("waiting for the lock") }.count == 1)
       #expect(fixture.logs.lines.contains { $0.contains("holder=other-1") })
       fixture.time.advance(by: .seconds(2))
       await fixture.time.settle()
       #expect(fixture.isReady)
-      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 2)
+      #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 2)
       await group.triggerGracefulShutdown()
     }
   }
@@ -72,9 +71,9 @@ import Testing
     let original = try await LockSidecarFixture.claimed()
     let copy = LockSidecarFixture(
       token: original.configuration.token, uid: "uid-copy", beside: original)
-    _ = try await original.run { group async throws in
+    try await original.run { group async throws in
       await original.time.settle()
-      _ = try await copy.run { copyGroup async throws in
+      try await copy.run { copyGroup async throws in
         await original.time.settle(2)
         #expect(original.isReady && !copy.isHeld)
         #expect(try await original.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
@@ -87,14 +86,14 @@ import Testing
     }
   }
 
-  @Test(arguments: [ScriptedStore.Operation.inspect, .extend, .writeStartRecord])
+  @Test(arguments: [ScriptedStore.Operation.inspect, .extend])
   func gateStaysClosedUntilTheStoreResponds(operation: ScriptedStore.Operation) async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.fail(operation)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       for _ in 0..<4 {
         await fixture.time.step()
-        #expect(!fixture.isReady)
+        #expect(!fixture.isReady && fixture.supervisors.published.isEmpty)
       }
       fixture.store.recover()
       await fixture.time.step()
@@ -104,29 +103,11 @@ import Testing
     }
   }
 
-  @Test func aLockThatIsLostBeforeTheGateOpensIsWaitedFor() async throws {
-    let fixture = try await LockSidecarFixture.claimed()
-    let (key, token, store) = (LockSidecarFixture.key, fixture.configuration.token, fixture.store)
-    store.before { operation in
-      guard operation == .writeStartRecord else { return }
-      store.memory.releaseInBackground(key, token: token, podUID: LockSidecarFixture.uid)
-    }
-    _ = try await fixture.run { group async throws in
-      await fixture.time.settle()
-      // The start is refused once, and the lock is then reacquired with another token.
-      #expect(
-        store.calls == [.inspect, .extend, .writeStartRecord, .extend, .acquire, .writeStartRecord])
-      #expect(fixture.isReady)
-      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 2)
-      await group.triggerGracefulShutdown()
-    }
-  }
-
   /// The acquisition succeeded but its response was lost, so this Pod is the holder.
   @Test func acquisitionWithALostResponseIsRecovered() async throws {
     let fixture = LockSidecarFixture()
     fixture.store.loseResponses(to: .acquire)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       let token = try #require(try await fixture.owner()?.record.token)
@@ -134,7 +115,7 @@ import Testing
       await fixture.time.step()
       #expect(fixture.isReady)
       #expect(try await fixture.owner()?.record.token == token)
-      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 1)
+      #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 1)
       await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.owner() == nil)
@@ -142,7 +123,7 @@ import Testing
 
   @Test func theTokenIsInNoLogLine() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.step(3)
       await group.triggerGracefulShutdown()
     }

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -8,98 +9,83 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct LossTests {
   /// 60 s after the last successful renewal, minus the 5 s margin.
-  @Test func lockIsLostBeforeTheLeaseExpires() async throws {
+  @Test func lockIsLostBeforeTheGrantExpires() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    let ending = try await fixture.run { _ async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       let giveUp = fixture.time.now + .seconds(55)
       fixture.store.fail(.extend)
       while let alarm = fixture.time.nextAlarm, alarm < giveUp { await fixture.time.step() }
       // Until then, retries continue and the lock counts as held.
       #expect(fixture.time.nextAlarm == giveUp)
+      #expect(fixture.store.calls.count { $0 == .extend } > 40)
       fixture.time.advance(to: giveUp - .nanoseconds(1))
       #expect(fixture.isReady)
       fixture.time.advance(to: giveUp)
       #expect(!fixture.isHeld)
+      await fixture.time.settle()
+      #expect(
+        fixture.logs.lines.contains { $0.hasPrefix("error: lock lost") && $0.contains("expiring") })
+      // The application uses the margin to stop, so the grant and the lock stay.
+      #expect(fixture.supervisors.grant?.deadlines?.stop == giveUp)
+      #expect(try await fixture.owner()?.timeLeft == .seconds(5))
+      await group.triggerGracefulShutdown()
     }
-    #expect(ending == .exited(42))
-    #expect(fixture.store.calls.filter { $0 == .extend }.count > 40)
-    #expect(
-      fixture.logs.lines.contains { $0.hasPrefix("error: lock lost") && $0.contains("expiring") })
-    // The application may still be running, so the lock stays held until the margin ends.
-    #expect(!fixture.store.calls.contains(.release))
-    #expect(try await fixture.owner()?.timeLeft == .seconds(5))
-    #expect(try await fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
   }
 
-  @Test func aFrozenSidecarGivesUpWhenItWakes() async throws {
+  @Test func aFrozenSidecarGivesUpWithoutTryingToRenew() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    let ending = try await fixture.run { _ async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
+      fixture.store.fail(.extend)
       fixture.time.advance(by: .seconds(3600))
       #expect(!fixture.isHeld)
+      await fixture.time.settle()
+      #expect(fixture.logs.lines.contains { $0.contains("reason=expiring") })
+      #expect(!fixture.logs.lines.contains { $0.contains("lock could not be renewed") })
+      #expect(fixture.supervisors.published.count == 1)
+      await group.triggerGracefulShutdown()
     }
-    #expect(ending == .exited(42))
-    #expect(fixture.store.calls == [.inspect, .extend, .writeStartRecord])
   }
 
-  @Test func lockIsLostWhenTheStoreReportsAnotherHolder() async throws {
+  @Test func anotherHolderRevokesTheGrantAndTheSidecarWaitsAgain() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    let ending = try await fixture.run { _ async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
-      try await fixture.occupy()
-      fixture.time.advance(by: .seconds(11))
-    }
-    #expect(ending == .exited(42))
-    #expect(!fixture.isHeld)
-    #expect(try await fixture.owner()?.record.holder?.pod == "other-1")
-    #expect(fixture.logs.lines.contains { $0.contains("lock lost") && $0.contains("reason=taken") })
-  }
-
-  @Test func lockIsLostIfItWasDeleted() async throws {
-    let fixture = try await LockSidecarFixture.claimed()
-    let ending = try await fixture.run { _ async throws in
-      await fixture.time.settle()
-      fixture.store.memory.releaseInBackground(
-        LockSidecarFixture.key, token: fixture.configuration.token, podUID: LockSidecarFixture.uid)
-      fixture.time.advance(by: .seconds(11))
-    }
-    #expect(ending == .exited(42))
-    #expect(try await fixture.owner() == nil)
-  }
-
-  /// Without `restart-all`, the sidecar fails its probes and waits for the lock again.
-  @Test(arguments: [(Fence.liveness, true), (.none, true), (.restartAll, false)])
-  func withoutRestartAllItWaitsAgain(fence: Fence, usesNativeSidecar: Bool) async throws {
-    let fixture = try await LockSidecarFixture.claimed(
-      fence: fence, usesNativeSidecar: usesNativeSidecar)
-    let ending = try await fixture.run { group async throws in
-      await fixture.time.settle()
-      #expect(fixture.isHeld)
       let other = try await fixture.occupy(ttl: .seconds(30))
-      await fixture.time.step()
-      #expect(!fixture.isHeld)
-      await fixture.time.step(2)
-      #expect(!fixture.isHeld)
+      for _ in 0..<3 {
+        await fixture.time.step()
+        #expect(!fixture.isHeld && fixture.supervisors.grant == nil)
+      }
+      #expect(
+        fixture.logs.lines.contains { $0.contains("lock lost") && $0.contains("reason=taken") })
       #expect(try await fixture.owner()?.record.token == other)
       fixture.time.advance(by: .seconds(30))
       await fixture.time.settle()
-      #expect(fixture.isHeld)
-      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 3)
+      #expect(fixture.isReady && fixture.supervisors.grant?.fencingToken == 3)
       await group.triggerGracefulShutdown()
-      // The application ends at the same time: keep the lock for it.
-      if !usesNativeSidecar {
-        await fixture.time.settle(2)
-        fixture.time.advance(by: .seconds(9))
-      }
     }
-    #expect(ending == .returned)
     #expect(try await fixture.owner() == nil)
   }
 
-  @Test func livenessFenceResumesTheSameLockAfterExpiry() async throws {
-    let fixture = try await LockSidecarFixture.claimed(fence: .liveness)
-    _ = try await fixture.run { group async throws in
+  @Test func aDeletedLockEndsTheTerm() async throws {
+    let fixture = try await LockSidecarFixture.claimed()
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      let first = try #require(fixture.supervisors.grant)
+      fixture.store.memory.releaseInBackground(
+        LockSidecarFixture.key, token: fixture.configuration.token, podUID: LockSidecarFixture.uid)
+      await fixture.time.step()
+      let second = try #require(fixture.supervisors.grant)
+      #expect(fixture.supervisors.revocations == 1)
+      #expect(second.term != first.term && second.fencingToken == 2)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func theSameLockIsResumedIfTheStoreReturnsWithinTheMargin() async throws {
+    let fixture = try await LockSidecarFixture.claimed()
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.store.fail(.extend)
       fixture.time.advance(by: .seconds(55))
@@ -108,7 +94,24 @@ import Testing
       fixture.store.recover()
       await fixture.time.step()
       #expect(fixture.isReady)
-      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 1)
+      #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 1)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func withoutTheStoreTheGrantLapsesAndALaterLockIsANewTerm() async throws {
+    let fixture = try await LockSidecarFixture.claimed(
+      expiration: .seconds(15), margin: .seconds(3))
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      let first = try #require(fixture.supervisors.grant)
+      fixture.store.fail(.extend)
+      while fixture.time.now < .seconds(1016) { await fixture.time.step() }
+      #expect(!fixture.isHeld && fixture.supervisors.grant == first)
+      fixture.store.recover()
+      await fixture.time.step()
+      let second = try #require(fixture.supervisors.grant)
+      #expect(second.term != first.term && second.fencingToken == 2 && fixture.isReady)
       await group.triggerGracefulShutdown()
     }
   }

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -7,23 +8,21 @@ import Testing
 @testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct ReleaseTests {
-  @Test func nativeSidecarReleasesTheLockImmediately() async throws {
+  @Test func withoutARunningApplicationTheLockIsReleasedAtOnce() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned)
     #expect(fixture.time.now == .seconds(1000))
     #expect(!fixture.isHeld)
     #expect(try await fixture.owner() == nil)
-    #expect(try await !fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
     #expect(fixture.store.calls.last == .release)
   }
 
   @Test func retriesUntilTheStoreResponds() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.store.fail(.release)
       await group.triggerGracefulShutdown()
@@ -35,14 +34,13 @@ import Testing
       fixture.store.recover()
       if let alarm = fixture.time.nextAlarm { fixture.time.advance(to: alarm) }
     }
-    #expect(ending == .returned)
     #expect(try await fixture.owner() == nil)
     #expect(fixture.store.calls.filter { $0 == .release }.count == 7)
   }
 
   @Test func retriesEndWithTheGracePeriod() async throws {
     let fixture = try await LockSidecarFixture.claimed(grace: .seconds(10))
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.store.fail(.release)
       await group.triggerGracefulShutdown()
@@ -50,27 +48,25 @@ import Testing
       await fixture.time.settle()
       fixture.time.advance(to: .seconds(1010))
     }
-    #expect(ending == .returned)
     #expect(try await fixture.owner() != nil)
   }
 
-  @Test func withADelayTheLeaseIsShortenedInstead() async throws {
+  @Test func withADelayTheLockIsShortenedInstead() async throws {
     let fixture = try await LockSidecarFixture.claimed(releaseDelay: .seconds(2))
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
     let owner = try await fixture.owner()
     #expect(owner?.record.token == fixture.configuration.token)
     #expect(owner?.timeLeft == .seconds(2))
-    #expect(try await !fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
     #expect(!fixture.store.calls.contains(.release))
   }
 
   @Test(arguments: [60, 90])
   func releaseDelayIsCappedAtTheExpiration(delay: Int) async throws {
     let fixture = try await LockSidecarFixture.claimed(releaseDelay: .seconds(delay))
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
@@ -80,59 +76,86 @@ import Testing
   @Test func waiterDoesNotReleaseOtherHolders() async throws {
     let fixture = LockSidecarFixture()
     let other = try await fixture.occupy()
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned)
     #expect(try await fixture.owner()?.record.token == other)
+    #expect(fixture.supervisors.published.isEmpty)
   }
 
   /// A Pod that is deleted before its sidecar reached the store leaves no claim behind.
   @Test func claimThatWasNeverTakenOverIsReleased() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.fail(.inspect)
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned)
     #expect(try await fixture.owner() == nil)
-  }
-
-  /// The sidecar gets SIGTERM with the application, and keeps the lock while that stops.
-  @Test func ungatedTheLockIsKeptUntilTheGracePeriodEnds() async throws {
-    let fixture = try await LockSidecarFixture.claimed(
-      expiration: .seconds(6), margin: .seconds(2), usesNativeSidecar: false, grace: .seconds(10))
-    let ending = try await fixture.run { group async throws in
-      await fixture.time.settle()
-      #expect(fixture.isHeld && !fixture.sidecar.status.isGateOpen)
-      #expect(!fixture.store.calls.contains(.writeStartRecord))
-      await group.triggerGracefulShutdown()
-      await fixture.time.settle(2)
-      // Renewals go on: the lease alone would have run out by then.
-      while let alarm = fixture.time.nextAlarm, alarm < .seconds(1009) {
-        fixture.time.advance(to: alarm)
-        await fixture.time.settle(2)
-        #expect(fixture.isHeld)
-      }
-      #expect(try await fixture.owner() != nil)
-      fixture.time.advance(to: .seconds(1009))
-    }
-    #expect(ending == .returned)
-    #expect(try await fixture.owner() == nil)
-    #expect(fixture.time.now == .seconds(1009))
   }
 
   /// A killed sidecar releases nothing, because the application may still be running.
   @Test func cancellationReleasesNothing() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    await withTaskGroup(of: Void.self) { group in
-      group.addTask { try? await fixture.sidecar.run() }
-      await fixture.time.settle()
-      group.cancelAll()
-    }
+    await fixture.crash()
+    #expect(fixture.supervisors.grant != nil)
     #expect(try await fixture.owner() != nil)
     #expect(!fixture.store.calls.contains(.release))
+  }
+
+  /// As an ordinary container, the sidecar receives SIGTERM together with the applications.
+  @Test func theReleaseWaitsForTheApplicationsAndFollowsTheRevocation() async throws {
+    let fixture = try await LockSidecarFixture.claimed(
+      expiration: .seconds(15), margin: .seconds(3), grace: .seconds(60))
+    fixture.store.before { operation in
+      guard operation == .release else { return }
+      #expect(fixture.supervisors.grant == nil && !fixture.supervisors.hasRunningApplication)
+    }
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.supervisors.hasRunningApplication = true
+      await group.triggerGracefulShutdown()
+      // Longer than the grant, so the renewals must continue.
+      for _ in 0..<40 {
+        await fixture.time.settle(2)
+        #expect(fixture.supervisors.grant?.isValid(at: fixture.time.now) == true)
+        fixture.time.advance(by: .seconds(1))
+      }
+      await fixture.time.settle(2)
+      fixture.supervisors.hasRunningApplication = false
+      fixture.time.advance(by: .milliseconds(10))
+    }
+    #expect(try await fixture.owner() == nil)
+  }
+
+  /// As when `kubectl set image` replaces only the sidecar.
+  @Test func anApplicationThatOutlivesTheSidecarKeepsLockAndGrant() async throws {
+    let fixture = try await LockSidecarFixture.claimed(
+      expiration: .seconds(15), margin: .seconds(3), grace: .seconds(3))
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.supervisors.hasRunningApplication = true
+      await group.triggerGracefulShutdown()
+      await fixture.time.settle(2)
+      fixture.time.advance(by: .seconds(3))
+    }
+    #expect(fixture.supervisors.revocations == 0)
+    #expect(try await fixture.owner() != nil)
+  }
+
+  @Test func anApplicationThatIgnoresTheRevocationPreventsTheRelease() async throws {
+    let fixture = try await LockSidecarFixture.claimed(
+      expiration: .seconds(15), margin: .seconds(3))
+    fixture.supervisors.startApplicationAtRevocation()
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      await group.triggerGracefulShutdown()
+      try await fixture.supervisors.waitForRevocation()
+      await fixture.time.settle()
+      fixture.time.advance(by: .seconds(1))
+    }
+    #expect(!fixture.store.calls.contains(.release))
+    #expect(try await fixture.owner() != nil)
   }
 }

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -13,7 +14,7 @@ import Testing
   ) async throws {
     let fixture = try await LockSidecarFixture.claimed(
       expiration: .seconds(expiration), margin: .milliseconds(expiration * 100))
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       for _ in 0..<5 {
         let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
@@ -23,14 +24,14 @@ import Testing
         #expect(try await fixture.owner()?.timeLeft == .seconds(expiration))
       }
       #expect(fixture.store.calls.filter { $0 == .extend }.count == 6)
-      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 1)
+      #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 1)
       await group.triggerGracefulShutdown()
     }
   }
 
   @Test func afterAFailureTheNextTryComesAfterATenthOfTheInterval() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.store.fail(.extend)
       for _ in 0..<5 {
@@ -51,13 +52,29 @@ import Testing
   /// A renewal whose response was lost is repeated.
   @Test func renewalWithALostResponseIsRetried() async throws {
     let fixture = try await LockSidecarFixture.claimed()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.store.loseResponses(to: .extend)
       await fixture.time.step(2)
       fixture.store.recover()
       await fixture.time.step()
       #expect(fixture.isReady)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func eachRenewalMovesTheDeadlinesWithinOneTerm() async throws {
+    let fixture = try await LockSidecarFixture.claimed(
+      expiration: .seconds(15), margin: .seconds(3))
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      let first = try #require(fixture.supervisors.grant)
+      #expect(first.deadlines == .init(stop: .seconds(1012), kill: .seconds(1014)))
+      #expect(first.fencingToken == 1 && fixture.isReady)
+      await fixture.time.step()
+      let second = try #require(fixture.supervisors.grant)
+      #expect(second.term == first.term)
+      #expect(second.deadlines?.kill == fixture.time.now + .seconds(14))
       await group.triggerGracefulShutdown()
     }
   }
@@ -85,39 +102,47 @@ import Testing
   }
 
   @Test func aRetryComesAfterATenthOfTheInterval() {
-    let lease = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(60))
-    let retry = schedule(.seconds(60)).nextAttempt(for: lease, start: .zero, failedAt: .seconds(5))
+    let grant = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(60))
+    let retry = schedule(.seconds(60)).nextAttempt(for: grant, start: .zero, failedAt: .seconds(5))
     #expect(retry == .seconds(6))
   }
 
+  @Test(arguments: [1, 2])
+  func theKillPrecedesTheExpiryEvenWithoutAMargin(seconds: Int) {
+    let grant = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(seconds))
+    let timing = LockTiming(expiration: .seconds(seconds), fenceMargin: .zero)
+    let kill = Duration.seconds(seconds) - .milliseconds(100)
+    #expect(timing.localGrant(grant).deadlines == .init(stop: kill, kill: kill))
+  }
+
   @Test func giveUpTimeIsExpiryMinusTheMargin() {
-    let lease = LockGrant(token: .random(), fencingToken: 1, validUntil: .seconds(100))
-    #expect(schedule(.seconds(60), .seconds(7)).giveUpTime(lease) == .seconds(93))
+    let grant = LockGrant(token: .random(), fencingToken: 1, validUntil: .seconds(100))
+    #expect(schedule(.seconds(60), .seconds(7)).giveUpTime(grant) == .seconds(93))
   }
 }
 
 @Suite struct SidecarStatusTests {
   private let status = SidecarStatus()
-  private let lease = SidecarStatus.Lease(
+  private let grant = SidecarStatus.Grant(
     fencingToken: 7, validUntil: .seconds(100), giveUpAt: .seconds(93))
 
   @Test func holdsNothingAtFirst() {
-    #expect(status.lease(at: .zero) == nil)
+    #expect(status.grant(at: .zero) == nil)
     #expect(status.lastToken == nil && !status.isGateOpen)
   }
 
   /// A process that was frozen reports the loss before its renewal loop runs again.
   @Test func expiryIsEvaluatedOnRead() {
-    status.hold(Token("t"), lease)
+    status.hold(Token("t"), grant)
     status.openGate()
-    #expect(status.lease(at: .seconds(93) - .nanoseconds(1)) == lease)
-    #expect(status.lease(at: .seconds(93)) == nil)
-    #expect(status.lease(at: .seconds(5000)) == nil)
+    #expect(status.grant(at: .seconds(93) - .nanoseconds(1)) == grant)
+    #expect(status.grant(at: .seconds(93)) == nil)
+    #expect(status.grant(at: .seconds(5000)) == nil)
   }
 
-  @Test func theTokenOutlivesTheLease() {
-    status.hold(Token("t"), lease)
+  @Test func theTokenOutlivesTheGrant() {
+    status.hold(Token("t"), grant)
     status.clear()
-    #expect(status.lease(at: .zero) == nil && status.lastToken == Token("t"))
+    #expect(status.grant(at: .zero) == nil && status.lastToken == Token("t"))
   }
 }

@@ -40,7 +40,7 @@ import Testing
   @Test func theGateOpensAndTheApplicationReadsItsFencingToken() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(await fetch(fixture, "/startupz/\(id)") == (200, "open\n"))
       #expect(await fetch(fixture, "/held/\(id)") == (200, "held\n"))
@@ -61,7 +61,7 @@ import Testing
   @Test func anotherLocksPathsAreNotFound() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       let other = Token("another").publicID
       for path in [
@@ -74,10 +74,10 @@ import Testing
     }
   }
 
-  @Test func expiredLeaseIsNotHeld() async throws {
-    let fixture = try await LockSidecarFixture.claimed(fence: .liveness)
+  @Test func expiredGrantIsNotHeld() async throws {
+    let fixture = try await LockSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.store.fail(.extend)
       fixture.time.advance(by: .seconds(55))
@@ -93,7 +93,7 @@ import Testing
   /// The paths are in the Pod spec, so they must not change with the token.
   @Test func thePathsStayWhenTheTokenChanges() async throws {
     let fixture = LockSidecarFixture()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(try await fixture.owner()?.record.token != fixture.configuration.token)
       let id = fixture.configuration.token.publicID
@@ -105,7 +105,7 @@ import Testing
   @Test func responsesDoNotContainTheToken() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     let (id, token) = (fixture.configuration.token.publicID, fixture.configuration.token.text)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       for path in ["/lock", "/metrics", "/startupz/\(id)", "/held/\(id)"] {
         let response = await fetch(fixture, path)
@@ -113,5 +113,42 @@ import Testing
       }
       await group.triggerGracefulShutdown()
     }
+  }
+
+  @Test func aHeldBackStartupProbeSucceedsAsSoonAsTheGateOpens() async throws {
+    let fixture = try await LockSidecarFixture.claimed(
+      expiration: .seconds(15), margin: .seconds(3))
+    fixture.store.fail(.inspect)
+    try await fixture.run { group async throws in
+      async let status = heldBackProbe(fixture)
+      await fixture.time.settle(2)
+      fixture.store.recover()
+      fixture.time.advance(by: .seconds(1))
+      #expect(await status == 200)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func aHeldBackStartupProbeFailsAfterItsTimeLimit() async {
+    let fixture = LockSidecarFixture()
+    async let status = heldBackProbe(fixture)
+    await fixture.time.settle()
+    fixture.time.advance(by: SidecarRuntime.gateWait)
+    #expect(await status == 503)
+  }
+
+  @Test func aHeldBackStartupProbeDoesNotDelayTheShutdown() async throws {
+    let fixture = LockSidecarFixture()
+    try await fixture.occupy()
+    async let status = heldBackProbe(fixture)
+    try await fixture.run { group async throws in
+      await fixture.time.settle(2)
+      await group.triggerGracefulShutdown()
+    }
+    #expect(await status == 503)
+  }
+
+  private func heldBackProbe(_ fixture: LockSidecarFixture) async -> Int {
+    await fetch(fixture, "/startupz/\(fixture.configuration.token.publicID)?wait").status
   }
 }

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -12,12 +13,12 @@ import Testing
     let first = LockSidecarFixture(token: Token("first"), uid: "uid-1")
     let other = try await first.occupy(ttl: .seconds(300))
     let second = LockSidecarFixture(token: Token("second"), uid: "uid-2", beside: first)
-    _ = try await first.run { firstGroup async throws in
+    try await first.run { firstGroup async throws in
       await first.time.settle()
-      _ = try await second.run { secondGroup async throws in
+      try await second.run { secondGroup async throws in
         await first.time.settle(2)
         let waiters = try await first.store.inspect(
-          LockSidecarFixture.key, podUID: nil, deadline: .zero
+          LockSidecarFixture.key, deadline: .zero
         ).waiters
         #expect(waiters.map(\.podUID) == ["uid-1", "uid-2"])
         #expect(second.logs.lines.contains { $0.contains("ahead=1") })
@@ -39,7 +40,7 @@ import Testing
     let time = ManualTime()
     let fixture = LockSidecarFixture(time: time, wallClock: { Int(time.now.components.seconds) })
     fixture.store.fail(.acquire)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await time.settle()
       fixture.store.recover()
       time.advance(by: .seconds(20))
@@ -55,7 +56,7 @@ import Testing
     let fixture = PermitSidecarFixture(
       length: 1, time: time, wallClock: { Int(time.now.components.seconds) })
     let others = try await fixture.queue.occupy(length: 1)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await time.settle()
       time.advance(by: .seconds(20))
       await time.settle()
@@ -70,12 +71,43 @@ import Testing
   @Test func stoppedWaiterLeavesTheWaitQueue() async throws {
     let fixture = LockSidecarFixture()
     try await fixture.occupy(ttl: .seconds(300))
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
     let snapshot = try await fixture.store.inspect(
-      LockSidecarFixture.key, podUID: nil, deadline: .zero)
+      LockSidecarFixture.key, deadline: .zero)
     #expect(snapshot.waiters.isEmpty && snapshot.owner != nil)
+  }
+
+  @Test func aTerminatingWaiterLeavesTheFreeLockAlone() async throws {
+    let fixture = LockSidecarFixture()
+    try await fixture.occupy(ttl: .seconds(5))
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.supervisors.isTerminating = true
+      await fixture.time.step(3)
+      let lock = try await fixture.store.inspect(
+        LockSidecarFixture.key, deadline: fixture.time.now + .seconds(1))
+      #expect(lock.owner == nil && lock.waiters.isEmpty && fixture.supervisors.published.isEmpty)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  /// The Pod has lost its lock, and one application is still stopping while another one waits.
+  @Test func afterSIGTERMAWaiterStartsNoApplication() async throws {
+    let fixture = LockSidecarFixture()
+    try await fixture.occupy(ttl: .seconds(5))
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.supervisors.hasRunningApplication = true
+      await group.triggerGracefulShutdown()
+      await fixture.time.settle(2)
+      fixture.time.advance(by: .seconds(6))
+      await fixture.time.settle(2)
+      #expect(try await fixture.owner() == nil && fixture.supervisors.published.isEmpty)
+      fixture.supervisors.hasRunningApplication = false
+      fixture.time.advance(by: .milliseconds(10))
+    }
   }
 }

@@ -21,23 +21,23 @@ import Testing
     let claim = try await store.memory.acquire(
       LockSidecarFixture.key, as: Holder(pod: "app-0", since: 0), ttl: .seconds(120),
       deadline: .zero)
-    guard case .granted(let lease) = claim else { throw AdmissionFixture.Occupied() }
+    guard case .granted(let grant) = claim else { throw AdmissionFixture.Occupied() }
     let fixture = LockSidecarFixture(
-      token: lease.token, expiration: .seconds(expiration), margin: .seconds(3),
+      token: grant.token, expiration: .seconds(expiration), margin: .seconds(3),
       outlastsOutages: true, time: time, store: store)
     let outage = Duration.seconds(expiration - min(expiration / 3, 10) - 3)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await time.settle()
       // Each round has another jitter.
       for _ in 0..<5 {
         // The worst start is just before a renewal.
         let end = try #require(time.nextAlarm) + outage
         outageEnd.update { $0 = end }
-        let old = fixture.sidecar.status.lease(at: time.now)?.validUntil
-        while fixture.sidecar.status.lease(at: time.now)?.validUntil == old {
+        let old = fixture.sidecar.status.grant(at: time.now)?.validUntil
+        while fixture.sidecar.status.grant(at: time.now)?.validUntil == old {
           // The attempt that succeeds also has time for its response.
           let alarm = try #require(time.nextAlarm)
-          try #require(fixture.sidecar.status.lease(at: alarm + .milliseconds(500)) != nil)
+          try #require(fixture.sidecar.status.grant(at: alarm + .milliseconds(500)) != nil)
           await time.step()
         }
         #expect(fixture.isReady && time.now >= end)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import PodHook
 
-/// A lock sidecar with an in-memory store and a manual clock.
+/// A lock sidecar with an in-memory store, in-memory supervisors and a clock that starts at 1000 s.
 struct LockSidecarFixture {
   static let key = NamespacedKey(namespace: "demo", key: "k")
   static let today = 1_795_251_600
@@ -16,19 +16,16 @@ struct LockSidecarFixture {
   let time: ManualTime
   let store: ScriptedStore
   let logs = LogCapture()
-  let marker: MemoryMarker
   let supervisors: MemorySupervisors
-  /// The exit codes that the sidecar requested.
-  let exits = MemoryExits()
   let configuration: SidecarConfiguration
   let sidecar: LockSidecar
 
   /// - Parameters:
   ///   - token: The claim; `nil` uses a token that the store does not know.
-  ///   - other: A fixture whose store and clock to share.
+  ///   - other: A fixture whose store and clock to share, and also its Pod if the UID is the same.
   init(
     token: Token? = nil, expiration: Duration = .seconds(60),
-    margin: Duration = .seconds(5), fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
+    margin: Duration = .seconds(5),
     grace: Duration = .seconds(10), releaseDelay: Duration = .zero, uid: String = Self.uid,
     prerequisites: [String] = [], outlastsOutages: Bool = false,
     beside other: LockSidecarFixture? = nil, time: ManualTime = ManualTime(),
@@ -37,21 +34,13 @@ struct LockSidecarFixture {
     self.time = other?.time ?? time
     self.store = other?.store ?? store ?? ScriptedStore(time: self.time)
     configuration = SidecarConfiguration(
-      key: Self.key, token: token ?? Token("never-taken"), fence: fence,
-      usesNativeSidecar: usesNativeSidecar,
-      gracePeriod: grace, prerequisiteDirectories: prerequisites,
+      key: Self.key, token: token ?? Token("never-taken"),
+      gracePeriod: grace, sharedDirectory: "", prerequisiteDirectories: prerequisites,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Self.today))
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil
-    marker = samePod?.marker ?? MemoryMarker()
     supervisors = samePod?.supervisors ?? MemorySupervisors()
-    var effects = SidecarEffects()
-    if fence == .supervisor {
-      effects.supervisors = supervisors
-    } else {
-      effects.marker = marker
-    }
-    effects.exit = { [exits] in exits.note($0) }
+    let effects = SidecarEffects(supervisors: supervisors)
     sidecar = LockSidecar(
       configuration: configuration,
       timing: LockTiming(
@@ -65,7 +54,7 @@ struct LockSidecarFixture {
   /// A sidecar whose claim the webhook has just taken.
   static func claimed(
     expiration: Duration = .seconds(60), margin: Duration = .seconds(5),
-    fence: Fence = .restartAll, usesNativeSidecar: Bool = true, grace: Duration = .seconds(10),
+    grace: Duration = .seconds(10),
     releaseDelay: Duration = .zero
   ) async throws -> LockSidecarFixture {
     let time = ManualTime()
@@ -73,21 +62,24 @@ struct LockSidecarFixture {
     let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: today - 5)
     let result = try await store.memory.acquire(
       key, as: holder, ttl: .seconds(120), deadline: .zero)
-    guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
+    guard case .granted(let grant) = result else { throw AdmissionFixture.Occupied() }
     return LockSidecarFixture(
-      token: lease.token, expiration: expiration, margin: margin, fence: fence,
-      usesNativeSidecar: usesNativeSidecar,
+      token: grant.token, expiration: expiration, margin: margin,
       grace: grace, releaseDelay: releaseDelay, time: time, store: store)
   }
 
-  /// Runs the sidecar until it ends by itself or `body` has triggered the shutdown.
-  func run(_ body: (ServiceGroup) async throws -> Void) async throws -> ServiceOutcome {
-    try await ServiceOutcome.of(sidecar, during: body)
+  /// Runs the sidecar until `body` has returned and the shutdown that it triggered has ended.
+  func run(_ body: (ServiceGroup) async throws -> Void) async throws {
+    let outcome = try await ServiceOutcome.of(sidecar, during: body)
+    #expect(outcome == .returned)
   }
+
+  /// Runs the sidecar until it sleeps, then cancels it without a release.
+  func crash() async { await sidecar.crash { await time.settle() } }
 
   // MARK: - Observations
 
-  var isHeld: Bool { sidecar.status.lease(at: time.now) != nil }
+  var isHeld: Bool { sidecar.status.grant(at: time.now) != nil }
   var isReady: Bool { isHeld && sidecar.status.isGateOpen }
 
   func owner() async throws -> LockOwnership? { try await store.owner(Self.key) }
@@ -100,7 +92,7 @@ struct LockSidecarFixture {
     }
     let holder = Holder(pod: "other-1", podUID: "other-uid", since: Self.today)
     let result = try await store.memory.acquire(Self.key, as: holder, ttl: ttl, deadline: .zero)
-    guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
-    return lease.token
+    guard case .granted(let grant) = result else { throw AdmissionFixture.Occupied() }
+    return grant.token
   }
 }

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import CoreMetrics
+import GrantFile
 import Logging
 import ServiceKit
 import ServiceLifecycle
@@ -13,15 +14,14 @@ import Testing
 struct PermitSidecarFixture: CustomTestStringConvertible {
   static let key = LockSidecarFixture.key
   static let uid = LockSidecarFixture.uid
+  /// What the sidecar publishes while it holds a permit.
+  static let unlimitedGrant = LocalGrant(term: 0)
 
   let time: ManualTime
   let queue: ScriptedQueue
   let locks: ScriptedStore
   let logs = LogCapture()
-  let marker: MemoryMarker
   let supervisors: MemorySupervisors
-  /// The exit codes that the sidecar requested.
-  let exits = MemoryExits()
   let registry = PrometheusRegistry()
   let configuration: SidecarConfiguration
   let sidecar: PermitSidecar
@@ -30,8 +30,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
   ///   - token: The claim; `nil` uses a token that the store does not know.
   ///   - other: A fixture whose stores and clock to share, and also its Pod if the UID is the same.
   init(
-    token: Token? = nil, length: Int = 2, fence: Fence = .restartAll,
-    usesNativeSidecar: Bool = true,
+    token: Token? = nil, length: Int = 2,
     grace: Duration = .seconds(10), uid: String = Self.uid,
     beside other: PermitSidecarFixture? = nil,
     time: ManualTime = ManualTime(), queue: ScriptedQueue? = nil,
@@ -41,38 +40,31 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     self.queue = other?.queue ?? queue ?? ScriptedQueue(time: self.time)
     locks = other?.locks ?? ScriptedStore(time: self.time)
     configuration = SidecarConfiguration(
-      key: Self.key, token: token ?? Token("never-taken"), fence: fence,
-      usesNativeSidecar: usesNativeSidecar,
-      gracePeriod: grace,
+      key: Self.key, token: token ?? Token("never-taken"),
+      gracePeriod: grace, sharedDirectory: "",
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: LockSidecarFixture.today))
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil
-    marker = samePod?.marker ?? MemoryMarker()
     supervisors = samePod?.supervisors ?? MemorySupervisors()
-    var effects = SidecarEffects()
-    if fence == .supervisor {
-      effects.supervisors = supervisors
-    } else {
-      effects.marker = usesNativeSidecar ? marker : nil
-    }
-    effects.exit = { [exits] in exits.note($0) }
-    let (configuration, queue, locks) = (configuration, self.queue, locks)
+    let effects = SidecarEffects(supervisors: supervisors)
+    let configuration = configuration
+    let queue = self.queue
+    let locks = locks
     let clock = self.time
-    let settled = effects
     sidecar = withMetricsFactory(registry) {
       PermitSidecar(
         configuration: configuration,
         settings: PermitSettings(
           length: length, lockTTL: .seconds(10), heartbeatInterval: .seconds(30)),
         semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: clock),
-        time: clock, wallClock: wallClock, effects: settled,
+        time: clock, wallClock: wallClock, effects: effects,
         logger: Logger(label: "test") { _ in capture.handler })
     }
   }
 
   /// A sidecar whose claim the webhook has just taken.
   static func claimed(
-    length: Int = 2, fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
+    length: Int = 2,
     grace: Duration = .seconds(10)
   ) async throws -> PermitSidecarFixture {
     let time = ManualTime()
@@ -83,30 +75,25 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
       key, length: length, ahead: nil, as: holder, lifetime: .seconds(120), deadline: .zero)
     let token: Token = try #require(permit)
     return PermitSidecarFixture(
-      token: token, length: length, fence: fence, usesNativeSidecar: usesNativeSidecar,
+      token: token, length: length,
       grace: grace, time: time,
       queue: queue)
   }
 
-  /// Runs the sidecar until it ends by itself or `body` has triggered the shutdown.
-  func run(_ body: (ServiceGroup) async throws -> Void) async throws -> ServiceOutcome {
-    try await ServiceOutcome.of(sidecar, during: body)
+  /// Runs the sidecar until `body` has returned and the shutdown that it triggered has ended.
+  func run(_ body: (ServiceGroup) async throws -> Void) async throws {
+    let outcome = try await ServiceOutcome.of(sidecar, during: body)
+    #expect(outcome == .returned)
   }
 
   /// Runs the sidecar until it sleeps, then cancels it without a release.
-  func crash() async {
-    await withTaskGroup(of: Void.self) { group in
-      group.addTask { try? await sidecar.run() }
-      await time.settle()
-      group.cancelAll()
-    }
-  }
+  func crash() async { await sidecar.crash { await time.settle() } }
 
   // MARK: - Observations
 
   var testDescription: String { "the sidecar of \(configuration.podUID)" }
 
-  var isHeld: Bool { sidecar.status.lease(at: time.now) != nil }
+  var isHeld: Bool { sidecar.status.grant(at: time.now) != nil }
   var isReady: Bool { isHeld && sidecar.status.isGateOpen }
 
   /// The permits that are bound to this Pod.
@@ -118,13 +105,6 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
   func exposes(_ line: String) -> Bool {
     String(decoding: registry.expose(), as: UTF8.self).split(separator: "\n")
       .contains { $0 == line }
-  }
-
-  /// The value of a metric without labels.
-  func value(_ metric: String) -> Double? {
-    String(decoding: registry.expose(), as: UTF8.self).split(separator: "\n")
-      .first { $0.hasPrefix(metric + " ") }
-      .flatMap { Double($0.dropFirst(metric.count + 1)) }
   }
 
   // MARK: - Faults

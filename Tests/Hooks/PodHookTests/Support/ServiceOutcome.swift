@@ -1,13 +1,9 @@
 import Logging
-import ServiceKit
 import ServiceLifecycle
 
-@testable import PodHook
-
-/// How a sidecar ended.
+/// How a service ended.
 enum ServiceOutcome: Equatable {
   case returned
-  case exited(Int32)
   case failed(String)
 
   /// Runs a service until it ends by itself or `body` has triggered the shutdown.
@@ -32,8 +28,6 @@ enum ServiceOutcome: Equatable {
     do {
       try await group.run()
       return .returned
-    } catch let exit as ExitWithCode {
-      return .exited(exit.code)
     } catch {
       return .failed("\(error)")
     }

@@ -19,14 +19,13 @@ import Testing
     let original = try await PermitSidecarFixture.claimed(length: 1)
     let copy = PermitSidecarFixture(
       token: original.configuration.token, length: 1, uid: "uid-copy", beside: original)
-    _ = try await original.run { group async throws in
+    try await original.run { group async throws in
       await original.time.settle()
-      let ending = try await copy.run { copyGroup async throws in
+      try await copy.run { copyGroup async throws in
         await original.time.settle(2)
         #expect(!copy.isHeld && !copy.sidecar.status.isGateOpen)
         await copyGroup.triggerGracefulShutdown()
       }
-      #expect(ending == .returned && copy.exits.codes == [])
       try await expectUntouched(original)
       await group.triggerGracefulShutdown()
     }
@@ -37,9 +36,9 @@ import Testing
     let original = try await PermitSidecarFixture.claimed(length: 2)
     let copy = PermitSidecarFixture(
       token: original.configuration.token, length: 2, uid: "uid-copy", beside: original)
-    _ = try await original.run { group async throws in
+    try await original.run { group async throws in
       await original.time.settle()
-      _ = try await copy.run { copyGroup async throws in
+      try await copy.run { copyGroup async throws in
         await original.time.settle(2)
         #expect(copy.isReady)
         #expect(try await copy.own().map(\.token) != [original.configuration.token])
@@ -59,10 +58,10 @@ import Testing
     let first = try await PermitSidecarFixture.claimed(length: 2)
     let second = PermitSidecarFixture(
       token: first.configuration.token, length: 2, uid: "uid-copy", beside: first)
-    _ = try await second.run { group async throws in
+    try await second.run { group async throws in
       await first.time.settle()
       #expect(try await second.own().map(\.token) == [first.configuration.token])
-      _ = try await first.run { firstGroup async throws in
+      try await first.run { firstGroup async throws in
         await first.time.settle(2)
         #expect(first.isReady && second.isReady)
         #expect(try await first.own().count == 1)

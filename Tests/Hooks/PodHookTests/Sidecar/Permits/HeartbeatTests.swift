@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -9,7 +10,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct HeartbeatTests {
   @Test func followsTheIntervalWithJitter() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       var pauses: Set<Duration> = []
       for _ in 0..<20 {
@@ -36,10 +37,9 @@ import Testing
   }
 
   /// Permits fail open: an unavailable store never stops the application.
-  @Test(arguments: [Fence.restartAll, .liveness])
-  func applicationKeepsRunningWithoutTheStore(fence: Fence) async throws {
-    let fixture = try await PermitSidecarFixture.claimed(fence: fence)
-    let ending = try await fixture.run { group async throws in
+  @Test func applicationKeepsRunningWithoutTheStore() async throws {
+    let fixture = try await PermitSidecarFixture.claimed()
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.queue.fail(.heartbeat)
       await fixture.time.step()
@@ -50,7 +50,9 @@ import Testing
       }
       #expect(fixture.time.now > .seconds(1000) + fixture.queue.staleAfter * 2)
       #expect(fixture.exposes("permit_heartbeat_failures_total 101"))
-      #expect(fixture.exposes("permit_held 1"))
+      #expect(
+        fixture.exposes("permit_held 1")
+          && fixture.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
       #expect(
         fixture.logs.lines.contains {
           $0.hasPrefix("warning: heartbeat failed") && $0.contains("connection refused")
@@ -63,12 +65,11 @@ import Testing
       #expect(pause >= .seconds(27))
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned && fixture.exits.codes == [])
   }
 
   @Test func heartbeatWithALostResponseIsRetried() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.queue.loseResponses(to: .heartbeat)
       await fixture.time.step(2)
@@ -83,7 +84,7 @@ import Testing
   /// Its permit is still in flight, so the heartbeat succeeds.
   @Test func frozenSidecarContinuesIfItsPermitWasNotReclaimed() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.time.advance(by: .seconds(3600))
       await fixture.time.settle()
@@ -97,7 +98,7 @@ import Testing
   @Test func nothingButItsOwnPermitIsTouched() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 3)
     let others = try await fixture.queue.occupy(length: 3)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.step(3)
       let silent = try await fixture.queue.inFlight().filter { others.contains($0.token) }
       let expected = fixture.time.now - .seconds(1000)

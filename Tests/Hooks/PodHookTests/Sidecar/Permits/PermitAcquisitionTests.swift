@@ -48,12 +48,11 @@ import Testing
     then: () async -> Void
   ) async throws {
     if isGraceful {
-      let ending = try await fixture.run { group async throws in
+      try await fixture.run { group async throws in
         await moment()
         await group.triggerGracefulShutdown()
         await then()
       }
-      #expect(ending == .returned)
     } else {
       await withTaskGroup(of: Void.self) { group in
         group.addTask { try? await fixture.sidecar.run() }
@@ -68,14 +67,13 @@ import Testing
   @Test func aPermitThatArrivesInTimeIsReleased() async throws {
     let fixture = PermitSidecarFixture()
     fixture.queue.hold(.pop)
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.queue.called(.pop)
       fixture.queue.unblock()
       await fixture.time.settle()
       #expect(fixture.isReady)
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned)
     try await expectNothingIsTaken(fixture)
   }
 
@@ -85,7 +83,7 @@ import Testing
   @Test func storedLengthTakesPrecedence() async throws {
     let fixture = PermitSidecarFixture(length: 5)
     try await fixture.queue.occupy(length: 2)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       #expect(try await fixture.queue.numbers().length == 2)
@@ -95,7 +93,7 @@ import Testing
 
   @Test func ownLengthAppliesIfNoneIsStored() async throws {
     let fixture = PermitSidecarFixture(length: 5)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       let numbers = try await fixture.queue.numbers()
@@ -107,7 +105,7 @@ import Testing
   @Test func raisedLengthAdmitsAWaiter() async throws {
     let fixture = PermitSidecarFixture(length: 1)
     try await fixture.queue.occupy(length: 1)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.step(2)
       #expect(!fixture.isHeld)
       try await fixture.queue.settleNow(length: 3)
@@ -121,7 +119,7 @@ import Testing
   @Test func aLengthThatIsLoweredWhileItWaitsIsNotUndone() async throws {
     let fixture = PermitSidecarFixture(length: 3)
     let others = try await fixture.queue.occupy(length: 3)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       try await fixture.queue.settleNow(length: 1)
       for number in 1...2 { fixture.queue.releaseOccupied(others[number - 1], of: number) }

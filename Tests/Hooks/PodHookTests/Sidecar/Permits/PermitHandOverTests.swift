@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -12,7 +13,7 @@ import Testing
     fixture.queue.before { operation in
       if operation == .heartbeat { #expect(!fixture.isHeld && !fixture.sidecar.status.isGateOpen) }
     }
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(fixture.queue.calls == [.permit, .heartbeat])
@@ -26,17 +27,16 @@ import Testing
         since: LockSidecarFixture.today - 5)
       holder.claimID = permit.token.publicID
       #expect(permit.holder == holder)
-      #expect(fixture.marker.read() != nil)
+      #expect(fixture.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned)
   }
 
   /// The claim is stale, but no request has reclaimed it.
   @Test func unreclaimedClaimIsStillValid() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     fixture.time.advance(by: .seconds(500))
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.own().map(\.token) == [fixture.configuration.token])
@@ -48,7 +48,7 @@ import Testing
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     fixture.time.advance(by: .seconds(121))
     try await fixture.queue.settleNow(length: 1)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(fixture.isReady)
       let own = try await fixture.own()
@@ -59,12 +59,12 @@ import Testing
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
 
-  /// The application has not started: there is nothing to stop, and no reason to exit.
+  /// The application has not started, so there is nothing to stop.
   @Test func reissuedClaimKeepsTheGateClosed() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     fixture.time.advance(by: .seconds(121))
     let others = try await fixture.queue.occupy(length: 1)
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       for _ in 0..<5 {
         let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
@@ -72,7 +72,7 @@ import Testing
         #expect(!fixture.isHeld && !fixture.sidecar.status.isGateOpen)
         await fixture.time.step()
       }
-      #expect(fixture.exits.codes == [] && fixture.marker.read() == nil)
+      #expect(fixture.supervisors.grant == nil)
       let lines = fixture.logs.lines.filter { $0.contains("waiting for a permit") }
       #expect(lines.count == 1 && lines[0].contains("inFlight=1 key=demo/k length=1"))
       // Waiters check for a free permit without taking the lock on the permit queue.
@@ -82,14 +82,13 @@ import Testing
       #expect(fixture.isReady)
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned)
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
 
   @Test func aPermitOfADeadHolderIsTakenWhenItIsStale() async throws {
     let fixture = PermitSidecarFixture(length: 1)
     try await fixture.queue.occupy(length: 1)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       fixture.time.advance(by: .seconds(121))
@@ -106,7 +105,7 @@ import Testing
     let others = try await fixture.queue.occupy(length: 1)
     if operation != .counts { fixture.queue.releaseOccupied(others[0], of: 1) }
     fixture.queue.fail(operation)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       for _ in 0..<4 {
         await fixture.time.step()
         #expect(!fixture.isHeld && !fixture.sidecar.status.isGateOpen)
@@ -118,13 +117,12 @@ import Testing
       #expect(try await fixture.own().count == 1)
       await group.triggerGracefulShutdown()
     }
-    #expect(fixture.exits.codes == [])
   }
 
   @Test func takeOverWithALostResponseIsRetried() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     fixture.queue.loseResponses(to: .heartbeat)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.step()
       #expect(!fixture.isHeld)
       fixture.queue.recover()
@@ -137,7 +135,7 @@ import Testing
 
   @Test func noTokenIsInALogLine() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.step(2)
       try await fixture.expirePermit(isTaken: false)
       await fixture.time.step()

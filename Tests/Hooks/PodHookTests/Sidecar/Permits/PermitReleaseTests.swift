@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -12,14 +13,14 @@ import Testing
     #expect(numbers.inFlight == 0 && numbers.free == length)
   }
 
-  @Test func nativeSidecarReleasesThePermitImmediately() async throws {
+  @Test func withoutARunningApplicationThePermitIsReleasedAtOnce() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned && fixture.time.now == .seconds(1000))
-    #expect(!fixture.isHeld && fixture.marker.read() == nil)
+    #expect(fixture.time.now == .seconds(1000))
+    #expect(!fixture.isHeld && fixture.supervisors.grant == nil)
     #expect(fixture.queue.calls.last == .release)
     #expect(fixture.exposes("permit_released_total 1") && fixture.exposes("permit_held 0"))
     try await expectAllAreBack(fixture, of: 2)
@@ -27,7 +28,7 @@ import Testing
 
   @Test func retriesUntilTheStoreResponds() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.queue.fail(.release)
       await group.triggerGracefulShutdown()
@@ -39,14 +40,13 @@ import Testing
       fixture.queue.recover()
       if let alarm = fixture.time.nextAlarm { fixture.time.advance(to: alarm) }
     }
-    #expect(ending == .returned)
     #expect(fixture.queue.calls.count { $0 == .release } == 7)
     try await expectAllAreBack(fixture, of: 2)
   }
 
   @Test func releaseWithALostResponseReturnsOnePermit() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.queue.loseResponses(to: .release)
       await group.triggerGracefulShutdown()
@@ -55,14 +55,13 @@ import Testing
       fixture.queue.recover()
       if let alarm = fixture.time.nextAlarm { fixture.time.advance(to: alarm) }
     }
-    #expect(ending == .returned)
     try await expectAllAreBack(fixture, of: 2)
   }
 
   /// The permit is reclaimed later.
   @Test func retriesEndWithTheGracePeriod() async throws {
     let fixture = try await PermitSidecarFixture.claimed(grace: .seconds(10))
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.queue.fail(.release)
       await group.triggerGracefulShutdown()
@@ -70,45 +69,55 @@ import Testing
       await fixture.time.settle()
       fixture.time.advance(to: .seconds(1010))
     }
-    #expect(ending == .returned)
     #expect(try await fixture.own().count == 1)
     // The next sidecar of this Pod, if there is one, opens its gate only with a permit.
-    #expect(fixture.marker.read() == nil)
+    #expect(fixture.supervisors.grant == nil)
     fixture.time.advance(by: .seconds(121))
     try await fixture.queue.settleNow(length: 2)
     try await expectAllAreBack(fixture, of: 2)
   }
 
-  /// The sidecar gets SIGTERM with the application, and keeps the permit while that stops.
-  @Test func ungatedThePermitIsKeptUntilTheGracePeriodEnds() async throws {
-    let fixture = try await PermitSidecarFixture.claimed(
-      usesNativeSidecar: false, grace: .seconds(100))
-    let ending = try await fixture.run { group async throws in
+  /// As an ordinary container, the sidecar receives SIGTERM together with the applications.
+  @Test func heartbeatsContinueUntilTheApplicationsHaveExited() async throws {
+    let fixture = try await PermitSidecarFixture.claimed(grace: .seconds(100))
+    try await fixture.run { group async throws in
       await fixture.time.settle()
-      #expect(fixture.isHeld && !fixture.sidecar.status.isGateOpen)
+      fixture.supervisors.hasRunningApplication = true
       await group.triggerGracefulShutdown()
       await fixture.time.settle(2)
-      while let alarm = fixture.time.nextAlarm, alarm < .seconds(1099) {
-        fixture.time.advance(to: alarm)
+      for _ in 0..<2 {
+        fixture.time.advance(by: .seconds(40))
         await fixture.time.settle(2)
-        #expect(fixture.isHeld)
+        #expect(fixture.isHeld && fixture.supervisors.revocations == 0)
         #expect(try await fixture.own().first?.heartbeatAge == .zero)
       }
-      fixture.time.advance(to: .seconds(1099))
+      fixture.supervisors.hasRunningApplication = false
+      fixture.time.advance(by: .milliseconds(10))
     }
-    #expect(ending == .returned && fixture.time.now == .seconds(1099))
-    #expect(fixture.queue.calls.count { $0 == .heartbeat } >= 4)
     try await expectAllAreBack(fixture, of: 2)
+  }
+
+  @Test func anApplicationThatOutlivesTheSidecarKeepsItsPermit() async throws {
+    let fixture = try await PermitSidecarFixture.claimed(grace: .seconds(3))
+    try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.supervisors.hasRunningApplication = true
+      await group.triggerGracefulShutdown()
+      await fixture.time.settle(2)
+      fixture.time.advance(by: .seconds(3))
+    }
+    #expect(fixture.supervisors.grant == PermitSidecarFixture.unlimitedGrant)
+    #expect(try await fixture.own().count == 1)
   }
 
   @Test func waiterDoesNotReleaseOtherHolders() async throws {
     let fixture = PermitSidecarFixture()
     let others = try await fixture.queue.occupy(length: 2)
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned && fixture.exposes("permit_released_total 0"))
+    #expect(fixture.exposes("permit_released_total 0"))
     #expect(Set(try await fixture.queue.inFlight().map(\.token)) == Set(others))
   }
 
@@ -119,11 +128,10 @@ import Testing
   ) async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     fixture.queue.fail(operation)
-    let ending = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned)
     // A claim has no UID, so its token alone releases it.
     let claims = try await fixture.queue.inFlight()
     #expect(claims == [])
@@ -131,7 +139,7 @@ import Testing
 
   @Test func reacquiredPermitIsReleased() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       try await fixture.expirePermit(isTaken: false)
       await fixture.time.step()
       #expect(try await fixture.own().count == 1)
@@ -147,7 +155,7 @@ import Testing
     #expect(try await before.own().count == 1)
     let fixture = PermitSidecarFixture(beside: before)
     fixture.queue.fail(.permit)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
@@ -158,7 +166,7 @@ import Testing
   @Test func reclaimedHolderReleasesNoOtherPermit() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     var others: [Token] = []
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       others = try await fixture.expirePermit(length: 1, isTaken: true)
       await group.triggerGracefulShutdown()
     }

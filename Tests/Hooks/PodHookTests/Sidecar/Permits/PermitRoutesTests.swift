@@ -40,7 +40,7 @@ import Testing
   @Test func gateOpensAndTheApplicationReadsTheExpiry() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(await fetch(fixture, "/startupz/\(id)") == (200, "open\n"))
       #expect(await fetch(fixture, "/held/\(id)") == (200, "held\n"))
@@ -63,7 +63,7 @@ import Testing
   @Test func permitIsHeldPastItsReportedExpiry() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       fixture.queue.fail(.heartbeat)
       fixture.time.advance(by: .seconds(130))
@@ -83,7 +83,7 @@ import Testing
     let fixture = PermitSidecarFixture(token: before.configuration.token, beside: before)
     fixture.queue.fail(.permit)
     let id = fixture.configuration.token.publicID
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(await fetch(fixture, "/held/\(id)").status == 200)
       #expect(
@@ -97,7 +97,7 @@ import Testing
   @Test func anotherPermitsPathsAreNotFound() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       let other = Token.uuid().publicID
       for path in [
@@ -114,7 +114,7 @@ import Testing
   @Test func thePathsStayWhenThePermitChanges() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       try await fixture.expirePermit(isTaken: false)
       await fixture.time.step()
       #expect(try await fixture.own().first?.token != fixture.configuration.token)
@@ -124,26 +124,24 @@ import Testing
     }
   }
 
-  @Test(arguments: [(Fence.liveness, true), (.restartAll, false)])
-  func aPermitThatIsLostIsNotHeld(fence: Fence, usesNativeSidecar: Bool) async throws {
-    let fixture = try await PermitSidecarFixture.claimed(
-      length: 1, fence: fence, usesNativeSidecar: usesNativeSidecar)
+  @Test func aPermitThatIsLostIsNotHeld() async throws {
+    let fixture = try await PermitSidecarFixture.claimed(length: 1)
     let id = fixture.configuration.token.publicID
-    await withTaskGroup(of: Void.self) { group in
-      group.addTask { try? await fixture.sidecar.run() }
-      await #expect(throws: Never.self) { try await fixture.expirePermit(length: 1, isTaken: true) }
+    try await fixture.run { group async throws in
+      try await fixture.expirePermit(length: 1, isTaken: true)
       await fixture.time.step()
-      #expect(await fetch(fixture, "/held/\(id)") == (503, "the permit is not held\n"))
+      let reason = "waiting for a permit of demo/k: 1 of 1 in use\n"
+      #expect(await fetch(fixture, "/held/\(id)") == (503, reason))
       #expect(await fetch(fixture, "/startupz/\(id)").status == 503)
-      group.cancelAll()
+      #expect(try await lock(fixture) == Self.nothing)
+      await group.triggerGracefulShutdown()
     }
-    #expect(try await lock(fixture) == Self.nothing)
   }
 
   @Test func responsesContainNoToken() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let (id, token) = (fixture.configuration.token.publicID, fixture.configuration.token.text)
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.settle()
       for path in ["/lock", "/metrics", "/startupz/\(id)", "/held/\(id)"] {
         let response = await fetch(fixture, path)
@@ -165,7 +163,7 @@ import Testing
       "held": 0, "acquired_total": 0, "heartbeats_total": 0, "heartbeat_failures_total": 0,
       "lost_total": 0, "released_total": 0, "sidecar_crashes_total": 0,
     ]
-    _ = try await fixture.run { group async throws in
+    try await fixture.run { group async throws in
       await fixture.time.step(3)
       await expect(["held": 1, "acquired_total": 1, "heartbeats_total": 3])
       try await fixture.expirePermit(isTaken: false)

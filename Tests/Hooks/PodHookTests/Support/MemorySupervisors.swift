@@ -1,41 +1,24 @@
 import Core
 import GrantFile
-import Synchronization
 
 @testable import PodHook
-
-/// An in-memory start marker.
-final class MemoryMarker: StartMarker {
-  private let giveUpAt = Mutex<Duration?>(nil)
-
-  func read() -> Duration? { giveUpAt.withLock { $0 } }
-  func write(giveUpAt moment: Duration) { giveUpAt.withLock { $0 = moment } }
-  func erase() { giveUpAt.withLock { $0 = nil } }
-}
-
-/// Records exit codes instead of exiting.
-final class MemoryExits: Sendable {
-  private let noted = Mutex<[Int32]>([])
-
-  var codes: [Int32] { noted.withLock { $0 } }
-  func note(_ code: Int32) { noted.withLock { $0.append(code) } }
-}
 
 /// In-memory supervisors, which do only what a test tells them to.
 final class MemorySupervisors: SupervisorLink {
   private struct State {
-    var lease: LocalGrant?
+    var grant: LocalGrant?
     var published: [LocalGrant] = []
     var revocations = 0
     var isRunning = false
     var isTerminating = false
     var hasPrerequisites = true
     var startsAtRevocation = false
+    var beforePublishing: @Sendable () -> Void = {}
   }
 
   private let state = Observed(State())
 
-  var lease: LocalGrant? { state.current.lease }
+  var grant: LocalGrant? { state.current.grant }
   var published: [LocalGrant] { state.current.published }
   var revocations: Int { state.current.revocations }
   var hasRunningApplication: Bool {
@@ -52,20 +35,26 @@ final class MemorySupervisors: SupervisorLink {
     set { state.update { $0.hasPrerequisites = newValue } }
   }
 
-  func publish(_ lease: LocalGrant) {
+  func publish(_ grant: LocalGrant) {
+    state.current.beforePublishing()
     state.update {
-      $0.lease = lease
-      $0.published.append(lease)
+      $0.grant = grant
+      $0.published.append(grant)
     }
   }
 
   func revoke() -> Bool {
     state.update {
-      $0.lease = nil
+      $0.grant = nil
       $0.revocations += 1
       if $0.startsAtRevocation { $0.isRunning = true }
     }
     return true
+  }
+
+  /// Runs a closure before every publication.
+  func beforePublishing(_ hook: @escaping @Sendable () -> Void) {
+    state.update { $0.beforePublishing = hook }
   }
 
   /// Simulates a container that restarts at the worst moment.
@@ -79,7 +68,7 @@ final class MemorySupervisors: SupervisorLink {
     _ = try await state.first { $0.published.count >= count ? true : nil }
   }
 
-  func waitForLease(_ lease: LocalGrant) async throws {
-    _ = try await state.first { $0.lease == lease ? true : nil }
+  func waitForGrant(_ grant: LocalGrant) async throws {
+    _ = try await state.first { $0.grant == grant ? true : nil }
   }
 }
