@@ -29,7 +29,7 @@ package final class LockSidecar: PodSidecar {
 
   private let runtime: SidecarRuntime
   private let timing: LockTiming
-  private let store: any LockStore
+  private let store: any LockHolderStore
   private let metrics = LockMetrics()
   /// Returns Unix time in seconds.
   private let wallClock: @Sendable () -> Int
@@ -53,7 +53,7 @@ package final class LockSidecar: PodSidecar {
   ///   - effects: The effects that ``SidecarProcess`` provides.
   ///   - logger: Receives the key and the Pod's name as metadata.
   package init(
-    configuration: SidecarConfiguration, timing: LockTiming, store: any LockStore,
+    configuration: SidecarConfiguration, timing: LockTiming, store: any LockHolderStore,
     time: any TimeSource = SystemTime(),
     wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds },
     effects: SidecarEffects, logger: Logger
@@ -162,7 +162,7 @@ package final class LockSidecar: PodSidecar {
     // No other Pod can acquire the previous sidecar's lock before this instant.
     let giveUpAt = supervisors.grant?.deadlines?.stop
     let snapshot = try await runtime.retrier.retry("lock could not be read", until: giveUpAt) {
-      try await store.inspect(key, podUID: nil, deadline: $0)
+      try await store.inspect(key, deadline: $0)
     }
     if let snapshot {
       if let record = snapshot.owner?.record,
@@ -245,7 +245,7 @@ package final class LockSidecar: PodSidecar {
   private func release(deadline: Duration) async throws(StoreError) -> Bool {
     if let token = status.lastToken { return try await release(token, deadline: deadline) }
     if try await release(configuration.token, deadline: deadline) { return true }
-    let owner = try await store.inspect(key, podUID: nil, deadline: deadline).owner
+    let owner = try await store.inspect(key, deadline: deadline).owner
     guard let record = owner?.record, record.holder?.podUID == podUID else { return false }
     return try await release(record.token, deadline: deadline)
   }

@@ -37,7 +37,7 @@ package final class PermitSidecar: PodSidecar {
   private let wallClock: @Sendable () -> Int
 
   var status: SidecarStatus { runtime.status }
-  private var store: any SemaphoreStore { semaphore.store }
+  private var store: any PermitHolderStore { semaphore.store }
   private var configuration: SidecarConfiguration { runtime.configuration }
   private var key: NamespacedKey { configuration.key }
   private var supervisors: any SupervisorLink { runtime.effects.supervisors }
@@ -49,7 +49,7 @@ package final class PermitSidecar: PodSidecar {
   /// - Parameters:
   ///   - configuration: The semaphore's key, the claim and the Pod.
   ///   - settings: The number of permits and the heartbeat interval.
-  ///   - semaphore: The source of permits. The caller must run its stores.
+  ///   - semaphore: The source of permits. The caller must run it.
   ///   - time: The clock of the store's deadlines.
   ///   - wallClock: Returns Unix time in seconds, for the holder's description only.
   ///   - effects: The effects that ``SidecarProcess`` provides.

@@ -26,7 +26,7 @@ package struct SidecarProcess: Sendable {
   /// - Throws: `FatalError` if the probe address cannot be bound.
   package init(
     configuration: SidecarConfiguration, probeAddress: ListenAddress,
-    stores: [any CoordinationStore], registry: PrometheusRegistry,
+    stores: [any RunnableStore], registry: PrometheusRegistry,
     eventLoopGroup: any EventLoopGroup, time: any TimeSource = SystemTime(), logger: Logger,
     makeSidecar: (SidecarEffects) -> any PodSidecar
   ) throws(FatalError) {
