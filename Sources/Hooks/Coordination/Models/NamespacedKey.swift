@@ -1,5 +1,8 @@
 /// The name of a lock or a semaphore: a key in a Kubernetes namespace.
 package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
+  /// The longest ``key`` that a Pod may use, in UTF-8 bytes.
+  package static let maximumKeyBytes = 4096
+
   package let namespace: String
   package let key: String
 
@@ -40,6 +43,20 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
   /// The key that health checks use for their test writes. No Kubernetes namespace starts with an
   /// underscore, so it never belongs to a lock or a semaphore.
   static let probe = NamespacedKey(namespace: "_check", key: "probe")
+}
+
+/// The encoded form is `<namespace>/<key>`.
+extension NamespacedKey: Codable {
+  package init(from decoder: any Decoder) throws {
+    let container = try decoder.singleValueContainer()
+    guard let key = NamespacedKey(parsing: try container.decode(String.self)) else {
+      throw DecodingError.dataCorruptedError(
+        in: container, debugDescription: "a key must be <namespace>/<key>")
+    }
+    self = key
+  }
+
+  package func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
 }
 
 extension Sequence<NamespacedKey> {

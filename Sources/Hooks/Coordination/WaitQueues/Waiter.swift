@@ -1,5 +1,5 @@
 /// A Pod's sidecar in the first-come, first-served wait queue of a lock or a semaphore.
-package struct Waiter: Sendable, Hashable {
+package struct Waiter: Sendable, Hashable, Codable {
   /// How long a waiter stays in the queue without renewing its entry.
   package static let lifetime = Duration.seconds(5)
 

@@ -18,8 +18,6 @@ package struct PodAnnotations: Sendable, Hashable {
     case ready
   }
 
-  static let maximumKeyBytes = 4096
-
   /// The annotation values that a hook accepts.
   package struct Rules: Sendable {
     /// In seconds.
@@ -61,12 +59,12 @@ package struct PodAnnotations: Sendable, Hashable {
   init(reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules) throws {
     guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
       // The key becomes a process argument.
-      key.utf8.count <= Self.maximumKeyBytes, !key.utf8.contains(0)
+      key.utf8.count <= NamespacedKey.maximumKeyBytes, !key.utf8.contains(0)
     else {
       throw PodRefusal(
         .invalidKey,
         "valid key is not set: set the annotation \(identity.keyAnnotation) to a name of 1 to "
-          + "\(Self.maximumKeyBytes) bytes")
+          + "\(NamespacedKey.maximumKeyBytes) bytes")
     }
     var length = 1
     if let range = rules.length {

@@ -90,7 +90,7 @@ package struct StatusPrinter: Sendable {
       do {
         result = try await fetch()
         outage = nil
-      } catch let error as any ClaimError {
+      } catch let error as StoreError {
         // Keep the first message, so that one outage is reported only once.
         outage =
           outage ?? "warning: \(TextTable.printable("\(error)")); retrying"

@@ -7,7 +7,7 @@ import Logging
 /// Its methods throw only `CancellationError`.
 struct StoreRetrier: Sendable {
   /// The timeout of one attempt.
-  static let attemptTimeout = Duration.seconds(3)
+  static let attemptTimeout = StoreAPIClient.attemptTimeout
   /// A constant delay with jitter.
   private static let backoff = Backoff(initial: .seconds(1), maximum: .seconds(1), jitter: 0.5...1)
 

@@ -1,5 +1,4 @@
-import Coordination
-import JSON
+package import Coordination
 import Synchronization
 
 /// The semaphore store of a sidecar with `--queue-mode kubernetes`, which is the webhook's store
@@ -8,36 +7,36 @@ import Synchronization
 /// A failed `pop` may have taken a permit whose token never arrived. That permit is released before
 /// the semaphore is read again, so that the Pod does not wait for its own permit. This relies on a
 /// sidecar popping only while it holds no permit.
-final class RemoteSemaphoreStore: SemaphoreStore {
-  let staleAfter: Duration
+package final class RemoteSemaphoreStore: PermitHolderStore {
+  package let staleAfter: Duration
   private let client: StoreAPIClient
   /// The holder of each key's failed `pop`, until its permit is known not to be in flight.
   private let failedPops = Mutex<[NamespacedKey: Holder]>([:])
 
-  init(client: StoreAPIClient, staleAfter: Duration) {
+  /// - Parameter staleAfter: The webhook's `--stale-threshold-seconds`.
+  package init(client: StoreAPIClient, staleAfter: Duration) {
     self.client = client
     self.staleAfter = staleAfter
   }
 
-  func reconcile(
+  package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     try await undoFailedPop(key, deadline: deadline)
     return try await client.call(.reconcile, .init(key: key, length: length), deadline: deadline) {
-      StoreWire.counts($0["counts"])
+      $0.counts?.value
     }
   }
 
-  func pop(
+  package func pop(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
     try await undoFailedPop(key, deadline: deadline)
     let request = StoreRequest(
-      key: key, holder: holder, ttl: lifetime, length: length, ahead: ahead)
+      key: key, holder: holder, ttl: lifetime.inMilliseconds, length: length, ahead: ahead)
     do throws(StoreError) {
-      let token = try await client.call(.pop, request, deadline: deadline) { $0["token"] }
-      return token.string.map { Token($0) }
+      return try await client.call(.pop, request, deadline: deadline).token
     } catch {
       failedPops.withLock { $0[key] = holder }
       throw error
@@ -55,86 +54,76 @@ final class RemoteSemaphoreStore: SemaphoreStore {
     failedPops.withLock { $0[key] = nil }
   }
 
-  func joinWaitQueue(
+  package func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
     try await undoFailedPop(key, deadline: deadline)
     let request = StoreRequest(key: key, holder: holder, waiter: waiter)
     return try await client.call(.joinPermitQueue, request, deadline: deadline) {
-      json -> (position: QueuePosition, counts: SemaphoreCounts)? in
-      guard let position = StoreWire.position(json["position"]),
-        let counts = StoreWire.counts(json["counts"])
-      else { return nil }
-      return (position, counts)
+      response -> (position: QueuePosition, counts: SemaphoreCounts)? in
+      guard let position = response.position, let counts = response.counts else { return nil }
+      return (position.value, counts.value)
     }
   }
 
-  func leaveWaitQueue(
+  package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     try await client.call(.leavePermitQueue, .init(key: key, waiter: waiter), deadline: deadline)
   }
 
-  func watchWaitQueue(
+  package func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
     await client.watch(.watchPermitQueue, .init(key: key, waiter: waiter), onWakeup: onWakeup)
   }
 
-  func heartbeat(
+  package func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> HeartbeatResult {
     let request = StoreRequest(key: key, token: token, holder: holder)
     return try await client.call(.heartbeat, request, deadline: deadline) {
-      json -> HeartbeatResult? in
-      if json["done"]?.bool == true { return .alive }
-      return StoreWire.duration(json["overLength"]).map { .lost(overLength: $0) }
+      response -> HeartbeatResult? in
+      if response.done == true { return .alive }
+      return response.overLength.map { .lost(overLength: .milliseconds(max($0, 0))) }
     }
   }
 
-  func release(
+  package func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
     try await undoFailedPop(key, deadline: deadline)
-    return try await client.call(
-      .releasePermit, .init(key: key, token: token, podUID: podUID), deadline: deadline)
+    let request = StoreRequest(key: key, token: token, podUID: podUID)
+    return try await client.call(.releasePermit, request, deadline: deadline) { $0.done }
   }
 
-  func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
     client.sendInBackground(.releasePermit, .init(key: key, token: token, podUID: podUID))
   }
 
-  func counts(
+  package func counts(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     try await undoFailedPop(key, deadline: deadline)
     return try await client.call(.counts, .init(key: key), deadline: deadline) {
-      StoreWire.counts($0["counts"])
+      $0.counts?.value
     }
   }
 
-  func permit(
+  package func permit(
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws(StoreError) -> Permit? {
     let request = StoreRequest(key: key, token: token)
-    let json = try await client.call(.permit, request, deadline: deadline) { $0["permit"] }
-    return StoreWire.permit(json)
+    return try await client.call(.permit, request, deadline: deadline).permits?.first?.value
   }
 
-  func permits(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Permit] {
+  package func permits(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
+    -> [Permit]
+  {
     try await client.call(.ownPermits, .init(key: key), deadline: deadline) {
-      $0["permits"]?.array?.compactMap { StoreWire.permit($0) }
+      $0.permits?.map(\.value)
     }
   }
 
-  func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
-    throw client.unsupported()
-  }
-
-  func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
-    throw client.unsupported()
-  }
-
-  func check(deadline: Duration) async throws(StoreError) { throw client.unsupported() }
-  func run() async throws { await client.run() }
+  package func run() async throws { await client.run() }
 }

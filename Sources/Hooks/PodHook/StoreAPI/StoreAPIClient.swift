@@ -1,12 +1,11 @@
 import Coordination
-import Core
+package import Core
 import CoreMetrics
 import HTTPClient
-import JSON
 import Metrics
-import NIOCore
+package import NIOCore
 import NIOHTTP1
-import NIOSSL
+package import NIOSSL
 import ServiceKit
 import ServiceLifecycle
 import Synchronization
@@ -16,16 +15,33 @@ import Synchronization
 /// After a transport failure it drops all its connections, so that a webhook Pod that has vanished
 /// costs one attempt. It also reconnects if the webhook reports failures, because another replica may
 /// still reach the API server. If the address keeps failing, it sometimes tries the Service's DNS name.
-final class StoreAPIClient: Sendable {
-  struct Settings: Sendable {
+package final class StoreAPIClient: Sendable {
+  /// Where the store API is, and how each side proves who it is.
+  package struct Settings: Sendable {
     let host: String
     let port: Int
-    /// The name in the serving certificate.
     let serverName: String
     let tls: NIOSSLContext
-    /// Read for each request, because the kubelet rotates the token.
     let tokenFile: String
+
+    /// - Parameters:
+    ///   - serverName: The name in the serving certificate.
+    ///   - tls: Trusts the webhook's CAs.
+    ///   - tokenFile: The Pod's service account token. It is read for each request, because the
+    ///     kubelet rotates it.
+    package init(
+      host: String, port: Int, serverName: String, tls: NIOSSLContext, tokenFile: String
+    ) {
+      self.host = host
+      self.port = port
+      self.serverName = serverName
+      self.tls = tls
+      self.tokenFile = tokenFile
+    }
   }
+
+  /// How long a sidecar waits for one attempt of a store operation.
+  package static let attemptTimeout = Duration.seconds(3)
 
   private struct State {
     var upstream: HTTPUpstream?
@@ -39,7 +55,6 @@ final class StoreAPIClient: Sendable {
   private static let dnsPeriod = 4
   /// Limits the TLS handshakes with which all sidecars load the webhooks while the API server is down.
   private static let reconnectInterval = Duration.seconds(2)
-  private static let maximumResponseBytes = 512 << 10
 
   let time: any TimeSource
   private let settings: Settings
@@ -51,7 +66,8 @@ final class StoreAPIClient: Sendable {
   private let background = AsyncStream.makeStream(
     of: (StoreOperation, StoreRequest).self, bufferingPolicy: .bufferingNewest(16))
 
-  init(_ settings: Settings, eventLoopGroup: any EventLoopGroup, time: any TimeSource) {
+  /// Connects on first use.
+  package init(_ settings: Settings, eventLoopGroup: any EventLoopGroup, time: any TimeSource) {
     self.settings = settings
     self.eventLoopGroup = eventLoopGroup
     self.time = time
@@ -66,7 +82,7 @@ final class StoreAPIClient: Sendable {
     await cancelWhenGracefulShutdown { [self] in
       for await (operation, request) in background.stream {
         for _ in 0..<3 {
-          let deadline = time.now + StoreRetrier.attemptTimeout
+          let deadline = time.now + Self.attemptTimeout
           if (try? await call(operation, request, deadline: deadline)) != nil { break }
           try? await time.sleep(for: .milliseconds(500))
         }
@@ -79,18 +95,18 @@ final class StoreAPIClient: Sendable {
     background.continuation.yield((operation, request))
   }
 
-  /// Runs an operation whose response says whether it had an effect.
+  /// Runs an operation whose response has no required field.
   @discardableResult
   func call(
     _ operation: StoreOperation, _ request: StoreRequest, deadline: Duration
-  ) async throws(StoreError) -> Bool {
-    try await call(operation, request, deadline: deadline) { $0["done"]?.bool }
+  ) async throws(StoreError) -> StoreResponse {
+    try await call(operation, request, deadline: deadline) { $0 }
   }
 
-  /// - Parameter decode: Returns nil if the response is malformed.
+  /// - Parameter decode: Returns nil if the response lacks a required field.
   func call<Value>(
     _ operation: StoreOperation, _ request: StoreRequest, deadline: Duration,
-    decode: (JSONValue) -> Value?
+    decode: (StoreResponse) -> Value?
   ) async throws(StoreError) -> Value {
     let start = time.now
     do throws(StoreError) {
@@ -105,21 +121,20 @@ final class StoreAPIClient: Sendable {
 
   private func send<Value>(
     _ operation: StoreOperation, _ request: StoreRequest, timeout: Duration,
-    _ decode: (JSONValue) -> Value?
+    _ decode: (StoreResponse) -> Value?
   ) async throws(StoreError) -> Value {
     var request = request
     // Leaves time for the store's own error to arrive.
-    request.timeout = timeout * 0.9
+    request.timeout = (timeout * 0.9).inMilliseconds
     let (status, body) = try await exchange(operation, request, timeout: timeout) {
-      ($0.status, try await $0.collect(upTo: Self.maximumResponseBytes))
+      ($0.status, try await $0.collect(upTo: StoreResponse.maximumBytes))
     }
-    let limits = JSONDocument.Limits(depth: 8, values: 4096)
-    let json = try? JSONValue(parsing: Array(body.readableBytesView), limits: limits)
+    let response = try? StoreResponse(decoding: Array(body.readableBytesView))
     guard status == 200 else {
       if status >= 500 { leaveReplica() }
-      throw failure(request.key, "returned \(status): \(json?["message"]?.string ?? "no reason")")
+      throw failure(request.key, "returned \(status): \(response?.message ?? "no reason")")
     }
-    guard let value = json.flatMap(decode) else {
+    guard let value = response.flatMap(decode) else {
       throw failure(request.key, "the response to \(operation.path) is malformed")
     }
     return value
@@ -129,7 +144,7 @@ final class StoreAPIClient: Sendable {
   func watch(
     _ operation: StoreOperation, _ request: StoreRequest, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    let timeout = StoreRequest.watchDuration + StoreRetrier.attemptTimeout
+    let timeout = StoreRequest.watchDuration + Self.attemptTimeout
     while !Task.isCancelled {
       let earliestRepeat = time.now + Duration.seconds(1).jittered
       _ = try? await exchange(operation, request, timeout: timeout) { response in
@@ -139,23 +154,19 @@ final class StoreAPIClient: Sendable {
     }
   }
 
-  /// The error for a store method that the API does not offer.
-  func unsupported(_ method: String = #function) -> StoreError {
-    failure(nil, "\(method) is not available to sidecars")
-  }
-
   private func exchange<Value: Sendable>(
     _ operation: StoreOperation, _ request: StoreRequest, timeout: Duration,
     read: @escaping @Sendable (HTTPUpstreamResponse) async throws -> Value
   ) async throws(StoreError) -> Value {
-    let message = HTTPUpstreamRequest(
-      .POST, operation.path,
-      headers: [
-        "Authorization": "Bearer \(try token(request.key))", "Content-Type": "application/json",
-      ], body: .bytes([ByteBuffer(bytes: request.encoded)]), isIdempotent: operation != .pop)
+    let headers: HTTPHeaders = [
+      "Authorization": "Bearer \(try token(request.key))", "Content-Type": "application/json",
+    ]
     var used: HTTPUpstream?
     do {
-      let upstream = try currentUpstream(allowsDNS: timeout > StoreRetrier.attemptTimeout * 0.8)
+      let message = HTTPUpstreamRequest(
+        .POST, operation.path, headers: headers,
+        body: .bytes([ByteBuffer(bytes: try request.encoded())]), isIdempotent: operation != .pop)
+      let upstream = try currentUpstream(allowsDNS: timeout > Self.attemptTimeout * 0.8)
       used = upstream
       let value = try await withDeadline(.now + timeout) { try await read(upstream.send(message)) }
       state.withLock { $0.failures = 0 }
@@ -191,7 +202,8 @@ final class StoreAPIClient: Sendable {
       configuration.idleTimeout = .seconds(90)
       configuration.bodyIdleTimeout = StoreRequest.watchDuration * 2
       let upstream = try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup)
-      (state.upstream, state.connectedAt) = (upstream, time.now)
+      state.upstream = upstream
+      state.connectedAt = time.now
       return upstream
     }
   }
@@ -212,7 +224,7 @@ final class StoreAPIClient: Sendable {
     upstream.shutDown()
   }
 
-  private func failure(_ key: NamespacedKey?, _ reason: String) -> StoreError {
+  private func failure(_ key: NamespacedKey, _ reason: String) -> StoreError {
     let address = ListenAddress.tcp(host: settings.host, port: settings.port)
     return StoreError(
       .noQuorum, key: key, quorum: 1, members: 1,

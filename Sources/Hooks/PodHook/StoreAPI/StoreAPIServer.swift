@@ -1,28 +1,46 @@
 import Coordination
-import Core
+package import Core
 import CoreMetrics
-import HTTPServer
-import JSON
-import Kubernetes
-import Logging
+package import HTTPServer
+package import Kubernetes
+package import Logging
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import ServiceKit
-import ServiceLifecycle
+package import ServiceKit
+package import ServiceLifecycle
 
 /// The webhook's HTTPS server for the store API, through which sidecars use the Lease stores
 /// without any rights of their own.
-struct StoreAPIServer: Service {
-  let socket: ListenSocket
-  let tls: HTTPServer.TLSHandlerFactory
-  let authenticator: PodAuthenticator
-  let endpoint: StoreEndpoint
-  let time: any TimeSource
-  let logger: Logger
+package struct StoreAPIServer: Service {
+  /// The most calls of `review` that run at once.
+  package static let maximumReviews = PodAuthenticator.Limits().reviews
+
+  private let socket: ListenSocket
+  private let tls: HTTPServer.TLSHandlerFactory
+  private let authenticator: PodAuthenticator
+  private let endpoint: StoreEndpoint
+  private let time: any TimeSource
+  private let logger: Logger
   private let quota = PodQuota()
 
-  func run() async throws {
+  /// - Parameter review: Returns the Pod that a service account token is bound to, or `nil` if the
+  ///   token is invalid. It throws if that cannot be decided. Its results are cached.
+  package init(
+    socket: ListenSocket, tls: @escaping HTTPServer.TLSHandlerFactory, endpoint: StoreEndpoint,
+    time: any TimeSource, logger: Logger,
+    review: @escaping @Sendable (_ token: String) async throws -> PodIdentity?
+  ) {
+    self.socket = socket
+    self.tls = tls
+    self.endpoint = endpoint
+    self.time = time
+    self.logger = logger
+    authenticator = PodAuthenticator(time: time, review: review)
+  }
+
+  /// Serves until graceful shutdown or cancellation. Call it only once.
+  package func run() async throws {
     guard let descriptor = socket.takeDescriptor() else {
       throw FatalError("the store API is already running", code: .serviceFailed)
     }
@@ -63,7 +81,7 @@ struct StoreAPIServer: Service {
     let pod = try await authenticator.authenticate(
       header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : "",
       from: exchange.channel.remoteAddress?.ipAddress ?? "",
-      deadline: start + StoreRetrier.attemptTimeout * 0.9)
+      deadline: start + StoreAPIClient.attemptTimeout * 0.9)
     try quota.beginRequest(of: pod.uid, now: start)
     defer { quota.endRequest(of: pod.uid) }
     var body: [UInt8] = []
@@ -73,13 +91,13 @@ struct StoreAPIServer: Service {
       }
       body += chunk.readableBytesView
     }
-    let request = try StoreRequest(parsing: body)
+    let request = try StoreRequest(validating: body)
     try quota.use(request.key, by: pod.uid)
     let reply = try await endpoint.respond(
-      to: operation, request, from: pod, deadline: start + request.timeout)
+      to: operation, request, from: pod, deadline: start + request.timeLimit)
     Self.count(operation, outcome: "ok")
     switch reply {
-    case .json(let json): try await Self.send(.ok, json, exchange)
+    case .body(let response): try await Self.send(.ok, response, exchange)
     case .wakeups(let watch): try await stream(watch, exchange)
     }
   }
@@ -114,15 +132,15 @@ struct StoreAPIServer: Service {
     Self.count(operation, outcome: error.kind.rawValue)
     // The sidecar logs the reason. Logging it here by default would let any client flood the log.
     logger.debug("store API request failed", metadata: ["reason": "\(error.message)"])
-    try await Self.send(error.status, ["message": .string(error.message)], exchange)
+    try await Self.send(error.status, StoreResponse(message: error.message), exchange)
   }
 
   private static func send(
-    _ status: HTTPResponseStatus, _ json: JSONValue, _ exchange: HTTPExchange
+    _ status: HTTPResponseStatus, _ response: StoreResponse, _ exchange: HTTPExchange
   ) async throws {
     var head = HTTPServerResponseHead(status)
     head.add("content-type", "application/json")
-    try await exchange.respond(head, ByteBuffer(bytes: json.encoded))
+    try await exchange.respond(head, ByteBuffer(bytes: response.encoded()))
   }
 
   private static func count(_ operation: StoreOperation?, outcome: String) {

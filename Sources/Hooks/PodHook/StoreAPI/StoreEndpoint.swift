@@ -1,128 +1,108 @@
-import Coordination
-import JSON
+package import Coordination
 import Kubernetes
 
-/// Authorizes store API requests of authenticated Pods and runs them. This is the API's logic
-/// without HTTP.
+/// Authorizes store API requests of authenticated Pods and runs them on a hook's store. This is the
+/// API's logic without HTTP.
 ///
 /// A Pod can use only keys in its own namespace, and can act only under its own UID.
-struct StoreEndpoint: Sendable {
+package enum StoreEndpoint: Sendable {
+  case locks(any LockHolderStore)
+  case permits(any PermitHolderStore)
+
   enum Reply: Sendable {
-    case json(JSONValue)
+    case body(StoreResponse)
     /// Calls its argument whenever the waiter should poll again, until the task is cancelled.
     case wakeups(@Sendable (_ onWakeup: @escaping @Sendable () -> Void) async -> Void)
   }
-
-  let store: HookStore
 
   /// - Throws: `StoreAPIError`, or `StoreError` if the store fails.
   func respond(
     to operation: StoreOperation, _ request: StoreRequest, from pod: PodIdentity, deadline: Duration
   ) async throws -> Reply {
-    guard request.key.namespace.utf8.elementsEqual(pod.namespace.utf8) else {
+    let key = request.key
+    guard key.namespace.utf8.elementsEqual(pod.namespace.utf8) else {
       throw StoreAPIError(.forbidden, "this Pod can use only keys in namespace \(pod.namespace)")
     }
     for case let uid? in [request.podUID, request.holder?.podUID] where uid != pod.uid {
       throw StoreAPIError(.forbidden, "this Pod can act only under its own UID, \(pod.uid)")
     }
-    let (key, locks) = (request.key, store.lockStore)
     var token: Token { get throws { try Self.require(request.token, "token") } }
     var waiter: Waiter { get throws { try Self.require(request.waiter, "waiter") } }
-    var ttl: Duration { get throws { try Self.require(request.ttl, "ttl") } }
+    var ttl: Duration { get throws { .milliseconds(try Self.require(request.ttl, "ttl")) } }
     var length: Int { get throws { try Self.require(request.length, "length") } }
-    var boundHolder: Holder {
+    var holder: Holder {
       get throws {
         try Self.require(request.holder?.podUID == nil ? nil : request.holder, "holder with a UID")
       }
     }
 
-    switch operation {
-    case .acquire:
-      let holder = try ttl > StoreRequest.maximumUnboundTTL ? boundHolder : request.holder
-      let result = try await locks.acquire(
-        key, as: Self.require(holder, "holder"), ttl: ttl, waiter: request.waiter,
-        deadline: deadline)
-      switch result {
-      case .granted(let lease): return .json(["lease": StoreWire.json(lease)])
-      case .taken(let owner): return .json(["owner": StoreWire.json(owner)])
+    var response = StoreResponse()
+    switch (operation, self) {
+    case (.acquire, .locks(let store)):
+      switch try await store.acquire(
+        key, as: holder, ttl: ttl, waiter: request.waiter, deadline: deadline)
+      {
+      case .granted(let grant):
+        response = .init(token: grant.token, fencingToken: grant.fencingToken)
+      case .taken(let owner): response.owner = .init(owner)
       }
-    case .extend:
+    case (.extend, .locks(let store)):
       // The fencing token is always read from the store, so that a Pod cannot choose it.
-      let lease = try LockGrant.Reference(token: token, hasStartRecord: request.hasStartRecord)
-      switch try await locks.extend(key, lease, as: boundHolder, ttl: ttl, deadline: deadline) {
-      case .extended(let lease): return .json(["lease": StoreWire.json(lease)])
-      case .notHeld(let owner): return .json(["owner": owner.map { StoreWire.json($0) } ?? .null])
+      let reference = try LockGrant.Reference(token: token)
+      switch try await store.extend(key, reference, as: holder, ttl: ttl, deadline: deadline) {
+      case .extended(let grant):
+        response = .init(token: grant.token, fencingToken: grant.fencingToken)
+      case .notHeld(let owner): response.owner = owner.map { .init($0) }
       }
-    case .releaseLock:
-      return .json(
-        Self.done(
-          try await locks.release(key, token: token, podUID: request.podUID, deadline: deadline)))
-    case .inspect:
-      return .json(
-        StoreWire.json(try await locks.inspect(key, podUID: request.podUID, deadline: deadline)))
-    case .writeStartRecord:
-      return .json(
-        Self.done(
-          try await locks.writeStartRecord(key, token: token, podUID: pod.uid, deadline: deadline)))
-    case .deleteStartRecord:
-      try await locks.deleteStartRecord(key, podUID: pod.uid, deadline: deadline)
-      return .json(Self.done(true))
-    case .leaveLockQueue:
-      try await locks.leaveWaitQueue(key, waiter, deadline: deadline)
-      return .json(Self.done(true))
-    case .watchLockQueue:
+    case (.releaseLock, .locks(let store)):
+      response.done = try await store.release(
+        key, token: token, podUID: request.podUID, deadline: deadline)
+    case (.inspect, .locks(let store)):
+      let snapshot = try await store.inspect(key, deadline: deadline)
+      response.owner = snapshot.owner.map { .init($0) }
+      response.fencingToken = snapshot.fencingToken
+    case (.leaveLockQueue, .locks(let store)):
+      try await store.leaveWaitQueue(key, waiter, deadline: deadline)
+    case (.watchLockQueue, .locks(let store)):
       let watcher = try waiter
-      return .wakeups { await locks.watchWaitQueue(key, watcher, onWakeup: $0) }
+      return .wakeups { await store.watchWaitQueue(key, watcher, onWakeup: $0) }
 
-    case .reconcile:
-      let counts = try await permits.reconcile(key, length: length, deadline: deadline)
-      return .json(["counts": StoreWire.json(counts)])
-    case .pop:
-      let popped = try await permits.pop(
-        key, length: length, ahead: request.ahead, as: boundHolder,
-        lifetime: min(ttl, permits.staleAfter), deadline: deadline)
-      return .json(["token": popped.map { .string($0.text) } ?? .null])
-    case .heartbeat:
-      switch try await permits.heartbeat(key, token: token, as: boundHolder, deadline: deadline) {
-      case .alive: return .json(Self.done(true))
-      case .lost(let time): return .json(["done": false, "overLength": StoreWire.json(time)])
+    case (.reconcile, .permits(let store)):
+      response.counts = .init(try await store.reconcile(key, length: length, deadline: deadline))
+    case (.pop, .permits(let store)):
+      response.token = try await store.pop(
+        key, length: length, ahead: request.ahead, as: holder, lifetime: min(ttl, store.staleAfter),
+        deadline: deadline)
+    case (.heartbeat, .permits(let store)):
+      switch try await store.heartbeat(key, token: token, as: holder, deadline: deadline) {
+      case .alive: response.done = true
+      case .lost(let overLength): response.overLength = overLength.inMilliseconds
       }
-    case .releasePermit:
-      return .json(
-        Self.done(
-          try await permits.release(key, token: token, podUID: request.podUID, deadline: deadline)))
-    case .counts:
-      return .json(["counts": StoreWire.json(try await permits.counts(key, deadline: deadline))])
-    case .permit:
-      let permit = try await permits.permit(key, token: token, deadline: deadline)
-      return .json(["permit": permit.map { StoreWire.json($0) } ?? .null])
-    case .ownPermits:
-      let all = try await permits.permits(key, deadline: deadline)
-      let own = all.filter { $0.holder?.podUID == pod.uid }
-      return .json(["permits": .array(own.map { StoreWire.json($0) })])
-    case .joinPermitQueue:
-      let (position, counts) = try await permits.joinWaitQueue(
-        key, waiter, as: boundHolder, deadline: deadline)
-      return .json(["position": StoreWire.json(position), "counts": StoreWire.json(counts)])
-    case .leavePermitQueue:
-      try await permits.leaveWaitQueue(key, waiter, deadline: deadline)
-      return .json(Self.done(true))
-    case .watchPermitQueue:
-      let (queue, watcher) = try (permits, waiter)
-      return .wakeups { await queue.watchWaitQueue(key, watcher, onWakeup: $0) }
-    }
-  }
+    case (.releasePermit, .permits(let store)):
+      response.done = try await store.release(
+        key, token: token, podUID: request.podUID, deadline: deadline)
+    case (.counts, .permits(let store)):
+      response.counts = .init(try await store.counts(key, deadline: deadline))
+    case (.permit, .permits(let store)):
+      let permit = try await store.permit(key, token: token, deadline: deadline)
+      response.permits = permit.map { [.init($0)] } ?? []
+    case (.ownPermits, .permits(let store)):
+      let permits = try await store.permits(key, deadline: deadline)
+      response.permits = permits.filter { $0.holder?.podUID == pod.uid }.map { .init($0) }
+    case (.joinPermitQueue, .permits(let store)):
+      let joined = try await store.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
+      response.position = .init(joined.position)
+      response.counts = .init(joined.counts)
+    case (.leavePermitQueue, .permits(let store)):
+      try await store.leaveWaitQueue(key, waiter, deadline: deadline)
+    case (.watchPermitQueue, .permits(let store)):
+      let watcher = try waiter
+      return .wakeups { await store.watchWaitQueue(key, watcher, onWakeup: $0) }
 
-  private var permits: any SemaphoreStore {
-    get throws {
-      guard case .semaphores(let permits, _, _) = store else {
-        throw StoreAPIError(.invalid, "this webhook has locks, but no permits")
-      }
-      return permits
+    default: throw StoreAPIError(.invalid, "this hook does not serve \(operation.path)")
     }
+    return .body(response)
   }
-
-  private static func done(_ isDone: Bool) -> JSONValue { ["done": .bool(isDone)] }
 
   private static func require<Value>(_ value: Value?, _ name: String) throws -> Value {
     guard let value else { throw StoreAPIError(.invalid, "this operation needs a \(name)") }

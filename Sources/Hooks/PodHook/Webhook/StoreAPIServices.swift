@@ -7,7 +7,7 @@ import ServiceKit
 import TLS
 
 /// Assembles the webhook's services that let sidecars use the Lease stores.
-struct StoreAPI: Sendable {
+struct StoreAPIServices: Sendable {
   let server: StoreAPIServer
   let monitor: StoreRouteMonitor
 
@@ -29,15 +29,19 @@ struct StoreAPI: Sendable {
     // A client of its own, so that reviews of invalid tokens cannot delay renewals.
     let client = KubernetesClient(
       configuration.access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-      maximumConnections: PodAuthenticator.Limits().reviews,
+      maximumConnections: StoreAPIServer.maximumReviews,
       readFile: ClusterConfiguration.readFile)
+    let endpoint: StoreEndpoint =
+      switch store {
+      case .locks(let locks): .locks(locks)
+      case .semaphores(let permits, _, _): .permits(permits)
+      }
     server = StoreAPIServer(
       socket: try ListenSocket(
         .tcp(host: webhook.host, port: configuration.port), option: "store-port"),
       tls: try certificates.handlerFactory(server: "store API"),
-      authenticator: PodAuthenticator(time: time) {
-        try await client.review(token: $0, audience: serverName)
-      }, endpoint: StoreEndpoint(store: store), time: time, logger: logger)
+      endpoint: endpoint, time: time, logger: logger,
+      review: { try await client.review(token: $0, audience: serverName) })
     monitor = StoreRouteMonitor(
       serverName: serverName,
       check: {
@@ -46,7 +50,8 @@ struct StoreAPI: Sendable {
       },
       findAddress: {
         if let address = configuration.address { return address }
-        let (name, namespace) = (configuration.serviceName, configuration.namespace)
+        let name = configuration.serviceName
+        let namespace = configuration.namespace
         let service = try await client.serviceAddress(name, in: namespace, portName: Self.portName)
         guard let port = service.port else {
           throw StoreRouteMonitor.NotReady(

@@ -35,7 +35,7 @@ package struct WebhookProcess: Sendable {
       cluster: cluster, identity: identity, telemetry: telemetry)
     let stores = claims.stores
     let api = try storeAPI.map {
-      try StoreAPI(
+      try StoreAPIServices(
         $0, webhook: configuration, store: store, checking: stores, certificates: certificates,
         time: time, logger: logger)
     }

@@ -1,4 +1,3 @@
-import ArgumentParser
 import Coordination
 import Core
 import Foundation
@@ -6,6 +5,7 @@ import Kubernetes
 import LocalServers
 import Logging
 import NIOPosix
+import NIOSSL
 import ServiceKit
 import ServiceLifecycle
 import TLS
@@ -32,6 +32,7 @@ import Testing
 
   /// Runs `body` with a client for `holder`, and the path of its token.
   private func withServer(
+    for endpoint: StoreEndpoint? = nil,
     _ body: (StoreAPIClient, _ tokenFile: String) async throws -> Void
   ) async throws {
     let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString).path
@@ -39,25 +40,24 @@ import Testing
     defer { try? FileManager.default.removeItem(atPath: directory) }
     let authority = try TestCertificates(directory: directory).authority
     let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+    let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
     let server = StoreAPIServer(
-      socket: try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil),
+      socket: socket,
       tls: try ServingCertificates(
         directory: directory, metrics: PrometheusRegistry(), logger: logger
-      ).handlerFactory(server: "test"),
-      authenticator: PodAuthenticator(time: time) {
-        $0 == "good" ? PodIdentity(namespace: "demo", uid: "uid-0") : nil
-      },
-      endpoint: StoreEndpoint(store: .semaphores(permits, locks: locks, history: PermitHistory())),
-      time: time, logger: logger)
+      ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks), time: time,
+      logger: logger,
+      review: { $0 == "good" ? PodIdentity(namespace: "demo", uid: "uid-0") : nil })
     let tokenFile = "\(directory)/token"
     try "good\n".write(toFile: tokenFile, atomically: true, encoding: .utf8)
-    var reader = OptionReader(environment: ["STORE_CA": authority])
-    let resolved = try RemoteStoreOptions.parse([
-      "--store-address", "\(server.socket.address)", "--store-server-name", "localhost",
-      "--store-token-file", tokenFile,
-    ]).resolve(&reader)
+    let port = try #require(socket.address.port)
+    var tls = TLSConfiguration.makeClientConfiguration()
+    tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(Array(authority.utf8)))
     let client = StoreAPIClient(
-      try #require(resolved), eventLoopGroup: MultiThreadedEventLoopGroup.singleton, time: time)
+      .init(
+        host: "127.0.0.1", port: port, serverName: "localhost",
+        tls: try NIOSSLContext(configuration: tls),
+        tokenFile: tokenFile), eventLoopGroup: MultiThreadedEventLoopGroup.singleton, time: time)
     let outcome = try await ServiceOutcome.of(server) { group in
       try await body(client, tokenFile)
       await group.triggerGracefulShutdown()
@@ -67,25 +67,23 @@ import Testing
 
   @Test func holdsALock() async throws {
     try await withServer { client, _ async throws in
-      let (store, key, start) = (RemoteLockStore(client: client), Self.key, time.now)
-      // The lease is counted from before the request, however long that takes.
+      let store = RemoteLockStore(client: client)
+      let key = Self.key
+      let start = time.now
+      // The grant is counted from before the request, however long that takes.
       locks.before { [time] _ in time.advance(by: .seconds(1)) }
       let result = try await store.acquire(
         key, as: Self.holder, ttl: .seconds(100), deadline: deadline)
-      guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
-      #expect(lease.validUntil == start + .milliseconds(98_998) && lease.fencingToken == 1)
-      #expect(
-        try await store.writeStartRecord(
-          key, token: lease.token, podUID: "uid-0", deadline: deadline))
-      let snapshot = try await store.inspect(key, podUID: "uid-0", deadline: deadline)
-      #expect(snapshot.hasStartRecord)
-      #expect(snapshot.owner?.record == LockRecord(token: lease.token, holder: Self.holder))
+      guard case .granted(let grant) = result else { throw AdmissionFixture.Occupied() }
+      #expect(grant.validUntil == start + .milliseconds(98_998) && grant.fencingToken == 1)
+      let snapshot = try await store.inspect(key, deadline: deadline)
+      #expect(snapshot.owner?.record == LockRecord(token: grant.token, holder: Self.holder))
       func extend() async throws -> LockExtension {
         try await store.extend(
-          key, .init(token: lease.token), as: Self.holder, ttl: .seconds(9), deadline: deadline)
+          key, .init(token: grant.token), as: Self.holder, ttl: .seconds(9), deadline: deadline)
       }
       guard case .extended = try await extend() else { throw AdmissionFixture.Occupied() }
-      #expect(try await store.release(key, token: lease.token, podUID: "uid-0", deadline: deadline))
+      #expect(try await store.release(key, token: grant.token, podUID: "uid-0", deadline: deadline))
       guard case .notHeld(nil) = try await extend() else { throw AdmissionFixture.Occupied() }
     }
   }
@@ -95,7 +93,7 @@ import Testing
       func failure(_ namespace: String) async -> String {
         let error = await #expect(throws: StoreError.self) {
           try await RemoteLockStore(client: client)
-            .inspect(.init(namespace: namespace, key: "k"), podUID: nil, deadline: deadline)
+            .inspect(.init(namespace: namespace, key: "k"), deadline: deadline)
         }
         return error?.description ?? ""
       }
@@ -114,7 +112,7 @@ import Testing
         time.advance(by: .seconds(delay))
         await #expect(throws: StoreError.self) {
           try await RemoteLockStore(client: client).inspect(
-            Self.key, podUID: nil, deadline: deadline)
+            Self.key, deadline: deadline)
         }
         #expect(client.isConnected == staysConnected)
       }
@@ -125,7 +123,7 @@ import Testing
     try await withServer { client, _ async throws in
       func inspect(_ number: Int) async throws {
         _ = try await RemoteLockStore(client: client)
-          .inspect(.init(namespace: "demo", key: "\(number)"), podUID: nil, deadline: deadline)
+          .inspect(.init(namespace: "demo", key: "\(number)"), deadline: deadline)
       }
       for number in 1...PodQuota.maximumKeys { try await inspect(number) }
       let error = await #expect(throws: StoreError.self) { try await inspect(0) }
@@ -151,7 +149,7 @@ import Testing
       try await withServer { client, _ async throws in
         let taken = try await locks.acquire(
           Self.key, as: Self.other, ttl: .seconds(60), deadline: deadline)
-        guard case .granted(let lease) = taken else { throw AdmissionFixture.Occupied() }
+        guard case .granted(let grant) = taken else { throw AdmissionFixture.Occupied() }
         tasks.addTask {
           await RemoteLockStore(client: client).watchWaitQueue(Self.key, Waiter(id: "w")) {
             wakeups.update { $0 += 1 }
@@ -163,18 +161,18 @@ import Testing
         guard case .taken(let owner) = result else { throw AdmissionFixture.Occupied() }
         #expect(owner.record.holder == Self.other && owner.position?.ahead == 0)
         _ = try await locks.release(
-          Self.key, token: lease.token, podUID: "uid-1", deadline: deadline)
+          Self.key, token: grant.token, podUID: "uid-1", deadline: deadline)
         _ = try await wakeups.first { $0 >= 2 ? true : nil }
       }
     }
   }
 
   @Test func releasesThePermitOfAFailedPop() async throws {
-    try await withServer { client, _ async throws in
+    try await withServer(for: .permits(permits)) { client, _ async throws in
       let key = Self.key
       let store = RemoteSemaphoreStore(client: client, staleAfter: .seconds(120))
       let semaphore = Coordination.Semaphore(
-        store: store, locks: RemoteLockStore(client: client), name: "test", time: time)
+        store: store, time: time)
       _ = try await store.reconcile(key, length: 2, deadline: deadline)
       permits.fail(.pop)
       await #expect(throws: StoreError.self) {

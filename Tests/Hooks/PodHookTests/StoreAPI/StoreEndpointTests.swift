@@ -12,18 +12,18 @@ import Testing
   /// Has every field, so that it is valid for every operation.
   private static let request = StoreRequest(
     key: NamespacedKey(namespace: "demo", key: "k/é"), token: Token("t"), holder: holder,
-    podUID: "uid-0", ttl: .seconds(60), waiter: Waiter(id: "w", arrival: 7), hasStartRecord: true,
-    length: 2, ahead: 0)
+    podUID: "uid-0", ttl: 60_000, waiter: Waiter(id: "w", arrival: 7), length: 2, ahead: 0)
 
-  private let endpoint = StoreEndpoint(
-    store: .semaphores(MemorySemaphoreStore(), locks: MemoryLockStore(), history: PermitHistory()))
+  private let locks = StoreEndpoint.locks(MemoryLockStore())
+  private let permits = StoreEndpoint.permits(MemorySemaphoreStore())
 
   private func refusal(
-    _ operation: StoreOperation, _ body: [UInt8]
+    _ operation: StoreOperation, _ body: [UInt8], atOtherHook: Bool = false
   ) async throws -> StoreAPIError.Kind? {
+    let endpoint = operation.rawValue.hasPrefix("locks/") != atOtherHook ? locks : permits
     do {
       _ = try await endpoint.respond(
-        to: operation, StoreRequest(parsing: body), from: Self.pod, deadline: .zero)
+        to: operation, StoreRequest(validating: body), from: Self.pod, deadline: .zero)
       return nil
     } catch let error as StoreAPIError {
       return error.kind
@@ -31,34 +31,35 @@ import Testing
   }
 
   private func body(_ changes: [String: JSONValue?]) throws -> [UInt8] {
-    var json = try JSONValue(parsing: Self.request.encoded)
+    var json = try JSONValue(parsing: Self.request.encoded())
     for (name, value) in changes { json[name] = value }
     return json.encoded
   }
 
   @Test func ignoresUnknownFields() throws {
-    #expect(try StoreRequest(parsing: body(["later": ["a": [1]]])) == Self.request)
+    #expect(try StoreRequest(validating: body(["later": ["a": [1]]])) == Self.request)
   }
 
   @Test(arguments: StoreOperation.allCases)
   func aPodUsesOnlyItsNamespaceAndUID(operation: StoreOperation) async throws {
-    #expect(try await refusal(operation, Self.request.encoded) == nil)
-    let other = Holder(pod: "app-0", podUID: "uid-1", since: 1)
+    #expect(try await refusal(operation, Self.request.encoded()) == nil)
     let forgeries: [[String: JSONValue?]] = [
       ["key": "other/k"], ["key": "_reaper/k"], ["key": "demo2/k"], ["podUID": "uid-1"],
-      ["holder": .string(other.text)],
+      ["holder": ["pod": "app-0", "podUID": "uid-1", "since": 1]],
     ]
     for changes in forgeries {
       #expect(try await refusal(operation, body(changes)) == .forbidden, "\(changes)")
     }
   }
 
-  @Test func onlyAShortLockMayBeUnbound() async throws {
-    let unbound = JSONValue.string(Holder(pod: "", since: 1).text)
-    for operation in [StoreOperation.acquire, .extend, .pop, .heartbeat, .joinPermitQueue] {
-      #expect(try await refusal(operation, body(["holder": unbound])) == .invalid)
-    }
-    #expect(try await refusal(.acquire, body(["holder": unbound, "ttl": 5000])) == nil)
+  @Test(arguments: StoreOperation.allCases)
+  func aHookServesOnlyItsOwnOperations(operation: StoreOperation) async throws {
+    #expect(try await refusal(operation, Self.request.encoded(), atOtherHook: true) == .invalid)
+  }
+
+  @Test(arguments: [StoreOperation.acquire, .extend, .pop, .heartbeat, .joinPermitQueue])
+  func aHolderMustBeBound(operation: StoreOperation) async throws {
+    #expect(try await refusal(operation, body(["holder": ["pod": "", "since": 1]])) == .invalid)
   }
 
   @Test func refusesValuesOutOfBounds() async throws {
@@ -66,8 +67,10 @@ import Testing
     let fields: [(String, JSONValue?)] = [
       ("key", nil), ("key", "demo"), ("key", .string("demo/" + long)), ("key", "demo/\0"),
       ("ttl", nil), ("ttl", 0), ("ttl", 70_000_000_001), ("length", 201), ("ahead", -1),
-      ("arrival", .number("18446744073709551615")), ("token", "a b"), ("waiter", .string(long)),
-      ("holder", .string(Holder(pod: long, podUID: "uid-0", since: 1).text)), ("timeout", "1"),
+      ("waiter", ["id": "w", "arrival": .number("18446744073709551615")]), ("token", "a b"),
+      ("waiter", ["id": .string(long)]), ("timeout", "1"), ("timeout", -1),
+      ("holder", ["pod": .string(long), "podUID": "uid-0", "since": 1]),
+      ("later", [[[[[[[[[1]]]]]]]]]), ("later", .string(String(repeating: "x", count: 32 << 10))),
     ]
     for (name, value) in fields {
       #expect(try await refusal(.acquire, body([name: value])) == .invalid, "\(name)")
@@ -80,9 +83,17 @@ import Testing
   @Test func survivesRandomRequests() async throws {
     var random = SeededRandom(seed: 1)
     let numbers = [0, 1, -1, 200, 1_000_000, 70_000_000_000, 1 << 62, Int.max, Int.min]
-    let values: [JSONValue?] =
-      numbers.map { .number(String($0)) } + [nil, .null, "", "w2", .number("1e400"), [], true]
-    let names = ["token", "holder", "ttl", "waiter", "arrival", "length", "ahead", "timeout"]
+    let scalars: [JSONValue] =
+      numbers.map { .number(String($0)) } + [.null, "", "w2", .number("1e400"), [], true]
+    var values: [JSONValue?] = [nil]
+    for scalar in scalars {
+      // The object is both a waiter and a holder.
+      let object: JSONValue = [
+        "id": "w", "arrival": scalar, "pod": "app-0", "podUID": "uid-0", "since": scalar,
+      ]
+      values += [scalar, object]
+    }
+    let names = ["token", "holder", "ttl", "waiter", "length", "ahead", "timeout"]
     var accepted = 0
     for _ in 0..<Soak.size(3000, soaking: 300_000) {
       var changes: [String: JSONValue?] = [:]
@@ -95,10 +106,25 @@ import Testing
       }
       let operation = try #require(StoreOperation.allCases.randomElement(using: &random))
       if try await refusal(operation, bytes) == nil { accepted += 1 }
-      // Sidecars decode responses with the same care.
-      guard let json = try? JSONValue(parsing: bytes) else { continue }
-      _ = (StoreWire.position(json), StoreWire.counts(json), StoreWire.duration(json["ttl"]))
     }
     #expect(accepted > 100)
+  }
+
+  @Test func responsesWithExtremeNumbersAreRejectedOrSafe() throws {
+    for text in ["-1", "4294967295", "\(Int.max)", "\(Int.min)", "1e400", "0.5"] {
+      let number = JSONValue.number(text)
+      let bodies: [JSONValue] = [
+        ["counts": ["free": number, "inFlight": 1, "stale": number, "waiting": number]],
+        ["position": ["ahead": number, "arrival": number]],
+        ["permits": [["token": "t", "heartbeatAge": number]]],
+      ]
+      for response in bodies.compactMap({ try? StoreResponse(decoding: $0.encoded) }) {
+        if let counts = response.counts?.value {
+          #expect(counts.stale <= counts.inFlight && counts.free + counts.waiting >= 0)
+        }
+        #expect((response.position?.value.ahead ?? 0) + 1 > 0)
+        #expect(response.permits?.first?.value.heartbeatAge ?? .zero >= .zero)
+      }
+    }
   }
 }

@@ -1,0 +1,22 @@
+import FoundationEssentials
+import JSON
+
+/// The JSON body of a store API request or response. Durations are in milliseconds.
+///
+/// Sidecars outlive upgrades of the webhook, so fields may be added but never changed. Unknown
+/// fields are ignored.
+protocol StoreMessage: Codable, Sendable {
+  static var maximumBytes: Int { get }
+}
+
+extension StoreMessage {
+  /// Decodes an untrusted body.
+  init(decoding body: [UInt8]) throws {
+    // `JSONDecoder` has no limits that can be set.
+    let limits = JSONDocument.Limits(bytes: Self.maximumBytes, depth: 8, values: 4096)
+    _ = try JSONValue(parsing: body, limits: limits)
+    self = try JSONDecoder().decode(Self.self, from: Data(body))
+  }
+
+  func encoded() throws -> [UInt8] { Array(try JSONEncoder().encode(self)) }
+}

@@ -1,0 +1,30 @@
+/// An operation of the store API, through which sidecars use the webhook's Lease stores. Each is a
+/// POST to `/v1/<raw value>`, and corresponds to a method of `LockHolderStore` or
+/// `PermitHolderStore`.
+enum StoreOperation: String, CaseIterable, Sendable {
+  case acquire = "locks/acquire"
+  case extend = "locks/extend"
+  case releaseLock = "locks/release"
+  case inspect = "locks/inspect"
+  case leaveLockQueue = "locks/leave"
+  case watchLockQueue = "locks/watch"
+  case reconcile = "permits/reconcile"
+  case pop = "permits/pop"
+  case heartbeat = "permits/heartbeat"
+  case releasePermit = "permits/release"
+  case counts = "permits/counts"
+  case permit = "permits/get"
+  case ownPermits = "permits/list"
+  case joinPermitQueue = "permits/join"
+  case leavePermitQueue = "permits/leave"
+  case watchPermitQueue = "permits/watch"
+
+  private static let prefix = "/v1/"
+
+  init?(path: String) {
+    guard path.hasPrefix(Self.prefix) else { return nil }
+    self.init(rawValue: String(path.dropFirst(Self.prefix.count)))
+  }
+
+  var path: String { Self.prefix + rawValue }
+}

@@ -1,0 +1,100 @@
+import Coordination
+
+/// The body of a store API response, with the fields that its operation returns. It leaves out what
+/// sidecars do not use. Counts are `UInt32`, so that no sum of them overflows.
+struct StoreResponse: StoreMessage {
+  static let maximumBytes = 512 << 10
+
+  /// Why the request failed.
+  var message: String?
+  /// Whether a release or a heartbeat had an effect.
+  var done: Bool?
+  /// The lock or permit that the caller now holds. A grant's end is not sent, because it is on the
+  /// webhook's clock.
+  var token: Token?
+  var fencingToken: UInt64?
+  var owner: Owner?
+  var position: Position?
+  var counts: Counts?
+  var permits: [InFlightPermit]?
+  var overLength: Int64?
+
+  func grant(validUntil: Duration) -> LockGrant? {
+    guard let token, let fencingToken else { return nil }
+    return LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil)
+  }
+
+  struct Owner: Codable {
+    private let token: Token
+    private let holder: Holder?
+    private let timeLeft: Int64?
+    private let isWaiting: Bool
+    private let position: Position?
+
+    init(_ owner: LockOwnership) {
+      token = owner.record.token
+      holder = owner.record.holder
+      timeLeft = owner.timeLeft?.inMilliseconds
+      isWaiting = owner.isWaiting
+      position = owner.position.map(Position.init)
+    }
+
+    var value: LockOwnership {
+      LockOwnership(
+        record: LockRecord(token: token, holder: holder),
+        timeLeft: timeLeft.map { .milliseconds(max($0, 0)) }, isWaiting: isWaiting,
+        position: position?.value)
+    }
+  }
+
+  struct Position: Codable {
+    private let ahead: UInt32
+    private let arrival: UInt64
+
+    init(_ position: QueuePosition) {
+      ahead = UInt32(clamping: position.ahead)
+      arrival = position.arrival
+    }
+
+    var value: QueuePosition { QueuePosition(ahead: Int(ahead), arrival: arrival) }
+  }
+
+  struct Counts: Codable {
+    private let length: UInt32?
+    private let free: UInt32
+    private let inFlight: UInt32
+    private let stale: UInt32
+    private let waiting: UInt32
+
+    init(_ counts: SemaphoreCounts) {
+      length = counts.length.map { UInt32(clamping: $0) }
+      free = UInt32(clamping: counts.free)
+      inFlight = UInt32(clamping: counts.inFlight)
+      stale = UInt32(clamping: counts.stale)
+      waiting = UInt32(clamping: counts.waiting)
+    }
+
+    var value: SemaphoreCounts {
+      SemaphoreCounts(
+        length: length.map { Int($0) }, free: Int(free), inFlight: Int(inFlight),
+        stale: Int(min(stale, inFlight)), waiting: Int(waiting), oldest: nil, reclaimed: 0, lost: 0,
+        overLength: .zero)
+    }
+  }
+
+  struct InFlightPermit: Codable {
+    private let token: Token
+    private let holder: Holder?
+    private let heartbeatAge: Int64
+
+    init(_ permit: Permit) {
+      token = permit.token
+      holder = permit.holder
+      heartbeatAge = permit.heartbeatAge.inMilliseconds
+    }
+
+    var value: Permit {
+      Permit(token: token, holder: holder, heartbeatAge: .milliseconds(max(heartbeatAge, 0)))
+    }
+  }
+}
