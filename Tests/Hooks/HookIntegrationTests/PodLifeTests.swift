@@ -12,7 +12,7 @@ import Testing
   }
 
   @Test func theNextPodIsAdmittedAsSoonAsTheHolderIsDeleted() async throws {
-    // The leases outlast the test, so only a release can let the next Pod in.
+    // The locks outlast the test, so only a release can let the next Pod in.
     var holder = try await cluster().kubelet.create(
       guardedPod("pod-0", key: "ping-pong", expiration: 3600))
     for number in 1...Soak.size(2, soaking: 4) {

@@ -7,7 +7,7 @@ import Testing
 
 /// What a failing sidecar means for an application under a supervisor.
 @Suite(.serialized, .cluster { $0.redisCount = 1 }) struct SupervisorFenceTests {
-  /// Expects that the application is not interrupted during one whole lease from now, and that the
+  /// Expects that the application is not interrupted during one whole expiration from now, and that the
   /// lock stays its own.
   private func expectUndisturbed(_ pod: RunningPod, key: String) async throws {
     try await Task.sleep(for: .seconds(shortExpiration))

@@ -65,8 +65,6 @@ struct ContainerSpec: Sendable {
   let readinessProbe: Probe?
   /// The local TCP port of a hook's sidecar.
   let probePort: Int?
-  /// Exit codes on which all containers of the Pod start again (`RestartAllContainers`).
-  let restartAllCodes: Set<Int32>
 
   init(_ container: JSONValue, isInit: Bool, in sandbox: PodSandbox) {
     let name = container["name"]?.string ?? ""
@@ -94,7 +92,6 @@ struct ContainerSpec: Sendable {
     startupProbe = Probe(container["startupProbe"], ports: sandbox.ports, paths: paths)
     livenessProbe = Probe(container["livenessProbe"], ports: sandbox.ports, paths: paths)
     readinessProbe = Probe(container["readinessProbe"], ports: sandbox.ports, paths: paths)
-    restartAllCodes = Self.restartAllCodes(container)
   }
 
   /// The TCP port in a hook sidecar's `--probe-address`; `nil` for a Unix socket.
@@ -108,12 +105,12 @@ struct ContainerSpec: Sendable {
   }
 
   /// Makes the command print ``startMarker`` once all supervisors around it have let it start, and
-  /// gives each supervisor the termination log.
+  /// gives each supervisor the termination log. `pod-supervisor install` is not an application.
   private static func observed(_ words: ArraySlice<String>, terminationLog: String) -> [String] {
-    guard words.first?.hasSuffix("/pod-supervisor") == true, let end = words.firstIndex(of: "--")
-    else {
+    guard words.first?.hasSuffix("/pod-supervisor") == true else {
       return ["/bin/sh", "-c", "echo '\(startMarker)'; exec \"$@\"", "container"] + words
     }
+    guard let end = words.firstIndex(of: "--") else { return Array(words) }
     return Array(words[..<end]) + ["--termination-log", terminationLog, "--"]
       + observed(words[(end + 1)...], terminationLog: terminationLog)
   }
@@ -131,19 +128,6 @@ struct ContainerSpec: Sendable {
       }
     }
     return environment
-  }
-
-  private static func restartAllCodes(_ container: JSONValue) -> Set<Int32> {
-    var codes: Set<Int32> = []
-    for rule in container["restartPolicyRules"]?.array ?? []
-    where rule["action"]?.string == "RestartAllContainers"
-      && rule["exitCodes"]?["operator"]?.string == "In"
-    {
-      for value in rule["exitCodes"]?["values"]?.array ?? [] {
-        if let code = value.integer { codes.insert(Int32(truncatingIfNeeded: code)) }
-      }
-    }
-    return codes
   }
 
   /// Replaces `$(NAME)` by the container's variables and `$$` by `$`, as the kubelet does;

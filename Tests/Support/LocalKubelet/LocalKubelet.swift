@@ -13,8 +13,6 @@ package final class LocalKubelet: Sendable {
   package struct Settings: Sendable {
     /// The programs in the hooks' images.
     package var executables: HookExecutables
-    /// Whether `restartPolicyRules` can restart all containers, as in Kubernetes 1.36 and later.
-    package var supportsRestartAllContainers = false
     /// Replaces every probe's `periodSeconds`.
     package var probePeriod = Duration.milliseconds(25)
     /// The delay before a container's second restart, which is 10 s in Kubernetes. The first

@@ -7,16 +7,9 @@ import NIOHTTP1
 
 /// What the kubelet knows about one Pod.
 struct PodState: Sendable {
-  /// Why the Pod's containers are being stopped.
-  enum Ending: Sendable, Hashable {
-    /// All containers will restart (`RestartAllContainers`).
-    case restart
-    /// The Pod is terminating. No container starts any more.
-    case termination(gracePeriod: Duration)
-  }
-
   var events: [TimedPodEvent] = []
-  var ending: Ending?
+  /// The grace period, once the Pod is terminating. No container starts after that.
+  var termination: Duration?
   var phase = PodPhase.pending
   /// The latest process of each container.
   var processes: [String: LocalProcess] = [:]
@@ -46,24 +39,18 @@ struct PodWorker: Sendable {
   let kubelet: LocalKubelet
   let state = Observed(PodState())
 
-  private var isEnding: Bool { Task.isCancelled || state.current.ending != nil }
+  private var isEnding: Bool { Task.isCancelled || state.current.termination != nil }
 
   /// Runs the containers until the Pod has stopped.
   func run() async {
-    var hasSucceeded = false
-    repeat {
-      state.update { state in
-        if state.ending == .restart { state.ending = nil }
-        state.started = []
-      }
-      await withDiscardingTaskGroup { group in
-        group.addTask { await stopContainersOnceEnding() }
-        hasSucceeded = await runContainers(sidecarsIn: &group)
-        state.update { $0.ending = $0.ending ?? .termination(gracePeriod: gracePeriod) }
-      }
-    } while state.current.ending == .restart && !Task.isCancelled
+    let hasSucceeded = await withDiscardingTaskGroup { group in
+      group.addTask { await stopContainersOnceEnding() }
+      let hasSucceeded = await runContainers(sidecarsIn: &group)
+      state.update { $0.termination = $0.termination ?? gracePeriod }
+      return hasSucceeded
+    }
     try? FileManager.default.removeItem(atPath: sandbox.directory)
-    state.update { [hasSucceeded] state in
+    state.update { state in
       state.phase = hasSucceeded ? .succeeded : .failed
       state.record(.stopped)
     }
@@ -79,7 +66,7 @@ struct PodWorker: Sendable {
       if container.kind == .nativeSidecar {
         group.addTask { await keepRunning(container) }
         _ = try? await state.first {
-          $0.started.contains(container.name) || $0.ending != nil ? true : nil
+          $0.started.contains(container.name) || $0.termination != nil ? true : nil
         }
       } else if await keepRunning(container) != .exited(0) {
         return false
@@ -111,15 +98,12 @@ struct PodWorker: Sendable {
     while !isEnding {
       let start = ContinuousClock.now
       status = await runOnce(container)
-      if case .exited(let code) = status, container.restartAllCodes.contains(code),
-        kubelet.settings.supportsRestartAllContainers
-      {
-        state.update { $0.ending = $0.ending ?? .restart }
-      }
       guard restarts(container, hasFailed: status != .exited(0)) else { break }
       // The ratios of the kubelet's 10 s, its maximum of 5 min, and its reset after 10 min.
       if start.duration(to: .now) > initialBackoff * 60 { backoff = .zero }
-      _ = try? await withDeadline(backoff, "the Pod ends") { try await state.first { $0.ending } }
+      _ = try? await withDeadline(backoff, "the Pod ends") {
+        try await state.first { $0.termination }
+      }
       backoff = min(max(backoff * 2, initialBackoff), initialBackoff * 30)
     }
     return status
@@ -148,7 +132,7 @@ struct PodWorker: Sendable {
       state.processes[container.name] = process
       state.running.insert(container.name)
       if container.isHookSidecar { state.record(.sidecarStarted) }
-      return state.ending != nil
+      return state.termination != nil
     }
     if isTooLate { process.killSession() }
     return await withDiscardingTaskGroup { group in
@@ -169,8 +153,7 @@ struct PodWorker: Sendable {
 
   private func start(_ command: [String], in container: ContainerSpec) async throws -> LocalProcess
   {
-    // `SHARED_DIRECTORY` replaces the Pod's own /dev/shm.
-    let defaults = ["HOSTNAME": podName, "SHARED_DIRECTORY": sandbox.directory]
+    let defaults = ["HOSTNAME": podName]
     return try await kubelet.processes.start(
       LocalProcess.Command(
         name: "\(podName)/\(container.name)", executable: command.first ?? "",
@@ -213,7 +196,7 @@ struct PodWorker: Sendable {
       failures = await succeeds(probe, in: container) ? 0 : failures + 1
       if isEnding { return }
     }
-    await stop(container, within: probe.gracePeriod ?? gracePeriod)
+    await stop(container, within: gracePeriod)
   }
 
   /// Probes once.
@@ -242,10 +225,9 @@ struct PodWorker: Sendable {
 
   /// Stops the native sidecars last, one at a time and in reverse order.
   private func stopContainersOnceEnding() async {
-    guard let ending = try? await state.first(where: { $0.ending }) else { return }
-    var deadline = ContinuousClock.now
-    if case .termination(let gracePeriod) = ending { deadline += gracePeriod }
-    await withDiscardingTaskGroup { [deadline] group in
+    guard let gracePeriod = try? await state.first(where: { $0.termination }) else { return }
+    let deadline = ContinuousClock.now + gracePeriod
+    await withDiscardingTaskGroup { group in
       for container in containers where container.kind != .nativeSidecar {
         group.addTask { await stop(container, within: deadline - .now) }
       }

@@ -10,8 +10,6 @@ struct Probe: Sendable, Hashable {
   let action: Action
   let timeoutSeconds: Int
   let failureThreshold: Int
-  /// Replaces the Pod's grace period when this probe stops the container.
-  let gracePeriod: Duration?
 
   /// Returns `nil` for a network probe that does not target a hook's sidecar, because local
   /// applications have no ports.
@@ -28,6 +26,5 @@ struct Probe: Sendable, Hashable {
     }
     timeoutSeconds = probe["timeoutSeconds"]?.integer ?? 1
     failureThreshold = probe["failureThreshold"]?.integer ?? 3
-    gracePeriod = probe["terminationGracePeriodSeconds"]?.integer.map { .seconds($0) }
   }
 }

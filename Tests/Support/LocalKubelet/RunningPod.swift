@@ -181,8 +181,7 @@ package final class RunningPod: Sendable {
   /// Starts the Pod's termination: SIGTERM to the other containers, then to the native sidecars in
   /// reverse order, and SIGKILL after `gracePeriod`, which defaults to the Pod's own.
   package func terminate(gracePeriod: Duration? = nil) {
-    let ending = PodState.Ending.termination(gracePeriod: gracePeriod ?? worker.gracePeriod)
-    state.update { $0.ending = ending }
+    state.update { $0.termination = gracePeriod ?? worker.gracePeriod }
   }
 
   /// Terminates the Pod and returns once nothing of it runs.
@@ -200,7 +199,7 @@ package final class RunningPod: Sendable {
     signalSidecars(.stop)
     state.update { state in
       guard state.events.last?.event != .stopped else { return }
-      state.ending = .termination(gracePeriod: .zero)
+      state.termination = .zero
       state.record(.nodeDied)
     }
     for process in processes(where: { _ in true }) { process.killSession() }

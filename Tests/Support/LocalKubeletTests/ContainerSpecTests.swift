@@ -11,13 +11,13 @@ import Testing
   private func sidecar(at address: String) -> JSONValue {
     [
       "name": "exactly-one-pod-sidecar", "restartPolicy": "Always",
-      "args": ["sidecar", "--probe-address", .string(address), "--shared-directory", "/lease"],
+      "args": ["sidecar", "--probe-address", .string(address), "--shared-directory", "/grant"],
       "env": [
         ["name": "POD_UID", "valueFrom": ["fieldRef": ["fieldPath": "metadata.uid"]]],
         ["name": "PLAIN", "value": "x"],
       ],
-      "volumeMounts": [["name": "volume", "mountPath": "/lease"]],
-      "lifecycle": ["postStart": ["exec": ["command": ["/pod-supervisor", "install", "/lease"]]]],
+      "volumeMounts": [["name": "volume", "mountPath": "/grant"]],
+      "lifecycle": ["postStart": ["exec": ["command": ["/pod-supervisor", "install", "/grant"]]]],
       "startupProbe": ["httpGet": ["path": "/startupz/1", "port": 65531], "timeoutSeconds": 25],
     ]
   }
@@ -40,15 +40,23 @@ import Testing
 
   @Test func startIsReportedFromInsideTheInnermostSupervisor() {
     let container: JSONValue = [
-      "name": "app", "args": ["--", "/leases"],
-      "command": ["/lease/pod-supervisor", "run", "--", "/b/pod-supervisor", "run", "--", "ls"],
-      "volumeMounts": [["name": "volume", "mountPath": "/lease"]],
+      "name": "app", "args": ["--", "/grants"],
+      "command": ["/grant/pod-supervisor", "run", "--", "/b/pod-supervisor", "run", "--", "ls"],
+      "volumeMounts": [["name": "volume", "mountPath": "/grant"]],
     ]
     let command = ContainerSpec(container, isInit: false, in: sandbox).command
     let options = ["run", "--termination-log", "/pod/app.termination-log", "--"]
     let supervisors = ["/pod/volume/pod-supervisor"] + options + ["/b/pod-supervisor"] + options
     #expect(command.starts(with: supervisors + ["/bin/sh"]))
-    #expect(command.suffix(3) == ["ls", "--", "/leases"])
+    #expect(command.suffix(3) == ["ls", "--", "/grants"])
+  }
+
+  @Test func installingTheSupervisorIsNotReportedAsAStart() {
+    let container: JSONValue = [
+      "name": "install", "command": ["/pod-supervisor", "install", "/a"],
+    ]
+    let command = ContainerSpec(container, isInit: true, in: sandbox).command
+    #expect(command == ["/built/pod-supervisor", "install", "/a"])
   }
 
   @Test(arguments: [

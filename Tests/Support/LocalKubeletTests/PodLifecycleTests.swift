@@ -32,25 +32,19 @@ import Testing
     return sidecar
   }
 
-  /// A native sidecar that exits with 42, which asks for a restart of all containers.
-  private func restartingSidecar(after script: String) -> JSONValue {
-    var sidecar = sidecar("sidecar", "\(script); exit 42")
-    sidecar["volumeMounts"] = [["name": "shared", "mountPath": "/shared"]]
-    sidecar["args"] = ["/shared"]
-    sidecar["restartPolicyRules"] = [
-      ["action": "RestartAllContainers", "exitCodes": ["operator": "In", "values": [42]]]
-    ]
-    return sidecar
-  }
-
-  /// A Pod whose sidecar exits once its application, which ignores SIGTERM, runs `signal`.
-  private func podWhoseSidecarExits(on signal: String) -> JSONValue {
-    var app = container("app", "\(signal); echo ready; while :; do sleep 0.05; done")
-    app["volumeMounts"] = [["name": "shared", "mountPath": "/shared"]]
-    app["args"] = ["/shared"]
+  /// A Pod whose sidecar exits once its application, which keeps running, receives SIGTERM.
+  private var podWhoseSidecarExitsOnSIGTERM: JSONValue {
+    let app = container("app", "trap 'touch $0/go' TERM; echo ready; while :; do sleep 0.05; done")
+    let sidecar = self.sidecar("sidecar", "until rm $0/go; do sleep 0.05; done")
+    func sharingAVolume(_ container: JSONValue) -> JSONValue {
+      var container = container
+      container["volumeMounts"] = [["name": "shared", "mountPath": "/shared"]]
+      container["args"] = ["/shared"]
+      return container
+    }
     return [
-      "volumes": [["name": "shared", "emptyDir": [:]]], "containers": [app],
-      "initContainers": [restartingSidecar(after: "until rm $0/go; do sleep 0.05; done")],
+      "volumes": [["name": "shared", "emptyDir": [:]]], "containers": [sharingAVolume(app)],
+      "initContainers": [sharingAVolume(sidecar)],
     ]
   }
 
@@ -108,26 +102,8 @@ import Testing
     }
   }
 
-  @Test(arguments: [false, true])
-  func restartAllContainersNeedsSupport(isSupported: Bool) async throws {
-    try await withPod(podWhoseSidecarExits(on: "touch $0/go")) {
-      $0.supportsRestartAllContainers = isSupported
-    } body: { pod in
-      if isSupported {
-        try await pod.wait(for: .initialized, count: 2)
-        #expect(pod.exits.prefix(2).map(\.container) == ["sidecar", "app"])
-      } else {
-        try await waitForExits(1, of: pod)
-        try await pod.delete()
-        #expect(pod.events.count { $0.event == .initialized } == 1)
-      }
-    }
-  }
-
   @Test func terminatingPodRestartsNothingAndKillsAfterTheGracePeriod() async throws {
-    try await withPod(podWhoseSidecarExits(on: "trap 'touch $0/go' TERM")) {
-      $0.supportsRestartAllContainers = true
-    } body: { pod in
+    try await withPod(podWhoseSidecarExitsOnSIGTERM) { pod in
       try await waitUntil("the application is ready") { pod.applicationOutput.contains("ready") }
       let deleted = ContinuousClock.now
       try await pod.delete(gracePeriod: .seconds(3))

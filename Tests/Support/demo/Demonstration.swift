@@ -44,7 +44,7 @@ final class Demonstration {
     narrator.plain("at-least-semaphore-pod-hook: lets N Pods per key run, even after crashes.")
     do {
       let locks = "\(examples)/exactly-one-pod-hook/examples"
-      // Shorten the leases and the Jobs to keep the demo quick.
+      // Shorten the expirations and the Jobs to keep the demo quick.
       let deployments = try Manifest.all(inFile: "\(locks)/deployment.yaml") { text in
         text.replacing("expiration: \"60\"", with: "expiration: \"10\"")
       }
@@ -300,7 +300,7 @@ final class Demonstration {
     return running.at
   }
 
-  /// The termination message of the Pod's last container that exited, without the lease's path.
+  /// The termination message of the Pod's last container that exited, without the grant's path.
   private func lastMessage(_ pod: RunningPod) -> String {
     String(pod.exits.last?.message.split(separator: " (").first ?? "")
   }

@@ -15,12 +15,14 @@ import Testing
       let pod = try await cluster.kubelet.create(object)
       try await pod.waitForApplication(toPrint: "ready")
       try await cluster.freeze(pod, key: "lost", lastHeartbeatSecondsAgo: 601)
-      _ = try await cluster.kubelet.run(permitPod("usurper", key: "lost", length: 1))
+      let usurper = try await cluster.kubelet.run(permitPod("usurper", key: "lost", length: 1))
 
       pod.signalSidecars(.resume)
       try await pod.waitUntilFenced()
       try await pod.log("waiting for a permit")
       #expect(pod.count(.appRunning) == 1 && pod.count(.sidecarStarted) == 1)
+      try await usurper.delete()
+      try await pod.wait(for: .appRunning, count: 2)
     }
   }
 

@@ -8,8 +8,8 @@ func annotation(_ short: String, variant: String? = nil) -> String {
   "\(variant.map { "\($0)." } ?? "")exactly-one-pod-hook.kaidotio.github.io/\(short)"
 }
 
-/// The expiration, in seconds, of a lock whose lease a test waits out. Its sidecar gives up 9 s after
-/// taking the lock, unless it has renewed the lease.
+/// The expiration, in seconds, of a lock that a test lets expire. Its sidecar gives up 9 s after
+/// taking the lock, unless it has renewed it.
 let shortExpiration = 12
 
 /// A container that runs a shell script.
@@ -62,12 +62,22 @@ extension JSONValue {
     self["spec"]?["terminationGracePeriodSeconds"] = .number(String(gracePeriod))
   }
 
+  /// Changes the arguments of the first sidecar, be it a native sidecar or an ordinary container.
+  mutating func editSidecarArguments(_ edit: ([String]) -> [String]) throws {
+    let sidecar = try #require(sidecars.first)
+    let arguments = try #require(sidecar["args"]?.array).compactMap(\.string)
+    for list in ["initContainers", "containers"] {
+      guard var containers = self["spec"]?[list]?.array,
+        let index = containers.firstIndex(of: sidecar)
+      else { continue }
+      containers[index]["args"] = .array(edit(arguments).map(JSONValue.string))
+      self["spec"]?[list] = .array(containers)
+    }
+  }
+
   /// Appends options to the first sidecar's arguments. They override those that it already has.
   mutating func appendSidecarArguments(_ arguments: String...) throws {
-    var containers = try #require(self["spec"]?["initContainers"]?.array)
-    let existing = try #require(containers.first?["args"]?.array)
-    containers[0]["args"] = .array(existing + arguments.map(JSONValue.string))
-    self["spec"]?["initContainers"] = .array(containers)
+    try editSidecarArguments { $0 + arguments }
   }
 
   /// The containers of a Pod that are the hook's.

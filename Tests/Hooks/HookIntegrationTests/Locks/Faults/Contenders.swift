@@ -60,7 +60,7 @@ final class Contenders: Sendable {
       round += 1
       let pause = Duration.milliseconds(
         Int.random(in: 20...Soak.size(2000, soaking: 300), using: &random))
-      // In a soak run, some Pods stay for two leases, so that they must renew.
+      // In a soak run, some Pods stay for two expirations, so that they must renew.
       let stays = Soak.isOn && Int.random(in: 0..<5, using: &random) == 0
       let time: Duration =
         stays

@@ -10,6 +10,10 @@ import Testing
   func partitionedHolderStopsBeforeTheNextStarts(onEtcd: Bool) async throws {
     try await Partition(servers: onEtcd ? 1 : 3, isEtcd: onEtcd).expectHandover()
   }
+
+  @Test func holderWithAnOrdinarySidecarStopsBeforeTheNextStarts() async throws {
+    try await Partition(hookArguments: ["--enable-sidecar-containers=false"]).expectHandover()
+  }
 }
 
 /// The partition happens in a phase in which the kubelet would not stop the application.
@@ -36,6 +40,7 @@ import Testing
 private struct Partition {
   var servers = 1
   var isEtcd = false
+  var hookArguments: [String] = []
   var holder = guardedPod("cut-off", key: "partition", expiration: 24)
 
   /// Expects that the holder is fenced before the other Pod's application starts.
@@ -50,9 +55,10 @@ private struct Partition {
       try await withCluster {
         $0.redisCount = isEtcd ? 0 : servers
         $0.etcdCount = isEtcd ? servers : 0
+        $0.hookArguments = hookArguments
       } _: { cluster in
         var (admitted, _) = try await cluster.kubelet.admit(holder)
-        // The largest margin for this lease. The order below survives a stall of 8 s, or of a third
+        // The largest margin for this expiration. The order below survives a stall of 8 s, or of a third
         // of that if the application ignores SIGTERM.
         try admitted.appendSidecarArguments("--fence-margin-seconds", "8")
         let ports = cluster.redis.map(\.port) + cluster.etcd.map(\.port)
@@ -77,14 +83,12 @@ private struct Partition {
   private func reroute(
     _ pod: JSONValue, from ports: [Int], through relays: [ConnectionRelay]
   ) throws -> JSONValue {
-    var containers = try #require(pod["spec"]?["initContainers"]?.array)
-    var arguments = try #require(containers.first?["args"]?.array).compactMap(\.string)
-    for (port, relay) in zip(ports, relays) where relay.forward(to: port) {
-      arguments = arguments.map { $0.replacing(":\(port)", with: ":\(relay.port)") }
-    }
-    containers[0]["args"] = .array(arguments.map(JSONValue.string))
     var pod = pod
-    pod["spec"]?["initContainers"] = .array(containers)
+    for (port, relay) in zip(ports, relays) where relay.forward(to: port) {
+      try pod.editSidecarArguments { arguments in
+        arguments.map { $0.replacing(":\(port)", with: ":\(relay.port)") }
+      }
+    }
     return pod
   }
 }

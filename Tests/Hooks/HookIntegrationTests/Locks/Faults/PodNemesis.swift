@@ -31,17 +31,18 @@ struct PodNemesis: Sendable {
           try await waitUntil("a Pod runs") { !contenders.victims.isEmpty }
           victim = contenders.victims.wrapping(step.victim)
         }
-        let lease = Duration.seconds(Contenders.expiration)
+        let expiration = Duration.seconds(Contenders.expiration)
         switch (step.fault, victim) {
         case (.webhookRestarts, _):
           try await contenders.cluster.hooks.wrapping(step.victim)?.restart()
         case (.nodeDies, let pod?): try await pod.killNode()
         case (.sidecarDies, let pod?): pod.killSidecar()
         case (.sidecarFreezes, let pod?):
-          group.addTask { await contenders.freeze(pod, for: lease * (step.length / 4)) }
+          group.addTask { await contenders.freeze(pod, for: expiration * (step.length / 4)) }
         case (.sidecarFreezesPastItsLease, let pod?):
           group.addTask {
-            await contenders.freeze(pod, for: lease * (1.1 + step.length * (Soak.isOn ? 0.5 : 0.1)))
+            await contenders.freeze(
+              pod, for: expiration * (1.1 + step.length * (Soak.isOn ? 0.5 : 0.1)))
           }
         case (_, nil): break
         }

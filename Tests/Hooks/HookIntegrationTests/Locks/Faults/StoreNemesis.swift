@@ -58,7 +58,7 @@ struct StoreNemesis: Sendable {
     let count = step.fault == .outage ? members.count : 1 + step.victim % max(members.count / 2, 1)
     let victims = (0..<count).map { (step.victim + $0) % members.count }
     let links = (0..<count).map { relays[(step.victim + $0) % relays.count] }
-    // In a soak run, a fault may outlast the lease.
+    // In a soak run, a fault may outlast the lock.
     let time = Duration.seconds(Soak.isOn ? Double(Contenders.expiration) * 1.2 : 4) * step.length
     switch step.fault {
     case .killed, .outage:
