@@ -194,16 +194,16 @@ package final class EtcdLockStore: LockStore {
   // MARK: Extending
 
   package func extend(
-    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     let keys = keys(of: key)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockExtension in
-      if holder.podUID != nil, keys.mayOwn(lease.token) {
-        if let extended = try await extend(lease.token, as: holder, ttl: ttl, deadline: deadline) {
+      if holder.podUID != nil, keys.mayOwn(grant.token) {
+        if let extended = try await extend(grant.token, as: holder, ttl: ttl, deadline: deadline) {
           return .extended(extended)
         }
-        held[lease.token.text] = nil
+        held[grant.token.text] = nil
       }
       guard let owner = try await etcd.range(keys.ownerRange, deadline: deadline).keyValues.first
       else { return .notHeld(nil) }

@@ -87,7 +87,7 @@ package final class RedlockStore: LockStore {
       let (outcome, tally) = await attempt(
         key, as: holder, ttl: ttl, waiter: waiter, deadline: deadline)
       switch outcome {
-      case .granted(let lease): return .granted(lease)
+      case .granted(let grant): return .granted(grant)
       case .taken(let owner): return .taken(owner)
       case .unavailable:
         // The deadline shortened this attempt, so its timeouts say nothing about the servers.
@@ -132,10 +132,10 @@ package final class RedlockStore: LockStore {
     if case .ours? = tally.decision, !Task.isCancelled {
       let fencingToken = await agreeOnFencingToken(
         keys, token: token, tally: tally, ttl: ttl, deadline: deadline)
-      let lease = fencingToken.map {
+      let grant = fencingToken.map {
         LockGrant(token: token, fencingToken: $0, validUntil: start + ttl.minusClockDrift)
       }
-      if let lease, lease.validUntil > time.now { return (.granted(lease), tally) }
+      if let grant, grant.validUntil > time.now { return (.granted(grant), tally) }
     }
     // Any server may hold the token, unless it reported another owner or never got the request.
     let unreached = tally.failures.filter { !$0.mayHaveRun }.map(\.node)
@@ -220,15 +220,15 @@ package final class RedlockStore: LockStore {
   /// been seen for longer than an attempt takes, and only if the server still has exactly that
   /// token.
   package func extend(
-    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
-    if abandonedTokens.contains(lease.token, now: time.now) {
+    if abandonedTokens.contains(grant.token, now: time.now) {
       // The token's release was lost or is still in flight.
-      releaseInBackground(key, token: lease.token, podUID: holder.podUID)
+      releaseInBackground(key, token: grant.token, podUID: holder.podUID)
       return .notHeld(nil)
     }
-    let record = LockRecord(token: lease.token, holder: holder)
+    let record = LockRecord(token: grant.token, holder: holder)
     let podUID = holder.podUID ?? ""
     let keys = keys(of: key)
     let start = time.now
@@ -236,7 +236,7 @@ package final class RedlockStore: LockStore {
     // Wait for every server, to find the ones that lost the lock.
     let tally = await vote { node throws(RedisError) in
       try await node.extend(
-        keys, record: record, podUID: podUID, fencingToken: lease.fencingToken,
+        keys, record: record, podUID: podUID, fencingToken: grant.fencingToken,
         ttl: ttl, timeout: timeout)
     }
     guard tally.ours.count >= quorum else {
@@ -245,10 +245,10 @@ package final class RedlockStore: LockStore {
       }
       throw unavailable(tally, key)
     }
-    var fencingToken = lease.fencingToken
+    var fencingToken = grant.fencingToken
     if fencingToken == nil {
       fencingToken = await agreeOnFencingToken(
-        keys, token: lease.token, tally: tally, ttl: ttl, deadline: deadline)
+        keys, token: grant.token, tally: tally, ttl: ttl, deadline: deadline)
     }
     let validUntil = start + ttl.minusClockDrift
     guard let fencingToken, validUntil > time.now else { throw unavailable(tally, key) }
@@ -257,7 +257,7 @@ package final class RedlockStore: LockStore {
       keys, record, counter: fencingToken, ttl: ttl, on: tally.free.map { ($0, nil) } + stale,
       deadline: deadline)
     return .extended(
-      LockGrant(token: lease.token, fencingToken: fencingToken, validUntil: validUntil))
+      LockGrant(token: grant.token, fencingToken: fencingToken, validUntil: validUntil))
   }
 
   /// Returns the servers that hold another token, with that token if it is safe to replace. The

@@ -34,12 +34,12 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   }
 
   package func extend(
-    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     let validUntil = validUntil(ttl)
     return try await storage.update(key, deadline: deadline) {
-      $0.extend(lease.token, as: holder, ttl: ttl, validUntil: validUntil, now: $1.now)
+      $0.extend(grant.token, as: holder, ttl: ttl, validUntil: validUntil, now: $1.now)
     }
   }
 

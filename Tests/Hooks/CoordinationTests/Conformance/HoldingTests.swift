@@ -10,15 +10,15 @@ extension StoreContractTests {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "granted")
       let before = time.now
-      let lease = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(300))
-      #expect(kind.countsFencingTokens ? lease.fencingToken == 1 : lease.fencingToken > 0)
-      #expect(lease.validUntil > before + .seconds(290))
-      #expect(lease.validUntil <= time.now + .seconds(300))
+      let grant = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(300))
+      #expect(kind.countsFencingTokens ? grant.fencingToken == 1 : grant.fencingToken > 0)
+      #expect(grant.validUntil > before + .seconds(290))
+      #expect(grant.validUntil <= time.now + .seconds(300))
 
       let second = try await store.acquire(
         key, as: .pod("b"), ttl: .seconds(300), deadline: later)
       let owner = try #require(second.owner)
-      #expect(owner.record == LockRecord(token: lease.token, holder: .pod("a", uid: "u1")))
+      #expect(owner.record == LockRecord(token: grant.token, holder: .pod("a", uid: "u1")))
       let timeLeft = try #require(owner.timeLeft)
       #expect(timeLeft > .zero && timeLeft <= .seconds(300))
     }
@@ -29,7 +29,7 @@ extension StoreContractTests {
       let key = NamespacedKey(namespace: "team", key: "bound")
       let claim = try await store.take(key, as: .pod("a"))
       // The sidecar knows only the token and gets the fencing token from the store.
-      let bound = try await store.extend(key, claim.token, as: .pod("a", uid: "u1")).lease
+      let bound = try await store.extend(key, claim.token, as: .pod("a", uid: "u1")).grant
       #expect(bound?.token == claim.token)
       #expect(bound?.fencingToken == claim.fencingToken)
 
@@ -38,29 +38,29 @@ extension StoreContractTests {
       let withoutUID = try await store.extend(key, claim.token, as: .pod("nobody"))
       #expect(withoutUID.owner?.record.holder == .pod("a", uid: "u1"))
       let again = try await store.extend(key, claim.token, as: .pod("a", uid: "u1"))
-      #expect(again.lease?.fencingToken == claim.fencingToken)
+      #expect(again.grant?.fencingToken == claim.fencingToken)
     }
 
     @Test(arguments: StoreKind.allCases)
     func aLockTakenWithAUIDIsBoundAtOnce(kind: StoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "bound-at-once")
-      let lease = try await store.take(key, as: .pod("a", uid: "u1"))
-      #expect(try await store.extend(key, lease.token, as: .pod("b", uid: "u2")).isNotHeld)
-      #expect(try await !store.release(key, token: lease.token, podUID: nil, deadline: later))
-      #expect(try await store.isHeld(key, by: lease.token))
+      let grant = try await store.take(key, as: .pod("a", uid: "u1"))
+      #expect(try await store.extend(key, grant.token, as: .pod("b", uid: "u2")).isNotHeld)
+      #expect(try await !store.release(key, token: grant.token, podUID: nil, deadline: later))
+      #expect(try await store.isHeld(key, by: grant.token))
     }
 
     @Test(arguments: StoreKind.allCases)
     func extendingRenewsTheTTLAndKeepsTheFencingToken(kind: StoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "extended")
-      let lease = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(100))
+      let grant = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(100))
       let next = try await store.extend(
-        key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken, ttl: .seconds(500))
-      #expect(next.lease?.fencingToken == lease.fencingToken)
-      #expect(try #require(next.lease).validUntil > lease.validUntil + .seconds(300))
-      let owner = try await store.inspect(key, podUID: nil, deadline: later).owner
+        key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken, ttl: .seconds(500))
+      #expect(next.grant?.fencingToken == grant.fencingToken)
+      #expect(try #require(next.grant).validUntil > grant.validUntil + .seconds(300))
+      let owner = try await store.inspect(key, deadline: later).owner
       #expect(try #require(owner?.timeLeft) > .seconds(300))
     }
 
@@ -71,43 +71,38 @@ extension StoreContractTests {
       let free = try await store.extend(key, .random(), as: .pod("a", uid: "u1"))
       #expect(free.isNotHeld && free.owner == nil)
       // The failed extension changed nothing.
-      let lease = try await store.take(key, as: .pod("a", uid: "u1"))
+      let grant = try await store.take(key, as: .pod("a", uid: "u1"))
       let other = try await store.extend(key, .random(), as: .pod("a", uid: "u1"))
-      #expect(other.owner?.record.token == lease.token)
-      #expect(try await store.isHeld(key, by: lease.token))
+      #expect(other.owner?.record.token == grant.token)
+      #expect(try await store.isHeld(key, by: grant.token))
     }
 
     @Test(arguments: StoreKind.allCases)
-    func aLockDoesNotExpireBeforeItsLeaseEnds(kind: StoreKind) async throws {
+    func aLockDoesNotExpireBeforeItsGrantEnds(kind: StoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "expires")
       let first = try await store.take(key, as: .pod("a", uid: "u1"))
-      #expect(
-        try await store.writeStartRecord(key, token: first.token, podUID: "u1", deadline: later))
-      // Only this step runs under the short lease. If that ends first, the call fails or finds the
+      // Only this step runs under the short grant. If that ends first, the call fails or finds the
       // lock free.
-      let shortened = try await eventually("the lease is shortened") {
+      let shortened = try await eventually("the grant is shortened") {
         try? await store.extend(key, first.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
       }
       var second: LockGrant?
       while second == nil {
         let acquisition = try await store.acquire(
           key, as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: later)
-        if let lease = acquisition.lease {
-          if let short = shortened.lease { #expect(time.now >= short.validUntil) }
-          second = lease
+        if let grant = acquisition.grant {
+          if let short = shortened.grant { #expect(time.now >= short.validUntil) }
+          second = grant
         } else {
           try await Task.sleep(for: .milliseconds(50))
         }
       }
       // Failed attempts also increment the counters, while the servers expire the lock one by one.
       #expect(try #require(second).fencingToken > first.fencingToken)
-      // The first holder can no longer do anything, but its start record remains.
+      // The first holder can no longer do anything.
       let late = try await store.extend(key, first.token, as: .pod("a", uid: "u1"))
       #expect(late.owner?.record.holder?.pod == "b")
-      #expect(
-        try await !store.writeStartRecord(key, token: first.token, podUID: "u1", deadline: later))
-      #expect(try await store.inspect(key, podUID: "u1", deadline: later).hasStartRecord)
       // One server may still have the first token. The second holder is unaffected.
       _ = try await store.release(key, token: first.token, podUID: "u1", deadline: later)
       #expect(try await store.isHeld(key, by: #require(second).token))

@@ -37,10 +37,9 @@ extension StoreContractTests {
     @Test(arguments: StoreKind.allCases)
     func anUnknownLockIsReportedAsFree(kind: StoreKind) async throws {
       let snapshot = try await store(kind).inspect(
-        NamespacedKey(namespace: "team", key: "never"), podUID: "u1", deadline: later)
+        NamespacedKey(namespace: "team", key: "never"), deadline: later)
       #expect(snapshot.owner == nil)
       #expect(snapshot.fencingToken == 0)
-      #expect(!snapshot.hasStartRecord)
     }
 
     @Test(arguments: StoreKind.allCases)
@@ -50,18 +49,17 @@ extension StoreContractTests {
       let holder = Holder(
         pod: "web-\u{1F511}-\"x\"", isGeneratedName: true, podUID: "u1", node: "n 1",
         owner: "ReplicaSet/web-5d", since: 1_700_000_123)
-      let lease = try await store.take(key, as: holder)
+      let grant = try await store.take(key, as: holder)
       for _ in 0..<3 {
-        let snapshot = try await store.inspect(key, podUID: "u1", deadline: later)
-        #expect(snapshot.owner?.record == LockRecord(token: lease.token, holder: holder))
-        #expect(snapshot.fencingToken == lease.fencingToken)
-        #expect(!snapshot.hasStartRecord)
+        let snapshot = try await store.inspect(key, deadline: later)
+        #expect(snapshot.owner?.record == LockRecord(token: grant.token, holder: holder))
+        #expect(snapshot.fencingToken == grant.fencingToken)
       }
       #expect(try await store.keys(deadline: later).contains(key))
-      #expect(try await store.release(key, token: lease.token, podUID: "u1", deadline: later))
-      let after = try await store.inspect(key, podUID: "u1", deadline: later)
+      #expect(try await store.release(key, token: grant.token, podUID: "u1", deadline: later))
+      let after = try await store.inspect(key, deadline: later)
       #expect(after.owner == nil)
-      #expect(after.fencingToken == (kind == .etcd ? 0 : lease.fencingToken))
+      #expect(after.fencingToken == (kind == .etcd ? 0 : grant.fencingToken))
       #expect(try await !store.keys(deadline: later).contains(key))
     }
 

@@ -21,7 +21,7 @@ extension StoreContractTests {
         waiters[index] = try await store.enqueue(key, waiters[index], expecting: index)
         if kind == .threeServers { try await replicate(waiters[index], key) }
       }
-      let queued = try await store.inspect(key, podUID: nil, deadline: later).waiters
+      let queued = try await store.inspect(key, deadline: later).waiters
       #expect(queued.map(\.pod) == ["a1", "b1", "c1"])
 
       var holder = Holder.pod("holder", uid: "u0")
@@ -40,9 +40,9 @@ extension StoreContractTests {
         holder = .pod(waiters[index].id, uid: waiters[index].id)
         let result = try await store.acquire(
           key, as: holder, ttl: .seconds(300), waiter: waiters[index], deadline: later)
-        let lease = try #require(result.lease)
-        #expect(lease.fencingToken > held.fencingToken)
-        held = lease
+        let grant = try #require(result.grant)
+        #expect(grant.fencingToken > held.fencingToken)
+        held = grant
         if kind == .threeServers {
           // The third server may have missed the request and would keep the entry for a few seconds.
           #expect(try await servers(knowing: waiters[index], key) <= 1)
@@ -50,7 +50,7 @@ extension StoreContractTests {
         }
       }
       try await waitUntil("the wait queue is empty") {
-        try await store.inspect(key, podUID: nil, deadline: later).waiters.isEmpty
+        try await store.inspect(key, deadline: later).waiters.isEmpty
       }
     }
 
@@ -77,12 +77,12 @@ extension StoreContractTests {
     func aReleaseWakesTheFirstWaiter(kind: StoreKind, order: ReleaseOrder) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "wakeup-\(order)")
-      let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
+      let grant = try await store.take(key, as: .pod("holder", uid: "u0"))
       let waiter = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
       try await expectWakeup(order, initialWakeups: kind == .etcd ? 1 : 0) {
         await store.watchWaitQueue(key, waiter, onWakeup: $0)
       } release: {
-        _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
+        _ = try await store.release(key, token: grant.token, podUID: "u0", deadline: later)
       }
     }
 
@@ -90,18 +90,18 @@ extension StoreContractTests {
     func aQueueEntryExpiresWithoutRenewal(kind: StoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "silent")
-      let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
+      let grant = try await store.take(key, as: .pod("holder", uid: "u0"))
       let first = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
       let lastSeen = time.now
       let second = try await store.enqueue(key, Waiter(id: "b1"), expecting: 1)
       try await store.leaveWaitQueue(key, first, deadline: later)
       _ = try await store.enqueue(key, second, expecting: 0)
-      _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
+      _ = try await store.release(key, token: grant.token, podUID: "u0", deadline: later)
       // An entry that is not renewed expires after a few seconds, and not earlier.
       try await waitUntil("a newcomer gets the lock") {
         try await Task.sleep(for: .milliseconds(250))
         return try await store.acquire(key, as: .pod("new"), ttl: .seconds(300), deadline: later)
-          .lease
+          .grant
           != nil
       }
       #expect(time.now - lastSeen >= Waiter.lifetime - .seconds(1))

@@ -55,10 +55,10 @@ import Testing
   @Test func aLockAdoptsTheLeaseOfAnUnconfirmedMove() async throws {
     try await withEtcdStore(1) { servers, store in
       let token = try await store.take(key, as: holder).token
-      let grant = try await move(token.text, with: store.etcd, at: servers[0])
-      store.held[token.text]?.pending = grant
-      #expect(try await store.extend(key, token, as: holder).lease != nil)
-      #expect(try await lease(at: servers[0]) == String(grant.id.id, radix: 16))
+      let moved = try await move(token.text, with: store.etcd, at: servers[0])
+      store.held[token.text]?.pending = moved
+      #expect(try await store.extend(key, token, as: holder).grant != nil)
+      #expect(try await lease(at: servers[0]) == String(moved.id.id, radix: 16))
     }
   }
 
@@ -67,20 +67,20 @@ import Testing
       let store = stores[0]
       let token = try await store.permit(key, of: 1, as: holder)
       let name = store.keys(of: key).permit(token)
-      let grant = try await move(name, with: store.etcd, at: servers[0])
-      store.held[name]?.pending = grant
+      let moved = try await move(name, with: store.etcd, at: servers[0])
+      store.held[name]?.pending = moved
       #expect(try await store.heartbeat(key, token, as: holder) == .alive)
-      #expect(try await lease(at: servers[0]) == String(grant.id.id, radix: 16))
+      #expect(try await lease(at: servers[0]) == String(moved.id.id, radix: 16))
     }
   }
 
   private func move(_ name: String, with etcd: EtcdBackend, at server: EtcdServer) async throws
     -> GrantedLease
   {
-    let grant = try await etcd.grantLease(ttl: .seconds(600), deadline: later)
+    let moved = try await etcd.grantLease(ttl: .seconds(600), deadline: later)
     try await server.etcdctl(
-      "put", name, "--ignore-value", "--lease", String(grant.id.id, radix: 16))
-    return grant
+      "put", name, "--ignore-value", "--lease", String(moved.id.id, radix: 16))
+    return moved
   }
 
   /// - Parameter body: Receives a function that renews and returns whether the holder is unchanged.
@@ -92,7 +92,7 @@ import Testing
       try await withEtcdStore(1, settings: .smallQuota) { servers, store in
         let lock = try await store.take(key, as: holder)
         try await body(servers[0]) {
-          try await store.extend(key, lock.token, as: holder).lease?.fencingToken
+          try await store.extend(key, lock.token, as: holder).grant?.fencingToken
             == lock.fencingToken
         }
       }

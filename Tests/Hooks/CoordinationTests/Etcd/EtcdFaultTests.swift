@@ -17,30 +17,30 @@ import Testing
       }
       try await withEtcdStore(on: servers, configure: configure) { store in
         let kept = NamespacedKey(namespace: "team", key: "kept")
-        let lease = try await store.take(kept, as: .pod("a", uid: "u1"))
+        let grant = try await store.take(kept, as: .pod("a", uid: "u1"))
         let claimed = NamespacedKey(namespace: "team", key: "claimed")
         let claim = try await store.take(claimed)
         try await fault.begin(at: servers[victim])
         let taken = try await store.acquire(
           kept, as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: later)
-        #expect(taken.owner?.record.token == lease.token)
-        let extended = try await store.extend(kept, lease.token, as: .pod("a", uid: "u1"))
-        #expect(extended.lease?.fencingToken == lease.fencingToken)
+        #expect(taken.owner?.record.token == grant.token)
+        let extended = try await store.extend(kept, grant.token, as: .pod("a", uid: "u1"))
+        #expect(extended.grant?.fencingToken == grant.fencingToken)
         let bound = try await store.extend(claimed, claim.token, as: .pod("c", uid: "u3"))
-        #expect(bound.lease?.fencingToken == claim.fencingToken)
+        #expect(bound.grant?.fencingToken == claim.fencingToken)
         for number in 0..<Soak.size(4, soaking: 20) {
           let key = NamespacedKey(namespace: "team", key: "during-\(number)")
           let next = try await store.take(key)
           #expect(try await store.release(key, token: next.token, podUID: nil, deadline: later))
           #expect(try await store.isFree(key))
         }
-        #expect(try await store.release(kept, token: lease.token, podUID: "u1", deadline: later))
+        #expect(try await store.release(kept, token: grant.token, podUID: "u1", deadline: later))
         try await store.check(deadline: later)
         try await fault.end(at: servers[victim])
         #expect(try await store.isFree(kept))
         #expect(try await store.isHeld(claimed, by: claim.token))
         #expect(
-          try await store.take(kept, as: .pod("d", uid: "u4")).fencingToken > lease.fencingToken)
+          try await store.take(kept, as: .pod("d", uid: "u4")).fencingToken > grant.fencingToken)
       }
     }
   }
@@ -49,7 +49,7 @@ import Testing
     try await withEtcdStore(3, configure: { $0.attemptTimeout = .milliseconds(500) }) {
       servers, store in
       let key = NamespacedKey(namespace: "team", key: "no-majority")
-      let lease = try await store.take(key, as: .pod("a", uid: "u1"))
+      let grant = try await store.take(key, as: .pod("a", uid: "u1"))
       try await servers[0].kill()
       try await servers[1].pause()
       // A stall can use the deadline up before every member has been tried.
@@ -69,14 +69,14 @@ import Testing
       #expect(claim.kind == .noQuorum)
       _ = try await storeError {
         try await store.extend(
-          key, .init(token: lease.token), as: .pod("a", uid: "u1"), ttl: .seconds(300),
+          key, .init(token: grant.token), as: .pod("a", uid: "u1"), ttl: .seconds(300),
           deadline: shortDeadline())
       }
       _ = try await storeError { try await store.check(deadline: shortDeadline()) }
       try servers[1].resume()
       try await servers[0].restart()
-      let again = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"))
-      #expect(again.lease?.fencingToken == lease.fencingToken)
+      let again = try await store.extend(key, grant.token, as: .pod("a", uid: "u1"))
+      #expect(again.grant?.fencingToken == grant.fencingToken)
     }
   }
 
@@ -93,7 +93,7 @@ import Testing
       try servers[0].resume()
       try await waitUntil("the lock is granted") {
         try await store.acquire(key, as: .pod("b"), ttl: .seconds(300), deadline: later)
-          .lease != nil
+          .grant != nil
       }
     }
   }
@@ -112,16 +112,16 @@ import Testing
             while true {
               let acquisition = try? await store.acquire(
                 key, as: .pod("p", uid: uid), ttl: .seconds(60), deadline: time.now + .seconds(2))
-              guard let lease = acquisition?.lease else {
+              guard let grant = acquisition?.grant else {
                 try await Task.sleep(for: .milliseconds(100))
                 continue
               }
-              await detector.enter(lease.fencingToken)
+              await detector.enter(grant.fencingToken)
               // Long enough for a second holder to be seen.
               try await Task.sleep(for: .milliseconds(50))
               await detector.leave()
               while (try? await store.release(
-                key, token: lease.token, podUID: uid, deadline: time.now + .seconds(5))) == nil
+                key, token: grant.token, podUID: uid, deadline: time.now + .seconds(5))) == nil
               { try Task.checkCancellation() }
             }
           }

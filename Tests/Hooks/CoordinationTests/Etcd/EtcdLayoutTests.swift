@@ -33,7 +33,7 @@ import Testing
 
   @Test(arguments: [
     "team/key", "team/key/", "team/key/0a", "team/key/A", "team/key/xyz", "team/a/b/1", "/key/1",
-    "_opened/team/key", "_opened/team/1", "Team/key/1", "team//1", "team/%2f/1", "team/%zz/1",
+    "_line/team/key", "_line/team/1", "Team/key/1", "team//1", "team/%2f/1", "team/%zz/1",
     "team/key/11111111111111111", "registry/pods/default/a",
   ])
   func otherEtcdKeysAreNotLocks(name: String) {
@@ -44,17 +44,13 @@ import Testing
     try await withEtcdStore(1) { servers, _ in
       try await withEtcdStore(on: servers, prefix: "hooks/") { store in
         let key = NamespacedKey(namespace: "team", key: "a/b")
-        let lease = try await store.take(key, as: .pod("pod"))
-        #expect(lease.token.text.hasPrefix("hooks/team/a%2Fb/"))
-        _ = try await store.extend(key, lease.token, as: .pod("pod", uid: "u1"))
-        #expect(
-          try await store.writeStartRecord(key, token: lease.token, podUID: "u1", deadline: later))
+        let grant = try await store.take(key, as: .pod("pod"))
+        #expect(grant.token.text.hasPrefix("hooks/team/a%2Fb/"))
+        _ = try await store.extend(key, grant.token, as: .pod("pod", uid: "u1"))
         let lines = try await servers[0].etcdctl("get", "--prefix", "")
-        #expect(lines.count == 4)
-        #expect(lines[0] == "hooks/_opened/team/a%2Fb/u1")
-        #expect(lines[1] == lease.token.text)
-        #expect(lines[2] == lease.token.text)
-        #expect(lines[3].hasSuffix(" " + Holder.pod("pod", uid: "u1").text))
+        #expect(lines.count == 2)
+        #expect(lines[0] == grant.token.text)
+        #expect(lines[1].hasSuffix(" " + Holder.pod("pod", uid: "u1").text))
         // Another prefix is another store.
         try await withEtcdStore(on: servers) { other in
           let isFree = try await other.isFree(key)

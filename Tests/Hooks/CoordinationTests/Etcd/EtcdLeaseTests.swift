@@ -15,16 +15,16 @@ import Testing
     let settings = EtcdServer.Settings(heartbeatMilliseconds: 400)
     try await withEtcdStore(1, settings: settings) { _, store in
       let start = time.now
-      let lease = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(1))
-      #expect(lease.validUntil > start + .seconds(2))
+      let grant = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(1))
+      #expect(grant.validUntil > start + .seconds(2))
       let next = try await store.extend(
-        key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
-      let extended = try #require(next.lease)
-      #expect(extended.validUntil > lease.validUntil)
+        key, grant.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
+      let extended = try #require(next.grant)
+      #expect(extended.validUntil > grant.validUntil)
       try await time.sleep(until: extended.validUntil - .milliseconds(300))
       try await waitUntil("the lock expires") { try await store.isFree(key) }
       #expect(time.now >= extended.validUntil)
-      #expect(try await store.extend(key, lease.token, as: .pod("a", uid: "u1")).isNotHeld)
+      #expect(try await store.extend(key, grant.token, as: .pod("a", uid: "u1")).isNotHeld)
     }
   }
 
@@ -58,12 +58,12 @@ import Testing
 
   @Test func aShorterTTLGetsANewLease() async throws {
     try await withEtcdStore(1) { servers, store in
-      let lease = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(300))
+      let grant = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(300))
       let short = try await store.extend(
-        key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
-      #expect(try #require(short.lease).validUntil < time.now + .seconds(101))
-      #expect(short.lease?.fencingToken == lease.fencingToken)
-      let owner = try await store.inspect(key, podUID: nil, deadline: later).owner
+        key, grant.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
+      #expect(try #require(short.grant).validUntil < time.now + .seconds(101))
+      #expect(short.grant?.fencingToken == grant.fencingToken)
+      let owner = try await store.inspect(key, deadline: later).owner
       #expect(try #require(owner?.timeLeft) <= .seconds(100))
       try await waitUntil("the old lease is gone") {
         try await servers[0].etcdctl("lease", "list").count == 2
@@ -71,25 +71,19 @@ import Testing
       // Another process, such as a restarted sidecar, resumes the lock.
       try await withEtcdStore(on: servers) { other in
         let next = try await other.extend(
-          key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
-        #expect(next.lease?.fencingToken == lease.fencingToken)
+          key, grant.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
+        #expect(next.grant?.fencingToken == grant.fencingToken)
       }
     }
   }
 
-  @Test func aStartRecordOutlivesItsLock() async throws {
+  @Test func aDeletedLockIsNotExtended() async throws {
     try await withEtcdStore(1) { servers, store in
-      let lease = try await store.take(key, as: .pod("a", uid: "u1"))
-      #expect(
-        try await store.writeStartRecord(key, token: lease.token, podUID: "u1", deadline: later))
-      _ = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"), hasStartRecord: true)
-      try await servers[0].etcdctl("del", lease.token.text)
-      let late = try await store.extend(
-        key, lease.token, as: .pod("a", uid: "u1"), hasStartRecord: true)
+      let grant = try await store.take(key, as: .pod("a", uid: "u1"))
+      _ = try await store.extend(key, grant.token, as: .pod("a", uid: "u1"))
+      try await servers[0].etcdctl("del", grant.token.text)
+      let late = try await store.extend(key, grant.token, as: .pod("a", uid: "u1"))
       #expect(late.isNotHeld && late.owner == nil)
-      #expect(try await store.inspect(key, podUID: "u1", deadline: later).hasStartRecord)
-      try await store.deleteStartRecord(key, podUID: "u1", deadline: later)
-      #expect(try await !store.inspect(key, podUID: "u1", deadline: later).hasStartRecord)
       try await waitUntil("nothing is left") {
         try await servers[0].etcdctl("get", "--prefix", "").isEmpty
       }
@@ -110,7 +104,7 @@ import Testing
       try servers[0].resume()
       try await waitUntil("the lock is granted") {
         try await store.acquire(key, as: .pod("c"), ttl: .seconds(300), deadline: later)
-          .lease != nil
+          .grant != nil
       }
     }
   }

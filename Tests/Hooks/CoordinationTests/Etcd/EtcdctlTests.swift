@@ -18,12 +18,12 @@ import Testing
       }
       #expect(process.output.isEmpty)
       let extended = try await store.extend(key, ours.token, as: .pod("a", uid: "u1"))
-      #expect(extended.lease?.fencingToken == ours.fencingToken)
+      #expect(extended.grant?.fencingToken == ours.fencingToken)
       #expect(try await store.isHeld(key, by: ours.token))
 
       #expect(try await store.release(key, token: ours.token, podUID: "u1", deadline: later))
       let name = try await process.line(containing: "team/shared/")
-      let snapshot = try await store.inspect(key, podUID: nil, deadline: later)
+      let snapshot = try await store.inspect(key, deadline: later)
       #expect(snapshot.owner?.record == LockRecord(token: Token(name), holder: nil))
       #expect(snapshot.fencingToken > ours.fencingToken)
       // The store can neither release nor extend it, whatever holder it names.
@@ -47,14 +47,14 @@ import Testing
       let owner = try #require(taken.owner)
       #expect(owner.record == LockRecord(token: Token(name), holder: nil))
       #expect(try #require(owner.timeLeft) > .seconds(100))
-      let fencingToken = try await store.inspect(key, podUID: nil, deadline: later).fencingToken
+      let fencingToken = try await store.inspect(key, deadline: later).fencingToken
       process.signal(.interrupt)
       _ = try await process.waitForExit()
       try await waitUntil("the lock is granted") {
         let next = try await store.acquire(
           key, as: .pod("a"), ttl: .seconds(60), deadline: later)
-        guard let lease = next.lease else { return false }
-        return lease.fencingToken > fencingToken
+        guard let grant = next.grant else { return false }
+        return grant.fencingToken > fencingToken
       }
     }
   }

@@ -50,8 +50,8 @@ import Testing
         switch await attempt.result {
         case .success(let acquisition):
           // It was granted before the cancellation, so the caller has to release it.
-          let lease = try #require(acquisition.lease)
-          store.releaseInBackground(key, token: lease.token, podUID: nil)
+          let grant = try #require(acquisition.grant)
+          store.releaseInBackground(key, token: grant.token, podUID: nil)
         case .failure(let error):
           #expect((error as? StoreError)?.kind == .cancelled)
         }
@@ -63,12 +63,12 @@ import Testing
   @Test func aReleaseIsRetriedAfterAServerRestart() async throws {
     try await withCluster(1, settings: .init(appendOnly: true), clock: ManualTime(.stopped)) {
       cluster in
-      let lease = try await cluster.store.take(key)
+      let grant = try await cluster.store.take(key)
       try await cluster.servers[0].kill()
       try await waitUntil("the connection is gone") {
         (try? await cluster.store.check(deadline: later)) == nil
       }
-      cluster.store.releaseInBackground(key, token: lease.token, podUID: nil)
+      cluster.store.releaseInBackground(key, token: grant.token, podUID: nil)
       try await cluster.servers[0].restart()
       try await cluster.waitUntilConnected()
       try await cluster.waitUntilNothingIsLeft(of: key)
@@ -78,11 +78,11 @@ import Testing
   @Test func aReleaseReachesAServerThatWasUnavailable() async throws {
     try await withCluster(3, settings: .init(appendOnly: true), clock: ManualTime(.stopped)) {
       cluster in
-      let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-      try await cluster.replicate(lease, key)
+      let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+      try await cluster.replicate(grant, key)
       try await cluster.servers[2].kill()
       #expect(
-        try await cluster.store.release(key, token: lease.token, podUID: "u1", deadline: later))
+        try await cluster.store.release(key, token: grant.token, podUID: "u1", deadline: later))
       try await cluster.servers[2].restart()
       try await cluster.waitUntilConnected()
       try await cluster.waitUntilNothingIsLeft(of: key)
@@ -102,10 +102,10 @@ import Testing
         // Repeat until a release arrives while the script is running. Their order cannot be
         // controlled.
         try await waitUntil("a release was refused") {
-          let lease = try await cluster.store.take(key)
+          let grant = try await cluster.store.take(key)
           async let script = try? blocking.command("EVAL", "while true do end", "0")
           try await waitUntil("the server refuses") { (try? await redis.command("PING")) == nil }
-          cluster.store.releaseInBackground(key, token: lease.token, podUID: nil)
+          cluster.store.releaseInBackground(key, token: grant.token, podUID: nil)
           for _ in 0..<50 { _ = try? await cluster.store.check(deadline: later) }
           try await redis.command("SCRIPT", "KILL")
           _ = await script
@@ -133,8 +133,8 @@ import Testing
         group.addTask { try await services.run() }
         var leases: [LockGrant] = []
         for key in keys { leases.append(try await store.take(key)) }
-        for (key, lease) in zip(keys, leases) {
-          store.releaseInBackground(key, token: lease.token, podUID: nil)
+        for (key, grant) in zip(keys, leases) {
+          store.releaseInBackground(key, token: grant.token, podUID: nil)
         }
         await services.triggerGracefulShutdown()
         try await group.waitForAll()

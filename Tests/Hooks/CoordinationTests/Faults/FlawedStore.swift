@@ -26,27 +26,27 @@ struct FlawedStore: Sendable {
     if flaw == .clientClock, let owner = acquisition.owner, !owner.isWaiting {
       _ = try await release(owner.record)
       return try await store.acquire(key, as: holder, ttl: ttl, deadline: time.now + .seconds(1))
-        .lease
+        .grant
     }
-    return acquisition.lease
+    return acquisition.grant
   }
 
   /// - Returns: nil if the lock is lost.
-  func extend(_ lease: LockGrant, as holder: Holder) async throws -> LockGrant? {
-    let known = LockGrant.Reference(token: lease.token, fencingToken: lease.fencingToken)
+  func extend(_ grant: LockGrant, as holder: Holder) async throws -> LockGrant? {
+    let known = LockGrant.Reference(token: grant.token, fencingToken: grant.fencingToken)
     let result = try await store.extend(
       key, known, as: holder, ttl: ttl, deadline: time.now + .seconds(1))
-    guard flaw == .renewalWithoutDeadline, result.isNotHeld else { return result.lease }
+    guard flaw == .renewalWithoutDeadline, result.isNotHeld else { return result.grant }
     return LockGrant(
-      token: lease.token, fencingToken: lease.fencingToken, validUntil: time.now + ttl)
+      token: grant.token, fencingToken: grant.fencingToken, validUntil: time.now + ttl)
   }
 
-  func release(_ lease: LockGrant, as holder: Holder) async throws {
+  func release(_ grant: LockGrant, as holder: Holder) async throws {
     if flaw == .releaseWithoutComparison {
-      let snapshot = try await store.inspect(key, podUID: nil, deadline: time.now + .seconds(1))
+      let snapshot = try await store.inspect(key, deadline: time.now + .seconds(1))
       if let record = snapshot.owner?.record { try await release(record) }
     } else {
-      try await release(LockRecord(token: lease.token, holder: holder))
+      try await release(LockRecord(token: grant.token, holder: holder))
     }
   }
 

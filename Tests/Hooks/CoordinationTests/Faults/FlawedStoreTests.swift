@@ -57,7 +57,7 @@ import Testing
     }
   }
 
-  /// Acquires the lock, writes and releases it, sometimes after sleeping past the lease.
+  /// Acquires the lock, writes and releases it, sometimes after sleeping past the grant.
   struct Worker: Sendable {
     let name: String
     let store: FlawedStore
@@ -66,39 +66,39 @@ import Testing
     func runRound(using random: inout SeededRandom) async throws {
       try await Task.sleep(for: .milliseconds(Int.random(in: 1...40, using: &random)))
       let holder = Holder.pod(name, uid: name)
-      guard var lease = try await store.acquire(as: holder) else { return }
+      guard var grant = try await store.acquire(as: holder) else { return }
       let start = time.now
-      // A holder that was stalled for the whole lease does not start.
-      guard start < lease.validUntil else { return }
+      // A holder that was stalled for the whole grant does not start.
+      guard start < grant.validUntil else { return }
       var end: Duration?
-      // The holder stops when its lease ends.
+      // The holder stops when its grant ends.
       defer {
-        let end = max(start, end ?? min(time.now, lease.validUntil))
+        let end = max(start, end ?? min(time.now, grant.validUntil))
         register.record { $0.runs.append(.init(name, from: start, until: end)) }
       }
       for _ in 0..<Int.random(in: 1...5, using: &random) {
-        work(lease)
+        work(grant)
         let isLate = Int.random(in: 0..<4, using: &random) == 0
         try await Task.sleep(
           for: isLate ? store.ttl * 1.5 : .milliseconds(Int.random(in: 5...60, using: &random)))
-        work(lease)
-        guard let next = try await store.extend(lease, as: holder) else { break }
-        lease = next
+        work(grant)
+        guard let next = try await store.extend(grant, as: holder) else { break }
+        grant = next
       }
-      end = min(time.now, lease.validUntil)
-      try await store.release(lease, as: holder)
+      end = min(time.now, grant.validUntil)
+      try await store.release(grant, as: holder)
     }
 
-    private func work(_ lease: LockGrant) {
+    private func work(_ grant: LockGrant) {
       let now = time.now
-      if now < lease.validUntil {
+      if now < grant.validUntil {
         register.record {
           $0.reports.append(
-            .init(name, token: lease.fencingToken, requestedAt: now, respondedAt: now))
+            .init(name, token: grant.fencingToken, requestedAt: now, respondedAt: now))
         }
       }
       // Do not check the clock again. The fenced register has to reject late writes.
-      register.write(lease.fencingToken, by: name)
+      register.write(grant.fencingToken, by: name)
     }
   }
 }

@@ -25,7 +25,7 @@ import Testing
       cluster in
       let (key, store, holder) = (key, cluster.stores[1], Holder.pod("a", uid: "u1"))
       let held = NamespacedKey(namespace: "team", key: "held")
-      let lease = try await cluster.store.take(held, as: holder)
+      let grant = try await cluster.store.take(held, as: holder)
       let down = Set(cluster.servers[..<2].map(\.address))
       let (ttl, deadline) = (Duration.seconds(300), time.now + .seconds(3600))
       let calls = [
@@ -37,16 +37,9 @@ import Testing
         },
         Call(key: held) {
           _ = try await store.extend(
-            held, .init(token: lease.token), as: holder, ttl: ttl, deadline: deadline)
+            held, .init(token: grant.token), as: holder, ttl: ttl, deadline: deadline)
         },
-        Call(key: held) {
-          _ = try await store.writeStartRecord(
-            held, token: lease.token, podUID: "u1", deadline: deadline)
-        },
-        Call(key: held) {
-          try await store.deleteStartRecord(held, podUID: "u1", deadline: deadline)
-        },
-        Call(key: held) { _ = try await store.inspect(held, podUID: nil, deadline: deadline) },
+        Call(key: held) { _ = try await store.inspect(held, deadline: deadline) },
         Call(key: nil) { _ = try await store.keys(deadline: deadline) },
         Call(key: nil) { try await store.check(deadline: deadline) },
       ]
@@ -68,7 +61,7 @@ import Testing
       }
       try await cluster.waitUntilNothingIsLeft(of: key)
       try await cluster.waitUntilConnected()
-      #expect(try await cluster.store.isHeld(held, by: lease.token))
+      #expect(try await cluster.store.isHeld(held, by: grant.token))
       _ = try await cluster.store.take(key)
     }
   }
@@ -109,7 +102,7 @@ import Testing
     }
   }
 
-  @Test func aLeaseThatExpiresDuringAcquisitionIsNotGranted() async throws {
+  @Test func aLockThatExpiresDuringAcquisitionIsNotGranted() async throws {
     try await withCluster(1) { cluster in
       let error = try await storeError {
         try await cluster.store.acquire(

@@ -18,16 +18,13 @@ import Testing
       try await cluster.replicate(before, held)
       try await cluster.with(fault, at: node) {
         try await withDeadline(.seconds(60), "all decisions are made") {
-          let lease = try await store.take(free, as: .pod("b", uid: "u2"))
+          let grant = try await store.take(free, as: .pod("b", uid: "u2"))
           let taken = try await store.acquire(
             held, as: .pod("c"), ttl: .seconds(90), deadline: later)
           #expect(taken.owner?.record.token == before.token)
           let mine = try await store.acquire(
             free, as: .pod("c"), ttl: .seconds(90), deadline: later)
-          #expect(mine.owner?.record.token == lease.token)
-          #expect(
-            try await store.writeStartRecord(
-              held, token: before.token, podUID: "u1", deadline: later))
+          #expect(mine.owner?.record.token == grant.token)
           try await store.check(deadline: later)
         }
       }
@@ -46,27 +43,24 @@ import Testing
       let store = cluster.stores[1]
       let key = NamespacedKey(namespace: "team", key: "held")
       let holder = Holder.pod("a", uid: "u1")
-      let lease = try await cluster.store.take(key, as: holder)
-      try await cluster.replicate(lease, key)
-      #expect(
-        try await store.writeStartRecord(key, token: lease.token, podUID: "u1", deadline: later))
+      let grant = try await cluster.store.take(key, as: holder)
+      try await cluster.replicate(grant, key)
       try await cluster.with(fault, at: node) {
-        async let found = store.extend(key, lease.token, as: holder)
-        async let kept = store.extend(key, lease.token, as: holder, knowing: lease.fencingToken)
-        async let copy = store.extend(key, lease.token, as: .pod("a", uid: "u2"))
-        async let inspected = store.inspect(key, podUID: "u1", deadline: later)
+        async let found = store.extend(key, grant.token, as: holder)
+        async let kept = store.extend(key, grant.token, as: holder, knowing: grant.fencingToken)
+        async let copy = store.extend(key, grant.token, as: .pod("a", uid: "u2"))
+        async let inspected = store.inspect(key, deadline: later)
         async let listed = store.keys(deadline: later)
         for next in try await [found, kept] {
-          #expect(next.lease?.fencingToken == lease.fencingToken)
+          #expect(next.grant?.fencingToken == grant.fencingToken)
         }
         let (refused, snapshot, keys) = try await (copy, inspected, listed)
         #expect(refused.owner?.record.holder == holder)
-        #expect(snapshot.owner?.record.token == lease.token)
-        #expect(snapshot.hasStartRecord)
+        #expect(snapshot.owner?.record.token == grant.token)
         #expect(keys == [key])
-        #expect(try await store.release(key, token: lease.token, podUID: "u1", deadline: later))
+        #expect(try await store.release(key, token: grant.token, podUID: "u1", deadline: later))
         let next = try await store.take(key, as: .pod("b", uid: "u3"))
-        #expect(next.fencingToken > lease.fencingToken)
+        #expect(next.fencingToken > grant.fencingToken)
       }
     }
   }
@@ -75,8 +69,8 @@ import Testing
     try await withCluster(3, stores: [.withoutTimeout, .withoutTimeout]) { cluster in
       let key = NamespacedKey(namespace: "team", key: "restored")
       let holder = Holder.pod("a", uid: "u1")
-      let lease = try await cluster.store.take(key, as: holder)
-      try await cluster.replicate(lease, key)
+      let grant = try await cluster.store.take(key, as: holder)
+      try await cluster.replicate(grant, key)
       for node in 0..<3 {
         try await cluster.servers[node].restart(empty: true)
         try await cluster.waitUntilConnected()
@@ -84,7 +78,7 @@ import Testing
         for contender in 0..<5 {
           let result = try await cluster.stores[1].acquire(
             key, as: .pod("b-\(contender)"), ttl: .seconds(90), deadline: later)
-          #expect(result.owner?.record.token == lease.token)
+          #expect(result.owner?.record.token == grant.token)
         }
         // The contender's vote on that server may arrive late, and is then released.
         #expect(await cluster.stores[1].reachesAllServers())
@@ -92,14 +86,12 @@ import Testing
           try await cluster.values(of: key)[node] == nil
         }
         let next = try await cluster.store.extend(
-          key, lease.token, as: holder, knowing: lease.fencingToken, hasStartRecord: true)
-        #expect(next.lease?.fencingToken == lease.fencingToken)
-        let text = LockRecord(token: lease.token, holder: holder).text
+          key, grant.token, as: holder, knowing: grant.fencingToken)
+        #expect(next.grant?.fencingToken == grant.fencingToken)
+        let text = LockRecord(token: grant.token, holder: holder).text
         #expect(try await cluster.values(of: key) == [text, text, text])
         #expect(
-          try await cluster.counters(of: key).allSatisfy { $0 >= Int64(lease.fencingToken) })
-        let opened = try await cluster.direct[node].command("GET", "_opened/\(key)/u1").string
-        #expect(opened == lease.token.text)
+          try await cluster.counters(of: key).allSatisfy { $0 >= Int64(grant.fencingToken) })
       }
     }
   }
@@ -107,11 +99,11 @@ import Testing
   @Test func aLockThatAQuorumLostIsNotRestored() async throws {
     try await withCluster(3) { cluster in
       let key = NamespacedKey(namespace: "team", key: "forgotten")
-      let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-      try await cluster.replicate(lease, key)
+      let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+      try await cluster.replicate(grant, key)
       for redis in cluster.direct[..<2] { try await redis.command("DEL", key.description) }
       let next = try await cluster.store.extend(
-        key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
+        key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken)
       #expect(next.isNotHeld && next.owner == nil)
       let values = try await cluster.values(of: key)
       #expect(values[0] == nil && values[1] == nil)

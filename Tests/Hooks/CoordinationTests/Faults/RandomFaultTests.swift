@@ -69,35 +69,35 @@ import Testing
     let holder = Holder.pod("guardian", uid: "guardian")
     let node = Int.random(in: 0..<3, using: &random)
     try await cluster.waitUntilConnected()
-    let lease = try await withDeadline(.seconds(120), "the guardian gets the lock") {
+    let grant = try await withDeadline(.seconds(120), "the guardian gets the lock") {
       while true {
         let acquisition = try? await store.acquire(
           key, as: holder, ttl: .seconds(60), deadline: time.now + .seconds(1))
-        if let lease = acquisition?.lease { return lease }
+        if let grant = acquisition?.grant { return grant }
         try await Task.sleep(for: .milliseconds(10))
       }
     }
-    holdLog.update { $0.recordGrant(lease, "guardian") }
+    holdLog.update { $0.recordGrant(grant, "guardian") }
     @Sendable func isEverywhere() async throws -> Bool {
       // On a busy machine a server may be late, so retry.
       let next = try? await store.extend(
-        key, .init(token: lease.token, fencingToken: lease.fencingToken), as: holder,
+        key, .init(token: grant.token, fencingToken: grant.fencingToken), as: holder,
         ttl: .seconds(60), deadline: time.now + .seconds(2)
-      ).lease
+      ).grant
       if let next { holdLog.update { $0.extended(next) } }
       let values = try await cluster.values(of: key)
       let counters = try await cluster.counters(of: key)
-      return next != nil && values.allSatisfy { $0?.hasPrefix(lease.token.text) == true }
-        && counters.allSatisfy { $0 >= Int64(lease.fencingToken) }
+      return next != nil && values.allSatisfy { $0?.hasPrefix(grant.token.text) == true }
+        && counters.allSatisfy { $0 >= Int64(grant.fencingToken) }
     }
     try await waitUntil("all servers have the lock", isEverywhere)
     try await cluster.servers[node].restart(empty: true)
     try await cluster.waitUntilConnected()
     try await waitUntil("all servers have the lock again", isEverywhere)
-    holdLog.update { $0.ended(lease.token) }
+    holdLog.update { $0.ended(grant.token) }
     try await waitUntil("the holder releases") {
       let answer = try? await store.release(
-        key, token: lease.token, podUID: "guardian", deadline: later)
+        key, token: grant.token, podUID: "guardian", deadline: later)
       return answer != nil
     }
   }

@@ -31,18 +31,18 @@ enum RandomHolders {
       }
     }
 
-    mutating func recordGrant(_ lease: LockGrant, _ pod: String) {
+    mutating func recordGrant(_ grant: LockGrant, _ pod: String) {
       let now = time.now
-      // A holder that was stalled for the whole lease never held the lock.
-      guard now < lease.validUntil else { return }
-      byToken[lease.token] = HoldInterval(
-        pod: pod, from: now, until: lease.validUntil, first: lease.fencingToken,
-        last: lease.fencingToken)
+      // A holder that was stalled for the whole grant never held the lock.
+      guard now < grant.validUntil else { return }
+      byToken[grant.token] = HoldInterval(
+        pod: pod, from: now, until: grant.validUntil, first: grant.fencingToken,
+        last: grant.fencingToken)
     }
 
-    mutating func extended(_ lease: LockGrant) {
-      byToken[lease.token]?.until = lease.validUntil
-      byToken[lease.token]?.last = lease.fencingToken
+    mutating func extended(_ grant: LockGrant) {
+      byToken[grant.token]?.until = grant.validUntil
+      byToken[grant.token]?.last = grant.fencingToken
     }
 
     mutating func ended(_ token: Token) {
@@ -63,35 +63,35 @@ enum RandomHolders {
     let testTimeout = Duration.milliseconds(Int.random(in: 20...1500, using: &random))
     let acquisition = try? await store.acquire(
       key, as: holder, ttl: ttl, deadline: time.now + testTimeout)
-    guard let lease = acquisition?.lease else {
+    guard let grant = acquisition?.grant else {
       try? await Task.sleep(for: .milliseconds(Int.random(in: 1...60, using: &random)))
       return
     }
-    holdLog.update { $0.recordGrant(lease, pod) }
+    holdLog.update { $0.recordGrant(grant, pod) }
     let bound = Holder.pod(pod, uid: "\(pod)-uid")
     for _ in 0..<Int.random(in: 0...4, using: &random) {
       try? await Task.sleep(for: .milliseconds(Int.random(in: 0...150, using: &random)))
-      let knowing = Bool.random(using: &random) ? holdLog.current.last(of: lease.token) : nil
+      let knowing = Bool.random(using: &random) ? holdLog.current.last(of: grant.token) : nil
       let result = try? await store.extend(
-        key, .init(token: lease.token, fencingToken: knowing), as: bound, ttl: ttl,
+        key, .init(token: grant.token, fencingToken: knowing), as: bound, ttl: ttl,
         deadline: time.now + .milliseconds(600))
-      if let next = result?.lease {
+      if let next = result?.grant {
         holdLog.update { $0.extended(next) }
       } else if result?.isNotHeld == true {
-        // The lock must not be lost during its lease, whatever fails.
-        #expect(holdLog.current.until(of: lease.token) <= time.now)
+        // The lock must not be lost during its grant, whatever fails.
+        #expect(holdLog.current.until(of: grant.token) <= time.now)
         return
       }
     }
     switch Int.random(in: 0..<3, using: &random) {
     case 0:
-      holdLog.update { $0.ended(lease.token) }
+      holdLog.update { $0.ended(grant.token) }
       _ = try? await store.release(
-        key, token: lease.token, podUID: bound.podUID, deadline: time.now + .seconds(1))
+        key, token: grant.token, podUID: bound.podUID, deadline: time.now + .seconds(1))
     case 1:
-      holdLog.update { $0.ended(lease.token) }
-      store.releaseInBackground(key, token: lease.token, podUID: bound.podUID)
-    default: break  // It crashes: the lease runs out.
+      holdLog.update { $0.ended(grant.token) }
+      store.releaseInBackground(key, token: grant.token, podUID: bound.podUID)
+    default: break  // It crashes: the grant runs out.
     }
   }
 }

@@ -9,16 +9,16 @@ extension LeaseTests {
     @Test func aNewReplicaWaitsForAWholeDuration() async throws {
       try await LeaseCluster.with { cluster in
         let old = try await cluster.addReplica()
-        let lease = try await old.locks.take(key, as: holder)
+        let grant = try await old.locks.take(key, as: holder)
         old.clock.advance(by: ttl * 10)
         let new = try await cluster.addReplica()
         try await new.observe(key, for: ttl * 0.6)
         // The contender's own TTL does not count.
         let early = try await new.locks.acquire(
           key, as: .pod("b"), ttl: .seconds(1), deadline: later)
-        #expect(early.owner?.record.token == lease.token)
+        #expect(early.owner?.record.token == grant.token)
         new.clock.advance(by: ttl * 0.4)
-        #expect(try #require(try await new.contend().lease).fencingToken > lease.fencingToken)
+        #expect(try #require(try await new.contend().grant).fencingToken > grant.fencingToken)
       }
     }
 
@@ -30,7 +30,7 @@ extension LeaseTests {
           other.locks.storage.cache[key]?.state.owner != nil
         }
         other.clock.advance(by: ttl)
-        #expect(try await other.contend().lease != nil)
+        #expect(try await other.contend().grant != nil)
       }
     }
 
@@ -44,7 +44,7 @@ extension LeaseTests {
           #expect(try await other.contend(as: waiter).owner?.record.holder == holder)
         }
         other.clock.advance(by: ttl * 0.4)
-        #expect(try await other.contend(as: waiter).lease != nil)
+        #expect(try await other.contend(as: waiter).grant != nil)
       }
     }
 
@@ -57,28 +57,28 @@ extension LeaseTests {
           $0.replacing(/"at":"\d+/, with: #""at":"\#(unixMilliseconds)"#)
         }
         // Even a command that displays ages by the time of day does not act on them.
-        #expect(try await cluster.addReplica { $0.isOneShot = true }.contend().lease == nil)
+        #expect(try await cluster.addReplica { $0.isOneShot = true }.contend().grant == nil)
         try await replica.observe(key, for: ttl * 0.6)
-        #expect(try await replica.contend().lease == nil)
+        #expect(try await replica.contend().grant == nil)
         replica.clock.advance(by: ttl * 0.4)
-        #expect(try await replica.contend().lease != nil)
+        #expect(try await replica.contend().grant != nil)
       }
     }
 
     @Test func aReplicaThatReportsALossStoresIt() async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
-        let lease = try await one.locks.take(key, as: holder)
+        let grant = try await one.locks.take(key, as: holder)
         try await other.observe(key, for: ttl)
-        #expect(try await other.locks.extend(key, lease.token, as: holder).isNotHeld)
-        #expect(try await one.locks.extend(key, lease.token, as: holder).isNotHeld)
+        #expect(try await other.locks.extend(key, grant.token, as: holder).isNotHeld)
+        #expect(try await one.locks.extend(key, grant.token, as: holder).isNotHeld)
       }
     }
 
     @Test func aWaiterIsServedFromTheCacheUntilItsEntryIsDueAndThenExpires() async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica { $0.waiterLifetime = ttl }
-        let lease = try await replica.locks.take(key, as: holder, ttl: ttl * 10)
+        let grant = try await replica.locks.take(key, as: holder, ttl: ttl * 10)
         var writes: Int { replica.proxy.requests.count(where: \.isWrite) }
         let before = writes
         for _ in 0..<5 { _ = try await replica.contend(as: Waiter(id: "w1")) }
@@ -87,11 +87,11 @@ extension LeaseTests {
         _ = try await replica.contend(as: Waiter(id: "w1"))
         #expect(writes == before + 2)
 
-        _ = try await replica.locks.release(key, token: lease.token, podUID: "u1", deadline: later)
+        _ = try await replica.locks.release(key, token: grant.token, podUID: "u1", deadline: later)
         replica.clock.advance(by: ttl * 0.6)
         #expect(try await replica.contend().owner?.isWaiting == true)
         replica.clock.advance(by: ttl * 0.4)
-        #expect(try await replica.contend().lease != nil)
+        #expect(try await replica.contend().grant != nil)
       }
     }
 
@@ -105,21 +105,21 @@ extension LeaseTests {
         #expect(
           try await one.locks.release(key, token: previous.token, podUID: nil, deadline: later))
         #expect(try await one.permits.release(key, previousPermit))
-        let lease = try await one.locks.take(key, as: holder)
+        let grant = try await one.locks.take(key, as: holder)
         let permit = try await one.permits.permit(key, of: 1, as: holder)
-        #expect(try await stale.locks.extend(key, lease.token, as: holder).lease != nil)
+        #expect(try await stale.locks.extend(key, grant.token, as: holder).grant != nil)
         #expect(try await stale.permits.heartbeat(key, permit, as: holder) == .alive)
 
         // It has missed a renewal, so both look expired.
         for isContended in [false, true] {
-          #expect(try await one.locks.extend(key, lease.token, as: holder).lease != nil)
+          #expect(try await one.locks.extend(key, grant.token, as: holder).grant != nil)
           #expect(try await one.permits.heartbeat(key, permit, as: holder) == .alive)
           stale.clock.advance(by: stale.permits.staleAfter * 2)
           if isContended {
-            #expect(try await stale.contend().owner?.record.token == lease.token)
+            #expect(try await stale.contend().owner?.record.token == grant.token)
             #expect(try await stale.permits.reconcile(key, 1).numbers == [1, 0, 1])
           }
-          #expect(try await stale.locks.extend(key, lease.token, as: holder).lease != nil)
+          #expect(try await stale.locks.extend(key, grant.token, as: holder).grant != nil)
           #expect(try await stale.permits.heartbeat(key, permit, as: holder) == .alive)
         }
       }

@@ -53,9 +53,9 @@ extension LeaseTests {
     @Test func pollingUsesTheCacheAndOutlastsABrokenWatch() async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
-        let lease = try await one.locks.take(key, as: holder)
+        let grant = try await one.locks.take(key, as: holder)
         other.proxy.holdEvents()
-        #expect(try await other.locks.isHeld(key, by: lease.token))
+        #expect(try await other.locks.isHeld(key, by: grant.token))
         let path = cluster.path(ofLock: key)
         func reads() -> Int { other.proxy.requests.count { $0.target == path } }
         let (before, start) = (reads(), other.clock.now)
@@ -65,7 +65,7 @@ extension LeaseTests {
         #expect(reads() - before <= Int((other.clock.now - start) / .seconds(5)) + 1)
 
         _ = try await one.locks.release(
-          key, token: lease.token, podUID: holder.podUID, deadline: later)
+          key, token: grant.token, podUID: holder.podUID, deadline: later)
         other.clock.advance(by: .seconds(5))
         #expect(try await other.locks.recentHolder(key, deadline: later) == nil)
       }
@@ -80,21 +80,21 @@ extension LeaseTests {
         let record = try #require(try await other.contend(as: waiter).owner?.record)
         #expect(record.holder?.podUID == "w1")
         let resumed = try await other.locks.extend(key, record.token, as: .pod("w1", uid: "w1"))
-        #expect(resumed.lease != nil)
+        #expect(resumed.grant != nil)
       }
     }
 
     @Test func aDelayedWriteDoesNotAffectTheNextHolder() async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
-        let lease = try await one.locks.take(key, as: holder)
+        let grant = try await one.locks.take(key, as: holder)
         one.proxy.failWrites(2, with: .reject(504))
-        _ = try await storeError { try await one.locks.extend(key, lease.token, as: holder) }
+        _ = try await storeError { try await one.locks.extend(key, grant.token, as: holder) }
         _ = try await storeError {
-          try await one.locks.release(key, token: lease.token, podUID: "u1", deadline: later)
+          try await one.locks.release(key, token: grant.token, podUID: "u1", deadline: later)
         }
         try await other.observe(key, for: ttl)
-        let next = try #require(try await other.contend().lease)
+        let next = try #require(try await other.contend().grant)
         let updates = one.proxy.requests.filter { $0.method == .PUT }
         for update in updates { #expect(try await cluster.server.open(update).status == .conflict) }
         #expect(try await other.locks.isHeld(key, by: next.token))
@@ -110,15 +110,15 @@ extension LeaseTests {
     @Test func rateLimitedRequestsAreRetriedUntilTheDeadline() async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica()
-        let lease = try await replica.locks.take(key, as: holder)
+        let grant = try await replica.locks.take(key, as: holder)
         replica.proxy.failWrites(2, with: .reject(429))
-        #expect(try await replica.locks.extend(key, lease.token, as: holder).lease != nil)
+        #expect(try await replica.locks.extend(key, grant.token, as: holder).grant != nil)
         replica.proxy.failWrites(.max, with: .reject(429))
         // A stall can use the deadline up before the first response.
         try await waitUntil("the error names the status") {
           try await storeError {
             try await replica.locks.extend(
-              key, .init(token: lease.token), as: holder, ttl: ttl,
+              key, .init(token: grant.token), as: holder, ttl: ttl,
               deadline: replica.clock.now + .milliseconds(500))
           }.description.contains("429")
         }
@@ -145,19 +145,19 @@ extension LeaseTests {
         other.proxy.expireWatches()
         try await waitUntil("the cache is current") { cache[deleted] == nil && cache[added] != nil }
         other.clock.advance(by: ttl * 0.4)
-        #expect(try await other.contend().lease != nil)
+        #expect(try await other.contend().grant != nil)
       }
     }
 
     @Test func holdersSurviveAPauseAndARestartOfTheAPIServer() async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
-        let lease = try await one.locks.take(key, as: holder, ttl: .seconds(3600))
+        let grant = try await one.locks.take(key, as: holder, ttl: .seconds(3600))
         let permit = try await one.permits.permit(key, of: 1, as: holder)
         func expectFailures() async throws {
           let error = try await storeError {
             try await one.locks.extend(
-              key, .init(token: lease.token), as: holder, ttl: .seconds(3600),
+              key, .init(token: grant.token), as: holder, ttl: .seconds(3600),
               deadline: one.clock.now + .milliseconds(300))
           }
           #expect(error.kind == .noQuorum && error.failures.map(\.address) == ["Kubernetes API"])
@@ -171,15 +171,15 @@ extension LeaseTests {
         try await expectFailures()
         try await cluster.server.process.restart()
 
-        #expect(try await other.contend().owner?.record.token == lease.token)
-        let extended = try await one.locks.extend(key, lease.token, as: holder)
-        #expect(extended.lease?.fencingToken == lease.fencingToken)
+        #expect(try await other.contend().owner?.record.token == grant.token)
+        let extended = try await one.locks.extend(key, grant.token, as: holder)
+        #expect(extended.grant?.fencingToken == grant.fencingToken)
         #expect(try await other.permits.heartbeat(key, permit, as: holder) == .alive)
-        _ = try await one.locks.release(key, token: lease.token, podUID: "u1", deadline: later)
+        _ = try await one.locks.release(key, token: grant.token, podUID: "u1", deadline: later)
         try await waitUntil("the watch has resumed") {
           other.locks.storage.cache[key].map { $0.state.owner == nil } ?? false
         }
-        #expect(try #require(try await other.contend().lease).fencingToken > lease.fencingToken)
+        #expect(try #require(try await other.contend().grant).fencingToken > grant.fencingToken)
       }
     }
 

@@ -19,7 +19,7 @@ extension LeaseTests {
         #expect(held["spec"]?["leaseDurationSeconds"] == 300)
         #expect(held["metadata"]?["finalizers"] == ["hippocampus.kaidotio.github.io/held"])
         // Another prefix has another Lease.
-        #expect(try await cluster.addReplica { $0.keyPrefix = "other" }.contend().lease != nil)
+        #expect(try await cluster.addReplica { $0.keyPrefix = "other" }.contend().grant != nil)
         #expect(try await locks.release(key, token: token, podUID: "u1", deadline: later))
         let free = try await cluster.server.send(.GET, cluster.path(ofLock: key))
         #expect(free["spec"]?["holderIdentity"] == nil && free["metadata"]?["finalizers"] == nil)
@@ -31,18 +31,18 @@ extension LeaseTests {
     func aDeletedLeaseIsHonouredUntilItIsReleasedOrExpires(isReleased: Bool) async throws {
       try await LeaseCluster.with { cluster in
         let (one, other) = try await (cluster.addReplica(), cluster.addReplica())
-        let lease = try await one.locks.take(key, as: holder)
+        let grant = try await one.locks.take(key, as: holder)
         try await cluster.server.send(.DELETE, cluster.path(ofLock: key))
-        #expect(try await other.contend().owner?.record.token == lease.token)
-        #expect(try await one.locks.extend(key, lease.token, as: holder).lease != nil)
+        #expect(try await other.contend().owner?.record.token == grant.token)
+        #expect(try await one.locks.extend(key, grant.token, as: holder).grant != nil)
         if isReleased {
           #expect(
-            try await one.locks.release(key, token: lease.token, podUID: "u1", deadline: later))
+            try await one.locks.release(key, token: grant.token, podUID: "u1", deadline: later))
         } else {
           try await other.observe(key, for: ttl)
         }
         try await waitUntil("the Lease is gone") { try await cluster.leases().isEmpty }
-        #expect(try #require(try await other.contend().lease).fencingToken > lease.fencingToken)
+        #expect(try #require(try await other.contend().grant).fencingToken > grant.fencingToken)
       }
     }
 
@@ -52,10 +52,10 @@ extension LeaseTests {
         replica.proxy.holdEvents()
         var last: UInt64 = 0
         for _ in 0..<3 {
-          let lease = try await replica.locks.take(key)
-          #expect(lease.fencingToken > last)
-          last = lease.fencingToken
-          _ = try await replica.locks.release(key, token: lease.token, podUID: nil, deadline: later)
+          let grant = try await replica.locks.take(key)
+          #expect(grant.fencingToken > last)
+          last = grant.fencingToken
+          _ = try await replica.locks.release(key, token: grant.token, podUID: nil, deadline: later)
           try await cluster.server.send(.DELETE, cluster.path(ofLock: key))
         }
       }
@@ -73,7 +73,7 @@ extension LeaseTests {
         #expect(
           error.description.contains("being deleted") && error.description.contains("a.test/b"))
         try await cluster.server.send(.PATCH, path, ["metadata": ["finalizers": []]])
-        try await waitUntil("the lock is granted") { (try? await replica.contend().lease) != nil }
+        try await waitUntil("the lock is granted") { (try? await replica.contend().grant) != nil }
       }
     }
 
@@ -97,14 +97,6 @@ extension LeaseTests {
         func named(_ name: String) -> NamespacedKey { NamespacedKey(namespace: "team", key: name) }
         _ = try await locks.take(named("held"), ttl: ttl * 1000)
         _ = try await locks.take(named("expired"))
-        for name in ["started", "started-long-ago"] {
-          let token = try await locks.take(named(name), as: holder).token
-          _ = try await locks.writeStartRecord(
-            named(name), token: token, podUID: "u1", deadline: later)
-        }
-        try await cluster.editState(ofLock: named("started-long-ago")) {
-          $0.replacing(/"at":"\d+/, with: #""at":"0"#)
-        }
         _ = try await permits.permit(named("stale"), of: 1)
         // The first round drops the holders, and the second deletes the Leases.
         for _ in 0..<2 {
@@ -117,7 +109,7 @@ extension LeaseTests {
           $0["metadata"]?["annotations"]?[LeaseLayout<LockState>.keyAnnotation]?.string
         }
         // A late heartbeat also starts the store's periodic probe, which has a Lease of its own.
-        #expect(kept.filter { $0 != "_check/writes" }.sorted() == ["team/held", "team/started"])
+        #expect(kept.filter { $0 != "_check/writes" }.sorted() == ["team/held"])
       }
     }
 
@@ -182,9 +174,8 @@ extension LeaseTests {
       let context = ChangeContext(now: .zero)
       let token = Token("t")
       try mutate(LockState(), seed: seed) { state in
-        _ = state.snapshot(podUID: "u1", now: .zero).owner?.timeLeft?.components
+        _ = state.snapshot(now: .zero).owner?.timeLeft?.components
         _ = state.acquire(with: token, as: holder, ttl: ttl, waiter: nil, validUntil: ttl, context)
-        _ = state.writeStartRecord(token, podUID: "u1", now: .zero)
         _ = state.waitQueue.join(Waiter(id: "w\(state.waitQueue.ids.count)"), holder, context)
       }
       try mutate(SemaphoreState(), seed: seed) { state in

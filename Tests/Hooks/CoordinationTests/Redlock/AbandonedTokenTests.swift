@@ -19,7 +19,7 @@ import Testing
         func take() async throws -> LockGrant? {
           try await store.acquire(
             key, as: holder, ttl: .seconds(300), deadline: clock.now + .seconds(60)
-          ).lease
+          ).grant
         }
         let lost = try #require(try await take())
         store.abandonedTokens.add(lost.token, now: clock.now)

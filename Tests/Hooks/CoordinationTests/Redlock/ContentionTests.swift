@@ -25,7 +25,7 @@ import Testing
           }
           return await group.reduce(into: []) { $0.append($1) }
         }
-        let winners = results.compactMap { try? $0.get().lease }
+        let winners = results.compactMap { try? $0.get().grant }
         let errors = results.compactMap { result in
           if case .failure(let error) = result { error } else { nil }
         }
@@ -55,17 +55,17 @@ import Testing
           group.addTask {
             let store = cluster.stores[contender % 8]
             while true {
-              let lease = try await Self.contend(on: store, as: "pod-\(contender)").get().lease
-              guard let lease else {
+              let grant = try await Self.contend(on: store, as: "pod-\(contender)").get().grant
+              guard let grant else {
                 try await Task.sleep(for: .milliseconds(Int.random(in: 1...40)))
                 continue
               }
-              #expect(holderCounter.update { $0.take(lease) } == 1)
+              #expect(holderCounter.update { $0.take(grant) } == 1)
               await Task.yield()
               holderCounter.update { $0.holders -= 1 }
               #expect(
                 try await store.release(
-                  Self.key, token: lease.token, podUID: nil, deadline: later))
+                  Self.key, token: grant.token, podUID: nil, deadline: later))
               return
             }
           }
@@ -82,8 +82,8 @@ import Testing
     var tokens: [UInt64] = []
 
     /// - Returns: how many hold the lock now.
-    mutating func take(_ lease: LockGrant) -> Int {
-      tokens.append(lease.fencingToken)
+    mutating func take(_ grant: LockGrant) -> Int {
+      tokens.append(grant.fencingToken)
       holders += 1
       return holders
     }

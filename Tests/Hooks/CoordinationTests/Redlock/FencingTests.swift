@@ -19,19 +19,19 @@ import Testing
         let step = String(Int.random(in: 0...20, using: &random))
         try await cluster.direct[node].command("INCRBY", "_fence/\(key)", step)
         let store = cluster.stores[round % 3]
-        let lease = try await store.take(key, as: .pod("a", uid: "u1"))
-        #expect(lease.fencingToken > last)
+        let grant = try await store.take(key, as: .pod("a", uid: "u1"))
+        #expect(grant.fencingToken > last)
         // A quorum has reached the token before the holder receives it.
         let counters = try await cluster.counters(of: key)
-        #expect(counters.count(where: { $0 >= Int64(lease.fencingToken) }) >= 2, "\(counters)")
-        last = lease.fencingToken
+        #expect(counters.count(where: { $0 >= Int64(grant.fencingToken) }) >= 2, "\(counters)")
+        last = grant.fencingToken
         if Bool.random(using: &random) {
-          let next = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"))
-          let found = try #require(next.lease?.fencingToken)
+          let next = try await store.extend(key, grant.token, as: .pod("a", uid: "u1"))
+          let found = try #require(next.grant?.fencingToken)
           #expect(found >= last)
           last = found
         }
-        _ = try await store.release(key, token: lease.token, podUID: "u1", deadline: later)
+        _ = try await store.release(key, token: grant.token, podUID: "u1", deadline: later)
         try await cluster.waitUntilNothingIsLeft(of: key)
       }
     }
@@ -42,13 +42,13 @@ import Testing
       for (node, counter) in ["3", "30", "7"].enumerated() {
         try await cluster.direct[node].command("SET", "_fence/\(key)", counter)
       }
-      let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-      try await cluster.replicate(lease, key)
+      let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+      try await cluster.replicate(grant, key)
       try await cluster.direct[2].command("SET", "_fence/\(key)", "1")
       let next = try await cluster.store.extend(
-        key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
-      #expect(next.lease?.fencingToken == lease.fencingToken)
-      let token = Int64(lease.fencingToken)
+        key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken)
+      #expect(next.grant?.fencingToken == grant.fencingToken)
+      let token = Int64(grant.fencingToken)
       #expect(try await cluster.counters(of: key).allSatisfy { $0 >= token })
     }
   }
@@ -62,9 +62,9 @@ import Testing
       // A holder that knows its fencing token keeps it. Otherwise it gets the greatest counter.
       let kept = try await cluster.store.extend(
         key, late.token, as: .pod("a", uid: "u1"), knowing: token)
-      #expect(kept.lease?.fencingToken == token)
+      #expect(kept.grant?.fencingToken == token)
       let found = try await cluster.store.extend(key, late.token, as: .pod("a", uid: "u1"))
-      #expect(found.lease?.fencingToken == counter)
+      #expect(found.grant?.fencingToken == counter)
       _ = try await cluster.store.release(
         key, token: late.token, podUID: "u1", deadline: later)
       try await cluster.servers[2].kill()
@@ -92,26 +92,26 @@ import Testing
     try await withCluster(3) { cluster in
       var last: UInt64 = 0
       for round in 0..<Soak.size(3, soaking: 6) {
-        let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-        #expect(lease.fencingToken > last)
-        last = lease.fencingToken
+        let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+        #expect(grant.fencingToken > last)
+        last = grant.fencingToken
         @Sendable func extend() async throws -> LockGrant? {
           try await cluster.store.extend(
-            key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken
-          ).lease
+            key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken
+          ).grant
         }
-        try await cluster.replicate(lease, key)
+        try await cluster.replicate(grant, key)
         #expect(try await extend() != nil)
         try await cluster.servers[round % 3].restart(empty: true)
         #expect(try await cluster.direct[round % 3].exists(key) == false)
         try await waitUntil("the lock is back on every server") {
-          #expect(try await extend()?.fencingToken == lease.fencingToken)
+          #expect(try await extend()?.fencingToken == grant.fencingToken)
           return try await cluster.values(of: key).allSatisfy { $0 != nil }
         }
         #expect(try await cluster.counters(of: key).allSatisfy { $0 == Int64(last) })
         #expect(
           try await cluster.store.release(
-            key, token: lease.token, podUID: "u1", deadline: later))
+            key, token: grant.token, podUID: "u1", deadline: later))
         // The next quorum may be any two of the three.
         try await cluster.servers[(round + 1) % 3].pause()
         let next = try await cluster.store.take(key, as: .pod("b", uid: "u2"))

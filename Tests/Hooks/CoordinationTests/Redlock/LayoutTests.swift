@@ -11,23 +11,17 @@ import Testing
   @Test func aLockHasATTLAndALongerLivedCounter() async throws {
     let cluster = try singleServerCluster()
     let key = NamespacedKey(namespace: "team", key: "layout")
-    let lease = try await cluster.store.take(
+    let grant = try await cluster.store.take(
       key, as: .pod("a", uid: "u1"), ttl: .seconds(1000))
-    _ = try await cluster.store.writeStartRecord(
-      key, token: lease.token, podUID: "u1", deadline: later)
     let redis = cluster.direct[0]
     let value = try await redis.command("GET", "team/layout").string
-    #expect(value == LockRecord(token: lease.token, holder: .pod("a", uid: "u1")).text)
+    #expect(value == LockRecord(token: grant.token, holder: .pod("a", uid: "u1")).text)
     let lockTTL = try await redis.command("PTTL", "team/layout").integer
     #expect((800_000...1_000_000).contains(try #require(lockTTL)))
     let month: Int64 = 30 * 24 * 3_600_000
     #expect(try await redis.command("GET", "_fence/team/layout").integer == 1)
-    for key in ["_fence/team/layout", "_opened/team/layout/u1"] {
-      let remainingTTL = try #require(try await redis.command("PTTL", key).integer)
-      #expect((month - 200_000...month + 1_000_000).contains(remainingTTL), "\(key)")
-    }
-    #expect(
-      try await redis.command("GET", "_opened/team/layout/u1").string == lease.token.text)
+    let counterTTL = try await redis.command("PTTL", "_fence/team/layout").integer
+    #expect((month - 200_000...month + 1_000_000).contains(try #require(counterTTL)))
   }
 
   /// One step of `SCAN` covers about 1,000 keys.
@@ -49,7 +43,7 @@ import Testing
     #expect(taken.owner?.timeLeft == nil)
     #expect(try await store.extend(key, Token("bare"), as: .pod("a")).isNotHeld)
     let bound = try await store.extend(key, Token("bare-token"), as: .pod("a", uid: "u1"))
-    #expect(bound.lease?.fencingToken == 0)
+    #expect(bound.grant?.fencingToken == 0)
     #expect(
       try await store.release(
         key, token: Token("bare-token"), podUID: "u1", deadline: later))
@@ -87,13 +81,13 @@ import Testing
   @Test func aNonNumericCounterDoesNotHideTheLock() async throws {
     let cluster = try singleServerCluster()
     let key = NamespacedKey(namespace: "hostile", key: "counter")
-    let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+    let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
     try await cluster.direct[0].command("SET", "_fence/\(key)", "nonsense")
-    #expect(try await cluster.store.isHeld(key, by: lease.token))
+    #expect(try await cluster.store.isHeld(key, by: grant.token))
     let next = try await cluster.store.extend(
-      key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
-    #expect(next.lease?.fencingToken == lease.fencingToken)
-    #expect(try await cluster.counters(of: key) == [Int64(lease.fencingToken)])
+      key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken)
+    #expect(next.grant?.fencingToken == grant.fencingToken)
+    #expect(try await cluster.counters(of: key) == [Int64(grant.fencingToken)])
   }
 
   @Test func aKeyOfTheWrongTypeIsReportedAndNothingIsTaken() async throws {
@@ -112,7 +106,7 @@ import Testing
     }
     // One such server of three does not matter.
     try await cluster.direct[0].command("DEL", key.description)
-    let lease = try await cluster.store.take(key)
-    #expect(try await cluster.store.isHeld(key, by: lease.token))
+    let grant = try await cluster.store.take(key)
+    #expect(try await cluster.store.isHeld(key, by: grant.token))
   }
 }

@@ -14,9 +14,9 @@ import Testing
         _ = try await store.take(NamespacedKey(namespace: "team", key: "b"))
       }
       #expect(leases.allSatisfy { $0.fencingToken == 1 })
-      for (prefix, lease) in zip(Self.prefixes, leases) {
+      for (prefix, grant) in zip(Self.prefixes, leases) {
         let value = try await cluster.direct[0].command("GET", prefix + "team/a*").string
-        #expect(value?.hasPrefix(lease.token.text) == true)
+        #expect(value?.hasPrefix(grant.token.text) == true)
         #expect(try await cluster.direct[0].command("GET", prefix + "_fence/team/a*").integer == 1)
       }
       for (prefix, store) in zip(Self.prefixes, cluster.stores) {

@@ -68,39 +68,34 @@ import Testing
   @Test func restoringNeverReplacesALockNorLowersACounter() async throws {
     let subject = try subject("restore")
     let record = LockRecord(token: .random(), holder: holder)
-    func restore(
-      _ counter: UInt64, opened: Bool, replacing stale: String? = nil
-    ) async throws -> Bool {
+    func restore(_ counter: UInt64, replacing stale: String? = nil) async throws -> Bool {
       try await subject.node.restore(
-        subject.keys, record: record, podUID: "u1", counter: counter, hasStartRecord: opened,
+        subject.keys, record: record, counter: counter,
         replacing: stale.map(Token.init), ttl: .seconds(90), timeout: subject.timeout)
     }
     try await subject.redis.command("SET", subject.keys.fencingCounter, "20")
-    #expect(try await restore(7, opened: false))
+    #expect(try await restore(7))
     func snapshot() async throws -> RedlockNode.Snapshot {
-      try await subject.node.inspect(subject.keys, podUID: "u1", timeout: subject.timeout)
+      try await subject.node.inspect(subject.keys, timeout: subject.timeout)
     }
     #expect(try await snapshot().owner?.record == record)
     #expect(try await snapshot().counter == 20)
-    #expect(try await !snapshot().hasStartRecord)
 
     try await subject.redis.command("SET", subject.keys.lock, "other")
     for stale in [nil, "", "othe", "other2", "stale"] {
-      #expect(try await !restore(50, opened: true, replacing: stale))
+      #expect(try await !restore(50, replacing: stale))
       #expect(try await snapshot().owner?.record.token.text == "other")
       #expect(try await snapshot().counter == 20)
-      #expect(try await !snapshot().hasStartRecord)
     }
 
     try await subject.redis.command("DEL", subject.keys.lock)
-    #expect(try await restore(50, opened: true, replacing: "other"))
+    #expect(try await restore(50, replacing: "other"))
     #expect(try await snapshot().owner?.record == record)
     #expect(try await snapshot().counter == 50)
-    #expect(try await snapshot().hasStartRecord)
 
     // Only the token is compared, and not the stale lock's holder.
     try await subject.redis.command("SET", subject.keys.lock, "other u9 {}")
-    #expect(try await restore(50, opened: true, replacing: "other"))
+    #expect(try await restore(50, replacing: "other"))
     #expect(try await snapshot().owner?.record == record)
   }
 

@@ -11,8 +11,8 @@ import Testing
     try await withCluster(3) { cluster in
       try await cluster.direct[0].command("SET", key.description, "x", "PX", "200")
       try await cluster.direct[1].command("SET", key.description, "y", "PX", "400")
-      let lease = try await cluster.store.take(key)
-      #expect(try await cluster.store.isHeld(key, by: lease.token))
+      let grant = try await cluster.store.take(key)
+      #expect(try await cluster.store.isHeld(key, by: grant.token))
     }
   }
 
@@ -57,14 +57,14 @@ import Testing
   @Test func oneStrayVoteDoesNotBlockTheLock() async throws {
     try await withCluster(3) { cluster in
       try await cluster.direct[1].command("SET", key.description, "stray")
-      let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+      let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       let next = try await cluster.store.extend(
-        key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
-      #expect(next.lease?.fencingToken == lease.fencingToken)
+        key, grant.token, as: .pod("a", uid: "u1"), knowing: grant.fencingToken)
+      #expect(next.grant?.fencingToken == grant.fencingToken)
       // The other token is not replaced.
       #expect(try await cluster.direct[1].command("GET", key.description).string == "stray")
       #expect(
-        try await cluster.store.release(key, token: lease.token, podUID: "u1", deadline: later))
+        try await cluster.store.release(key, token: grant.token, podUID: "u1", deadline: later))
     }
   }
 }

@@ -11,20 +11,17 @@ import Testing
   private let key = NamespacedKey(namespace: "team", key: "stale")
   private let clock = ManualTime(.running)
 
-  private func extend(
-    _ cluster: Cluster, _ lease: LockGrant, hasStartRecord: Bool = false
-  ) async throws -> LockGrant? {
+  private func extend(_ cluster: Cluster, _ grant: LockGrant) async throws -> LockGrant? {
     try await cluster.store.extend(
-      key,
-      .init(token: lease.token, fencingToken: lease.fencingToken, hasStartRecord: hasStartRecord),
+      key, .init(token: grant.token, fencingToken: grant.fencingToken),
       as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: clock.now + .seconds(60)
-    ).lease
+    ).grant
   }
 
   private func take(_ cluster: Cluster) async throws -> LockGrant {
     let acquisition = try await cluster.store.acquire(
       key, as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: clock.now + .seconds(60))
-    return try #require(acquisition.lease)
+    return try #require(acquisition.grant)
   }
 
   private func advancePastAttempts() {
@@ -35,32 +32,32 @@ import Testing
     try await withRedisServers(count: 3, settings: .init(appendOnly: true)) { servers in
       // The store stops with the holder, so the release never reaches the third server.
       let first = try await withStores(on: servers) { cluster in
-        let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-        try await cluster.replicate(lease, key)
+        let grant = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
+        try await cluster.replicate(grant, key)
         try await servers[2].kill()
         #expect(
-          try await cluster.store.release(key, token: lease.token, podUID: "u1", deadline: later))
-        return lease
+          try await cluster.store.release(key, token: grant.token, podUID: "u1", deadline: later))
+        return grant
       }
       try await servers[2].restart()
       try await withStores(on: servers, clock: clock) { cluster in
         #expect(try await cluster.values(of: key)[2]?.hasPrefix(first.token.text) == true)
-        let lease = try await take(cluster)
-        #expect(lease.fencingToken > first.fencingToken)
+        let grant = try await take(cluster)
+        #expect(grant.fencingToken > first.fencingToken)
         // It might be the vote of an attempt that is still being counted.
-        #expect(try await extend(cluster, lease) != nil)
+        #expect(try await extend(cluster, grant) != nil)
         #expect(try await cluster.values(of: key)[2]?.hasPrefix(first.token.text) == true)
         advancePastAttempts()
-        #expect(try await extend(cluster, lease, hasStartRecord: true) != nil)
-        let text = LockRecord(token: lease.token, holder: .pod("b", uid: "u2")).text
+        #expect(try await extend(cluster, grant) != nil)
+        let text = LockRecord(token: grant.token, holder: .pod("b", uid: "u2")).text
         #expect(try await cluster.values(of: key) == [text, text, text])
-        #expect(try await cluster.counters(of: key)[2] >= Int64(lease.fencingToken))
+        #expect(try await cluster.counters(of: key)[2] >= Int64(grant.fencingToken))
 
         try await servers[1].kill()
-        #expect(try await extend(cluster, lease)?.fencingToken == lease.fencingToken)
+        #expect(try await extend(cluster, grant)?.fencingToken == grant.fencingToken)
         let other = try await cluster.store.acquire(
           key, as: .pod("c"), ttl: .seconds(90), deadline: clock.now + .seconds(60))
-        #expect(other.owner?.record.token == lease.token)
+        #expect(other.owner?.record.token == grant.token)
       }
     }
   }
@@ -70,17 +67,17 @@ import Testing
       try await withStores(on: servers, clock: clock) { cluster in
         let redis = cluster.direct[2]
         try await redis.command("SET", key.description, "old")
-        let lease = try await take(cluster)
-        #expect(try await extend(cluster, lease) != nil)
+        let grant = try await take(cluster)
+        #expect(try await extend(cluster, grant) != nil)
         advancePastAttempts()
         for fresh in ["fresh", "fresher"] {
           try await redis.command("SET", key.description, fresh)
-          #expect(try await extend(cluster, lease) != nil)
+          #expect(try await extend(cluster, grant) != nil)
           #expect(try await redis.command("GET", key.description).string == fresh)
         }
         // A token that disappears and returns starts with a new age.
         try await redis.command("SET", key.description, "old")
-        #expect(try await extend(cluster, lease) != nil)
+        #expect(try await extend(cluster, grant) != nil)
         #expect(try await redis.command("GET", key.description).string == "old")
       }
     }
@@ -102,32 +99,5 @@ import Testing
     #expect(observe("a", at: .seconds(100)) == [])
     #expect(observe(at: .seconds(200)) == [])
     #expect(observe("a", at: .seconds(300)) == [])
-  }
-
-  @Test func extendingCopiesTheStartRecordToEveryServer() async throws {
-    try await withRedisServers(count: 3) { servers in
-      try await withStores(on: servers, clock: clock) { cluster in
-        let lease = try await take(cluster)
-        try await waitUntil("every server has the lock") {
-          _ = try await extend(cluster, lease)
-          return try await cluster.values(of: key).allSatisfy { $0 != nil }
-        }
-        func records() async throws -> [String?] {
-          var records: [String?] = []
-          for redis in cluster.direct {
-            records.append(try await redis.command("GET", "_opened/\(key)/u2").string)
-          }
-          return records
-        }
-        #expect(try await records() == [nil, nil, nil])
-        try await cluster.direct[0].command("SET", "_opened/\(key)/u2", lease.token.text)
-        #expect(try await extend(cluster, lease, hasStartRecord: true) != nil)
-        #expect(try await records().allSatisfy { $0 == lease.token.text })
-        for redis in cluster.direct {
-          let remainingTTL = try await redis.command("PTTL", "_opened/\(key)/u2").integer
-          #expect(try #require(remainingTTL) > 29 * 24 * 3_600_000)
-        }
-      }
-    }
   }
 }

@@ -122,15 +122,15 @@ extension Cluster {
 
   /// Copies a lock from a quorum to every server, as its holder's first renewal would.
   func replicate(
-    _ lease: LockGrant, _ key: NamespacedKey, of holder: Holder = .pod("a", uid: "u1")
+    _ grant: LockGrant, _ key: NamespacedKey, of holder: Holder = .pod("a", uid: "u1")
   ) async throws {
     let store = store
     try await waitUntil("every server has \(key)") {
       let next = try await store.extend(
-        key, lease.token, as: holder, knowing: lease.fencingToken)
+        key, grant.token, as: holder, knowing: grant.fencingToken)
       let values = try await self.values(of: key)
-      return next.lease != nil
-        && values.allSatisfy { $0?.hasPrefix(lease.token.text) == true }
+      return next.grant != nil
+        && values.allSatisfy { $0?.hasPrefix(grant.token.text) == true }
     }
   }
 

@@ -17,12 +17,12 @@ extension Holder {
 }
 
 extension LockAcquisition {
-  var lease: LockGrant? { if case .granted(let lease) = self { lease } else { nil } }
+  var grant: LockGrant? { if case .granted(let grant) = self { grant } else { nil } }
   var owner: LockOwnership? { if case .taken(let owner) = self { owner } else { nil } }
 }
 
 extension LockExtension {
-  var lease: LockGrant? { if case .extended(let lease) = self { lease } else { nil } }
+  var grant: LockGrant? { if case .extended(let grant) = self { grant } else { nil } }
   var isNotHeld: Bool { if case .notHeld = self { true } else { false } }
   var owner: LockOwnership? { if case .notHeld(let owner) = self { owner } else { nil } }
 }
@@ -34,25 +34,24 @@ extension LockStore {
     sourceLocation: SourceLocation = #_sourceLocation
   ) async throws -> LockGrant {
     let acquisition = try await acquire(key, as: holder, ttl: ttl, deadline: later)
-    return try #require(acquisition.lease, sourceLocation: sourceLocation)
+    return try #require(acquisition.grant, sourceLocation: sourceLocation)
   }
 
   func extend(
     _ key: NamespacedKey, _ token: Token, as holder: Holder, knowing fencingToken: UInt64? = nil,
-    hasStartRecord: Bool = false, ttl: Duration = .seconds(300)
+    ttl: Duration = .seconds(300)
   ) async throws -> LockExtension {
     try await extend(
-      key, .init(token: token, fencingToken: fencingToken, hasStartRecord: hasStartRecord),
-      as: holder,
-      ttl: ttl, deadline: later)
+      key, .init(token: token, fencingToken: fencingToken), as: holder, ttl: ttl,
+      deadline: later)
   }
 
   func isHeld(_ key: NamespacedKey, by token: Token) async throws -> Bool {
-    try await inspect(key, podUID: nil, deadline: later).owner?.record.token == token
+    try await inspect(key, deadline: later).owner?.record.token == token
   }
 
   func isFree(_ key: NamespacedKey) async throws -> Bool {
-    try await inspect(key, podUID: nil, deadline: later).owner == nil
+    try await inspect(key, deadline: later).owner == nil
   }
 }
 

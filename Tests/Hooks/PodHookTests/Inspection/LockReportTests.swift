@@ -17,7 +17,7 @@ import Testing
         owner: LockOwnership(
           record: LockRecord(token: Token("secret-token"), holder: holder),
           timeLeft: timeLeft),
-        fencingToken: fencingToken, hasStartRecord: false))
+        fencingToken: fencingToken))
   }
 
   private static let reports = [
@@ -32,7 +32,7 @@ import Testing
     report("foreign", nil, timeLeft: nil, fencingToken: 0),
     LockReport(
       key: NamespacedKey(namespace: "demo", key: "free"),
-      snapshot: LockSnapshot(owner: nil, fencingToken: 3, hasStartRecord: false)),
+      snapshot: LockSnapshot(owner: nil, fencingToken: 3)),
   ]
 
   @Test func textIsAlignedUnderAHeader() {

@@ -32,7 +32,7 @@ import Testing
               owner: LockOwnership(
                 record: LockRecord(token: Token($0), holder: Holder(pod: "pod-\($0)", since: 0)),
                 timeLeft: .seconds(9)),
-              fencingToken: 1, hasStartRecord: false))
+              fencingToken: 1))
         }
         return StatusResult(reports)
       }

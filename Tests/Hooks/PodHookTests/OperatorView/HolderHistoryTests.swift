@@ -12,7 +12,7 @@ import Testing
     let owner = LockOwnership(
       record: LockRecord(token: Token("token"), holder: holder), timeLeft: .seconds(10))
     return LockReport(
-      key: key, snapshot: LockSnapshot(owner: owner, fencingToken: 1, hasStartRecord: false))
+      key: key, snapshot: LockSnapshot(owner: owner, fencingToken: 1))
   }
 
   @Test func failoverKeepsThePreviousHolder() throws {

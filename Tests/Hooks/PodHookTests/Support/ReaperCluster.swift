@@ -70,7 +70,7 @@ struct ReaperCluster {
 
   /// Releases the lock as the Pod's sidecar would.
   func release(_ name: String) async throws {
-    let record = try await locks.inspect(key(name), podUID: nil, deadline: deadline).owner?.record
+    let record = try await locks.inspect(key(name), deadline: deadline).owner?.record
     guard let record else { throw NotGranted() }
     _ = try await locks.release(
       key(name), token: record.token, podUID: record.holder?.podUID, deadline: deadline)

@@ -170,13 +170,13 @@ import Testing
   @Test(arguments: [Holder.pod("web-1"), .pod("web-2", uid: "u1"), .pod("", uid: "u1")])
   func aLockOfTheOtherHookIsRefusedAtOnce(holder: Holder) async throws {
     try await withReplicas(1) { replicas, _, cluster in
-      let lease = try await cluster.stores[0].take(key, as: holder)
+      let grant = try await cluster.stores[0].take(key, as: holder)
       let error = try await semaphoreError { try await replicas[0].take(key, 3) }
       guard case .foreignLock(key, by: holder) = error else { throw error }
       #expect(error.description.contains("--key-prefix"))
       #expect(error.description.contains("exactly-one-pod-hook"))
       #expect(error.description.contains(holder.pod.isEmpty ? "a Pod" : holder.pod))
-      #expect(try await cluster.stores[0].isHeld(key, by: lease.token))
+      #expect(try await cluster.stores[0].isHeld(key, by: grant.token))
     }
   }
 

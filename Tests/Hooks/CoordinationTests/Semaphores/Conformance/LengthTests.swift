@@ -69,7 +69,7 @@ extension StoreContractTests {
       let key = NamespacedKey(namespace: "team", key: "long")
       // More than one etcd transaction writes (1,000), and more than Lua's `unpack` returns (8,000).
       let most =
-        kind.usesLeases ? Soak.size(2100, soaking: 10_000) : Soak.size(10_000, soaking: 100_000)
+        kind.usesEtcdLeases ? Soak.size(2100, soaking: 10_000) : Soak.size(10_000, soaking: 100_000)
       #expect(try await store.reconcile(key, most).numbers == [most, most, 0])
       let token = try #require(try await store.pop(key, most))
       #expect(try await store.reconcile(key, most).numbers == [most, most - 1, 1])

@@ -37,14 +37,14 @@ extension StoreContractTests {
       // delay.
       let permits = try await eventually("the last heartbeat is listed last") {
         [tokens] () -> [Permit]? in
-        if kind.usesLeases { try await Task.sleep(for: .milliseconds(250)) }
+        if kind.usesEtcdLeases { try await Task.sleep(for: .milliseconds(250)) }
         _ = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
         let permits = try await store.permits(key)
         return permits.map(\.token) == [tokens[0], tokens[2], tokens[3], tokens[1]] ? permits : nil
       }
       #expect(permits.map { $0.holder?.pod } == ["p0", "p2", "p3", "p1"])
       let first = try #require(permits.first)
-      #expect(first.heartbeatAge >= (kind.usesLeases ? .seconds(1) : store.staleAfter * 0.4))
+      #expect(first.heartbeatAge >= (kind.usesEtcdLeases ? .seconds(1) : store.staleAfter * 0.4))
       #expect(first.heartbeatAge < store.staleAfter * 0.9)
       #expect(try #require(permits.last).heartbeatAge < store.staleAfter * 0.1)
       let counts = try await store.counts(key)
@@ -71,7 +71,8 @@ extension StoreContractTests {
       let key = NamespacedKey(namespace: "team", key: "many")
       // A page has 1,000 entries. `EtcdSemaphoreLayoutTests` fills etcd's pages more cheaply.
       let most =
-        kind == .kubernetes ? LeaseStoreConfiguration.maximumPermits : kind.usesLeases ? 1100 : 2500
+        kind == .kubernetes
+        ? LeaseStoreConfiguration.maximumPermits : kind.usesEtcdLeases ? 1100 : 2500
       let count = Soak.size(kind == .redis ? 1100 : 32, soaking: most)
       _ = try await store.reconcile(key, count)
       let tokens = try await withThrowingTaskGroup(of: [Token?].self) { group in
@@ -101,7 +102,7 @@ extension StoreContractTests {
     @Test(arguments: SemaphoreKind.allCases)
     func manyKeysAreListedInOrder(kind: SemaphoreKind) async throws {
       let store = try store(kind)
-      let keys = (1000..<Soak.size(1021, soaking: kind.usesLeases ? 1060 : 1300)).map {
+      let keys = (1000..<Soak.size(1021, soaking: kind.usesEtcdLeases ? 1060 : 1300)).map {
         NamespacedKey(namespace: "listed", key: "\($0)")
       }
       for (index, key) in keys.enumerated().shuffled() {

@@ -17,7 +17,7 @@ enum SemaphoreKind: CaseIterable, CustomTestStringConvertible {
 
   /// Whether holders are reclaimed by the expiry of etcd leases and not by reconciliation. Such a store never
   /// has stale holders.
-  var usesLeases: Bool { self == .etcd }
+  var usesEtcdLeases: Bool { self == .etcd }
 
   /// The server settings for one of the ``redisVersions``.
   var redisSettings: RedisServer.Settings {
