@@ -12,6 +12,8 @@ from . import documents
 
 IMAGE = re.compile(r"^localhost/hippocampus/(?!minio[:@])([\w-]+)[:@]")
 _DECLARATION = re.compile(r"@(?:Option|Flag)\b(?P<details>.*?)\bvar (?P<name>\w+)\s*[:=]", re.DOTALL)
+# The declarations of ServiceKit, which also read a variable: @Option("port", …), @Option(secret: "password", …).
+_WITH_VARIABLE = re.compile(r'@(?P<kind>Option|Flag)\(\s*(?P<secret>secret: )?"(?P<name>[\w-]+)"')
 # Option groups, and types that read prefixed options: `StoreCredentials("redis", …)` reads
 # \(store)-ca-file.
 _GROUP = re.compile(r"@OptionGroup\b[^\n]*?\bvar \w+: (\w+)")
@@ -47,6 +49,8 @@ class Sources:
                             if r")-" in other]
         flags = {flag for text in texts for flag in _flags(text)}
         read = {name for text in texts for name in _read(text)} & flags
+        for match in (match for text in texts for match in _WITH_VARIABLE.finditer(text)):
+            read |= {match["name"], f"{match['name']}-file"} if match["secret"] else {match["name"]}
         return flags, {environment_variable(name) for name in read} | _variables([*modules.values(), *texts])
 
     def _imported(self, program: str) -> dict:
@@ -98,6 +102,11 @@ def _definitions(name: str, modules: dict) -> list:
 
 def _flags(text: str):
     for match in _DECLARATION.finditer(text):
+        if declared := _WITH_VARIABLE.match(match[0]):
+            yield declared["name"] + ("-file" if declared["secret"] else "")
+            if declared["kind"] == "Flag":
+                yield f"no-{declared['name']}"
+            continue
         custom = re.search(r'\.customLong\("([^"]+)"\)', match["details"])
         name = custom[1] if custom else _kebab(match["name"])
         yield name

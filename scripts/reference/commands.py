@@ -73,7 +73,10 @@ def _option(entry: dict, command: str, is_switch: bool) -> Option:
         text = text[:default.start()] + text[default.end():]
     variable = _VARIABLES.get(f"{command} {label}", _VARIABLES.get(label, environment_variable(label)))
     values = entry.get("completionKind", {}).get("list", {}).get("values", []) or entry.get("allValues", [])
-    return Option(names, variable, (default[1] or default[2]) if default else "", values, text.strip())
+    shown = (default[1] or default[2]) if default else ""
+    if is_switch and not shown and "defaultValue" in entry:
+        shown = "no" if entry["defaultValue"].startswith("--no-") else "yes"
+    return Option(names, variable, shown, values, text.strip())
 
 
 def environment_variable(option: str) -> str:

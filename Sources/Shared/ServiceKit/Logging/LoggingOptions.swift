@@ -2,17 +2,13 @@ package import ArgumentParser
 package import Logging
 
 /// The logging option that every command shares.
-package struct LoggingOptions: ParsableArguments {
+package struct LoggingOptions: ParsableArguments, Sendable {
   @Option(
-    name: .customLong("log-level"),
-    help: "The log level: trace, debug, info, notice, warning, error or critical (default: info).",
-    completion: .choices(of: Logger.Level.self))
-  package var logLevel: String?
+    "log-level", .choice,
+    help: "The log level: trace, debug, info, notice, warning, error or critical.")
+  package var level = Logger.Level.info
 
   package init() {}
 
-  /// Returns the level from `--log-level`, then `LOG_LEVEL`, and defaults to info.
-  package func resolve(_ reader: inout OptionReader) -> Logger.Level {
-    reader.choice("log-level", flag: logLevel, default: .info)
-  }
+  package func resolve(_ reader: inout OptionReader) -> Logger.Level { level }
 }

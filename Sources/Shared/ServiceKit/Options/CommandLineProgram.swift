@@ -40,15 +40,21 @@ package enum CommandLineProgram {
   /// - Parameters:
   ///   - root: The root command.
   ///   - arguments: The arguments without the program name.
+  ///   - environment: The variables that options fall back to.
   ///   - output: Receives the text for standard output, including newlines.
   ///   - errors: Receives the text for standard error, including newlines.
   package static func run(
     _ root: any ParsableCommand.Type, arguments: [String],
+    environment: [String: String] = ProcessEnvironment.current,
     output: (String) -> Void = { StandardStream.write($0, to: STDOUT_FILENO) },
     errors: (String) -> Void = { StandardStream.write($0, to: STDERR_FILENO) }
   ) async -> Int32 {
+    let context = OptionContext(arguments: arguments, environment: environment)
     do {
-      var command = try await parseWithFlagValues(root, arguments)
+      var command = try await OptionContext.$current.withValue(context) {
+        try await parseWithFlagValues(root, arguments)
+      }
+      try context.finish(type(of: command))
       if var asynchronous = command as? any AsyncParsableCommand {
         try await asynchronous.run()
       } else {
@@ -58,7 +64,7 @@ package enum CommandLineProgram {
     } catch let error as ExitWithCode {
       return error.code
     } catch let error as UsageError {
-      for optionError in error.errors { errors("error: \(optionError)\n") }
+      for line in context.namingVariables(in: error).errors { errors("error: \(line)\n") }
       return ExitCode.validationFailure.rawValue
     } catch let error as FatalError {
       errors("error: \(OneLine.text(of: error.message, limit: 4000))\n")

@@ -5,9 +5,33 @@ package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugS
   /// The plain value. Never put it in logs, metrics or errors.
   package let reveal: String
 
-  package init(_ text: String) { reveal = text }
+  /// The file that the value was read from, for programs that reload it. Equality ignores it.
+  package let file: String?
+
+  package init(_ text: String, file: String? = nil) {
+    reveal = text
+    self.file = file
+  }
+
+  package static func == (left: Self, right: Self) -> Bool { left.reveal == right.reveal }
+  package func hash(into hasher: inout Hasher) { hasher.combine(reveal) }
 
   package var description: String { "<secret>" }
   package var debugDescription: String { description }
   package var customMirror: Mirror { Mirror(self, children: [:]) }
+}
+
+extension OptionFormat<Secret> {
+  /// The path of a file that contains a secret.
+  static var secretFile: Self {
+    Self(allowed: "a file that can be read") { path in
+      let bytes = try SmallFile.read(path, limit: 64 << 10)
+      guard var text = String(validating: bytes, as: UTF8.self) else {
+        throw SmallFile.Failure(reason: "it is not UTF-8 text")
+      }
+      if text.last?.isNewline == true { text.removeLast() }
+      guard !text.isEmpty else { throw SmallFile.Failure(reason: "it is empty") }
+      return Secret(text, file: path)
+    }
+  }
 }

@@ -2,9 +2,11 @@ import Glibc
 
 /// Reads whole files that are known to be small.
 package enum SmallFile {
-  package struct Failure: Error {
+  package struct Failure: Error, CustomStringConvertible {
     /// A lowercase description, such as "no such file or directory".
     package let reason: String
+
+    package var description: String { reason }
   }
 
   /// Returns the contents of a file. Throws if it is larger than `limit` bytes.

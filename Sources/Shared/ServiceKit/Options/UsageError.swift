@@ -34,6 +34,28 @@ package struct UsageError: Error, Hashable, Sendable, CustomStringConvertible {
   package var description: String { errors.map(\.description).joined(separator: "\n") }
 }
 
+extension UsageError {
+  /// An invalid option that is found after parsing.
+  ///
+  /// - Parameters:
+  ///   - name: The option's name without leading dashes.
+  ///   - value: The value, or `nil` if it is missing or secret.
+  ///   - allowed: A noun phrase that describes valid values.
+  package init(_ name: String, value: String?, allowed: String) {
+    errors = [OptionError(option: "--" + name, variable: nil, value: value, allowed: allowed)]
+  }
+
+  /// An invalid positional argument. `argument` is in capitals, as in the help.
+  package init(argument: String, value: String?, allowed: String) {
+    errors = [OptionError(option: argument, variable: nil, value: value, allowed: allowed)]
+  }
+
+  /// An invalid environment variable that has no option.
+  package init(variable: String, value: String?, allowed: String) {
+    errors = [OptionError(option: nil, variable: variable, value: value, allowed: allowed)]
+  }
+}
+
 /// Sanitizes untrusted text for a single-line message.
 enum OneLine {
   /// Replaces control characters with spaces and truncates to `limit` characters.

@@ -5,7 +5,7 @@ import Testing
 private struct Root: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "root", abstract: "A root.", version: "1.2.3",
-    subcommands: [Serve.self, Flags.self])
+    subcommands: [Serve.self, Flags.self], defaultSubcommand: Serve.self)
 }
 
 /// Reports its parsed arguments as an error message.
@@ -24,20 +24,17 @@ private struct Flags: ParsableCommand {
 private struct Serve: AsyncParsableCommand {
   static let configuration = CommandConfiguration(abstract: "Serves.")
 
-  @Option var port: String?
+  @Option("port", .integer(in: 1...65535), help: "The port.") var port = 1
   @Option var ending: String?
   @OptionGroup var logging: LoggingOptions
 
   struct UnexpectedError: Error, CustomStringConvertible { let description = "odd\nthing" }
 
   func run() async throws {
-    var reader = OptionReader(environment: [:])
-    _ = reader.integer("port", flag: port, default: 1, in: 1...65535)
-    _ = logging.resolve(&reader)
-    try reader.finish()
     switch ending {
     case "fatal": throw FatalError("127.0.0.1:1 is in use: stop it", code: .addressInUse)
     case "exit": throw ExitWithCode(42)
+    case "late": throw UsageError("port", value: "\(port)", allowed: "a free port")
     case "odd": throw UnexpectedError()
     default: return
     }
@@ -45,11 +42,14 @@ private struct Serve: AsyncParsableCommand {
 }
 
 @Suite struct CommandLineProgramTests {
-  private func run(_ arguments: String...) async -> (code: Int32, output: String, errors: String) {
+  private func run(_ arguments: String..., environment: [String: String] = [:]) async -> (
+    code: Int32, output: String, errors: String
+  ) {
     var output = ""
     var errors = ""
     let code = await CommandLineProgram.run(
-      Root.self, arguments: arguments, output: { output += $0 }, errors: { errors += $0 })
+      Root.self, arguments: arguments, environment: environment, output: { output += $0 },
+      errors: { errors += $0 })
     return (code, output, errors)
   }
 
@@ -91,6 +91,25 @@ private struct Serve: AsyncParsableCommand {
       errors: { _ in Issue.record("error") })
     #expect(code == 0 && output.contains("USAGE: root"))
     #expect(output.contains("--port") == arguments.contains("serve"))
+  }
+
+  @Test func helpShowsTheDeclaredDefaultsWhateverTheEnvironment() async {
+    let help = await run("serve", "--help", environment: ["PORT": "4711", "LOG_LEVEL": "loud"])
+    #expect(await run("serve", "--help") == help)
+    #expect(help.code == 0 && help.output.contains("The port (default: 1)."))
+  }
+
+  @Test func aLateErrorNamesTheVariable() async {
+    #expect(
+      await run("serve", "--ending", "late", environment: ["PORT": "2"]) == (
+        64, "",
+        "error: --port (from the environment variable PORT): invalid value '2'; "
+          + "allowed: a free port\n"
+      ))
+  }
+
+  @Test func aCommandIgnoresTheVariablesOfTheDefaultSubcommand() async {
+    #expect(await run("flags", environment: ["PORT": "x"]).errors == "error: false unset -\n")
   }
 
   @Test func theVersionGoesToOutput() async {
