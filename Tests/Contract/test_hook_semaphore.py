@@ -61,7 +61,7 @@ class Semaphore(unittest.TestCase):
         live, stale = queue.zrange(IN_FLIGHT, 0, -1)
 
         sidecar = self.start(
-            PROGRAM, "sidecar", "team-a/licence", live, *flags, "--length", "2", "--fence", "none",
+            PROGRAM, "sidecar", "team-a/licence", live, *flags, "--length", "2",
             "--termination-grace-period-seconds", "30",
             "--shared-directory", hook.folder.name, "--probe-address", f"127.0.0.1:{free_port()}",
             environment=os.environ | {"POD_UID": "a", "POD_NAME": "a", "POD_NAMESPACE": "team-a"})

@@ -9,7 +9,7 @@ redis
 export REDIS_TIMEOUT=30s ETCD_TIMEOUT=30s
 # Starts a sidecar of $hook, given its port, its Pod and its key. /lock reports when it holds its lock or permit.
 sidecar() {
-  POD_UID=$2 POD_NAME=$2 POD_NAMESPACE=${3%%/*} NODE_NAME=node-1 "$hook" sidecar "$3" "token-of-$2" --fence none \\
+  POD_UID=$2 POD_NAME=$2 POD_NAMESPACE=${3%%/*} NODE_NAME=node-1 "$hook" sidecar "$3" "token-of-$2" \\
     --shared-directory "$(mktemp -dp "$SCRATCH")" --probe-address "127.0.0.1:$1" "${@:4}" >"$SCRATCH/$2.log" 2>&1 &
 }
 holds() { curl -f "http://127.0.0.1:$1/lock" | grep '"held":true'; }
@@ -86,7 +86,7 @@ is_injected() {
 }
 # Here, the webhook's Pods can be ready before the API server calls it.
 await is_injected
-kubectl -n $component set env deployment/$component FENCE=supervisor
+kubectl -n $component set env deployment/$component LOG_LEVEL=debug
 kubectl -n $component rollout status deployment/$component
 kubectl apply -f cluster/applications/$component/examples/deployment.yaml
 """

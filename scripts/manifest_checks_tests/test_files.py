@@ -85,15 +85,6 @@ class DocumentedOverlayTests(unittest.TestCase):
         self.assertTrue(container["image"].endswith(":1.2.3"))
         self.assertEqual(variables["SIDECAR_IMAGE"], container["image"])
 
-    def test_older_nodes_get_another_fence(self):
-        container = self.render(textwrap.dedent("""
-            resources:
-              - ../dev
-            components:
-              - ../../../utilities/fence-liveness
-            """))
-        self.assertIn({"name": "FENCE", "value": "liveness"}, container["env"])
-
     def test_each_hook_can_be_allowed_to_read_pull_secrets(self):
         for hook in ("exactly-one-pod-hook", "at-least-semaphore-pod-hook"):
             objects = render_sibling(f"{hook}/overlays/dev", textwrap.dedent("""

@@ -18,12 +18,12 @@ class ProgramTests(unittest.TestCase):
         self.assertEqual(deployment("redis-proxy", ["--reader-routing"], "REMOTE_PASSWORD"), [])
         self.assertRegex(deployment("redis-proxy", ["--reader-rooting"], "THREADS")[0], "no option --reader-rooting")
         self.assertRegex(deployment("redis-proxy", [], "REDIS_HOST")[0], "does not support the variable REDIS_HOST")
-        self.assertRegex(deployment("exactly-one-pod-hook", ["serve"], "FENCE")[0], "has no command serve")
+        self.assertRegex(deployment("exactly-one-pod-hook", ["serve"], "LOG_LEVEL")[0], "has no command serve")
         self.assertRegex(deployment("redis-porxy", [], "THREADS")[0], "there is no program redis-porxy")
 
     def test_a_subcommand_has_options_of_its_own(self):
-        self.assertEqual(deployment("exactly-one-pod-hook", ["webhook", "--claim-seconds=9"], "FENCE"), [])
-        self.assertRegex(deployment("exactly-one-pod-hook", ["sidecar", "--claim-seconds=9"], "FENCE")[0],
+        self.assertEqual(deployment("exactly-one-pod-hook", ["webhook", "--claim-seconds=9"], "LOG_LEVEL"), [])
+        self.assertRegex(deployment("exactly-one-pod-hook", ["sidecar", "--claim-seconds=9"], "LOG_LEVEL")[0],
                          "no option --claim-seconds")
 
     def test_secrets_and_variables_without_a_flag_are_known(self):

@@ -26,7 +26,6 @@ class Pods(Case):
         sidecar = first["spec"]["initContainers"][0]
         self.assertEqual(sidecar["args"][:2], ["sidecar", f"{self.namespace_a}/{key}"])
         self.assertEqual(sidecar["restartPolicy"], "Always")
-        self.assertEqual(sidecar["args"][sidecar["args"].index("--fence") + 1], "supervisor")
         command = first["spec"]["containers"][0]["command"]
         self.assertRegex(" ".join(command), r"^\S+/pod-supervisor run .* -- /app$")
 
@@ -37,7 +36,6 @@ class Pods(Case):
         self.create(pod(self.unique("other"), hook_annotations(LOCK, key)), namespace=self.namespace_b)
 
     def test_a_pod_whose_command_is_unknown_is_refused_and_takes_no_lock(self):
-        """The local API server is older than 1.36, so there is no fallback."""
         annotations = hook_annotations(LOCK, self.unique("key"))
         text = self.refusal(pod(self.unique("unknown"), annotations, containers=[
             {"name": "app", "image": "127.0.0.1:1/app:1"}]))

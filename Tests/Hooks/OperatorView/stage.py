@@ -57,8 +57,7 @@ class Stage(contextlib.ExitStack):
         arguments = next(item["args"] for item in containers
                          if isinstance(item, dict) and "sidecar" in item.get("args", []))
         return self.start(
-            PROGRAMS / f"{self.name}-hook", *arguments, "--fence", "none",
-            "--probe-address", f"127.0.0.1:{free_port()}",
+            PROGRAMS / f"{self.name}-hook", *arguments, "--probe-address", f"127.0.0.1:{free_port()}",
             "--shared-directory", self.enter_context(tempfile.TemporaryDirectory()),
             environment={"POD_NAME": pod, "POD_UID": f"uid-{pod[-60:]}", "NODE_NAME": node})
 

@@ -8,6 +8,7 @@ import time
 import typing
 
 import workloads
+from commands import CommandError
 from heartbeats import Failure, HeartbeatFile
 from workloads import KEY, LOCK_SIDECAR
 
@@ -228,7 +229,17 @@ class Case:
     def start_standby(self, name, *containers, **fields):
         self.create(name, *containers, **fields)
         self.wait_for_pod(name, "to start its sidecars", lambda pod: any(
-            is_running(pod, init["name"]) for init in pod["spec"]["initContainers"] if "-pod-sidecar" in init["name"]))
+            is_running(pod, each["name"]) for each in pod["spec"]["initContainers"] + pod["spec"]["containers"]
+            if "-pod-sidecar" in each["name"]))
+
+    def expect_refusal(self, *containers, words, **fields):
+        """Tries to `create` a Pod, and returns the message with which it is refused. That must have all `words`."""
+        try:
+            self.create("refused", *containers, **fields)
+        except CommandError as refusal:
+            require(all(word in refusal.stderr for word in words), f"the refusal lacks {words}: {refusal.stderr}")
+            return refusal.stderr.strip()
+        raise Failure("a guarded Pod was admitted")
 
     def expect_handover(self, sources=("app",), timeout=60):
         """Waits for `standby` to run, checks that it never ran beside `holder`, and returns the figures."""

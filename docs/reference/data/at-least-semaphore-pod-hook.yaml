@@ -7,7 +7,7 @@ tables:
       at-least-semaphore-pod: "`\"true\"` guards the Pod. Any other value does not."
       key: "The name of the semaphore, at most 4096 bytes. Keys are scoped to the namespace."
       length: "The number of permits, from 1 to 100000, or to 200 with Leases."
-      expiration: "Seconds until the semaphore's internal lock expires after a webhook crash, from 1 to 3600. Use 10. It does not affect how long a permit lasts."
+      expiration: "From 1 to 3600; use 10. It does not affect how long a permit lasts. With permits in Redis, it is the seconds until the semaphore's internal lock expires after a webhook crash. The other stores need no such lock."
       policy: "`deny` (default) refuses the Pod while no permit is free. `wait` admits and queues it."
   Endpoints:
     note: "The sidecar listens on port 65530, or the next lower free port. In a `hostNetwork` Pod it has no TCP port."

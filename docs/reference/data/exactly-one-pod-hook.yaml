@@ -28,5 +28,5 @@ metrics:
   lock_renewed_total: "Sidecar: successful renewals."
   lock_renewal_failures_total: "Sidecar: renewals that failed with a store error."
   lock_time_left_seconds: "Sidecar: time left until expiry at each renewal."
-  lock_lost_total{reason}: "Sidecar: locks lost. The reason is `expiring` (not renewed in time), `taken` (gone or held by another Pod) or `absent` (the sidecar was down too long). Usually missed with the fence `restart-all`."
+  lock_lost_total{reason}: "Sidecar: locks lost. The reason is `expiring` (not renewed in time), `taken` (gone or held by another Pod) or `absent` (the sidecar was down too long)."
   lock_sidecar_crashes_total: "Sidecar: restarts while the application was running."

@@ -4,7 +4,6 @@ tables:
       standby: "`ready` makes a waiting Pod report Ready, and implies `policy: wait`. The default is `unready`."
       unguarded-containers: "Comma-separated names of containers that may run at any time."
       image-commands: "Replaces the registry lookup. JSON by container name, with optional fields: `{\"web\": {\"entrypoint\": [\"/start\"], \"cmd\": [\"serve\"], \"stopSignal\": \"SIGQUIT\"}}`. Each hook reads its own."
-      fence: "`restart-all` requests the fallback fence, for a program that must be PID 1."
   Labels:
     note: "The webhook sets these Pod labels. They have the same prefix as the annotations."
     columns: [Label, Meaning]
@@ -40,7 +39,6 @@ metrics:
   reaper_leading: "1 on the webhook replica that runs the reaper, which releases the locks and permits of stopped Pods."
   reaper_pods: "Guarded Pods that this replica watches."
   reaper_released_total{cause}: "Locks or permits that the reaper released. The Pod was `stopped`, `unbound` (deleted before scheduling), `refused` (by its kubelet) or `unclaimed` (never created)."
-  reaper_usurped_pods_total: "Pods deleted because they kept running while another Pod held their lock."
   reaper_watch_failures_total: "Failed requests to list or watch Pods."
   reaper_label_failures_total: "Failed requests to add or remove the holder label."
   image_lookups_total{outcome}: "Registry lookups. The outcome is `resolved`, `stale` (the last known digest was used), `invalid`, `blocked` (by the SSRF protection), `denied`, `not_found`, `unavailable` or `timeout`."

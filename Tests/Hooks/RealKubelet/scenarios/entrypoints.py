@@ -4,8 +4,6 @@ import json
 
 import images
 from case import require, scenario
-from commands import CommandError
-from heartbeats import Failure
 from workloads import FOLDER, beat_arguments, beat_script, container, lock
 
 PRINT_ARGUMENTS = {"/bin/show": b"#!/bin/sh\nprintf '[%s]' \"$@\"\n"}
@@ -70,29 +68,18 @@ def command_from_annotation(case):
     return case.expect_handover()
 
 
-def expect_no_silent_fallback(case, image, advice):
-    """Kubernetes 1.36 has a fallback, which must come with a warning. Older versions must refuse the Pod."""
-    version = json.loads(case.kubectl("version", "--output=json").stdout)["serverVersion"]
-    has_fallback = int(version["minor"].rstrip("+")) >= 36
-    try:
-        warnings = case.create("pod", container("mystery", image=image))
-    except CommandError as refusal:
-        require(not has_fallback, f"refused although there is a fallback: {refusal.stderr}")
-        require("mystery" in refusal.stderr and advice in refusal.stderr,
-                f"the refusal does not name the container and {advice!r}: {refusal.stderr}")
-        return "refused with advice"
-    if has_fallback and any("restart-all" in warning for warning in warnings):
-        return "admitted with a warning"
-    raise Failure(f"admitted without a safe fence; warnings: {warnings}")
+def expect_refusal(case, image, advice):
+    case.expect_refusal(container("mystery", image=image), words=["mystery", advice])
+    return "refused with advice"
 
 
 @scenario()
 def unknown_image(case):
-    return expect_no_silent_fallback(case, "images.test/unknown:1", advice="command")
+    return expect_refusal(case, "images.test/unknown:1", advice="command")
 
 
 @scenario()
 def image_that_must_be_pid_1(case):
     image = case.cluster.images.publish("s6", entrypoint=["/init"],
                                         files={"/init": b"#!/bin/sh\nexec sleep 600\n"})
-    return expect_no_silent_fallback(case, image, advice="PID 1")
+    return expect_refusal(case, image, advice="PID 1")

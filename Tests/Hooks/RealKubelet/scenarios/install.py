@@ -5,8 +5,6 @@ import tempfile
 import time
 
 from case import require, scenario
-from commands import CommandError
-from heartbeats import Failure
 from installation import HOOKS, LOCK, STALE_SECONDS
 from workloads import EXPIRATION, LOCK_SIDECAR, application, deployment, lock, permit
 
@@ -25,16 +23,6 @@ def start_deployment(case, key):
 
 def delete_deployment(case):
     case.kubectl("delete", "deployment", "workload", "--cascade=foreground")
-
-
-def expect_refusal(case, *words):
-    """Returns the message with which a guarded Pod is refused."""
-    try:
-        case.create("refused")
-    except CommandError as refusal:
-        require(all(word in refusal.stderr for word in words), f"the refusal lacks {words}: {refusal.stderr}")
-        return refusal.stderr.strip()
-    raise Failure("a guarded Pod was admitted")
 
 
 def expect_error(case, arguments, *words):
@@ -125,7 +113,7 @@ def missing_right(case):
             case.sleep(5)
             found = errors()
             require(len(found) == 1 and "leases" in found[0], f"expected one error about leases, found {found}")
-            message = expect_refusal(case, "leases", "403")
+            message = case.expect_refusal(words=["leases", "403"])
         finally:
             cluster.apply(role)
             hooks.wait_until_ready()
@@ -147,8 +135,8 @@ def uninstall_and_install(case):
     expect_error(case, ["install", "SET=replicas=many"], "replicas", "integer")
     require_nothing_left(case)
     # Only the webhook itself can reject this value.
-    expect_error(case, ["install", "SET=exactlyOne.env.FENCE=wall semaphore.enabled=false"], "wall", "supervisor")
-    expect_refusal(case, LOCK)
+    expect_error(case, ["install", "SET=exactlyOne.env.LOG_LEVEL=loud semaphore.enabled=false"], "loud", "debug")
+    case.expect_refusal(words=[LOCK])
     hooks.make("uninstall")
 
     for node in cluster.nodes:

@@ -26,7 +26,7 @@ def kubelet_stopped(case):
 
 @scenario(alone=True)
 def node_dies(case):
-    """When the node is back, its Pod must not trust the lease that it had before."""
+    """When the node is back, its Pod must not trust the grant that it had before."""
     case.start_pair()
     case.note("kill the node")
     case.cluster.kill_node(case.holder_node)

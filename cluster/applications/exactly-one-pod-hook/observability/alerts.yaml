@@ -71,8 +71,7 @@ groups:
           runbook: docs/troubleshooting.md#a-sidecar-cannot-reach-the-store
 
       - alert: ExactlyOneLocksLost
-        # With the supervisor fence, a sidecar survives a loss and counts it. With restart-all it
-        # exits before it can be scraped, so restarts count too.
+        # A sidecar that crashes loses its counters, so restarts count too.
         expr: |
           count by (namespace, pod) (
             (changes(process_start_time_seconds[30m]) >= 3 and on (instance) lock_held)
@@ -132,19 +131,6 @@ groups:
             The locks of killed Pods stay held until they expire, and holder labels are not updated. Check the API
             server, the store and the webhook's permission to watch Pods.
           runbook: docs/troubleshooting.md#pods-could-not-be-watched
-
-      - alert: ExactlyOneUsurped
-        expr: |
-          sum by (namespace) (increase(reaper_usurped_pods_total[1h]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
-        for: 1m
-        labels:
-          severity: warning
-        annotations:
-          summary: The webhooks in {{ $labels.namespace }} deleted a Pod that ran while another held its lock
-          description: >-
-            Two Pods of one key ran at the same time. Check the data that both wrote. The log names the Pod. Run:
-            kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
-          runbook: docs/troubleshooting.md#deleted-a-pod-that-ran-while-another-held-its-lock
 
       - alert: ExactlyOneHolderLabelFailing
         expr: |

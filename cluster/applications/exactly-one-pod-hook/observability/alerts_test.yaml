@@ -123,7 +123,7 @@ tests:
           - labels: ALERTS{alertname="ExactlyOnePodsCutOff",alertstate="firing",namespace="shop",severity="critical"}
             value: 1
 
-  - name: a restart-all Pod that restarts every five minutes, and a supervised Pod whose losses have different reasons
+  - name: a sidecar that restarts every five minutes, and a Pod whose losses have different reasons
     interval: 1m
     input_series:
       - series: lock_held{namespace="shop",pod="writer-1",instance="10.0.0.1:65531"}
@@ -225,22 +225,6 @@ tests:
         eval_time: 55m
         exp_samples:
           - labels: ALERTS{alertname="ExactlyOneReaperAway",alertstate="firing",namespace="hippocampus",severity="warning"}
-            value: 1
-
-  - name: a Pod is deleted that ran without its lock
-    interval: 1m
-    input_series:
-      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
-        values: 1x40
-      - series: reaper_usurped_pods_total{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
-        values: 0x20 1x20
-    promql_expr_test:
-      - expr: ALERTS{alertname="ExactlyOneUsurped"}
-        eval_time: 20m
-      - expr: ALERTS{alertname="ExactlyOneUsurped"}
-        eval_time: 25m
-        exp_samples:
-          - labels: ALERTS{alertname="ExactlyOneUsurped",alertstate="firing",namespace="hippocampus",severity="warning"}
             value: 1
 
   - name: one label update fails, and later all do

@@ -52,7 +52,7 @@ rows:
         queries:
           "{{namespace}}": histogram_quantile(0.01, sum by (le, namespace) (rate(lock_time_left_seconds_bucket{namespace=~"$applications"}[$__rate_interval])))
       - title: Sidecar failures
-        about: Failed renewals, lost locks and sidecar restarts. With the `restart-all` fence, a lost lock appears only as a restart.
+        about: Failed renewals, lost locks and sidecar restarts.
         unit: short
         queries:
           failed renewals: sum(increase(lock_renewal_failures_total{namespace=~"$applications"}[$__rate_interval]))
@@ -66,11 +66,10 @@ rows:
   - title: Cleanup of stopped Pods
     panels:
       - title: Locks released by the webhook
-        about: Locks that their sidecar could not release, by cause. `deleted` counts Pods deleted for running while another Pod held their lock.
+        about: Locks that their sidecar could not release, by cause.
         unit: short
         queries:
           "{{cause}}": sum by (cause) (increase(reaper_released_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
-          deleted: sum(increase(reaper_usurped_pods_total{namespace=~"$namespace"}[$__rate_interval]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"})
       - title: Watched Pods
         about: Guarded Pods that the leading webhook replica watches.
         unit: short
