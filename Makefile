@@ -120,8 +120,8 @@ man: ## Write manual pages into .build/man
 	@"$$(scripts/python-environment)" scripts/generate-reference --man .build/man .build/release
 
 .PHONY: e2e
-e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; STORE=leases|redis, ONLY=… names scenarios
-	@scripts/install kubectl openssl gcc busybox redis-server crane curl docker-registry helm \
+e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; STORE=leases|redis|etcd, ONLY=… names scenarios
+	@scripts/install kubectl openssl gcc busybox redis-server etcd-3.5 crane curl docker-registry helm \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
 	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)

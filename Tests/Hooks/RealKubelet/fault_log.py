@@ -7,7 +7,7 @@ A holder is healthy, and must not be stopped, unless one of these happened to it
 - The Pod could not renew its lock for long enough to reach the deadline: it was cut off, its sidecar was down, or
   the API server was down while it was the store.
 
-A shorter outage, a stopped kubelet, a killed webhook and the loss of one Redis server excuse nothing.
+A shorter outage, a stopped kubelet, a killed webhook and the loss of one Redis or etcd server excuse nothing.
 """
 
 import collections

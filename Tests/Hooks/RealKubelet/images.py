@@ -19,6 +19,7 @@ BUSYBOX = "images.test/busybox:1"
 BEAT = "images.test/beat:1"
 PAUSE = "images.test/pause:1"
 REDIS = "images.test/redis:1"
+ETCD = "images.test/etcd:1"
 
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
@@ -56,12 +57,13 @@ class Images:
         return self._push(name, layers, Entrypoint=entrypoint, Cmd=cmd, StopSignal=stop_signal)
 
     def publish_basics(self):
-        """Publishes `BUSYBOX`, `BEAT`, `PAUSE` and `REDIS`, and a substitute for the image of the examples."""
+        """Publishes `BUSYBOX`, `BEAT`, `PAUSE`, `REDIS`, `ETCD` and a substitute for the image of the examples."""
         self.publish("busybox", cmd=["sh"])
         self._push("library/busybox", _busybox_layers()[:1], tag="1.37", Cmd=["sh"])
         self._push("beat", _busybox_layers()[1:], Entrypoint=["/beat"], User="65532:65532")
         self._push("pause", [_layer({"/pause": _compiled("pause.c")})], Entrypoint=["/pause"], User="65535")
         self._push("redis", [_layer(_installed("redis-server") | _installed("redis-cli"))])
+        self._push("etcd", [_layer(_installed("etcd-3.5"))])
 
     def _push(self, name, layers, tag="1", **settings):
         settings = {key: value for key, value in settings.items() if value is not None}

@@ -1,4 +1,4 @@
-"""Installs both hooks as the documentation says, with Leases or with Redis as the store."""
+"""Installs both hooks as the documentation says, with Leases, Redis or etcd as the store."""
 
 import abc
 import base64
@@ -13,6 +13,8 @@ import images
 from commands import run, wait_until
 
 LOCK, SEMAPHORE = HOOKS = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook")
+# The namespace, the StatefulSet and the Service of the etcd example.
+ETCD = "hippocampus-etcd"
 # By default a permit is stale after two minutes.
 STALE_SECONDS = 12
 
@@ -87,11 +89,11 @@ class Installation(abc.ABC):
         """Creates or updates the objects. `variables` maps each hook to the environment of its webhook."""
 
 
-class LeaseInstallation(Installation):
+class ChartInstallation(Installation):
     """The quick install: `make install`, and nothing else."""
 
-    store = "leases"
-    store_port = 9444
+    #: The chart's value `store`.
+    store_values: dict
 
     def make(self, *arguments, check=True):
         """Runs `make` against the cluster. Later variables override earlier ones."""
@@ -103,12 +105,50 @@ class LeaseInstallation(Installation):
     def values(self, variables=None):
         """Writes the chart's values into a file, and returns its path."""
         variables, path = variables or self._variables(), self.cluster.state / "values.json"
-        path.write_text(json.dumps({"exactlyOne": {"env": variables[LOCK]},
+        path.write_text(json.dumps({"store": self.store_values, "exactlyOne": {"env": variables[LOCK]},
                                     "semaphore": {"env": variables[SEMAPHORE]}}))
         return path
 
     def _apply(self, variables):
         self.make("install", f"VALUES={self.values(variables)}")
+
+
+class LeaseInstallation(ChartInstallation):
+    """The chart's default."""
+
+    store = "leases"
+    store_port = 9444
+    store_values = {"type": "kubernetes"}
+
+
+class EtcdInstallation(ChartInstallation):
+    """Both hooks share the three members of the example, without its network policy."""
+
+    store = "etcd"
+    store_port = 2379
+    store_values = {"type": "etcd", "addresses": [
+        f"{ETCD}-{number}.{ETCD}.{ETCD}.svc.cluster.local:2379" for number in range(3)]}
+
+    def members(self):
+        """Returns the Pods of etcd, the leader first. Waits until all are ready and one leads."""
+        def leader_first():
+            pods = self.cluster.list("pods", ETCD) if _is_rolled_out(self.cluster, ETCD) else []
+            leaders = [pod for pod in pods if self._leads(pod)]
+            return len(leaders) == 1 and leaders + [pod for pod in pods if pod not in leaders]
+        return wait_until("etcd to have three members and a leader", leader_first, 300, interval=1)
+
+    def _leads(self, pod):
+        metrics = self.cluster.on_node(pod["spec"]["nodeName"], "curl", "--silent", "--show-error", "--max-time", "10",
+                                       f"http://{pod['status']['podIP']}:2381/metrics").stdout
+        return "etcd_server_is_leader 1" in metrics.splitlines()
+
+    def _apply(self, variables):
+        objects = [item for item in _rendered(self.checkout / "cluster/applications" / SEMAPHORE / "examples/etcd")
+                   if item["kind"] != "NetworkPolicy"]
+        _container(objects, "StatefulSet").update(image=images.ETCD, command=["/bin/etcd-3.5"])
+        self.cluster.apply(_restricted_namespace(ETCD), *objects)
+        self.members()
+        super()._apply(variables)
 
 
 class RedisInstallation(Installation):
@@ -127,11 +167,15 @@ class RedisInstallation(Installation):
             objects = _without_cert_manager(objects, self.cluster.state / "certificates" / hook, hook)
             _container(objects, "StatefulSet")["image"] = images.REDIS
             _configure(_container(objects, "Deployment"), self._references[hook], variables[hook])
-            self.cluster.apply({"apiVersion": "v1", "kind": "Namespace", "metadata": {
-                "name": hook, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}, *objects)
+            self.cluster.apply(_restricted_namespace(hook), *objects)
 
 
-STORES = {kind.store: kind for kind in (LeaseInstallation, RedisInstallation)}
+STORES = {kind.store: kind for kind in (LeaseInstallation, RedisInstallation, EtcdInstallation)}
+
+
+def _restricted_namespace(name):
+    return {"apiVersion": "v1", "kind": "Namespace",
+            "metadata": {"name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}
 
 
 def _rendered(folder):
@@ -163,9 +207,9 @@ def _configure(container, image, variables):
     container["env"] += [{"name": name, "value": value} for name, value in values.items()]
 
 
-def _is_rolled_out(cluster, hook):
+def _is_rolled_out(cluster, namespace):
     """Returns whether all Pods are up to date and ready, and the previous ones are gone."""
-    workloads, pods = cluster.list("deployments,statefulsets", hook), cluster.list("pods", hook)
+    workloads, pods = cluster.list("deployments,statefulsets", namespace), cluster.list("pods", namespace)
     return len(pods) == sum(workload["spec"]["replicas"] for workload in workloads) and all(
         workload["status"].get("observedGeneration") == workload["metadata"]["generation"]
         and workload["status"].get("updatedReplicas") == workload["spec"]["replicas"]

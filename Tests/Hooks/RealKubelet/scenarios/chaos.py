@@ -58,6 +58,7 @@ class Chaos:
         kubelet, store, webhook = threading.Lock(), threading.Lock(), threading.Lock()
         self._busy = {self.stop_kubelet: kubelet, self.delete_webhook: webhook} | {
             "redis": {self.kill_redis: store},
+            "etcd": {self.kill_etcd_leader: store, self.kill_etcd_follower: store},
             "leases": {self.kill_webhook: webhook, self.pause_api_server: webhook, self.kill_api_server: webhook},
         }[self.cluster.hooks.store]
 
@@ -159,17 +160,24 @@ class Chaos:
         self.case.sleep(15)
 
     def kill_redis(self, draw):
-        name = f"{HOOK}-redis-{draw.pick(range(3))}"
-        pod = self.cluster.get("pod", name, HOOK)
-        container = pod["spec"]["containers"][0]["name"]
+        self._kill_store_server(self.cluster.get("pod", f"{HOOK}-redis-{draw.pick(range(3))}", HOOK), draw.seconds)
+
+    def kill_etcd_leader(self, draw):
+        self._kill_store_server(self.cluster.hooks.members()[0], draw.seconds)
+
+    def kill_etcd_follower(self, draw):
+        self._kill_store_server(draw.pick(self.cluster.hooks.members()[1:]), draw.seconds)
+
+    def _kill_store_server(self, pod, seconds):
+        name, namespace = pod["metadata"]["name"], pod["metadata"]["namespace"]
         self.case.note(f"kill {name}")
-        self.cluster.processes(pod, container)[0].signal()
-        self.case.sleep(draw.seconds)
+        self.cluster.processes(pod, pod["spec"]["containers"][0]["name"])[0].signal()
+        self.case.sleep(seconds)
         # A new Pod has no back-off, and may have another address.
-        self.cluster.kubectl("delete", "pod", name, f"--namespace={HOOK}")
-        self.case.wait(f"{name} to be back", lambda: (new := self.cluster.get("pod", name, HOOK)) and is_ready(new),
+        self.cluster.kubectl("delete", "pod", name, f"--namespace={namespace}")
+        self.case.wait(f"{name} to be back", lambda: (new := self.cluster.get("pod", name, namespace)) and is_ready(new),
                        timeout=120)
-        # Renewals put the locks on the server again.
+        # Sidecars reconnect, and their renewals put the locks on a Redis server again.
         self.case.sleep(EXPIRATION)
 
     def pause_api_server(self, _):

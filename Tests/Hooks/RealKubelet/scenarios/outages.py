@@ -1,5 +1,7 @@
-"""With Leases, a holder survives an API server outage that is shorter than its tolerated pause, and no other."""
+"""A holder survives an outage of its store that is shorter than its tolerated pause, and no other."""
 
+import contextlib
+import signal
 import time
 
 from case import require, scenario
@@ -10,10 +12,12 @@ RENEWAL_INTERVAL = 10
 # The expiration, less the renewal interval and the margin.
 LIMIT = LONG_EXPIRATION - RENEWAL_INTERVAL - 3
 PHASES = 5
+# Longer than EXPIRATION, and too short for etcd's liveness probe to fail three times.
+ETCD_PAUSE = 20
 
 
 def start_holders(case):
-    """Starts holders whose renewals are spread over the interval, a permit holder, and a pair with a short lease."""
+    """Starts holders whose renewals are spread over the interval, a permit holder, and a pair with a short lock."""
     keys = [f"phase-{number}" for number in range(PHASES)]
     for number, key in enumerate(keys):
         case.create(key, application(key=key), annotations=lock(key, expiration=LONG_EXPIRATION),
@@ -32,9 +36,9 @@ def expect_outcome(case, survivors, start):
     seconds = time.time() - start
     require(seconds < LIMIT, f"the outage took {seconds:.1f} s, more than {LIMIT} s; use an idle machine")
     stopped = case.history().of("holder")[0].end - start
-    require(0 < stopped < EXPIRATION, f"the holder with a lease of {EXPIRATION} s ran until {stopped:.1f} s")
+    require(0 < stopped < EXPIRATION, f"the holder with an expiration of {EXPIRATION} s ran until {stopped:.1f} s")
     recovered = case.wait_for_heartbeat().start - start
-    # By then, every lease from before the outage has ended.
+    # By then, every grant from before the outage has ended.
     case.sleep(max(0, start + LONG_EXPIRATION + 2 - time.time()))
     for name in survivors:
         case.require_undisturbed(name, key=name)
@@ -46,7 +50,7 @@ def expect_outcome(case, survivors, start):
     for name in survivors[1:]:
         case.require_undisturbed(name, key=name)
     case.history(survivors[0]).require_no_overlap(pods=2)
-    return (f"{seconds:.1f} s stopped 0 of {PHASES} holders with {LONG_EXPIRATION} s leases; one with {EXPIRATION} s"
+    return (f"{seconds:.1f} s stopped 0 of {PHASES} holders with {LONG_EXPIRATION} s locks; one with {EXPIRATION} s"
             f" stopped after {stopped:.1f} s, overlap 0, and its key ran again after {recovered:.1f} s")
 
 
@@ -69,3 +73,36 @@ def api_server_paused(case):
     with case.api_server_paused() as paused:
         case.sleep(LIMIT - 1.5)
     return expect_outcome(case, survivors, paused)
+
+
+@scenario(alone=True, store="etcd", limit=600)
+def etcd_majority_paused(case):
+    """The leader is among the paused members. Otherwise it would grant renewals until it steps down."""
+    survivors = start_holders(case)
+    majority = [case.cluster.processes(pod, "etcd")[0] for pod in case.cluster.hooks.members()[:2]]
+    with contextlib.ExitStack() as stack:
+        for member in majority:
+            stack.callback(member.signal, signal.SIGCONT)
+            member.signal(signal.SIGSTOP)
+        paused = case.note("two members are paused")
+        case.sleep(ETCD_PAUSE)
+    case.note("the members run again")
+    return expect_outcome(case, survivors, paused)
+
+
+@scenario(alone=True, store="etcd", limit=300)
+def etcd_leader_killed(case):
+    """An election stops no holder, and the standby still gets its turn."""
+    case.create("permit", application(key="permit"), annotations=permit(length=1))
+    case.start_pair()
+    case.wait_for_heartbeat("permit", key="permit")
+    leader = case.cluster.hooks.members()[0]
+    case.note(f"kill {leader['metadata']['name']}")
+    case.cluster.processes(leader, "etcd")[0].signal()
+    case.sleep(2 * EXPIRATION)
+    case.require_undisturbed("holder")
+    case.require_undisturbed("permit", key="permit")
+    case.delete("holder")
+    figures = case.expect_handover()
+    case.cluster.hooks.members()
+    return f"0 restarts; then {figures}"
