@@ -67,6 +67,7 @@ struct InspectionRunner {
       eventLoopGroup: MultiThreadedEventLoopGroup(numberOfThreads: 1), logger: telemetry.logger)
     let onDemand = OnDemandLockStore(locks)
     let inspection = SemaphoreInspection(
+      store: permits,
       semaphore: Semaphore(
         store: permits, locks: onDemand, name: AtLeastSemaphorePodHook.name, time: SystemTime()))
     return try await withRunningStores([permits, onDemand]) { try await body(inspection) }

@@ -46,7 +46,7 @@ class View(unittest.TestCase):
         expect(held).to_contain_text("writer-0")
         events = page.get_by_role("region", name="Recent events")
         expect(page.get_by_role("columnheader")).to_have_text(
-            ["Pod", "Status", "Node", "Duration", "Lease left", "Last 1 h"])
+            ["Pod", "Status", "Node", "Duration", "Time left", "Last 1 h"])
         message = events.get_by_text("lock already taken by Pod writer-0")
         expect(message).to_be_hidden()
         events.locator("summary", has_text="Refused writer-1 · team-a/writer · lock is held").click()

@@ -106,7 +106,8 @@ struct CertificatePolicy: Sendable {
   private static func linking(
     _ set: CertificateSet, to predecessor: CertificateSet, now: Date
   ) throws -> CertificateSet {
-    let (new, old) = (set.authority.certificate, predecessor.authority.certificate)
+    let new = set.authority.certificate
+    let old = predecessor.authority.certificate
     guard old.notValidAfter > now else { return set }
     let cross = try authorityCertificate(
       subject: new.subject, key: new.publicKey, issuer: old.subject,

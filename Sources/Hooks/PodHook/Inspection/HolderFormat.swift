@@ -1,3 +1,4 @@
+import ServiceKit
 import Coordination
 import JSON
 
@@ -47,7 +48,7 @@ enum HolderFormat {
     if let podUID = holder.podUID { object.field("uid", podUID) }
     if let node = holder.node { object.field("node", node) }
     if let owner = holder.owner { object.field("owner", owner) }
-    object.field("since", WallClock.timestamp(seconds: holder.since))
+    object.field("since", RFC3339Timestamp.text(seconds: holder.since, milliseconds: 0))
     object.field("ageSeconds", max(now - holder.since, 0))
   }
 }

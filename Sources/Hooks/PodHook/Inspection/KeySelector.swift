@@ -19,7 +19,7 @@ package enum KeySelector: Sendable {
     return .all
   }
 
-  package func contains(_ key: NamespacedKey) -> Bool {
+  func contains(_ key: NamespacedKey) -> Bool {
     switch self {
     case .all: true
     case .one(let selected): key == selected
@@ -29,7 +29,8 @@ package enum KeySelector: Sendable {
 
   /// Backtracks only to the last `*`, so that no pattern takes exponential time.
   private static func matches(_ text: [UInt8], _ pattern: [UInt8]) -> Bool {
-    var (textIndex, patternIndex) = (0, 0)
+    var textIndex = 0
+    var patternIndex = 0
     var star: (patternIndex: Int, textIndex: Int)?
     while textIndex < text.count {
       if patternIndex < pattern.count, pattern[patternIndex] == UInt8(ascii: "*") {

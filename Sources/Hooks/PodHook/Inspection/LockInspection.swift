@@ -16,6 +16,8 @@ package struct LockInspection: Sendable {
   }
 
   /// Reads the selected locks.
+  ///
+  /// - Throws: `StoreError` if the store is unavailable. An unreadable key is part of the result.
   package func status(_ selector: KeySelector) async throws -> StatusResult<LockReport> {
     let deadline = time.now + Self.timeout
     return try await .read(selector, of: store, deadline: deadline) { () throws(StoreError) in
@@ -49,6 +51,7 @@ package struct LockInspection: Sendable {
   /// Releases the lock only if the holder in `report` still holds it.
   ///
   /// - Parameter token: The token that the lock must have; `nil` accepts any.
+  /// - Throws: `StoreError`, or `FatalError` if the lock keeps changing.
   package func release(_ report: LockReport, token: Token?) async throws -> Release {
     let deadline = time.now + Self.timeout
     guard var record = report.snapshot.owner?.record else { return .free }

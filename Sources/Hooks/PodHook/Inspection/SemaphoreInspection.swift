@@ -4,6 +4,7 @@ import ServiceKit
 
 /// Implements the `status`, `release` and `resize` commands for semaphores.
 package struct SemaphoreInspection: Sendable {
+  private let store: any SemaphoreStore
   private let semaphore: Semaphore
   private let time: any TimeSource
 
@@ -12,14 +13,17 @@ package struct SemaphoreInspection: Sendable {
   /// The TTL of the lock that protects the queue of free permits, in case the command crashes.
   private static let lockTTL = Duration.seconds(10)
 
-  package init(semaphore: Semaphore, time: any TimeSource = SystemTime()) {
+  /// - Parameter semaphore: Resizes the semaphores of `store`.
+  package init(store: any SemaphoreStore, semaphore: Semaphore, time: any TimeSource = SystemTime())
+  {
+    self.store = store
     self.semaphore = semaphore
     self.time = time
   }
 
-  private var store: any SemaphoreStore { semaphore.store }
-
   /// Reads the selected semaphores.
+  ///
+  /// - Throws: `StoreError` if the store is unavailable. An unreadable key is part of the result.
   package func status(_ selector: KeySelector) async throws -> StatusResult<SemaphoreReport> {
     let deadline = time.now + Self.timeout
     return try await .read(selector, of: store, deadline: deadline) { () throws(StoreError) in
@@ -46,6 +50,8 @@ package struct SemaphoreInspection: Sendable {
   }
 
   /// Returns a permit to the queue.
+  ///
+  /// - Throws: `StoreError`, or `FatalError` if the permit keeps changing.
   package func release(_ key: NamespacedKey, token: Token) async throws -> Release {
     let deadline = time.now + Self.timeout
     for _ in 0..<Self.maximumAttempts {
@@ -63,6 +69,9 @@ package struct SemaphoreInspection: Sendable {
   private static let maximumAttempts = 3
 
   /// Returns all permits of the named Pod to the queue.
+  ///
+  /// - Parameter pod: The name that `status` shows.
+  /// - Returns: One result for each permit that the Pod held.
   package func release(_ key: NamespacedKey, pod: String) async throws -> [Release] {
     let permits = try await store.permits(key, deadline: time.now + Self.timeout)
     var releases: [Release] = []
@@ -73,6 +82,9 @@ package struct SemaphoreInspection: Sendable {
   }
 
   /// Sets the number of permits. The next admitted Pod overwrites it with its annotation.
+  ///
+  /// - Returns: The counts after the change.
+  /// - Throws: `SemaphoreError`.
   package func resize(_ key: NamespacedKey, to length: Int) async throws -> SemaphoreCounts {
     try await semaphore.resize(
       key, to: length, lockTTL: Self.lockTTL, deadline: time.now + Self.timeout)

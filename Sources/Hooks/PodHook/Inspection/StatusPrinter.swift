@@ -9,25 +9,26 @@ package struct StatusPrinter: Sendable {
   private let isWatching: Bool
   private let output: TerminalOutput
   private let time: any TimeSource
-  private let wallClock: @Sendable () -> Int
 
   /// The polling interval of `--watch`.
   private static let interval = Duration.seconds(2)
 
+  /// - Parameter isWatching: Whether to keep printing changes until SIGINT or SIGTERM.
   package init(
     format: OutputFormat, isWatching: Bool, output: TerminalOutput = .standard(),
-    time: any TimeSource = SystemTime(),
-    wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
+    time: any TimeSource = SystemTime()
   ) {
     self.format = format
     self.isWatching = isWatching
     self.output = output
     self.time = time
-    self.wallClock = wallClock
   }
 
+  /// Prints the reports to standard output, and warnings to standard error.
+  ///
   /// - Parameter fetch: Reads from the store. When watching, only the first call must succeed;
   ///   later store errors are retried.
+  /// - Throws: The error of `fetch`.
   package func run<Report: StatusReport>(
     _ fetch: @escaping @Sendable () async throws -> StatusResult<Report>
   ) async throws {
@@ -48,7 +49,7 @@ package struct StatusPrinter: Sendable {
   }
 
   private func text<Report: StatusReport>(_ reports: [Report]) throws -> String {
-    try format.text(reports, now: wallClock(), isColored: output.isColored)
+    try format.text(reports, now: time.unixSeconds, isColored: output.isColored)
   }
 
   private func warnings<Report: StatusReport>(_ result: StatusResult<Report>) -> [String] {
@@ -60,7 +61,7 @@ package struct StatusPrinter: Sendable {
     return warnings
   }
 
-  package func watch<Report: StatusReport>(
+  func watch<Report: StatusReport>(
     _ fetch: @Sendable () async throws -> StatusResult<Report>
   ) async throws {
     let isInPlace = output.isTerminal && format.isTable

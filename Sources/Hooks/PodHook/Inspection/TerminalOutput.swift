@@ -14,6 +14,7 @@ package struct TerminalOutput: Sendable {
   /// Writes a line to standard error.
   var warn: @Sendable (String) -> Void
 
+  /// The streams of this process.
   package static func standard(
     environment: [String: String] = ProcessEnvironment.current
   ) -> TerminalOutput {

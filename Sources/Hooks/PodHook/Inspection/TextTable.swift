@@ -1,5 +1,6 @@
 /// Formats rows as aligned columns for a terminal.
 package enum TextTable {
+  /// Which columns are shown, and how.
   package struct Style: Sendable {
     /// Whether to include the columns of `--output wide`.
     var isWide = false

@@ -1,3 +1,5 @@
+import ServiceKit
+
 /// Builds HTML. Markup must be a `StaticString`; all run-time text is escaped, which prevents XSS.
 struct HTMLWriter {
   private(set) var bytes: [UInt8] = []
@@ -68,7 +70,8 @@ struct HTMLWriter {
 
   /// Writes `text` with the exact time as its tooltip. `seconds` is Unix time.
   mutating func time(_ seconds: Int, _ text: String) {
-    let (machine, human) = (WallClock.timestamp(seconds: seconds), HumanFormat.timestamp(seconds))
+    let machine = RFC3339Timestamp.text(seconds: seconds, milliseconds: 0)
+    let human = HumanFormat.timestamp(seconds)
     element("time", ["datetime": machine, "title": human], text)
   }
 

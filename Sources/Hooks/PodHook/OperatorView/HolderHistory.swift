@@ -15,8 +15,8 @@ struct HolderHistory: Sendable {
     var start: Int
     /// The last read that found it.
     var lastSeen: Int
-    /// When its lease would have expired without another renewal.
-    var leaseEnd: Int?
+    /// When its lock or permit would have expired without another renewal.
+    var expiry: Int?
     var ending = Ending.unknown
   }
 
@@ -38,7 +38,7 @@ struct HolderHistory: Sendable {
   static let periodLimit = 20
   /// The time between two reads that are further apart counts as not observed.
   static let maximumGap = 75
-  /// Between reads that are further apart, a Pod can renew its lease and release it unnoticed.
+  /// Between reads that are further apart, a Pod can renew its lock or permit and release it unnoticed.
   private static let maximumGapForExpiry = 5
   /// Longer names are truncated, and longer keys have no history.
   private static let textLimit = 400
@@ -75,12 +75,12 @@ struct HolderHistory: Sendable {
     let lastHeld = Dictionary(
       current.map { ($0.key.key, $0.value.lastSeen) }, uniquingKeysWith: max)
     for report in reports where report.key.key.utf8.count <= Self.textLimit {
-      let leases = report.leases(permitLifetime: permitLifetime)
-      listsAllHolders[report.key] = leases.count >= report.holderCount
+      let holdings = report.holdings(permitLifetime: permitLifetime)
+      listsAllHolders[report.key] = holdings.count >= report.holderCount
       for podUID in report.waiters.prefix(Self.capacity.perKey).compactMap(\.podUID) {
         waiting.insert(HoldID(key: report.key, podUID: podUID))
       }
-      for (holder, timeLeft) in leases {
+      for (holder, timeLeft) in holdings {
         // Skip Pods without a UID: their entry also disappears when their sidecar starts.
         guard let holder, let podUID = holder.podUID else { continue }
         let id = HoldID(key: report.key, podUID: podUID)
@@ -96,7 +96,7 @@ struct HolderHistory: Sendable {
           pod: holder.displayName.truncated(toBytes: Self.textLimit),
           node: holder.node?.truncated(toBytes: Self.textLimit), reportedStart: holder.since,
           start: min(start, now), lastSeen: now,
-          leaseEnd: timeLeft.map { now + Int($0.components.seconds) })
+          expiry: timeLeft.map { now + Int($0.components.seconds) })
       }
     }
     var events: [OperatorPage.Event] = []
@@ -115,13 +115,15 @@ struct HolderHistory: Sendable {
       events.append(Self.event(.acquired, hold, of: id.key, at: max(hold.start, lastRead)))
     }
     if isComplete { extendObservedPeriod(to: now) } else { interrupt() }
-    (current, waiters, lastRead) = (found, waiting, now)
+    current = found
+    waiters = waiting
+    lastRead = now
     return events
   }
 
   private static func ending(of hold: Hold, noticedAt now: Int) -> Ending {
-    // Whole seconds make the end of the lease up to a second inexact.
-    guard let leaseEnd = hold.leaseEnd, leaseEnd <= now + 1 else { return .released }
+    // Whole seconds make the expiry up to a second inexact.
+    guard let expiry = hold.expiry, expiry <= now + 1 else { return .released }
     return now - hold.lastSeen <= maximumGapForExpiry ? .expired : .unknown
   }
 

@@ -1,3 +1,5 @@
+import ServiceKit
+
 /// Formats times and counts for the webhook's status page.
 enum HumanFormat {
   /// Formats a duration with at most two units, such as `2 h 5 min`.
@@ -25,7 +27,7 @@ enum HumanFormat {
 
   /// Formats Unix time, such as `2026-11-21 09:00:00 UTC`.
   static func timestamp(_ seconds: Int) -> String {
-    let text = WallClock.timestamp(seconds: seconds)
+    let text = RFC3339Timestamp.text(seconds: seconds, milliseconds: 0)
     return "\(text.prefix(10)) \(text.dropFirst(11).prefix(8)) UTC"
   }
 

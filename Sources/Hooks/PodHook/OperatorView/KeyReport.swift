@@ -6,10 +6,10 @@ protocol KeyReport: StatusReport {
   var waiters: [Holder] { get }
   var waitingCount: Int { get }
   var holderCount: Int { get }
-  /// The known holders, each with the time until its lease expires unless it is renewed.
+  /// The known holders, each with the time until its lock or permit expires unless it is renewed.
   ///
   /// - Parameter permitLifetime: How long a permit lasts after a heartbeat.
-  func leases(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)]
+  func holdings(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)]
   var fencingToken: UInt64? { get }
   func usage(_ history: PermitHistory?, at now: Duration) -> OperatorPage.Usage?
 }
@@ -18,7 +18,7 @@ extension LockReport: KeyReport {
   var waitingCount: Int { waiters.count }
   var holderCount: Int { snapshot.owner == nil ? 0 : 1 }
 
-  func leases(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)] {
+  func holdings(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)] {
     snapshot.owner.map { [($0.record.holder, $0.timeLeft)] } ?? []
   }
 
@@ -29,7 +29,7 @@ extension SemaphoreReport: KeyReport {
   var holderCount: Int { counts.inFlight }
   var fencingToken: UInt64? { nil }
 
-  func leases(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)] {
+  func holdings(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)] {
     permits.map { ($0.holder, permitLifetime - $0.heartbeatAge) }
   }
 
@@ -42,13 +42,13 @@ extension SemaphoreReport: KeyReport {
 
 extension KeyReport {
   /// When the oldest holder acquired, as Unix time in seconds.
-  var since: Int { leases(permitLifetime: .zero).compactMap(\.holder?.since).min() ?? .max }
+  var since: Int { holdings(permitLifetime: .zero).compactMap(\.holder?.since).min() ?? .max }
 
   /// The display order: keys with waiters first, then by oldest holder, then by name.
   static func isBefore(_ left: Self, _ right: Self) -> Bool {
-    let (leftHasWaiters, rightHasWaiters) = (left.waitingCount > 0, right.waitingCount > 0)
-    if leftHasWaiters != rightHasWaiters { return leftHasWaiters }
-    let (leftSince, rightSince) = (left.since, right.since)
+    if (left.waitingCount > 0) != (right.waitingCount > 0) { return left.waitingCount > 0 }
+    let leftSince = left.since
+    let rightSince = right.since
     return leftSince == rightSince
       ? left.key.description < right.key.description : leftSince < rightSince
   }

@@ -9,7 +9,7 @@ struct KeyTable {
     let name = subject == .locks ? "Locks" : "Semaphores"
     html.element("table", ["class": "keys card", "aria-label": name]) { html in
       html.tableHead([
-        "Pod", "Status", "Node", "Duration", "Lease left", "Last \(timeline.window.label)",
+        "Pod", "Status", "Node", "Duration", "Time left", "Last \(timeline.window.label)",
       ])
       for key in keys {
         var link: String? = query.address(ofKey: "\(key.namespace)/\(key.name)")
@@ -81,9 +81,9 @@ struct KeyTable {
     var duration = pod.period.map { HumanFormat.time($0.upperBound - $0.lowerBound) }
     // The hold ended some time after the last read that found it.
     if case .ended = pod.status { duration = duration.map { "≥ " + $0 } }
-    let lease = pod.leaseLeft.map(HumanFormat.time)
+    let timeLeft = pod.timeLeft.map(HumanFormat.time)
     // A phone shows the labels instead of the column headers.
-    for (label, text) in [("Node", pod.node), ("Duration", duration), ("Lease left", lease)] {
+    for (label, text) in [("Node", pod.node), ("Duration", duration), ("Time left", timeLeft)] {
       html.element("td", ["data-label": label], text ?? "")
     }
     html.element("td", ["class": "time"]) { timeline.writeBar(pod.period, to: &$0) }

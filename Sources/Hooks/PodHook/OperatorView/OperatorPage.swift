@@ -25,8 +25,8 @@ struct OperatorPage: Sendable {
     var node: String?
     /// From when it began to hold or wait until it was last seen, as Unix time in seconds.
     var period: ClosedRange<Int>?
-    /// Seconds until its lease expires unless it is renewed.
-    var leaseLeft: Int?
+    /// Seconds until its lock or permit expires unless it is renewed.
+    var timeLeft: Int?
   }
 
   /// A list of Pods that may be truncated.
@@ -91,10 +91,10 @@ struct OperatorPage: Sendable {
         case .acquired: "The Pod became a holder."
         case .refused: "The webhook refused the Pod."
         case .ended(.released):
-          "The Pod was last seen as a holder. Then its lease was released, or the store lost it."
-        case .ended(.expired): "The Pod was last seen as a holder. Then its lease expired."
+          "The Pod was last seen as a holder. Then its lock or permit was released, or the store lost it."
+        case .ended(.expired): "The Pod was last seen as a holder. Then its lock or permit expired."
         case .ended(.unknown):
-          "The Pod was last seen as a holder. Then its lease was released or expired."
+          "The Pod was last seen as a holder. Then its lock or permit was released or expired."
         }
       }
     }

@@ -5,35 +5,8 @@ import NIOHTTP1
 import ServiceKit
 import ServiceLifecycle
 
-/// The operator view: a status page and JSON API for the locks or semaphores in the store.
-protocol OperatorViewService: Service {
-  var events: RecentEvents { get }
-  func addRoutes(to routes: inout MonitorRoutes, for access: ViewAccess)
-}
-
-/// Creates the operator view for a hook's store.
-///
-/// - Parameters:
-///   - replica: The name of this webhook Pod.
-///   - wallClock: Returns Unix time in seconds.
-func makeOperatorView(
-  of store: HookStore, identity: HookIdentity, replica: String, time: any TimeSource,
-  wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
-) -> any OperatorViewService {
-  switch store {
-  case .locks(let locks):
-    OperatorView(
-      identity, replica: replica, .locks, .locks(locks), stores: [locks], time: time,
-      wallClock: wallClock)
-  case .semaphores(let permits, let locks, let history):
-    OperatorView(
-      identity, replica: replica, .semaphores, .semaphores(permits), stores: [permits, locks],
-      permitLifetime: permits.staleAfter, history: history, time: time, wallClock: wallClock)
-  }
-}
-
 /// Serves a read-only view of a store's locks or semaphores, as an HTML page and as JSON.
-private struct OperatorView<Report: KeyReport>: OperatorViewService {
+struct OperatorView<Report: KeyReport>: OperatorViewService {
   private typealias Snapshot = StoreObserver<Report>.Snapshot
 
   /// The maximum number of holders or waiters shown per key.
@@ -48,7 +21,6 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   private let permitLifetime: Duration
   private let history: PermitHistory?
   private let time: any TimeSource
-  private let wallClock: @Sendable () -> Int
   private let observer: StoreObserver<Report>
 
   /// - Parameters:
@@ -57,21 +29,18 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
   init(
     _ identity: HookIdentity, replica: String, _ subject: OperatorPage.Subject,
     _ reader: StoreReader<Report>, stores: [any CoordinationStore],
-    permitLifetime: Duration = .zero, history: PermitHistory? = nil, time: any TimeSource,
-    wallClock: @escaping @Sendable () -> Int
+    permitLifetime: Duration = .zero, history: PermitHistory? = nil, time: any TimeSource
   ) {
-    let name = String(identity.executable.dropFirst())
+    let name = identity.hookName
     component = identity.variant.map { "\(name) \($0)" } ?? name
     self.replica = replica
     self.subject = subject
     self.permitLifetime = permitLifetime
     self.history = history
     self.time = time
-    self.wallClock = wallClock
     events = RecentEvents()
     observer = StoreObserver(
-      reader, stores: stores, permitLifetime: permitLifetime, events: events, time: time,
-      wallClock: wallClock)
+      reader, stores: stores, permitLifetime: permitLifetime, events: events, time: time)
   }
 
   func run() async throws { try await observer.run() }
@@ -120,7 +89,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
       return Self.jsonError(reason, .serviceUnavailable)
     }
     let matching = snapshot.reports(matching: query)
-    let text = Report.json(Array(matching.prefix(query.limit)), now: wallClock())
+    let text = Report.json(Array(matching.prefix(query.limit)), now: time.unixSeconds)
     var response = MonitorResponse.json(Array(text.utf8))
     response.headers.add(name: "Cache-Control", value: "no-store")
     response.headers.add(name: "X-Total-Count", value: String(matching.count))
@@ -138,7 +107,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
 
   private func page(of snapshot: Snapshot, _ query: ViewQuery) -> OperatorPage {
     var page = OperatorPage(
-      component: component, subject: subject, replica: replica, now: wallClock(), query: query,
+      component: component, subject: subject, replica: replica, now: time.unixSeconds, query: query,
       error: snapshot.staleReason(at: time.now), events: events.all)
     guard let readAt = snapshot.time?.unix else { return page }
     let matching = snapshot.reports(matching: query)
@@ -187,12 +156,12 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
         period: holder.map { min(holds.start(of: $0, on: report.key) ?? $0.since, readAt)...readAt }
       )
     }
-    let leases = report.leases(permitLifetime: permitLifetime).sorted {
+    let holdings = report.holdings(permitLifetime: permitLifetime).sorted {
       ($0.holder?.since ?? 0, $0.holder?.pod ?? "") < ($1.holder?.since ?? 0, $1.holder?.pod ?? "")
     }
-    let holders = leases.prefix(podLimit).map { holder, timeLeft in
+    let holders = holdings.prefix(podLimit).map { holder, timeLeft in
       var row = pod(holder, holder != nil && holder?.podUID == nil ? .starting : .holding)
-      if !isStale { row.leaseLeft = timeLeft.map { Int($0.components.seconds) } }
+      if !isStale { row.timeLeft = timeLeft.map { Int($0.components.seconds) } }
       return row
     }
     let waiters = report.waiters.prefix(podLimit).enumerated().map {

@@ -1,4 +1,4 @@
-import Coordination
+package import Coordination
 import Synchronization
 
 /// Records each semaphore's permit usage for the last hour, in 30-second steps.
@@ -15,8 +15,12 @@ package final class PermitHistory: Sendable {
 
   private let samples = Mutex<[NamespacedKey: Samples]>([:])
 
+  package init() {}
+
   /// Records a sample. Each step keeps its maximum.
-  func record(_ inUse: Int, of key: NamespacedKey, at now: Duration) {
+  ///
+  /// - Parameter now: The monotonic time.
+  package func record(_ inUse: Int, of key: NamespacedKey, at now: Duration) {
     let step = Self.step(now)
     samples.withLock { samples in
       var series = samples[key] ?? Samples(step: step - 1)
@@ -33,7 +37,8 @@ package final class PermitHistory: Sendable {
     }
   }
 
-  func forget(_ key: NamespacedKey) { samples.withLock { $0[key] = nil } }
+  /// Drops the samples of a semaphore.
+  package func forget(_ key: NamespacedKey) { samples.withLock { $0[key] = nil } }
 
   /// One value per step, oldest first. Empty if the key has no samples.
   func values(of key: NamespacedKey, at now: Duration) -> [Int?] {

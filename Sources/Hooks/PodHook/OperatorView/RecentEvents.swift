@@ -1,10 +1,16 @@
-import Coordination
-import Kubernetes
+package import Coordination
 import Synchronization
 
 /// A bounded list of the Pod admissions and changes of holder that this webhook replica saw,
 /// for its status page.
-final class RecentEvents: Sendable {
+package final class RecentEvents: Sendable {
+  /// What the webhook decided about a Pod.
+  package enum Admission: Sendable {
+    case admitted, waiting
+    /// The value is the cause in a few words.
+    case refused(String)
+  }
+
   private let events = Mutex<[OperatorPage.Event]>([])
 
   static let capacity = 50
@@ -44,24 +50,21 @@ final class RecentEvents: Sendable {
     }
   }
 
-  /// Adds an event for an admission. `time` is Unix time in seconds.
-  func add(_ verdict: PodAdmission.Verdict, at time: Int) {
-    let kind: OperatorPage.Event.Kind
-    switch verdict.outcome {
-    case .notGuarded, .dryRun: return
-    case .granted, .reinvoked: kind = .admitted
-    case .waiting: kind = .waiting
-    case .taken: kind = .refused("lock is held")
-    case .exhausted: kind = .refused("no free permit")
-    case .storeUnavailable: kind = .refused("store unavailable")
-    case .misconfigured: kind = .refused("webhook misconfigured")
-    case .cannotFence: kind = .refused("cannot be fenced")
-    case .ambiguous, .windows: kind = .refused("unsupported Pod")
-    default: kind = .refused("invalid annotation")
-    }
-    add(
-      OperatorPage.Event(
-        kind: kind, time: time, pod: verdict.pod, key: verdict.key?.description ?? "",
-        reason: verdict.response.denial?.message))
+  /// Adds an event for an admission.
+  ///
+  /// - Parameters:
+  ///   - key: `nil` if the Pod has no valid key.
+  ///   - reason: The message of a refusal.
+  ///   - time: Unix time in seconds.
+  package func add(
+    _ admission: Admission, pod: String, key: NamespacedKey?, reason: String?, at time: Int
+  ) {
+    let kind: OperatorPage.Event.Kind =
+      switch admission {
+      case .admitted: .admitted
+      case .waiting: .waiting
+      case .refused(let cause): .refused(cause)
+      }
+    add(.init(kind: kind, time: time, pod: pod, key: key?.description ?? "", reason: reason))
   }
 }

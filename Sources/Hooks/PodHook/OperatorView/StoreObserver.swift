@@ -52,10 +52,9 @@ struct StoreObserver<Report: KeyReport>: Service {
   ///   - stores: The stores whose health is checked.
   ///   - permitLifetime: How long a permit lasts after a heartbeat.
   ///   - events: Receives an event for each change of holder.
-  ///   - wallClock: Returns Unix time in seconds.
   init(
     _ reader: StoreReader<Report>, stores: [any CoordinationStore], permitLifetime: Duration,
-    events: RecentEvents, time: any TimeSource, wallClock: @escaping @Sendable () -> Int
+    events: RecentEvents, time: any TimeSource
   ) {
     self.reader = reader
     self.time = time
@@ -65,11 +64,14 @@ struct StoreObserver<Report: KeyReport>: Service {
     let unread = Snapshot(error: "The first read is in progress.")
     snapshots = ThrottledSnapshot(unread, time: time) { last in
       var snapshot = last
-      let (start, unixTime) = (time.now, wallClock())
+      let start = time.now
+      let unixTime = time.unixSeconds
       do {
         let (result, total) = try await reader.read(start + Self.readTimeout)
-        (snapshot.reports, snapshot.total) = (result.reports, total)
-        (snapshot.time, snapshot.error) = ((start, unixTime), nil)
+        snapshot.reports = result.reports
+        snapshot.total = total
+        snapshot.time = (start, unixTime)
+        snapshot.error = nil
         snapshot.readDuration = time.now - start
         snapshot.keyErrors = result.errors.prefix(Self.errorLimit).map { "\($0)" }
         let changes = snapshot.history.record(

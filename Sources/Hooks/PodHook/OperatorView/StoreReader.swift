@@ -55,7 +55,8 @@ extension StoreReader<SemaphoreReport> {
         planned[...], from: store, deadline: deadline
       ) {
         plan throws(StoreError) in
-        let (key, counts) = (plan.report.key, plan.report.counts)
+        let key = plan.report.key
+        let counts = plan.report.counts
         guard plan.listsHolders else { return plan.report }
         return SemaphoreReport(
           key: key, counts: counts, permits: try await store.permits(key, deadline: deadline),

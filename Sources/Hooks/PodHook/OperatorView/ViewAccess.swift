@@ -3,7 +3,7 @@ import NIOHTTP1
 import ServiceKit
 
 /// Which clients may access the webhook's status page (`--operator-view`).
-enum ViewAccess: String, CaseIterable, Sendable {
+package enum ViewAccess: String, CaseIterable, Sendable {
   /// Connections from inside the Pod, which includes `kubectl port-forward`.
   case local
   /// Any client that can reach the port.

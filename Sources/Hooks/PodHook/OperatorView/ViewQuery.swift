@@ -73,7 +73,8 @@ struct ViewQuery: Sendable, Hashable {
   /// The relative URL of the page for one key, or for all keys, with the same window.
   func address(ofKey key: String?) -> String {
     var query = ViewQuery()
-    (query.key, query.window) = (key, window)
+    query.key = key
+    query.window = window
     return query.address
   }
 }

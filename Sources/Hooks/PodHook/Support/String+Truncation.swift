@@ -3,7 +3,7 @@ import Core
 extension String {
   /// Returns at most `limit` UTF-8 bytes, ending on a Unicode scalar. A string that fits is not
   /// copied.
-  func truncated(toBytes limit: Int) -> String {
+  package func truncated(toBytes limit: Int) -> String {
     utf8.count <= limit ? self : String(prefix(bytes: limit))
   }
 }

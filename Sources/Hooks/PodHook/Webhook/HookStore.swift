@@ -1,4 +1,5 @@
 package import Coordination
+import Core
 
 /// The stores in which an admission webhook keeps its locks or semaphores.
 package enum HookStore: Sendable {
@@ -9,6 +10,20 @@ package enum HookStore: Sendable {
   var lockStore: any LockStore {
     switch self {
     case .locks(let store), .semaphores(_, let store, _): store
+    }
+  }
+
+  /// - Parameter replica: The name of this webhook Pod.
+  func operatorView(
+    identity: HookIdentity, replica: String, time: any TimeSource
+  ) -> any OperatorViewService {
+    switch self {
+    case .locks(let locks):
+      makeOperatorView(of: locks, identity: identity, replica: replica, time: time)
+    case .semaphores(let permits, let locks, let history):
+      makeOperatorView(
+        of: permits, locks: locks, history: history, identity: identity, replica: replica,
+        time: time)
     }
   }
 }

@@ -136,8 +136,7 @@ private struct SemaphoreInstruments: Sendable {
     // Totals decrease when the store expires an unused semaphore.
     reclaimed.increment(by: max(counts.reclaimed - last.reclaimed, 0))
     lost.increment(by: max(counts.lost - last.lost, 0))
-    let (seconds, attoseconds) = (counts.overLength - last.overLength).components
-    overLength.increment(by: max(Double(seconds) + Double(attoseconds) / 1e18, 0))
+    overLength.increment(by: max((counts.overLength - last.overLength) / .seconds(1), 0))
   }
 
   func destroy() {

@@ -112,7 +112,7 @@ struct WebhookEndpoint: Sendable {
     }
     let verdict = await decide(request.headers, review, deadline: deadline)
     metrics.record(verdict.outcome, time.now - start)
-    events?.add(verdict, at: admission.wallClock())
+    events?.add(verdict, at: time.unixSeconds)
     return Reply(body: verdict.response.encoded(uid: review.uid), verdict: verdict)
   }
 

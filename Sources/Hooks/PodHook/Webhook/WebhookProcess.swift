@@ -68,7 +68,7 @@ package struct WebhookProcess: Sendable {
     probeRoutes.addReadiness(readiness)
     let view =
       configuration.viewAccess == .off
-      ? nil : makeOperatorView(of: store, identity: identity, replica: replica, time: time)
+      ? nil : store.operatorView(identity: identity, replica: replica, time: time)
     view?.addRoutes(to: &probeRoutes, for: configuration.viewAccess)
     let probes = try MonitorServer(
       name: "probes", address: configuration.probeAddress, option: "health-probe-bind-address",

@@ -16,7 +16,8 @@ import Testing
     queue = ScriptedQueue(time: time)
     locks = ScriptedStore(time: time)
     inspection = SemaphoreInspection(
-      semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: time), time: time)
+      store: queue, semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: time),
+      time: time)
   }
 
   private func claim(_ pod: String, uid: String? = nil, isGenerated: Bool = false) async throws

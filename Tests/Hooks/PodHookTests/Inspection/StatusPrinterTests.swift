@@ -51,15 +51,14 @@ import Testing
     }
   }
 
-  private let time = ManualTime()
+  private let time = ManualTime(unixSeconds: 1000)
   private let script = Script()
 
   private func printer(
     _ format: OutputFormat, isTerminal: Bool = false
   ) -> StatusPrinter {
     StatusPrinter(
-      format: format, isWatching: false, output: script.output(isTerminal: isTerminal), time: time,
-      wallClock: { [time] in Int(time.now.components.seconds) })
+      format: format, isWatching: false, output: script.output(isTerminal: isTerminal), time: time)
   }
 
   /// Runs `body` concurrently with the watch, which is asleep whenever `body` runs.

@@ -6,7 +6,7 @@ import Testing
 @Suite struct HolderHistoryTests {
   private static let key = NamespacedKey(namespace: "demo", key: "k")
 
-  /// A lock with 10 seconds of its lease left.
+  /// A lock with 10 seconds of its TTL left.
   private static func lock(_ pod: String, since: Int, key: NamespacedKey = key) -> LockReport {
     let holder = Holder(pod: pod, podUID: "uid-\(pod)", since: since)
     let owner = LockOwnership(

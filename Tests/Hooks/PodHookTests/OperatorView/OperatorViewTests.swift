@@ -20,10 +20,8 @@ import Testing
     _ viewed: HookStore? = nil, for access: ViewAccess = .all,
     _ body: (@Sendable (MonitorRequest) async -> MonitorResponse) async throws -> Void
   ) async throws {
-    let (time, start) = (time, time.now)
-    let view = makeOperatorView(
-      of: viewed ?? .locks(store), identity: webhookFixture.identity, replica: "hook-1", time: time,
-      wallClock: { AdmissionFixture.today + Int((time.now - start).components.seconds) })
+    let view = (viewed ?? .locks(store)).operatorView(
+      identity: webhookFixture.identity, replica: "hook-1", time: time)
     var routes = MonitorRoutes()
     view.addRoutes(to: &routes, for: access)
     let ending = try await ServiceOutcome.of(view) { [routes] group in
@@ -144,7 +142,7 @@ import Testing
     let viewed = HookStore.semaphores(queue, locks: store, history: PermitHistory())
     try await watch(viewed) { fetch in
       let page = text(await fetch(page))
-      #expect(page.contains("<b>2</b> of 3 permits") && page.contains("\"Lease left\">2 min<"))
+      #expect(page.contains("<b>2</b> of 3 permits") && page.contains("\"Time left\">2 min<"))
       let list = await fetch(MonitorRequest(uri: "/api/v1/semaphores"))
       let semaphore = try #require(try JSONValue(parsing: list.body).array?.first)
       #expect(semaphore["inFlight"] == 2 && semaphore["holders"]?.array?.count == 2)

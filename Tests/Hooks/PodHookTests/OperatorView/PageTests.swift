@@ -24,7 +24,7 @@ import Testing
     _ name: String = "writer", pod: String = "writer-0", waiting: [String] = []
   ) -> OperatorPage.Key {
     var holder = OperatorPage.Pod(name: pod)
-    (holder.node, holder.leaseLeft) = ("node-3", 8)
+    (holder.node, holder.timeLeft) = ("node-3", 8)
     holder.period = (Self.now - 7503)...Self.now
     return OperatorPage.Key(
       namespace: "team-a", name: name, fencingToken: 42, holders: .init([holder]),
@@ -34,7 +34,7 @@ import Testing
   @Test func showsHoldersAndWaiters() {
     let html = page(.locks, [key(waiting: ["next-1", "next-2"])])
     for text in [
-      "writer-0", "node-3", ">2 h 5 min<", "\"Lease left\">8 s<", "fencing token 42", "2 waiting",
+      "writer-0", "node-3", ">2 h 5 min<", "\"Time left\">8 s<", "fencing token 42", "2 waiting",
       "<title>(2) exactly-one-pod-hook</title>", "2026-11-21 08:59:56 UTC",
       "href=\"?key=team-a%2Fwriter\"", "<th scope=\"col\">Pod</th>",
     ] { #expect(html.contains(text), "\(text)") }

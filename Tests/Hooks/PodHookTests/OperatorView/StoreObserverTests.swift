@@ -11,7 +11,7 @@ import Testing
   private func observe(_ body: (StoreObserver<LockReport>) async throws -> Void) async throws {
     let observer = StoreObserver<LockReport>(
       .locks(fixture.store), stores: [fixture.store], permitLifetime: .zero, events: RecentEvents(),
-      time: fixture.time, wallClock: { AdmissionFixture.today })
+      time: fixture.time)
     let outcome = try await ServiceOutcome.of(observer) { group in
       try await body(observer)
       await group.triggerGracefulShutdown()

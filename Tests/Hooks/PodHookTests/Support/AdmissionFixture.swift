@@ -10,7 +10,7 @@ import Testing
 
 /// The lock webhook without HTTP, with an in-memory store and a manual clock.
 struct AdmissionFixture {
-  let time = ManualTime()
+  let time = ManualTime(unixSeconds: AdmissionFixture.today)
   let store: ScriptedStore
   var hook: PodAdmission
   let identity: HookIdentity
