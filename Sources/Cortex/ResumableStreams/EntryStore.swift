@@ -1,3 +1,4 @@
+package import Core
 package import ServiceLifecycle
 
 /// Buffers streamed responses in memory or Redis, so that clients can reconnect and resume them.
@@ -35,7 +36,7 @@ package protocol EntryStore: Service {
   ) async throws(ResumeError)
 
   /// The clock for deadlines.
-  var clock: any StreamClock { get }
+  var clock: any TimeSource { get }
 
   var statistics: BufferStatistics { get }
 }

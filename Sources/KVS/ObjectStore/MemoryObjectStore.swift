@@ -1,3 +1,4 @@
+package import Core
 import NIOCore
 import ServiceLifecycle
 import Synchronization
@@ -25,14 +26,15 @@ package final class MemoryObjectStore: ObjectStore {
 
   private let maximumBytes: Int
   private let sweepInterval: Duration
-  private let clock: WallClock
+  private let clock: any TimeSource
   private let state = Mutex(State())
 
   /// - Parameters:
   ///   - maximumBytes: The capacity, which is capped at 2 GiB. A write beyond it throws `full`.
   ///   - sweepInterval: The interval between removals of expired values.
   package init(
-    maximumBytes: Int = 1 << 30, sweepInterval: Duration = .seconds(30), clock: WallClock = .system
+    maximumBytes: Int = 1 << 30, sweepInterval: Duration = .seconds(30),
+    clock: any TimeSource = SystemTime()
   ) {
     // A `ByteBuffer` holds less than 4 GiB.
     self.maximumBytes = min(maximumBytes, 2 << 30)
@@ -44,7 +46,7 @@ package final class MemoryObjectStore: ObjectStore {
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
     if Task.isCancelled { throw ObjectStoreError.cancelled }
-    let now = clock.now
+    let now = clock.objectTime
     let value = state.withLock { state in
       state.info(key, at: now) == nil ? nil : state.values[key]
     }
@@ -62,7 +64,7 @@ package final class MemoryObjectStore: ObjectStore {
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> HeadResult {
     if Task.isCancelled { throw .cancelled }
-    let now = clock.now
+    let now = clock.objectTime
     return request.evaluate(against: state.withLock { $0.info(key, at: now) })
   }
 
@@ -79,7 +81,7 @@ package final class MemoryObjectStore: ObjectStore {
       bytes.writeBuffer(&next)
     }
     if Task.isCancelled { throw .cancelled }
-    let now = clock.now
+    let now = clock.objectTime
     let info = ObjectInfo(
       size: bytes.readableBytes, etag: .random(), modified: now, contentType: request.contentType,
       expires: request.expires)
@@ -98,7 +100,7 @@ package final class MemoryObjectStore: ObjectStore {
     _ key: ObjectKey, if condition: WriteCondition
   ) async throws(ObjectStoreError) {
     if Task.isCancelled { throw .cancelled }
-    let now = clock.now
+    let now = clock.objectTime
     let isSatisfied = state.withLock { state in
       guard condition.holds(for: state.info(key, at: now)) else { return false }
       state.remove(key)
@@ -109,7 +111,7 @@ package final class MemoryObjectStore: ObjectStore {
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
     if Task.isCancelled { throw .cancelled }
-    let now = clock.now
+    let now = clock.objectTime
     let prefix = Array(request.prefix.utf8)
     let infos = state.withLock { state in
       state.values.compactMap { key, value in
@@ -135,14 +137,14 @@ package final class MemoryObjectStore: ObjectStore {
 
   /// Removes expired values.
   func sweep() {
-    let now = clock.now
+    let now = clock.objectTime
     state.withLock { state in
       for (key, value) in state.values where value.info.isExpired(at: now) { state.remove(key) }
     }
   }
 
   private func check(_ condition: WriteCondition, for key: ObjectKey) throws(ObjectStoreError) {
-    let now = clock.now
+    let now = clock.objectTime
     let isSatisfied = state.withLock { condition.holds(for: $0.info(key, at: now)) }
     if !isSatisfied { throw .conditionFailed(condition) }
   }

@@ -1,3 +1,4 @@
+import Core
 import LocalServers
 import Synchronization
 import TestSupport
@@ -8,9 +9,9 @@ import Testing
 /// Expiry and reader deadlines, driven by a manual clock.
 @Suite(.timeLimit(.minutes(5))) struct ExpiryTests {
   private func withMemory(
-    _ body: (MemoryEntryStore, ManualClock) async throws -> Void
+    _ body: (MemoryEntryStore, ManualTime) async throws -> Void
   ) async throws {
-    let clock = ManualClock()
+    let clock = ManualTime(.zero)
     let store = MemoryEntryStore(clock: clock)
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
@@ -92,7 +93,7 @@ import Testing
 
   @Test func readersAreWokenByEventsAlone() async throws {
     // The clock never advances, so a reader that misses a wakeup hangs.
-    let streams = ResumableStreams(store: MemoryEntryStore(clock: ManualClock()))
+    let streams = ResumableStreams(store: MemoryEntryStore(clock: ManualTime(.zero)))
     try await withThrowingTaskGroup(of: [String].self) { group in
       for _ in 0..<50 {
         let writer = streams.begin(owner: "ann")

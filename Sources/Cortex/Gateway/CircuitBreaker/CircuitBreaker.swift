@@ -1,3 +1,4 @@
+import Core
 import Logging
 import Synchronization
 
@@ -38,24 +39,24 @@ final class CircuitBreaker: Sendable {
   private let store: (any CircuitStore)?
   private let timeout: Duration
   private let local: Mutex<LocalState>
-  private let now: @Sendable () -> Duration
+  private let time: any TimeSource
   private let logger: Logger
 
   /// - Parameters:
   ///   - store: `nil` for a circuit that is local to this process.
   ///   - timeout: The timeout of each store command.
   ///   - retryDelay: How long to bypass the store after it has failed.
-  ///   - now: A monotonic clock with any origin.
+  ///   - time: The clock of the local circuit.
   init(
     _ configuration: CircuitConfiguration = CircuitConfiguration(),
     store: (any CircuitStore)? = nil,
     timeout: Duration = .milliseconds(100), retryDelay: Duration = .seconds(1),
-    now: @escaping @Sendable () -> Duration = monotonicTime, logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
     self.store = store
     self.timeout = timeout
-    self.now = now
+    self.time = time
     self.logger = logger
     local = Mutex(
       LocalState(circuit: Circuit(configuration), storeHealth: StoreHealth(retryDelay: retryDelay)))
@@ -125,7 +126,7 @@ final class CircuitBreaker: Sendable {
 
   // MARK: Commands
 
-  private var milliseconds: Int64 { max(now().millisecondsRoundedDown, 0) }
+  private var milliseconds: Int64 { max(time.now.millisecondsRoundedDown, 0) }
 
   private func apply(_ command: Circuit.Command) -> Circuit.Reply {
     let now = milliseconds

@@ -48,7 +48,7 @@ final class SpendLimiter: Sendable {
   private let limiter: TokenLimiter
   private let defaultLimit: Money?
   private let defaultPeriod: Period.Length
-  private let now: @Sendable () -> Int64
+  private let time: any TimeSource
   private let logger: Logger
   /// When a missing price was last logged, in Unix seconds.
   private let lastWarning = Atomic<Int64>(0)
@@ -59,18 +59,18 @@ final class SpendLimiter: Sendable {
   /// - Parameters:
   ///   - prices: Returns the current table, or `nil` if none is configured.
   ///   - store: Not the store of the token budgets.
-  ///   - now: The Unix time in seconds.
+  ///   - time: Its time of day decides the budget period.
   init(
     _ configuration: GatewayConfiguration, prices: @escaping @Sendable () -> PriceTable?,
     upstreams: @escaping Upstreams, store: any TokenBudgetStore,
-    now: @escaping @Sendable () -> Int64 = { Int64(SystemTime().unixSeconds) }, logger: Logger
+    time: any TimeSource = SystemTime(), logger: Logger
   ) {
     var logger = logger
     logger[metadataKey: "budget"] = "money"
     self.prices = prices
     self.upstreams = upstreams
     self.store = store
-    self.now = now
+    self.time = time
     self.logger = logger
     defaultLimit = configuration.budget
     defaultPeriod = configuration.budgetPeriod
@@ -86,7 +86,7 @@ final class SpendLimiter: Sendable {
   var currency: String? { prices()?.currency }
 
   func budget(of caller: Caller) -> Budget {
-    let time = now()
+    let time = Int64(self.time.unixSeconds)
     let period = Period(caller.moneyBudget?.period ?? defaultPeriod, containing: time)
     return Budget(
       limit: caller.moneyBudget?.limit ?? defaultLimit, period: period, time: time,
@@ -188,7 +188,7 @@ final class SpendLimiter: Sendable {
 
   /// Logs at most one line per minute, because clients choose model names.
   private func warnOfMissingPrice(_ model: String?, at upstream: String) {
-    let time = now()
+    let time = Int64(self.time.unixSeconds)
     guard abs(time - lastWarning.load(ordering: .relaxed)) >= 60 else { return }
     lastWarning.store(time, ordering: .relaxed)
     logger.warning(

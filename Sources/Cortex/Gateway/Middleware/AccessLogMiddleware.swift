@@ -1,3 +1,4 @@
+import Core
 import Logging
 
 /// Counts each request and logs one line for it at debug level. Bodies are never logged.
@@ -21,7 +22,7 @@ struct AccessLogMiddleware: Middleware {
     var metadata: Logger.Metadata = [
       "request": "\(context.id)", "endpoint": "\(context.endpoint.rawValue)",
       "status": "\(context.writer.status ?? 0)",
-      "seconds": "\((monotonicTime() - context.start) / .seconds(1))",
+      "seconds": "\((SystemTime().now - context.start) / .seconds(1))",
     ]
     if context.endpoint != .other { metadata["user"] = "\(entry.user)" }
     if let model = entry.model { metadata["model"] = "\(model.prefix(128))" }

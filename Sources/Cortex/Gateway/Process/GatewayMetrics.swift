@@ -1,3 +1,4 @@
+import Core
 import CoreMetrics
 import LLMProtocols
 import Metrics
@@ -129,9 +130,9 @@ final class GatewayMetrics: Sendable {
   func record(_ record: UsageRecord) {
     guard record.providerFailed || record.usage != nil else { return }
     let (series, tokens) = series(record)
-    if record.providerFailed { series.failed.record(duration: monotonicTime() - record.start) }
+    if record.providerFailed { series.failed.record(duration: SystemTime().now - record.start) }
     guard let usage = record.usage?.usage else { return }
-    if !record.providerFailed { series.duration.record(duration: monotonicTime() - record.start) }
+    if !record.providerFailed { series.duration.record(duration: SystemTime().now - record.start) }
     if let first = record.firstToken { series.firstToken.record(duration: first - record.start) }
     series.input.record(usage.input)
     series.output.record(usage.output)

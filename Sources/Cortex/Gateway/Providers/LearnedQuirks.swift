@@ -1,3 +1,4 @@
+import Core
 import LLMProtocols
 import Synchronization
 
@@ -20,19 +21,19 @@ final class LearnedQuirks: Sendable {
 
   private struct Entry {
     var quirks: ProviderQuirks
-    let expiry: ContinuousClock.Instant
+    let expiry: Duration
   }
 
   private let base: ProviderQuirks
-  private let now: @Sendable () -> ContinuousClock.Instant
+  private let time: any TimeSource
   private let entries = Mutex<[Key: Entry]>([:])
 
   /// - Parameters:
   ///   - base: The quirks of a model about which nothing has been learned.
-  ///   - now: The clock.
-  init(base: ProviderQuirks, now: @escaping @Sendable () -> ContinuousClock.Instant = { .now }) {
+  ///   - time: The clock.
+  init(base: ProviderQuirks, time: any TimeSource = SystemTime()) {
     self.base = base
-    self.now = now
+    self.time = time
   }
 
   /// - Parameters:
@@ -40,7 +41,7 @@ final class LearnedQuirks: Sendable {
   ///   - account: See `Caller.account`.
   func quirks(for model: String?, account: String) -> ProviderQuirks {
     let key = Key(model: model, account: account)
-    guard let entry = entries.withLock({ $0[key] }), entry.expiry > now() else { return base }
+    guard let entry = entries.withLock({ $0[key] }), entry.expiry > time.now else { return base }
     return entry.quirks
   }
 
@@ -49,7 +50,8 @@ final class LearnedQuirks: Sendable {
   func remember(_ quirks: ProviderQuirks, for model: String?, account: String) {
     guard model?.utf8.count ?? 0 <= Self.maximumNameBytes else { return }
     let key = Key(model: model, account: account)
-    let (quirks, now) = (quirks.lasting, now())
+    let quirks = quirks.lasting
+    let now = time.now
     entries.withLock { entries in
       // An entry keeps its expiry, or each new quirk would prolong the older ones.
       if let entry = entries[key], entry.expiry > now {

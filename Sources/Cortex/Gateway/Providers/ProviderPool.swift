@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import JSON
 import LLMProtocols
@@ -11,7 +12,7 @@ final class ProviderPool: Sendable {
   private let providers: ProviderSet
   private let monitor: ProviderMonitor
   private let tracing: RequestTracing
-  private let retryBudget = Mutex(RetryBudget(now: monotonicTime()))
+  private let retryBudget = Mutex(RetryBudget(now: SystemTime().now))
   private let balancer = Mutex(LoadBalancer())
 
   init(_ providers: ProviderSet, monitor: ProviderMonitor, tracing: RequestTracing) {
@@ -73,7 +74,7 @@ final class ProviderPool: Sendable {
     exchange: (ProviderSender) async throws -> ProviderReply
   ) async throws -> ProviderReply {
     let candidates = try provider.map { [$0] } ?? candidates(for: call.model)
-    retryBudget.withLock { $0.callBegan(at: monotonicTime()) }
+    retryBudget.withLock { $0.callBegan(at: SystemTime().now) }
     var spent: Set<Int> = []
     var attemptNumber = 1
     while true {
@@ -83,7 +84,7 @@ final class ProviderPool: Sendable {
       guard call.allowsRetries, spent.count < candidates.count,
         let retryAfter = failover.minimumRetryDelay,
         let delay = retryBudget.withLock({
-          $0.delay(afterAttempt: attemptNumber, retryAfter: retryAfter, at: monotonicTime())
+          $0.delay(afterAttempt: attemptNumber, retryAfter: retryAfter, at: SystemTime().now)
         })
       else { return try failover.result() }
       monitor.recordRetry()
@@ -129,7 +130,7 @@ final class ProviderPool: Sendable {
     let quota = sender.route.quota
     if status == 429 {
       let delay = RetryAfter.duration(in: headers)
-      if balancer.withLock({ $0.coolDown(quota, retryAfter: delay, at: monotonicTime()) }) {
+      if balancer.withLock({ $0.coolDown(quota, retryAfter: delay, at: SystemTime().now) }) {
         monitor.recordCooldown(of: sender.provider.name)
       }
     } else if status < 400, sender.route.isCoolingDown {
@@ -147,7 +148,7 @@ final class ProviderPool: Sendable {
     let routes = LoadBalancer.routes(
       among: candidates.map(\.configuration), model: call.model, seed: seed)
     if call.usesStoredState { return routes }
-    return balancer.withLock { $0.applyingCooldowns(to: routes, at: monotonicTime()) }
+    return balancer.withLock { $0.applyingCooldowns(to: routes, at: SystemTime().now) }
   }
 
   private func attempt(

@@ -1,3 +1,4 @@
+import Core
 import HTTPServer
 import JSON
 import LLMProtocols
@@ -12,7 +13,7 @@ import OTLP
 final class RequestContext {
   let exchange: HTTPExchange
   let id: String
-  let start = monotonicTime()
+  let start = SystemTime().now
   let path: RequestPath
   /// Whether the client expects Anthropic's format. On paths that both APIs share, the
   /// `anthropic-version` header decides.

@@ -1,3 +1,4 @@
+import Core
 import Logging
 import ServiceLifecycle
 import Synchronization
@@ -73,7 +74,7 @@ final class DeferredSettlements: Service {
 
   private func settle(_ item: Item) async {
     var item = item
-    let deadline = monotonicTime() + retryTimeout
+    let deadline = SystemTime().now + retryTimeout
     while true {
       do throws(BudgetError) {
         try await store.settle(item.reservation, used: item.used)
@@ -81,7 +82,7 @@ final class DeferredSettlements: Service {
       } catch {
         if error.kind == .cancelled { return drop("the process is stopping") }
         item.reservation = error.reservation
-        let now = monotonicTime()
+        let now = SystemTime().now
         let end = max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
         guard error.isRepeatable, now < end else { return drop(error.message) }
         guard (try? await Task.sleep(for: retryDelay)) != nil else {

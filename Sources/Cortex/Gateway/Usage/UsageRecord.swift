@@ -8,7 +8,7 @@ struct UsageRecord: Sendable {
   /// The client's name for the model; empty if the request names none.
   let model: String
   let user: String
-  /// A `monotonicTime()`, like `firstToken`.
+  /// An instant of `SystemTime`, like `firstToken`.
   let start: Duration
   /// Ends with the record, which for a resumable stream can be after the request.
   var span: GenAISpan?

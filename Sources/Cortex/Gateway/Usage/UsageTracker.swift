@@ -1,3 +1,4 @@
+import Core
 import LLMProtocols
 import Synchronization
 
@@ -65,7 +66,7 @@ final class UsageTracker: Sendable {
   @inline(never)
   func willSend(_ response: Response) async {
     if let usage = response.usage {
-      update { ($0.usage, $0.firstToken) = (usage, monotonicTime()) }
+      update { ($0.usage, $0.firstToken) = (usage, SystemTime().now) }
       await settle(usage)
     } else if case .bytes = response.body {
       await settle(nil)
@@ -94,7 +95,7 @@ final class UsageTracker: Sendable {
   /// A probe reports its success at the first event. The rest of a stream can take minutes, during
   /// which the breaker would admit no other call.
   private func recordFirstEvent() async {
-    update { $0.firstToken = monotonicTime() }
+    update { $0.firstToken = SystemTime().now }
     guard let flex = read(\.flex), flex.ticket.isProbe,
       let outcome = read({ $0.outcome(as: flex.kind) })
     else { return }

@@ -1,3 +1,4 @@
+package import Core
 import ServiceLifecycle
 import Synchronization
 
@@ -41,12 +42,12 @@ package final class MemoryEntryStore: EntryStore {
   private static let pollInterval = Duration.seconds(5)
   private static let sweepInterval = Duration.seconds(1)
 
-  package let clock: any StreamClock
+  package let clock: any TimeSource
   let buffer: Mutex<MemoryBuffer>
   private let waiters = EntryWaiters()
 
   package init(
-    limits: BufferLimits = BufferLimits(), clock: any StreamClock = SystemStreamClock()
+    limits: BufferLimits = BufferLimits(), clock: any TimeSource = SystemTime()
   ) {
     self.clock = clock
     buffer = Mutex(MemoryBuffer(limits: limits))

@@ -1,3 +1,4 @@
+package import Core
 package import Logging
 package import NIOCore
 package import Redis
@@ -41,7 +42,7 @@ package final class RedisEntryStore: EntryStore {
   private static let sendInterval = Duration.milliseconds(20)
 
   private let limits: BufferLimits
-  package let clock: any StreamClock = SystemStreamClock()
+  package let clock: any TimeSource = SystemTime()
   private let configuration: Configuration
   let keys: RedisStreamKeys
   private let client: RedisClient

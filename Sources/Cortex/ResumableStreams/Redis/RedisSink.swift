@@ -6,14 +6,14 @@ import Synchronization
 final class RedisSink: EntrySink {
   let cipher: StreamCipher
   private let queue: Mutex<AppendQueue>
-  private let clock: any StreamClock
+  private let clock: any TimeSource
   private let outbox: RedisOutbox
   /// Whether the stream is fully stored or the latest attempt failed.
   private let isSettled = Observed(false)
   private let readerPosition = Atomic<UInt32>(0)
 
   init(
-    cipher: StreamCipher, configuration: AppendQueue.Configuration, clock: any StreamClock,
+    cipher: StreamCipher, configuration: AppendQueue.Configuration, clock: any TimeSource,
     outbox: RedisOutbox
   ) {
     self.cipher = cipher

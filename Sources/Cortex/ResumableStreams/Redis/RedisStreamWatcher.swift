@@ -1,3 +1,4 @@
+import Core
 import Logging
 import NIOCore
 import Redis
@@ -28,7 +29,7 @@ final class RedisStreamWatcher: Sendable {
   private let waiters: EntryWaiters
   /// Beyond this limit, each call watches a random sample.
   private let maximumStreams: Int
-  private let clock: any StreamClock
+  private let clock: any TimeSource
   private let state = Mutex(State())
   private let newReaderSignals: AsyncStream<Void>
   private let newReaderSignal: AsyncStream<Void>.Continuation
@@ -38,7 +39,7 @@ final class RedisStreamWatcher: Sendable {
   init(
     connection: RedisConfiguration, eventLoopGroup: any EventLoopGroup, sharedClient: RedisClient,
     keys: RedisStreamKeys, waiters: EntryWaiters, maximumStreams: Int,
-    clock: any StreamClock, logger: Logger
+    clock: any TimeSource, logger: Logger
   ) {
     var connection = connection
     connection.clientName += "-watch"

@@ -8,13 +8,13 @@ import ObjectStore
 struct ReadHandler {
   let store: any ObjectStore
   let access: AccessControl
-  let clock: WallClock
+  let clock: any TimeSource
   /// Serves paths that have no value, or nil to respond with 404.
   let directoryIndex: DirectoryHandler?
 
   func get(_ key: ObjectKey, _ context: inout RequestContext) async throws {
     try access.check(.read, key.text, for: context)
-    let request = try context.headers.readRequest(hasRange: true, now: clock.now)
+    let request = try context.headers.readRequest(hasRange: true, now: clock.objectTime)
     try await store.read(key, request) { result in
       guard case .content(let info, let part, let content) = result else {
         return try await respondWithoutContent(key, result, &context)
@@ -31,7 +31,7 @@ struct ReadHandler {
 
   func head(_ key: ObjectKey, _ context: inout RequestContext) async throws {
     try access.check(.read, key.text, for: context)
-    let request = try context.headers.readRequest(hasRange: false, now: clock.now)
+    let request = try context.headers.readRequest(hasRange: false, now: clock.objectTime)
     let result = try await store.head(key, request)
     guard case .content(let info, let part) = result else {
       return try await respondWithoutContent(key, ReadResult(withoutContent: result), &context)
@@ -66,7 +66,7 @@ struct ReadHandler {
   private func addValidators(of info: ObjectInfo, to head: inout HTTPServerResponseHead) {
     head.add("etag", info.etag.description)
     head.add("last-modified", HTTPDate.text(info.modified))
-    if let expires = info.expires { head.add("x-kvs-ttl", Int(max(0, expires - clock.now))) }
+    if let expires = info.expires { head.add("x-kvs-ttl", Int(max(0, expires - clock.objectTime))) }
   }
 
   private func respondWithoutContent(

@@ -1,3 +1,4 @@
+import Core
 import HTTPServer
 import NIOCore
 import NIOHTTP1
@@ -7,7 +8,7 @@ import ObjectStore
 struct WriteHandler {
   let store: any ObjectStore
   let access: AccessControl
-  let clock: WallClock
+  let clock: any TimeSource
   let maximumValueBytes: Int
   let lockHandler: LockHandler
 
@@ -17,7 +18,7 @@ struct WriteHandler {
     try headers.checkContent()
     var request = WriteRequest(length: nil, maximumLength: maximumValueBytes)
     request.condition = try headers.writeCondition()
-    request.expires = try headers.expires(now: clock.now)
+    request.expires = try headers.expires(now: clock.objectTime)
     request.contentType = try headers.explicitContentType()
     request.length = try length(context)
     let lockID = try RequestTarget.lockID(in: context.exchange.request.uri)

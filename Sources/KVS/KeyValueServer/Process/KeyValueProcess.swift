@@ -1,3 +1,4 @@
+package import Core
 import Glibc
 import HTTPServer
 import Logging
@@ -22,7 +23,8 @@ package struct KeyValueProcess: Sendable {
   /// Binds the addresses and loads the tokens file, so that configuration errors surface at
   /// startup.
   package init(
-    configuration: KeyValueConfiguration, store: any ObjectStore, clock: WallClock = .system,
+    configuration: KeyValueConfiguration, store: any ObjectStore,
+    clock: any TimeSource = SystemTime(),
     eventLoopGroup: any EventLoopGroup, telemetry: TracedTelemetry
   ) throws(FatalError) {
     let logger = telemetry.logger

@@ -1,3 +1,4 @@
+import Core
 import HTTPServer
 import Logging
 import NIOCore
@@ -22,7 +23,7 @@ final class KeyValueService: Sendable {
 
   init(
     configuration: KeyValueConfiguration, store: any ObjectStore, tokens: TokenFile?,
-    readiness: Readiness, clock: WallClock, metrics: KeyValueMetrics, logger: Logger
+    readiness: Readiness, clock: any TimeSource, metrics: KeyValueMetrics, logger: Logger
   ) {
     let access = AccessControl(
       tokens: tokens, trustedHeader: configuration.trustedHeader,

@@ -1,6 +1,7 @@
 import LLMProtocols
 import Logging
 import Redis
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -8,7 +9,7 @@ import Testing
 @Suite(.sharedServers) struct SpendLimiterTests {
   /// 2028-02-28T00:00:00Z, in a leap year.
   private static let start: Int64 = 1_835_308_800
-  private let clock = FakeClock()
+  private let clock = ManualTime(.seconds(1_000_000), unixSeconds: Int(Self.start))
   private let record = UsageRecord(
     endpoint: .chat, model: "m", user: "anonymous", start: .zero, promptTokens: 0)
 
@@ -17,11 +18,9 @@ import Testing
     var configuration = GatewayConfiguration()
     (configuration.budget, configuration.budgetPeriod) = (Money(parsing: "10"), period)
     let table = try PriceTable(entries: #"{"model":"m","input":1e6,"output":1e6}"#)
-    let origin = clock.now
     return SpendLimiter(
       configuration, prices: { table }, upstreams: { [("a", $0)] },
-      store: MemoryTokenBudgetStore { [clock] in clock.now },
-      now: { [clock] in Self.start + (clock.now - origin).components.seconds }, logger: .silent)
+      store: MemoryTokenBudgetStore(time: clock), time: clock, logger: .silent)
   }
 
   private func admit(_ limiter: SpendLimiter, _ tokens: Int) async throws -> SpendLimiter.Hold {

@@ -1,10 +1,12 @@
+import Core
+import TestSupport
 import Testing
 
 @testable import ResumableStreams
 
 @Suite struct RedisOutboxTests {
   @Test func everySinkGetsATurnWhileBatchesAreScarce() {
-    let clock = ManualClock()
+    let clock = ManualTime(.zero)
     var random = SystemRandomNumberGenerator()
     let cipher = StreamCipher(.random(using: &random), owner: "ann")
     let outbox = RedisOutbox(maximumBytes: 1 << 20, maximumBatches: 4)

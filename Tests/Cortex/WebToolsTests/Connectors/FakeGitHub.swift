@@ -2,6 +2,7 @@ import Agent
 import Core
 import JSON
 import NIOHTTP1
+import TestSupport
 import WebTools
 
 /// A strict fake of GitHub's API for the repository `o/r`.
@@ -20,8 +21,8 @@ struct FakeGitHub: Sendable {
 
   var client: FakeWebClient { FakeWebClient(payload: payload) }
 
-  func connector(_ client: FakeWebClient, now: Int64 = 1_800_000_000) -> GitHubConnector {
-    GitHubConnector(client: client, token: Self.token, now: { now })
+  func connector(_ client: FakeWebClient) -> GitHubConnector {
+    GitHubConnector(client: client, token: Self.token, time: ManualTime(unixSeconds: 1_800_000_000))
   }
 
   func open(_ text: String) async throws -> String {

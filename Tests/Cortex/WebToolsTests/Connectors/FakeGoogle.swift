@@ -5,6 +5,7 @@ import CryptoExtras
 import FoundationEssentials
 import JSON
 import NIOHTTP1
+import TestSupport
 import WebTools
 
 /// A strict fake of Google's token, Drive and Sheets APIs, with a manual clock.
@@ -19,7 +20,6 @@ final class FakeGoogle: Sendable {
   }
 
   struct State: Sendable {
-    var now: Int64 = 1_800_000_000
     /// The expiry of each token.
     var tokens: [String: Int64] = [:]
     var files: [String: File] = [:]
@@ -34,6 +34,7 @@ final class FakeGoogle: Sendable {
   static let email = "reader@project.iam.gserviceaccount.com"
   private static let tokenAddress = "https://oauth2.googleapis.com/token"
 
+  let time = ManualTime(unixSeconds: 1_800_000_000)
   let state = Observed(State())
   let key: _RSA.Signing.PrivateKey
 
@@ -61,7 +62,7 @@ final class FakeGoogle: Sendable {
     let account = try GoogleServiceAccount(parsing: keyFile())
     return GoogleDriveConnector(
       client: client, credentials: credentials ?? .serviceAccount(account),
-      now: { self.state.current.now })
+      time: time)
   }
 
   func open(_ text: String) async throws -> ToolResult { try await connector(client).open(text) }
@@ -78,7 +79,7 @@ final class FakeGoogle: Sendable {
       return request.payload(refusal.body, status: refusal.status, refusal.headers)
     }
     if request.address.description == Self.tokenAddress { return token(request) }
-    let now = state.current.now
+    let now = Int64(time.unixSeconds)
     let token = request.credentials["authorization"].first?.dropFirst("Bearer ".count) ?? ""
     guard let end = state.current.tokens[String(token)], now < end else {
       return refuse(request, 401, "authError")
@@ -142,12 +143,12 @@ final class FakeGoogle: Sendable {
     let form = WebRequest.fields(String(decoding: request.body ?? [], as: UTF8.self))
     guard request.method == .POST, request.credentials.isEmpty,
       request.headers["content-type"] == ["application/x-www-form-urlencoded"],
-      isAllowed(form, now: state.current.now)
+      isAllowed(form, now: Int64(time.unixSeconds))
     else { return request.payload(#"{"error": "invalid_grant"}"#, status: 400) }
     return state.update { state in
       state.forms.append(form)
       let token = "ya29.\(state.forms.count)"
-      state.tokens[token] = state.now + 3600
+      state.tokens[token] = Int64(time.unixSeconds) + 3600
       return request.payload(
         #"{"access_token": "\#(token)", "expires_in": 3599, "token_type": "Bearer"}"#)
     }

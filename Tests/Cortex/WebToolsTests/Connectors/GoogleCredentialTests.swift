@@ -2,6 +2,7 @@ import Agent
 import Core
 import JSON
 import NIOHTTP1
+import TestSupport
 import Testing
 import WebTools
 
@@ -22,7 +23,7 @@ import WebTools
   @Test func cachesATokenUntilAMinuteBeforeExpiry() async throws {
     let connector = try google.connector(google.client)
     for (seconds, tokens) in [(0, 1), (3538, 1), (1, 2), (3600, 3)] as [(Int64, Int)] {
-      google.state.update { $0.now += seconds }
+      google.time.advance(by: .seconds(seconds))
       _ = try await connector.open(Self.link)
       #expect(google.state.current.forms.count == tokens)
     }

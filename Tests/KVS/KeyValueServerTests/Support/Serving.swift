@@ -1,3 +1,4 @@
+import Core
 import HTTPServer
 import Logging
 import NIOCore
@@ -18,7 +19,7 @@ func response(
   configuration.logsEveryRequest = logsEveryRequest
   let service = KeyValueService(
     configuration: configuration, store: store, tokens: tokens, readiness: Readiness(),
-    clock: .system, metrics: KeyValueMetrics(), logger: logger)
+    clock: SystemTime(), metrics: KeyValueMetrics(), logger: logger)
   let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
   guard let port = socket.address.port, let descriptor = socket.takeDescriptor() else { return "" }
   let group = MultiThreadedEventLoopGroup.singleton

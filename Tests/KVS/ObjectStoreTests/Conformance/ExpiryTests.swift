@@ -1,18 +1,19 @@
 import ObjectStore
+import TestSupport
 import Testing
 
 @Suite("Object stores: expiry")
 struct ExpiryTests {
   @Test("A value is missing from its expiry time on", arguments: StoreKind.allCases)
   func expiring(_ kind: StoreKind) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
-      let info = try await store.putAndVerify("key", "value", expires: clock.now + 10)
-      #expect(info.expires == clock.now + 10)
+      let info = try await store.putAndVerify("key", "value", expires: clock.objectTime + 10)
+      #expect(info.expires == clock.objectTime + 10)
       try await store.put("stays", "value")
-      clock.advance(by: 9)
+      clock.advance(by: .seconds(9))
       #expect(try await store.get("key").value?.info == info)
-      clock.advance(by: 1)
+      clock.advance(by: .seconds(1))
       #expect(try await store.get("key") == .missing)
       #expect(try await store.head(try ObjectKey("key"), ReadRequest()) == .missing)
       let any = ReadRequest(conditions: ReadConditions(ifMatch: .any))
@@ -25,13 +26,13 @@ struct ExpiryTests {
     "Expired keys, and prefixes with only expired keys, are not listed",
     arguments: StoreKind.allCases)
   func listing(_ kind: StoreKind) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
       for key in ["a", "b/1", "b/2", "c/1", "c/2", "e"] {
-        try await store.put(key, "value", expires: clock.now + 1)
+        try await store.put(key, "value", expires: clock.objectTime + 1)
       }
-      for key in ["c/3", "d"] { try await store.put(key, "value", expires: clock.now + 2) }
-      clock.advance(by: 1)
+      for key in ["c/3", "d"] { try await store.put(key, "value", expires: clock.objectTime + 2) }
+      clock.advance(by: .seconds(1))
       #expect(try await store.names(ListRequest(limit: 1)) == ["c/3", "d"])
       #expect(try await store.names(ListRequest(delimiter: "/")) == ["c/", "d"])
       #expect(try await store.list(ListRequest(limit: 2)).next == nil)
@@ -40,11 +41,11 @@ struct ExpiryTests {
 
   @Test("A value that has expired counts as missing for conditions", arguments: StoreKind.allCases)
   func conditions(_ kind: StoreKind) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
-      let old = try await store.put("key", "old", expires: clock.now + 1)
+      let old = try await store.put("key", "old", expires: clock.objectTime + 1)
       let same = WriteCondition.matches(.oneOf([old.etag]))
-      clock.advance(by: 1)
+      clock.advance(by: .seconds(1))
       for condition in [WriteCondition.matches(.any), same] {
         #expect(
           try await failure { try await store.put("key", "new", if: condition) }
@@ -55,7 +56,7 @@ struct ExpiryTests {
       }
       try await store.put("key", "new", if: .isMissing)
       #expect(try await store.text("key") == "new")
-      clock.advance(by: 1000)
+      clock.advance(by: .seconds(1000))
       #expect(try await store.text("key") == "new")
     }
   }
@@ -64,10 +65,10 @@ struct ExpiryTests {
     "Exactly one concurrent creator of identical content replaces an expired value",
     arguments: StoreKind.allCases)
   func racingCreators(_ kind: StoreKind) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
-      try await store.put("key", "same", expires: clock.now + 1)
-      clock.advance(by: 1)
+      try await store.put("key", "same", expires: clock.objectTime + 1)
+      clock.advance(by: .seconds(1))
       let winners = try await withThrowingTaskGroup(of: Int.self) { group in
         for _ in 0..<16 {
           group.addTask {
@@ -85,14 +86,14 @@ struct ExpiryTests {
 
   @Test("A write without an expiry clears the previous expiry", arguments: StoreKind.allCases)
   func replacing(_ kind: StoreKind) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
-      try await store.put("key", "1", expires: clock.now + 5)
-      try await store.put("key", "2", expires: clock.now + 50)
-      clock.advance(by: 10)
+      try await store.put("key", "1", expires: clock.objectTime + 5)
+      try await store.put("key", "2", expires: clock.objectTime + 50)
+      clock.advance(by: .seconds(10))
       #expect(try await store.text("key") == "2")
       try await store.put("key", "3")
-      clock.advance(by: 100)
+      clock.advance(by: .seconds(100))
       #expect(try await store.text("key") == "3")
     }
   }

@@ -1,4 +1,5 @@
 import ObjectStore
+import TestSupport
 import Testing
 
 @Suite("Object stores: keys")
@@ -26,7 +27,7 @@ struct KeyTests {
   @Test(
     "A key above or below another is stored and listed, or refused", arguments: StoreKind.allCases)
   func nesting(_ kind: StoreKind) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
       let keys = try await store.putAll(["a/1", "a/1/x/y", "b/1/x/y", "b/1"], on: kind)
       #expect(try await store.names() == keys.sorted())
@@ -36,9 +37,9 @@ struct KeyTests {
       // Neither a deleted nor an expired key is in the way, but SeaweedFS's empty directories are.
       let later = kind == .seaweedfs ? ["a/1", "a/1/x/y"] : ["b/1", "b/1/x/y/z", "b", "b/1"]
       for key in later {
-        try await store.put(key, "value", expires: clock.now + 1, if: .isMissing)
+        try await store.put(key, "value", expires: clock.objectTime + 1, if: .isMissing)
         #expect(try await store.names() == [key])
-        clock.advance(by: 1)
+        clock.advance(by: .seconds(1))
       }
     }
   }

@@ -8,7 +8,7 @@ struct ModelTests {
     "A store behaves like a dictionary, or refuses what its server cannot do",
     arguments: StoreKind.allCases, 1...UInt64(Soak.size(2, soaking: 20)))
   func matchesModel(_ kind: StoreKind, seed: UInt64) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
       var model = StoreModel(store, kind: kind, clock: clock, seed: seed)
       for _ in 0..<Soak.size(250, soaking: 1000) { try await model.step() }
@@ -27,7 +27,7 @@ private struct StoreModel {
 
   private let store: any ObjectStore
   private let kind: StoreKind
-  private let clock: TestClock
+  private let clock: ManualTime
   private var random: SeededRandom
   /// Indexed by bytes, because strings that differ only in normalization compare equal.
   private var values: [Bytes: Value] = [:]
@@ -36,7 +36,7 @@ private struct StoreModel {
   private var written: [String] = []
   private var steps = 0
 
-  init(_ store: any ObjectStore, kind: StoreKind, clock: TestClock, seed: UInt64) {
+  init(_ store: any ObjectStore, kind: StoreKind, clock: ManualTime, seed: UInt64) {
     self.store = store
     self.kind = kind
     self.clock = clock
@@ -53,8 +53,8 @@ private struct StoreModel {
     case 16..<19: try await list(near: key)
     default:
       // A long step also makes expired values eligible for removal in the background.
-      clock.advance(by: pick([5, 5, 400]))
-      let now = clock.now
+      clock.advance(by: .seconds(pick([5, 5, 400])))
+      let now = clock.objectTime
       values = values.filter { ($0.value.expires ?? .max) > now }
     }
   }
@@ -70,7 +70,7 @@ private struct StoreModel {
 
   private mutating func write(_ key: String) async throws {
     let (condition, holds) = try nextCondition(for: key)
-    let expires = pick([nil, nil, clock.now + 5, clock.now + 20] as [Int64?])
+    let expires = pick([nil, nil, clock.objectTime + 5, clock.objectTime + 20] as [Int64?])
     let text = pick(["", "same", "value \(steps)", "value \(steps)"])
     var allowed: [ObjectStoreError.Kind?] = [holds ? nil : .conditionFailed]
     if kind.refusesName(key) {

@@ -1,12 +1,13 @@
 import NIOCore
 import ObjectStore
+import TestSupport
 import Testing
 
 @Suite("Object stores: reading")
 struct ReadingTests {
   @Test("A read returns the content and the metadata", arguments: StoreKind.allCases)
   func whole(_ kind: StoreKind) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
       let written = try await store.putAndVerify("key", "hello", type: "text/plain; charset=utf-8")
       #expect(written.size == 5)

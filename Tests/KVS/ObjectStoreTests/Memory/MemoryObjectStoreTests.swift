@@ -1,4 +1,5 @@
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -46,10 +47,10 @@ struct MemoryObjectStoreTests {
 
   @Test("Removing expired values frees capacity")
   func sweeping() async throws {
-    let clock = TestClock()
-    let store = MemoryObjectStore(maximumBytes: 10, clock: clock.wallClock)
-    try await store.put("a", "0123456789", expires: clock.now + 1)
-    clock.advance(by: 1)
+    let clock = ManualTime()
+    let store = MemoryObjectStore(maximumBytes: 10, clock: clock)
+    try await store.put("a", "0123456789", expires: clock.objectTime + 1)
+    clock.advance(by: .seconds(1))
     store.sweep()
     try await store.put("b", "0123456789")
   }

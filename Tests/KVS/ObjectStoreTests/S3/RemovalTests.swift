@@ -10,7 +10,7 @@ import Testing
 struct RemovalTests {
   @Test("A write waits for a removal in progress, but not for one whose process has failed")
   func writeWaits() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
     let capabilities = try await SharedS3Server.capabilities(.minio)
@@ -21,8 +21,8 @@ struct RemovalTests {
         try s3Store(proxy.endpoint, bucket: bucket, clock: clock) { $0.capabilities = capabilities }
       }
       let (sweeper, writer) = (stores[0], stores[1])
-      try await writer.put("key", "old", expires: clock.now)
-      clock.advance(by: sweeper.bucket.configuration.sweepDelay)
+      try await writer.put("key", "old", expires: clock.objectTime)
+      clock.advance(by: .seconds(sweeper.bucket.configuration.sweepDelay))
       // The delete is dropped, so the writer must assume that it is still in flight.
       await sweeper.sweeper.sweepOnce()
       #expect(proxy.requests.last?.hasPrefix("DELETE") == true)
@@ -33,7 +33,7 @@ struct RemovalTests {
           proxy.requests.count >= before + 5
         }
         #expect(proxy.requests.dropFirst(before).allSatisfy { $0.hasPrefix("HEAD") })
-        clock.advance(by: 60)
+        clock.advance(by: .seconds(60))
         try await group.waitForAll()
       }
       #expect(try await writer.text("key") == "new")
@@ -44,11 +44,11 @@ struct RemovalTests {
     "A value that replaces an expired one survives the removal",
     arguments: [StoreKind.minio, .seaweedfs])
   func replaced(_ kind: StoreKind) async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { opened in
       let store = try #require(opened as? S3ObjectStore)
       let key = try ObjectKey("key")
-      try await store.put("key", "old", expires: clock.now)
+      try await store.put("key", "old", expires: clock.objectTime)
       let expired = try #require(try await store.sweeper.metadata.find(key))
       try await store.put("key", "new")
       #expect(try await store.sweeper.deleter.removeExpired(key, expired) == false)

@@ -17,26 +17,26 @@ struct SweepTests {
   func round(_ kind: S3Server.Kind) async throws {
     let server = try await SharedS3Server.server(kind)
     let bucket = try await server.newBucket()
-    let clock = TestClock()
+    let clock = ManualTime()
     let store = try s3Store(server.endpoint, bucket: bucket, clock: clock) {
       $0.sweepRate = 10_000
       $0.sweepDelay = 0
     }
     for number in 0..<6 {
       try await store.put(
-        "key \(number)", "value", expires: number % 2 == 0 ? clock.now + 10 : nil)
+        "key \(number)", "value", expires: number % 2 == 0 ? clock.objectTime + 10 : nil)
     }
-    try await store.put("later", "value", expires: clock.now + 1000)
+    try await store.put("later", "value", expires: clock.objectTime + 1000)
     await store.sweeper.sweepOnce()
     #expect(try await objects(store).count == 7)
-    clock.advance(by: 10)
+    clock.advance(by: .seconds(10))
     await store.sweeper.sweepOnce()
     #expect(try await objects(store) == ["key 1", "key 3", "key 5", "later"])
   }
 
   @Test("A value that is rewritten during its removal survives")
   func rewritten() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     let server = try await SharedS3Server.server(.seaweedfs)
     let bucket = try await server.newBucket()
     let direct = try s3Store(server.endpoint, bucket: bucket, clock: clock)
@@ -51,7 +51,7 @@ struct SweepTests {
         $0.retries.attempts = 10_000
         $0.capabilities = .standard
       }
-      try await direct.put("key", "old", expires: clock.now)
+      try await direct.put("key", "old", expires: clock.objectTime)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { await store.sweeper.sweepOnce() }
         try await waitUntil("the sweep tries to delete") {
@@ -69,12 +69,12 @@ struct SweepTests {
   func found() async throws {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
-    let clock = TestClock()
+    let clock = ManualTime()
     let store = try s3Store(server.endpoint, bucket: bucket, clock: clock) { $0.sweepDelay = 0 }
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { await store.sweeper.run() }
-      try await store.put("key", "value", expires: clock.now + 1)
-      clock.advance(by: 1)
+      try await store.put("key", "value", expires: clock.objectTime + 1)
+      clock.advance(by: .seconds(1))
       #expect(try await store.get("key") == .missing)
       try await waitUntil("the value is removed") { try await objects(store).isEmpty }
       group.cancelAll()

@@ -87,12 +87,12 @@ extension ObjectStore {
 
 /// Runs `body` with a new, empty store, which runs as a service meanwhile.
 func withObjectStore<Result: Sendable>(
-  _ kind: StoreKind, clock: TestClock = TestClock(),
+  _ kind: StoreKind, clock: ManualTime = ManualTime(),
   _ body: (any ObjectStore) async throws -> Result
 ) async throws -> Result {
   switch kind {
   case .memory:
-    return try await running(MemoryObjectStore(clock: clock.wallClock), body)
+    return try await running(MemoryObjectStore(clock: clock), body)
   case .file:
     return try await withTemporaryDirectory { directory in
       try await running(try fileStore(directory, clock: clock), body)
@@ -109,11 +109,11 @@ func withObjectStore<Result: Sendable>(
 }
 
 func fileStore(
-  _ directory: String, clock: TestClock = TestClock()
+  _ directory: String, clock: ManualTime = ManualTime()
 ) throws(ObjectStoreError) -> FileObjectStore {
   try FileObjectStore(
     FileObjectStore.Configuration(directory: directory, lockTimeout: .seconds(120)),
-    clock: clock.wallClock,
+    clock: clock,
     logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
 }
 

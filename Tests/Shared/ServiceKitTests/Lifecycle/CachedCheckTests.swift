@@ -1,32 +1,26 @@
 import ServiceKit
-import Synchronization
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct CachedCheckTests {
-  private final class ManualClock: Sendable {
-    private let time = Mutex(ContinuousClock.now)
-    var now: ContinuousClock.Instant { time.withLock { $0 } }
-    func advance(_ duration: Duration) { time.withLock { $0 += duration } }
-  }
-
   @Test func checksOncePerInterval() async {
-    let clock = ManualClock()
+    let clock = ManualTime()
     let requested = Collected<Int>()
     let check = CachedCheck(
       HealthCheck("store") {
         requested.append(0)
         return requested.all.count == 1 ? .unhealthy("down") : .healthy
-      }, interval: .seconds(1), now: { clock.now })
+      }, interval: .seconds(1), time: clock)
     #expect(await check.health() == .unhealthy("down"))
-    clock.advance(.milliseconds(999))
+    clock.advance(by: .milliseconds(999))
     #expect(await check.health() == .unhealthy("down"))
-    clock.advance(.milliseconds(1))
+    clock.advance(by: .milliseconds(1))
     #expect(await check.healthCheck() == .healthy)
     #expect(requested.all.count == 2)
   }
 
   @Test func servesAStaleResultForALimitedTime() async {
-    let clock = ManualClock()
+    let clock = ManualTime()
     let requested = Collected<Int>()
     let (gate, open) = AsyncStream.makeStream(of: Void.self)
     let check = CachedCheck(
@@ -34,13 +28,13 @@ import Testing
         requested.append(0)
         if requested.all.count > 1 { for await _ in gate { break } }
         return .healthy
-      }, interval: .seconds(1), maximumStaleness: .seconds(5), now: { clock.now })
+      }, interval: .seconds(1), maximumStaleness: .seconds(5), time: clock)
     #expect(await check.health() == .healthy)
-    clock.advance(.seconds(2))
+    clock.advance(by: .seconds(2))
     async let hanging = check.health()
     _ = await requested.first(2)
     #expect(await check.health() == .healthy)
-    clock.advance(.seconds(5))
+    clock.advance(by: .seconds(5))
     #expect(await check.health() == .unhealthy("no result yet"))
     open.yield()
     #expect(await hanging == .healthy)

@@ -1,3 +1,4 @@
+import Core
 import Synchronization
 
 /// Keeps the spend of a single replica in memory.
@@ -29,7 +30,7 @@ final class MemorySpendLedger: SpendLedger {
   private let pages = Mutex<[Period: Page]>([:])
 
   func record(_ entry: LedgerEntry, cost: Money) {
-    let now = monotonicTime()
+    let now = SystemTime().now
     pages.withLock { pages in
       for period in entry.periods {
         if pages[period] == nil { pages = pages.filter { $0.value.expiry > now } }

@@ -1,3 +1,4 @@
+import Core
 import HeapModule
 import Synchronization
 
@@ -63,17 +64,16 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
 
   private let configuration: Configuration
   private let ledger: MemorySpendLedger?
-  private let now: @Sendable () -> Duration
+  private let time: any TimeSource
   private let state = Mutex(State())
 
-  /// - Parameter now: A monotonic clock with any origin.
   init(
     configuration: Configuration = Configuration(), ledger: MemorySpendLedger? = nil,
-    now: @escaping @Sendable () -> Duration = monotonicTime
+    time: any TimeSource = SystemTime()
   ) {
     self.configuration = configuration
     self.ledger = ledger
-    self.now = now
+    self.time = time
   }
 
   var userCount: Int { state.withLock { $0.windows.count } }
@@ -124,7 +124,7 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
     let key = Key(reservation)
     return try state.withLock { state throws(BudgetError) in
       // Read the clock under the lock, so that a window never sees time go backward.
-      let now = now().millisecondsRoundedDown
+      let now = time.now.millisecondsRoundedDown
       state.evictIdleUsers(now: now)
       if state.windows[key] != nil {
         return body(&state.windows[key, default: TokenWindow(reservation.limit)], now)

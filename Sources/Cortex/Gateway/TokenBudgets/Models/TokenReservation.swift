@@ -1,3 +1,5 @@
+import Core
+
 /// The LLM tokens reserved for one request in its user's budget (a *hold*), and how many are
 /// charged. *Settling* charges the real usage in the store (Redis or memory), and returns an
 /// updated copy.
@@ -14,7 +16,7 @@ struct TokenReservation: Sendable, Hashable {
   var expiresAt: Int64 = 0
   /// Identifies the Redis hash that contains the hold. A different value means that Redis lost it.
   var generation: Int64 = 0
-  /// Until when, as a `monotonicTime()`, a hold exists or may still be created by an admission that got
+  /// Until when, as an instant of `SystemTime`, a hold exists or may still be created by an admission that got
   /// no reply; `nil` if there is no hold.
   var mayBeHeldUntil: Duration?
   /// For a budget in money: what the store adds to the `SpendLedger` together with the charge.
@@ -34,7 +36,7 @@ struct TokenReservation: Sendable, Hashable {
   /// Returns a copy that is held for `duration` from now, or no longer held if that is `nil`.
   func held(for duration: Duration?) -> TokenReservation {
     var next = self
-    next.mayBeHeldUntil = duration.map { monotonicTime() + .milliseconds($0.clampedMilliseconds) }
+    next.mayBeHeldUntil = duration.map { SystemTime().now + .milliseconds($0.clampedMilliseconds) }
     return next
   }
 
@@ -42,6 +44,6 @@ struct TokenReservation: Sendable, Hashable {
   /// still arrive and the settlement may be repeated. It is 0 if the hold itself is enough.
   var tombstoneMilliseconds: Int64 {
     guard !isHeld, let mayBeHeldUntil else { return 0 }
-    return max(.seconds(60), mayBeHeldUntil - monotonicTime()).clampedMilliseconds
+    return max(.seconds(60), mayBeHeldUntil - SystemTime().now).clampedMilliseconds
   }
 }

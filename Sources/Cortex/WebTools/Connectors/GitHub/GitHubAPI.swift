@@ -11,12 +11,12 @@ struct GitHubAPI: Sendable {
 
   let service: ServiceAPI
   private let credentials: HTTPHeaders
-  private let now: @Sendable () -> Int64
+  private let time: any TimeSource
 
-  init(_ service: ServiceAPI, token: String, now: @escaping @Sendable () -> Int64) {
+  init(_ service: ServiceAPI, token: String, time: any TimeSource) {
     self.service = service
     credentials = ["authorization": "Bearer \(token)"]
-    self.now = now
+    self.time = time
   }
 
   /// Sends a GET request for a percent-encoded path.
@@ -62,7 +62,7 @@ struct GitHubAPI: Sendable {
       if response.header("x-ratelimit-remaining") == "0" {
         let reset = response.header("x-ratelimit-reset").flatMap { Int64($0) }
         return service.rateLimited(
-          for: reset.map { $0.subtractingReportingOverflow(now()).partialValue })
+          for: reset.map { $0.subtractingReportingOverflow(Int64(time.unixSeconds)).partialValue })
       }
       if response.status == 429 || message.lowercased().contains("rate limit") {
         return service.rateLimited(for: nil)

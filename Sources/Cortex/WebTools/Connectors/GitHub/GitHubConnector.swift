@@ -1,5 +1,5 @@
 package import Agent
-import Core
+package import Core
 package import HTTPClient
 import JSON
 
@@ -12,16 +12,16 @@ package struct GitHubConnector: Connector {
   private let site: HTTPOrigin
 
   /// For GitHub Enterprise, `api` is `https://HOST/api/v3` and `site` is the origin of the web
-  /// interface. `now` returns seconds since 1970.
+  /// interface.
   package init(
     client: any WebClient, token: String,
     api: WebAddress = WebAddress(
       origin: HTTPOrigin(usesTLS: true, host: "api.github.com"), path: ""),
     site: HTTPOrigin = HTTPOrigin(usesTLS: true, host: "github.com"),
-    now: @escaping @Sendable () -> Int64 = { Int64(SystemTime().unixSeconds) }
+    time: any TimeSource = SystemTime()
   ) {
     self.api = GitHubAPI(
-      ServiceAPI(name: "GitHub", client: client, base: api), token: token, now: now)
+      ServiceAPI(name: "GitHub", client: client, base: api), token: token, time: time)
     self.site = site
   }
 

@@ -1,5 +1,5 @@
 package import Agent
-import Core
+package import Core
 import HTTPClient
 import JSON
 
@@ -15,7 +15,7 @@ package struct GoogleDriveConnector: Connector {
   private let api: GoogleAPI
 
   /// `drive` and `sheets` are the base URLs of the APIs. `tokens` is the endpoint for refresh
-  /// tokens; a service account names its own. `now` returns seconds since 1970.
+  /// tokens; a service account names its own.
   package init(
     client: any WebClient, credentials: GoogleCredentials,
     drive: WebAddress = WebAddress(
@@ -24,7 +24,7 @@ package struct GoogleDriveConnector: Connector {
       origin: HTTPOrigin(usesTLS: true, host: "sheets.googleapis.com"), path: "/v4"),
     tokens: WebAddress = WebAddress(
       origin: HTTPOrigin(usesTLS: true, host: "oauth2.googleapis.com"), path: "/token"),
-    now: @escaping @Sendable () -> Int64 = { Int64(SystemTime().unixSeconds) }
+    time: any TimeSource = SystemTime()
   ) {
     let service = { ServiceAPI(name: "Google", client: client, base: $0) }
     let account =
@@ -34,7 +34,7 @@ package struct GoogleDriveConnector: Connector {
       }
     api = GoogleAPI(
       drive: service(drive), sheets: service(sheets),
-      tokens: GoogleTokenCache(service(tokens), credentials, now: now), account: account)
+      tokens: GoogleTokenCache(service(tokens), credentials, time: time), account: account)
   }
 
   package func canOpen(_ address: WebAddress) -> Bool { DriveFile(address) != nil }

@@ -14,21 +14,21 @@ actor GoogleTokenCache {
 
   private let service: ServiceAPI
   private let credentials: GoogleCredentials
-  private let now: @Sendable () -> Int64
+  private let time: any TimeSource
   private var current: Token?
   private var refresh: Task<Token, any Error>?
 
   /// The base URL of `service` is the endpoint for refresh tokens. A service account names its own.
   init(
-    _ service: ServiceAPI, _ credentials: GoogleCredentials, now: @escaping @Sendable () -> Int64
+    _ service: ServiceAPI, _ credentials: GoogleCredentials, time: any TimeSource
   ) {
     self.service = service
     self.credentials = credentials
-    self.now = now
+    self.time = time
   }
 
   func token() async throws -> String {
-    if let current, now() < current.expiresAt - 60 { return current.accessToken }
+    if let current, time.unixSeconds < current.expiresAt - 60 { return current.accessToken }
     if let refresh { return try await refresh.value.accessToken }
     // Unstructured, because all waiters share it. The request's timeout bounds it.
     let task = Task { try await fetchToken() }
@@ -66,7 +66,7 @@ actor GoogleTokenCache {
       value.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
     else { throw service.unexpectedResponse }
     let seconds = min(max(payload["expires_in"]?.integer ?? 0, 0), 86_400)
-    return Token(accessToken: value, expiresAt: now() + Int64(seconds))
+    return Token(accessToken: value, expiresAt: Int64(time.unixSeconds) + Int64(seconds))
   }
 
   private func request() throws -> (WebAddress, [(String, String)]) {
@@ -76,7 +76,7 @@ actor GoogleTokenCache {
         account.tokens,
         [
           ("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"),
-          ("assertion", try account.assertion(at: now())),
+          ("assertion", try account.assertion(at: Int64(time.unixSeconds))),
         ]
       )
     case .refreshToken(let token, let clientID, let clientSecret):

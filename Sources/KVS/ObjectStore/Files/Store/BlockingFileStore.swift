@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import Synchronization
 
@@ -6,7 +7,7 @@ final class BlockingFileStore: Sendable {
   let directory: StoreDirectory
   let locks: KeyFileLocks
   let tree: ValueFileTree
-  let clock: WallClock
+  let clock: any TimeSource
   /// Nil if the store has no size limit.
   let evictor: LRUEvictor?
   /// Whether the file system supports `RWF_NOWAIT`. If not, small values are still read on the
@@ -14,7 +15,7 @@ final class BlockingFileStore: Sendable {
   let supportsNonblockingReads: Bool
   private let hasExpiringValues: Atomic<Bool>
 
-  init(_ directory: StoreDirectory, evictor: LRUEvictor?, clock: WallClock) throws(FileError) {
+  init(_ directory: StoreDirectory, evictor: LRUEvictor?, clock: any TimeSource) throws(FileError) {
     self.evictor = evictor
     self.directory = directory
     self.clock = clock
@@ -37,7 +38,7 @@ final class BlockingFileStore: Sendable {
   func info(_ key: ObjectKey) throws(ObjectStoreError) -> ObjectInfo? {
     guard case .value(let file) = try open(key, blocking: true) else { return nil }
     let info = file.header.info
-    return info.isExpired(at: clock.now) ? nil : info
+    return info.isExpired(at: clock.objectTime) ? nil : info
   }
 
   func check(_ condition: WriteCondition, for key: ObjectKey) throws(ObjectStoreError) {
@@ -76,7 +77,7 @@ final class BlockingFileStore: Sendable {
     let path = ValuePath(key)
     let isRemoved = try locks.tryWithLock(key) { () throws(ObjectStoreError) in
       guard case .value(let file) = try open(key, blocking: true),
-        file.header.info.isExpired(at: clock.now)
+        file.header.info.isExpired(at: clock.objectTime)
       else { return false }
       try changeFile(at: path, "cannot remove an expired value") { () throws(FileError) in
         try tree.remove(path)

@@ -1,3 +1,4 @@
+package import Core
 package import Logging
 import NIOCore
 import ServiceLifecycle
@@ -32,7 +33,7 @@ package final class FileObjectStore: ObjectStore {
   }
 
   private let configuration: Configuration
-  private let clock: WallClock
+  private let clock: any TimeSource
   private let logger: Logger
   private let files: BlockingFileStore
 
@@ -40,7 +41,7 @@ package final class FileObjectStore: ObjectStore {
   ///
   /// - Throws: `denied`, `full` or `unavailable`.
   package init(
-    _ configuration: Configuration, clock: WallClock = .system, logger: Logger
+    _ configuration: Configuration, clock: any TimeSource = SystemTime(), logger: Logger
   ) throws(ObjectStoreError) {
     self.configuration = configuration
     self.clock = clock
@@ -81,7 +82,7 @@ package final class FileObjectStore: ObjectStore {
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> HeadResult {
     if Task.isCancelled { throw .cancelled }
-    let now = clock.now
+    let now = clock.objectTime
     let file: ValueFile?
     switch try files.open(key, blocking: false) {
     case .missing: file = nil
@@ -168,7 +169,7 @@ package final class FileObjectStore: ObjectStore {
     header.size = try await write.fill(
       from: LengthCheckedSource(source, request), headerLength: header.length,
       length: request.length)
-    header.modified = clock.now
+    header.modified = clock.objectTime
     if Task.isCancelled { throw .cancelled }
     let (file, isPublished) = try await FileThreadPool.io.run {
       [files, header] () throws(ObjectStoreError) in
@@ -294,7 +295,7 @@ private enum FileReadResult: Sendable {
     switch try files.open(key, blocking: blocking) {
     case .wouldBlock: return nil
     case .missing: file = nil
-    case .value(let open): file = open.header.isExpired(at: files.clock.now) ? nil : open
+    case .value(let open): file = open.header.isExpired(at: files.clock.objectTime) ? nil : open
     }
     let result = request.evaluate(against: file?.header.info)
     guard let file, case .content(let info, let part) = result else {

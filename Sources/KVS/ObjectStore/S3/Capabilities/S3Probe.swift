@@ -154,7 +154,7 @@ struct S3Probe {
     var call = try self.call(.PUT, name)
     call.body = ByteBuffer(string: Self.body)
     // Expired despite clock skew, but too recently for another replica's sweep.
-    call.headers = [(S3ObjectRecord.expiresHeader, String(bucket.clock.now - 60))]
+    call.headers = [(S3ObjectRecord.expiresHeader, String(bucket.clock.objectTime - 60))]
     return call
   }
 

@@ -40,7 +40,7 @@ final class S3Client: Sendable {
     // Credentials expire in real time, even if a test has replaced the store's clock.
     credentials = CredentialCache(
       configuration.credentials ?? CredentialChain(environment, eventLoopGroup: eventLoopGroup),
-      clock: .system)
+      clock: SystemTime())
   }
 
   func shutDown() { upstream.shutDown() }
@@ -163,7 +163,7 @@ final class S3Client: Sendable {
   /// Returns the signer for the current second. Creating one costs more than four signatures.
   private func signer(for credentials: AWSCredentials) -> SignatureV4 {
     // Signatures need the real time, even if a test has replaced the store's clock.
-    let now = WallClock.system.now
+    let now = SystemTime().objectTime
     return lastSigner.withLock { last in
       if let last, last.time == now, last.credentials == credentials { return last.signer }
       let signer = SignatureV4(

@@ -1,3 +1,4 @@
+import Core
 import Synchronization
 
 /// Caches credentials, and refreshes them before they expire.
@@ -26,10 +27,10 @@ final class CredentialCache: Sendable {
   private static let refetchDelay: Int64 = 5
 
   private let source: any AWSCredentialSource
-  private let clock: WallClock
+  private let clock: any TimeSource
   private let state = Mutex(State())
 
-  init(_ source: any AWSCredentialSource, clock: WallClock) {
+  init(_ source: any AWSCredentialSource, clock: any TimeSource) {
     self.source = source
     self.clock = clock
   }
@@ -55,7 +56,7 @@ final class CredentialCache: Sendable {
   ///
   /// - Parameter rejection: The error to report until there are new credentials.
   func discard(_ credentials: AWSCredentials, reason rejection: AWSCredentialError) {
-    let now = clock.now
+    let now = clock.objectTime
     state.withLock { state in
       guard state.credentials == credentials else { return }
       state.credentials = nil
@@ -68,7 +69,7 @@ final class CredentialCache: Sendable {
   }
 
   private func nextAction() -> Action {
-    let now = clock.now
+    let now = clock.objectTime
     return state.withLock { state in
       let remaining = state.credentials.map { ($0.expires ?? .max) - now } ?? .min
       if let credentials = state.credentials, remaining > Self.refreshAhead {
@@ -101,7 +102,7 @@ final class CredentialCache: Sendable {
           }
             ?? error)
       }
-      let now = clock.now
+      let now = clock.objectTime
       state.withLock { state in
         state.fetching = nil
         switch outcome {

@@ -18,13 +18,13 @@ final class S3Bucket: Sendable {
 
   let configuration: S3Configuration
   let client: S3Client
-  let clock: WallClock
+  let clock: any TimeSource
   let logger: Logger
   private let capabilityCache: S3CapabilityCache
   private let listPermission = Mutex<(isAllowed: Bool, expires: Int64)?>(nil)
 
   init(
-    _ configuration: S3Configuration, eventLoopGroup: any EventLoopGroup, clock: WallClock,
+    _ configuration: S3Configuration, eventLoopGroup: any EventLoopGroup, clock: any TimeSource,
     logger: Logger
   ) throws(ObjectStoreError) {
     self.configuration = configuration
@@ -138,7 +138,7 @@ final class S3Bucket: Sendable {
       if response.status == 403, response.error.code != "AccessDenied" {
         throw storeError(for: call, response)
       }
-      let permission = (response.isSuccess, clock.now + Self.permissionCacheSeconds)
+      let permission = (response.isSuccess, clock.objectTime + Self.permissionCacheSeconds)
       listPermission.withLock { $0 = permission }
       return response.isSuccess
     }
@@ -147,7 +147,7 @@ final class S3Bucket: Sendable {
 
   /// Like ``mayList(attempts:)``, but uses the cached result if it is recent.
   func isListingAllowed() async throws(ObjectStoreError) -> Bool {
-    if let cached = listPermission.withLock({ $0 }), clock.now < cached.expires {
+    if let cached = listPermission.withLock({ $0 }), clock.objectTime < cached.expires {
       return cached.isAllowed
     }
     return try await mayList()

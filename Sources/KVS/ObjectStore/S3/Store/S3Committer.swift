@@ -63,14 +63,15 @@ struct S3Committer: Sendable {
     for write: S3Write, by call: S3Call, after lookup: S3Lookup
   ) async throws(ObjectStoreError) -> S3Precondition? {
     guard write.request.condition == .none else {
-      return S3Precondition(write.request.condition, for: lookup.record, at: bucket.clock.now)
+      return S3Precondition(
+        write.request.condition, for: lookup.record, at: bucket.clock.objectTime)
     }
     let capabilities = try await bucket.writeCapabilities()
     let supportsPrecondition =
       call.method == .PUT ? capabilities.conditionalWrites : capabilities.conditionalUploads
     if case .hidden = lookup { return S3Precondition.none }
     guard supportsPrecondition, !capabilities.conditionalDeletes else { return S3Precondition.none }
-    return S3Precondition(.isMissing, for: lookup.record, at: bucket.clock.now)
+    return S3Precondition(.isMissing, for: lookup.record, at: bucket.clock.objectTime)
       ?? S3Precondition.none
   }
 

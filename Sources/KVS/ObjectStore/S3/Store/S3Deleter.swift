@@ -78,7 +78,7 @@ struct S3Deleter: Sendable {
       return try await remove(key, record.info.etag, attempts: 1)
     }
     guard capabilities.conditionalWrites, !metadata.isBeingRemoved(record) else { return false }
-    let deadline = bucket.clock.now + Self.removalSeconds
+    let deadline = bucket.clock.objectTime + Self.removalSeconds
     let marker = S3Write(key, WriteRequest(length: nil, expires: 0))
     var call = S3Call(.PUT, key)
     call.attempts = 1
@@ -88,7 +88,7 @@ struct S3Deleter: Sendable {
     let response = try await bucket.client.perform(call)
     if response.status == 412 || response.status == 404 { return false }
     guard response.isSuccess else { throw bucket.storeError(for: call, response) }
-    guard bucket.clock.now + Self.deleteSeconds <= deadline else { return false }
+    guard bucket.clock.objectTime + Self.deleteSeconds <= deadline else { return false }
     try await deleteObject(key, attempts: 1)
     return true
   }

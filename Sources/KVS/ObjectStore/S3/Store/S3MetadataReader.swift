@@ -44,7 +44,7 @@ struct S3MetadataReader: Sendable {
   /// Returns whether an object has not expired, and reports it to the sweeper if its removal is
   /// due.
   func isLive(_ record: S3ObjectRecord, _ key: ObjectKey) -> Bool {
-    guard record.info.isExpired(at: bucket.clock.now) else { return true }
+    guard record.info.isExpired(at: bucket.clock.objectTime) else { return true }
     if let object = S3ExpiredObject(key, record), isDueForRemoval(object) {
       expiredObjects.yield(object)
     }
@@ -54,7 +54,7 @@ struct S3MetadataReader: Sendable {
   /// Whether the configured delay between an object's expiry and its removal has passed.
   func isDueForRemoval(_ object: S3ExpiredObject) -> Bool {
     let (time, overflows) = object.expires.addingReportingOverflow(bucket.configuration.sweepDelay)
-    return !overflows && bucket.clock.now >= time
+    return !overflows && bucket.clock.objectTime >= time
   }
 
   /// Like ``lookUp(_:attempts:)``, but first waits for a removal in progress to end.
@@ -74,7 +74,7 @@ struct S3MetadataReader: Sendable {
   }
 
   func isBeingRemoved(_ record: S3ObjectRecord) -> Bool {
-    record.removalDeadline.map { bucket.clock.now < $0 } ?? false
+    record.removalDeadline.map { bucket.clock.objectTime < $0 } ?? false
   }
 
   /// Returns the restriction under which the server might resolve a key to another key's object.

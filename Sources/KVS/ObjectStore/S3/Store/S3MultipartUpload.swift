@@ -143,7 +143,7 @@ struct S3MultipartUpload {
         return found.info
       }
     }
-    return try write.info(of: stored, size: size, etag: etag, at: bucket.clock.now)
+    return try write.info(of: stored, size: size, etag: etag, at: bucket.clock.objectTime)
   }
 
   /// Aborts the upload with short timeouts, and only logs a failure.

@@ -1,3 +1,4 @@
+package import Core
 package import Logging
 package import NIOCore
 import ServiceLifecycle
@@ -31,7 +32,7 @@ package final class S3ObjectStore: ObjectStore {
   /// - Throws: `unavailable` if the configuration is invalid.
   package init(
     _ configuration: S3Configuration, eventLoopGroup: any EventLoopGroup,
-    clock: WallClock = .system, logger: Logger
+    clock: any TimeSource = SystemTime(), logger: Logger
   ) throws(ObjectStoreError) {
     var configuration = configuration
     configuration.partMemory = max(configuration.partMemory, 5 << 20)

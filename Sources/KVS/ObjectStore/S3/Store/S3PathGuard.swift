@@ -91,7 +91,7 @@ final class S3PathGuard: Sendable {
         let lookup = try await deleter.metadata.lookUpAfterRemoval(key)
         if case .hidden = lookup { throw ObjectStoreError.nestedKey }
         guard let record = lookup.record else { return }
-        guard record.info.isExpired(at: deleter.bucket.clock.now) else { break }
+        guard record.info.isExpired(at: deleter.bucket.clock.objectTime) else { break }
         if try await deleter.removeExpired(key, record) { return }
       }
       throw ObjectStoreError.nestedKey

@@ -47,7 +47,8 @@ struct S3Uploader: Sendable {
       // A multipart upload gives the same content a different ETag.
       return try await S3MultipartUpload(write, uploader: self).run(value)
     }
-    return try write.info(of: stored, size: value.readableBytes, etag: nil, at: bucket.clock.now)
+    return try write.info(
+      of: stored, size: value.readableBytes, etag: nil, at: bucket.clock.objectTime)
   }
 }
 

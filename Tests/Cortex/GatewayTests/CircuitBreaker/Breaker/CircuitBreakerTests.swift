@@ -1,16 +1,17 @@
 import Core
 import LocalServers
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 @Suite(.timeLimit(.minutes(2))) struct CircuitBreakerTests {
-  private let time = FakeClock()
+  private let time = ManualTime(.seconds(1_000_000))
   private let logs = LogLines()
   private let success = Circuit.Outcome.success(CallKind(model: "m"), latency: .milliseconds(100))
 
   private func breaker(_ store: MemoryCircuitStore? = nil) -> CircuitBreaker {
-    CircuitBreaker(store: store, now: { time.now }, logger: logs.logger)
+    CircuitBreaker(store: store, time: time, logger: logs.logger)
   }
 
   @Test func worksWithoutAStore() async throws {
@@ -140,7 +141,7 @@ import Testing
     var configuration = CircuitConfiguration()
     configuration.probeLease = .milliseconds(30)
     let breaker = CircuitBreaker(
-      configuration, store: store, now: { time.now }, logger: logs.logger)
+      configuration, store: store, time: time, logger: logs.logger)
     try await breaker.fail(times: 3)
     time.advance(by: .seconds(60))
     let probe = try await breaker.ticket()

@@ -1,5 +1,6 @@
 import Core
 import Synchronization
+import TestSupport
 
 @testable import Gateway
 
@@ -10,11 +11,11 @@ final class MemoryCircuitStore: CircuitStore {
     var failure: CircuitStoreError.Kind?
   }
 
-  let time: FakeClock
+  let time: ManualTime
   let commands = Observed<[Circuit.Command]>([])
   private let state: Mutex<State>
 
-  init(_ configuration: CircuitConfiguration = CircuitConfiguration(), time: FakeClock) {
+  init(_ configuration: CircuitConfiguration = CircuitConfiguration(), time: ManualTime) {
     self.time = time
     state = Mutex(State(circuit: Circuit(configuration)))
   }

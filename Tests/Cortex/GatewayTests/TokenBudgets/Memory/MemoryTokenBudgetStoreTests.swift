@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -6,16 +7,16 @@ import Testing
   private let limit = TokenLimit(tokens: 100, interval: .seconds(60))
 
   private func store(
-    users: Int = 100_000, holds: Int = 10_000, time: FakeClock
+    users: Int = 100_000, holds: Int = 10_000, time: ManualTime
   ) -> MemoryTokenBudgetStore {
     var configuration = MemoryTokenBudgetStore.Configuration()
     configuration.maximumUsers = users
     configuration.maximumHolds = holds
-    return MemoryTokenBudgetStore(configuration: configuration) { time.now }
+    return MemoryTokenBudgetStore(configuration: configuration, time: time)
   }
 
   @Test func evictsIdleUsers() async throws {
-    let time = FakeClock()
+    let time = ManualTime(.seconds(1_000_000))
     let store = store(time: time)
     let limit = TokenLimit(tokens: 100, interval: .seconds(3600))
     /// Each call evicts only a few users.
@@ -39,7 +40,7 @@ import Testing
   }
 
   @Test func rejectsNewUsersAtTheLimit() async throws {
-    let time = FakeClock()
+    let time = ManualTime(.seconds(1_000_000))
     let store = store(users: 10, time: time)
     for number in 0..<10 {
       _ = try await store.admit(

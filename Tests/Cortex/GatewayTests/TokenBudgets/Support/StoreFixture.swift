@@ -1,6 +1,7 @@
 import Core
 import LocalServers
 import Redis
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -8,22 +9,22 @@ import Testing
 /// A store with a fake clock.
 struct StoreFixture: Sendable {
   let store: any TokenBudgetStore
-  let time: FakeClock
+  let time: ManualTime
   /// The Redis server, if any, and the key that holds its fake clock.
   private let redis: RedisClient?
   private let clockKey: String
 
   init(memory configuration: MemoryTokenBudgetStore.Configuration = .init()) {
-    let time = FakeClock()
+    let time = ManualTime(.seconds(1_000_000))
     self.time = time
-    store = MemoryTokenBudgetStore(configuration: configuration) { time.now }
+    store = MemoryTokenBudgetStore(configuration: configuration, time: time)
     redis = nil
     clockKey = ""
   }
 
   /// - Parameter name: The test's name, which prefixes its keys.
   init(redis: RedisClient, name: String, maximumHolds: Int = 10_000) async throws {
-    time = FakeClock()
+    time = ManualTime(.seconds(1_000_000))
     self.redis = redis
     clockKey = "clock:\(name)"
     var configuration = RedisTokenBudgetStore.Configuration()

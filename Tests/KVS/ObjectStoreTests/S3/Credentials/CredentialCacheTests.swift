@@ -1,4 +1,5 @@
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -8,10 +9,10 @@ struct CredentialCacheTests {
   /// Returns numbered credentials, or fails on demand.
   private final class Source: AWSCredentialSource {
     let name = "test"
-    let clock: TestClock
+    let clock: ManualTime
     private let state = Mutex((count: 0, fails: false))
 
-    init(_ clock: TestClock) { self.clock = clock }
+    init(_ clock: ManualTime) { self.clock = clock }
 
     var count: Int { state.withLock { $0.count } }
     func fail(_ fails: Bool) { state.withLock { $0.fails = fails } }
@@ -24,7 +25,7 @@ struct CredentialCacheTests {
       await Task.yield()
       if fails { throw AWSCredentialError("not now") }
       return AWSCredentials(
-        accessKeyID: "\(count)", secretAccessKey: "s", expires: clock.now + 3600)
+        accessKeyID: "\(count)", secretAccessKey: "s", expires: clock.objectTime + 3600)
     }
   }
 
@@ -34,18 +35,18 @@ struct CredentialCacheTests {
 
   @Test("Concurrent callers share one fetch, and credentials are refreshed before expiry")
   func refresh() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     let source = Source(clock)
-    let cache = CredentialCache(source, clock: clock.wallClock)
+    let cache = CredentialCache(source, clock: clock)
     let ids = try await withThrowingTaskGroup(of: String.self) { group in
       for _ in 0..<50 { group.addTask { try await id(cache) } }
       return try await group.reduce(into: Set<String>()) { $0.insert($1) }
     }
     #expect(ids == ["1"])
-    clock.advance(by: 3600 - CredentialCache.refreshAhead - 1)
+    clock.advance(by: .seconds(3600 - CredentialCache.refreshAhead - 1))
     #expect(try await id(cache) == "1")
     #expect(source.count == 1)
-    clock.advance(by: 2)
+    clock.advance(by: .seconds(2))
     // The old credentials are used until the refresh completes.
     while try await id(cache) == "1" { await Task.yield() }
     #expect(try await id(cache) == "2")
@@ -54,29 +55,29 @@ struct CredentialCacheTests {
 
   @Test("Valid credentials remain in use while the refresh fails")
   func failures() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     let source = Source(clock)
-    let cache = CredentialCache(source, clock: clock.wallClock)
+    let cache = CredentialCache(source, clock: clock)
     #expect(try await id(cache) == "1")
     source.fail(true)
-    clock.advance(by: 3600 - CredentialCache.refreshAhead + 1)
+    clock.advance(by: .seconds(3600 - CredentialCache.refreshAhead + 1))
     #expect(try await id(cache) == "1")
     while source.count < 2 { await Task.yield() }
     #expect(try await id(cache) == "1")
-    clock.advance(by: CredentialCache.refreshAhead)
+    clock.advance(by: .seconds(CredentialCache.refreshAhead))
     await #expect(throws: AWSCredentialError.self) { _ = try await cache.current() }
     source.fail(false)
-    clock.advance(by: 60)
+    clock.advance(by: .seconds(60))
     #expect(Int(try await id(cache)) ?? 0 >= 3)
   }
 
   @Test("Rejected credentials are fetched again")
   func discarded() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     let source = Source(clock)
-    let cache = CredentialCache(source, clock: clock.wallClock)
+    let cache = CredentialCache(source, clock: clock)
     let first = try await cache.current()
-    clock.advance(by: 10)
+    clock.advance(by: .seconds(10))
     cache.discard(first, reason: AWSCredentialError("refused"))
     let second = try await cache.current()
     #expect(second.accessKeyID == "2")
@@ -86,9 +87,9 @@ struct CredentialCacheTests {
 
   @Test("The immediate fetch after a rejection is rate-limited")
   func refused() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     let source = Source(clock)
-    let cache = CredentialCache(source, clock: clock.wallClock)
+    let cache = CredentialCache(source, clock: clock)
     for number in 1...2 {
       let credentials = try await cache.current()
       #expect(credentials.accessKeyID == "\(number)")
@@ -101,7 +102,7 @@ struct CredentialCacheTests {
       #expect(error.description.contains("InvalidAccessKeyId"))
     }
     #expect(source.count == 2)
-    clock.advance(by: 10)
+    clock.advance(by: .seconds(10))
     #expect(try await id(cache) == "3")
   }
 }

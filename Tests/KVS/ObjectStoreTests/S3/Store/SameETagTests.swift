@@ -1,4 +1,5 @@
 import LocalServers
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -6,7 +7,7 @@ import Testing
 @Suite("S3: rewrites with identical content and ETag")
 struct SameETagTests {
   private func withStores<Result>(
-    _ count: Int, _ clock: TestClock, _ body: ([S3ObjectStore]) async throws -> Result
+    _ count: Int, _ clock: ManualTime, _ body: ([S3ObjectStore]) async throws -> Result
   ) async throws -> Result {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
@@ -16,14 +17,14 @@ struct SameETagTests {
 
   @Test("An expired value that was rewritten with the same content is not removed")
   func rewritten() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withStores(2, clock) { stores in
       let (store, other) = (stores[0], stores[1])
       let key = try ObjectKey("key")
-      try await store.put("key", "same", expires: clock.now + 1)
+      try await store.put("key", "same", expires: clock.objectTime + 1)
       let record = try #require(try await store.sweeper.metadata.find(key))
       let seen = try #require(S3ExpiredObject(key, record))
-      clock.advance(by: 10_000)
+      clock.advance(by: .seconds(10_000))
       try await other.put("key", "same")
       #expect(await store.sweeper.remove(seen) == false)
       #expect(try await store.text("key") == "same")
@@ -36,16 +37,16 @@ struct SameETagTests {
 
   @Test("The sweep waits for its delay, and skips keys that are being written")
   func sweep() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withStores(1, clock) { stores in
       let store = stores[0]
       let key = try ObjectKey("key")
-      try await store.put("key", "value", expires: clock.now + 1)
+      try await store.put("key", "value", expires: clock.objectTime + 1)
       try await store.put("stays", "value")
-      clock.advance(by: 2)
+      clock.advance(by: .seconds(2))
       await store.sweeper.sweepOnce()
       #expect(try await store.sweeper.metadata.find(key) != nil)
-      clock.advance(by: store.bucket.configuration.sweepDelay)
+      clock.advance(by: .seconds(store.bucket.configuration.sweepDelay))
       let record = try #require(try await store.sweeper.metadata.find(key))
       let seen = try #require(S3ExpiredObject(key, record))
       let isRemoved = try await store.sweeper.locks.withLock(key, .write) {
@@ -60,11 +61,11 @@ struct SameETagTests {
 
   @Test("Exactly one process creates an identical value over an expired one")
   func creators() async throws {
-    let clock = TestClock()
+    let clock = ManualTime()
     try await withStores(8, clock) { stores in
       for round in 0..<3 {
-        try await stores[0].put("\(round)", "same", expires: clock.now + 1)
-        clock.advance(by: 1)
+        try await stores[0].put("\(round)", "same", expires: clock.objectTime + 1)
+        clock.advance(by: .seconds(1))
         let winners = try await withThrowingTaskGroup(of: Int.self) { group in
           for store in stores {
             group.addTask {

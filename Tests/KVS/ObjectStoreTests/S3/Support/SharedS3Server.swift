@@ -2,6 +2,7 @@ import Core
 import LocalServers
 import Logging
 import NIOPosix
+import TestSupport
 
 @testable import ObjectStore
 
@@ -67,7 +68,7 @@ private final class Once: Sendable {
 
 /// Returns a store on a bucket, with short retry delays.
 func s3Store(
-  _ endpoint: String, bucket: String, clock: TestClock = TestClock(),
+  _ endpoint: String, bucket: String, clock: ManualTime = ManualTime(),
   _ change: (inout S3Configuration) -> Void = { _ in }
 ) throws(ObjectStoreError) -> S3ObjectStore {
   var configuration = S3Configuration(bucket: bucket)
@@ -87,6 +88,6 @@ func s3Store(
   configuration.retries.timeout = .seconds(120)
   change(&configuration)
   return try S3ObjectStore(
-    configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, clock: clock.wallClock,
+    configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, clock: clock,
     logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
 }

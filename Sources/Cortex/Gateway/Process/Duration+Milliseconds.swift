@@ -1,11 +1,3 @@
-/// The time since shortly before the first call. It never goes backward.
-///
-/// Per-request values store this instead of a `ContinuousClock.Instant`. The size of that type is
-/// known only at run time, which makes every copy of a value that contains one slow.
-func monotonicTime() -> Duration { origin.duration(to: .now) }
-
-private let origin = ContinuousClock.now - .seconds(1)
-
 extension Duration {
   /// Whole milliseconds, for timeouts that must not end early. Saturates instead of overflowing.
   var millisecondsRoundedUp: Int64 {
