@@ -5,11 +5,11 @@ struct CommandPolicy: Sendable {
   let pausingConnections = PausingConnections()
 
   /// Returns the rules for one client connection.
-  func rules(for lease: BrowserLease, isBrowserTarget: Bool) -> CommandRules {
+  func rules(for allocation: BrowserAllocation, isBrowserTarget: Bool) -> CommandRules {
     CommandRules(
-      allowsAnyNetwork: allowsAnyNetwork, downloads: lease.downloads,
+      allowsAnyNetwork: allowsAnyNetwork, downloads: allocation.downloads,
       sharedDirectory: sharedDirectory,
-      context: lease.ownership.map {
+      context: allocation.ownership.map {
         ContextRules(
           view: ContextView($0, pausingConnections: pausingConnections),
           isBrowserTarget: isBrowserTarget)

@@ -179,7 +179,7 @@ struct ChromiumService: Sendable {
       return [DiscoveryListing.Page(id: idSigner.new(.page))]
     }
     do {
-      return try await session.lease.pages().map {
+      return try await session.allocation.pages().map {
         DiscoveryListing.Page(id: $0.id, title: $0.title, url: $0.url)
       }
     } catch {
@@ -196,7 +196,7 @@ struct ChromiumService: Sendable {
     }
     let session = try await findOrStart(caller.sessionID ?? idSigner.new(.browser), caller)
     do {
-      let id = try await session.lease.newPage(url)
+      let id = try await session.allocation.newPage(url)
       return DiscoveryListing.Page(id: id, url: url)
     } catch {
       if caller.sessionID == nil { session.end(.left) }
@@ -209,7 +209,7 @@ struct ChromiumService: Sendable {
   ) async throws(RequestError) {
     let session = try await self.session(ofPage: id, caller)
     do {
-      guard let control = session.lease.browser.control else {
+      guard let control = session.allocation.browser.control else {
         throw BrowserError("the browser has ended")
       }
       try await body(control, id)
@@ -256,7 +256,7 @@ struct ChromiumService: Sendable {
     do {
       // No Origin header is sent, because the browser would reject it.
       let channel = try await WebSocketChannel.open(
-        to: session.lease.details.address.url(path: destination.path), on: eventLoop)
+        to: session.allocation.details.address.url(path: destination.path), on: eventLoop)
       try startRelay(exchange, channel, destination, key)
     } catch {
       session.detach(destination.connectionID)
@@ -275,7 +275,7 @@ struct ChromiumService: Sendable {
     let session = destination.session
     let relay = Relay(
       session: session, isBrowserTarget: destination.isBrowserTarget,
-      rules: rules.rules(for: session.lease, isBrowserTarget: destination.isBrowserTarget),
+      rules: rules.rules(for: session.allocation, isBrowserTarget: destination.isBrowserTarget),
       eventLoop: exchange.channel.eventLoop,
       onRejectedCommand: { [metrics] in metrics.refusedCommands.increment() })
     let eventLoop = exchange.channel.eventLoop
@@ -326,7 +326,7 @@ struct ChromiumService: Sendable {
     let (session, connectionID) = try await reserve(
       isOurs ? id : caller.sessionID ?? idSigner.new(.browser), caller)
     return Destination(
-      session: session, connectionID: connectionID, path: session.lease.details.address.path,
+      session: session, connectionID: connectionID, path: session.allocation.details.address.path,
       isBrowserTarget: true)
   }
 
@@ -342,7 +342,7 @@ struct ChromiumService: Sendable {
     }
     let (session, connectionID) = try await reserve(caller.sessionID ?? id, caller)
     do {
-      let page = try await session.lease.firstPage()
+      let page = try await session.allocation.firstPage()
       return Destination(
         session: session, connectionID: connectionID, path: DevToolsAddress.path(ofPage: page),
         isBrowserTarget: false)

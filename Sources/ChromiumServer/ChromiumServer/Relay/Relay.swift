@@ -69,7 +69,7 @@ final class Relay: WebSocketRelay {
 
   func writabilityChanged() {
     if browser?.isWritable == true { commands.browserDidRead() }
-    if session.lease.context != nil, client?.isWritable == false {
+    if session.allocation.context != nil, client?.isWritable == false {
       stallTimer.begin(on: client) { [self] in
         close(1008, "the client reads too slowly and blocks other clients of the browser")
       }
@@ -220,7 +220,7 @@ final class Relay: WebSocketRelay {
     }
     if isBrowserTarget {
       // Prefer the exit reason of the process, if it is known by now.
-      switch session.lease.browser.end {
+      switch session.allocation.browser.end {
       case .failed(let reason): session.end(.crashed(reason))
       default: session.end(.crashed("the browser ended unexpectedly"))
       }
@@ -232,7 +232,7 @@ final class Relay: WebSocketRelay {
   /// A closed page and a crashed browser look alike, so wait briefly for the process's exit status.
   private func pageEnded() {
     client?.schedule(in: .milliseconds(100)) { [self] in
-      if case .failed(let reason) = session.lease.browser.end {
+      if case .failed(let reason) = session.allocation.browser.end {
         close(1011, reason)
       } else {
         close(1000, "the page is closed")

@@ -3,7 +3,7 @@ import JSON
 
 /// The browser that a client session uses: either a whole browser, or some browser contexts
 /// (incognito-like profiles) of a shared one. The main context stands in for the default context.
-struct BrowserLease: Sendable {
+struct BrowserAllocation: Sendable {
   let browser: Browser
   let details: BrowserDetails
   /// The session's download directory.

@@ -37,11 +37,11 @@ struct ContextCreationQueue: Sendable {
   /// Runs the commands one at a time, until ``finish()`` or cancellation.
   ///
   /// - Parameter isSessionOver: Whether the session has ended. Queued commands are then dropped.
-  func run(in lease: BrowserLease, isSessionOver: @Sendable () -> Bool) async {
+  func run(in allocation: BrowserAllocation, isSessionOver: @Sendable () -> Bool) async {
     for await request in requests where !isSessionOver() {
       let command = request.command
       do {
-        let id = try await lease.newContext(Self.parameters(of: command))
+        let id = try await allocation.newContext(Self.parameters(of: command))
         request.reply(command.reply(["browserContextId": id]))
       } catch {
         request.reply(command.refused("\(error)").reply)

@@ -21,7 +21,7 @@ final class Session: Sendable {
   /// The unguessable ID that appears in URLs.
   let id: String
   let owner: SessionOwner
-  let lease: BrowserLease
+  let allocation: BrowserAllocation
   /// The memory that large DevTools commands may hold, across all connections.
   let commandBudget: ByteBudget
   let contextQueue = ContextCreationQueue()
@@ -30,10 +30,10 @@ final class Session: Sendable {
   /// When the last message came, from either side, in nanoseconds since `startTime`.
   private let lastMessage = Atomic<UInt64>(0)
 
-  init(id: String, owner: SessionOwner, lease: BrowserLease, maximumCommandBytes: Int) {
+  init(id: String, owner: SessionOwner, allocation: BrowserAllocation, maximumCommandBytes: Int) {
     self.id = id
     self.owner = owner
-    self.lease = lease
+    self.allocation = allocation
     commandBudget = ByteBudget(limit: maximumCommandBytes)
   }
 
@@ -136,7 +136,7 @@ final class Session: Sendable {
   }
 
   private func waitForCrash() async {
-    guard let end = try? await lease.browser.waitUntilEnded() else { return }
+    guard let end = try? await allocation.browser.waitUntilEnded() else { return }
     switch end {
     case .stopped: self.end(.stopping)
     case .failed(let reason): self.end(.crashed(reason))

@@ -5,7 +5,7 @@ import Metrics
 import ServiceLifecycle
 
 /// Starts, finds and ends sessions. A session is one client's use of a browser: it holds a
-/// ``BrowserLease`` for a whole browser, or for a context (an incognito-like profile) in a shared
+/// ``BrowserAllocation`` for a whole browser, or for a context (an incognito-like profile) in a shared
 /// one.
 final class SessionManager: Service, CustomStringConvertible {
   /// Whether a session gets its own browser, or its own context in a shared browser.
@@ -131,9 +131,9 @@ final class SessionManager: Service, CustomStringConvertible {
     try await limiter.acquire(until: start + limits.current.queueTimeout)
     metrics.wait.record(duration: .now - start)
     do throws(SessionError) {
-      let lease = try await acquireLease()
+      let allocation = try await allocate()
       let session = Session(
-        id: id, owner: owner, lease: lease, maximumCommandBytes: maximumCommandBytes)
+        id: id, owner: owner, allocation: allocation, maximumCommandBytes: maximumCommandBytes)
       let isRunning = state.update { [self] state -> Bool in
         guard !state.isStopping, case .enqueued = startContinuation.yield(session) else {
           return false
@@ -143,7 +143,7 @@ final class SessionManager: Service, CustomStringConvertible {
         return true
       }
       guard isRunning else {
-        await releaseLease(lease)
+        await release(allocation)
         throw .stopping
       }
       return session
@@ -161,24 +161,24 @@ final class SessionManager: Service, CustomStringConvertible {
   /// Returns the running session that a page belongs to.
   func session(ofPage target: String, owner: SessionOwner) async -> Session? {
     let sessions = state.current.sessions.values.filter { $0.owner == owner && $0.end == nil }
-    for session in sessions where await session.lease.has(page: target) { return session }
+    for session in sessions where await session.allocation.has(page: target) { return session }
     return nil
   }
 
   private func run(_ session: Session) async {
     logger.info(
-      "A session started", metadata: ["browser": "\(session.lease.browser.name)"])
-    async let contexts: Void = session.contextQueue.run(in: session.lease) {
+      "A session started", metadata: ["browser": "\(session.allocation.browser.name)"])
+    async let contexts: Void = session.contextQueue.run(in: session.allocation) {
       session.end != nil
     }
     let end = await session.supervise(limits)
     session.contextQueue.finish()
     await contexts
-    if isolation == .browser { metrics.memory.record(session.lease.browser.memory()) }
+    if isolation == .browser { metrics.memory.record(session.allocation.browser.memory()) }
     // Wait for the crashed browser's exit status. Stopping it now would hide the reason.
-    if case .crashed = end { _ = await exitsShortly(session.lease.browser) }
+    if case .crashed = end { _ = await exitsShortly(session.allocation.browser) }
     // If this task is cancelled, the pool's shutdown finishes the cleanup.
-    await releaseLease(session.lease)
+    await release(session.allocation)
     metrics.ended[end.name]?.increment()
     // Record the gauge under the lock, so that concurrent updates stay in order.
     state.update { [self] state -> Void in
@@ -190,23 +190,23 @@ final class SessionManager: Service, CustomStringConvertible {
     logger.info(
       "A session ended",
       metadata: [
-        "reason": "\(end.name)", "browser": "\(session.lease.browser.name)",
+        "reason": "\(end.name)", "browser": "\(session.allocation.browser.name)",
         "seconds": "\((ContinuousClock.now - session.startTime) / .seconds(1))",
       ])
   }
 
   // MARK: Browsers
 
-  private func acquireLease() async throws(SessionError) -> BrowserLease {
+  private func allocate() async throws(SessionError) -> BrowserAllocation {
     let browser = try acquireBrowser()
     let wasReady = browser.details != nil
     do throws(SessionError) {
-      return try await acquireLease(in: browser)
+      return try await allocate(in: browser)
     } catch {
       // Retry once if the browser had died unnoticed. A failed launch is not retried.
       guard wasReady || isolation == .context, case .noBrowser = error, await exitsShortly(browser)
       else { throw error }
-      return try await acquireLease(in: acquireBrowser())
+      return try await allocate(in: acquireBrowser())
     }
   }
 
@@ -220,13 +220,13 @@ final class SessionManager: Service, CustomStringConvertible {
     return end != nil
   }
 
-  private func acquireLease(in browser: Browser) async throws(SessionError) -> BrowserLease {
+  private func allocate(in browser: Browser) async throws(SessionError) -> BrowserAllocation {
     do {
       if let control = browser.control { _ = try await control.version() }
       let details = try await browser.waitUntilReady()
-      let lease = BrowserLease(
+      let allocation = BrowserAllocation(
         browser: browser, details: details, temporary: pool.directories(of: browser).temporary)
-      return isolation == .context ? try await Self.addingContext(lease) : lease
+      return isolation == .context ? try await Self.addingContext(allocation) : allocation
     } catch {
       if isolation == .browser { browser.stop() }
       switch error {
@@ -238,24 +238,26 @@ final class SessionManager: Service, CustomStringConvertible {
   }
 
   /// Creates the main context in an unstructured task, so that cancellation cannot leak it.
-  private static func addingContext(_ lease: BrowserLease) async throws -> BrowserLease {
+  private static func addingContext(_ allocation: BrowserAllocation) async throws
+    -> BrowserAllocation
+  {
     let updated = try await Task {
-      var lease = lease
-      try await lease.createMainContext()
-      return lease
+      var allocation = allocation
+      try await allocation.createMainContext()
+      return allocation
     }.value
     guard Task.isCancelled else { return updated }
     await Task { await updated.disposeOfContexts() }.value
     throw CancellationError()
   }
 
-  /// Disposes of the lease's contexts or stops its browser, and waits for the cleanup.
-  private func releaseLease(_ lease: BrowserLease) async {
+  /// Disposes of the allocation's contexts or stops its browser, and waits for the cleanup.
+  private func release(_ allocation: BrowserAllocation) async {
     if isolation == .context {
-      await lease.disposeOfContexts()
+      await allocation.disposeOfContexts()
     } else {
-      lease.browser.stop()
-      _ = try? await lease.browser.waitUntilCleanedUp()
+      allocation.browser.stop()
+      _ = try? await allocation.browser.waitUntilCleanedUp()
     }
   }
 }
