@@ -78,10 +78,10 @@ final class EtcdBackend: Sendable {
 
   // MARK: Leases
 
-  func grantLease(ttl: Duration, deadline: Duration) async throws(EtcdError) -> GrantedLease {
+  func grantLease(ttl: Duration, deadline: Duration) async throws(EtcdError) -> TimedEtcdLease {
     let start = time.now
     let grant = try await client.grantLease(ttl: ttl, timeout: timeout(until: deadline))
-    return GrantedLease(id: grant.lease, start: start, ttl: grant.ttl, raftTerm: grant.raftTerm)
+    return TimedEtcdLease(id: grant.lease, start: start, ttl: grant.ttl, raftTerm: grant.raftTerm)
   }
 
   func revoke(_ lease: EtcdLease, deadline: Duration) async throws(EtcdError) {

@@ -108,7 +108,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     }
     defer { busyKeys.update { _ = $0.remove(key) } }
     var backoff = Self.backoff
-    var (entry, isCurrent) = (cache[key], false)
+    var entry = cache[key]
+    var isCurrent = false
     while true {
       let old = entry?.state ?? State()
       var new = old
@@ -128,10 +129,12 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
           if isCurrent { try await Task.sleep(for: backoff.next()) }
         }
       } else if let created = try await createEmpty(key) {
-        (entry, isCurrent) = (created, true)
+        entry = created
+        isCurrent = true
         continue
       }
-      (entry, isCurrent) = (try await fetch(key), true)
+      entry = try await fetch(key)
+      isCurrent = true
     }
   }
 
@@ -216,7 +219,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private func displayedState(_ entry: Entry) throws(KubernetesError) -> State {
     guard configuration.isOneShot else { return entry.state }
-    let (now, unixNow) = (time.now, SystemTime().unixMilliseconds)
+    let now = time.now
+    let unixNow = SystemTime().unixMilliseconds
     let observer = TimestampObserver {
       now - .milliseconds(max(0, unixNow - Timestamp.unixMilliseconds(of: $0)))
     }
@@ -264,7 +268,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
         durations.record(duration: time.now - start)
         return value
       } catch {
-        if Task.isCancelled { throw StoreError(.cancelled, key: key, quorum: 1, members: 1) }
+        if Task.isCancelled { throw .cancelled(key) }
         errors.increment()
         // One unusable Lease says nothing about the API server.
         if (error as? KubernetesError)?.kind != .malformed {
@@ -277,9 +281,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
           continue
         }
         let reason = error is DeadlineExceededError ? "no response before the deadline" : "\(error)"
-        throw StoreError(
-          .noQuorum, key: key, quorum: 1, members: 1,
-          failures: [.init(member: Self.memberName, reason: reason)])
+        throw .unavailable(key, member: Self.memberName, reason: reason)
       }
     }
   }

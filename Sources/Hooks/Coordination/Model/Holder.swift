@@ -10,6 +10,7 @@ package struct Holder: Sendable, Hashable {
   /// The UID of the Pod that the token is bound to. Nil for a claim, which is a lock or permit that
   /// the webhook took at admission and that no sidecar has bound yet.
   package var podUID: String?
+  /// The Pod's node, or nil before the Pod is scheduled.
   package var node: String?
   /// The controller, as `Kind/name`.
   package var owner: String?
@@ -33,7 +34,7 @@ package struct Holder: Sendable, Hashable {
   /// The Pod's name for messages.
   package var displayName: String { isGeneratedName ? pod + "…" : pod }
 
-  /// Whether the lock or permit is an unbound claim or is bound to this Pod.
+  /// Whether the lock or permit is a claim or is bound to this Pod.
   func isAvailable(to podUID: String?) -> Bool { self.podUID == nil || self.podUID == podUID }
 
   /// Parses ``text``. Returns nil for anything else, such as another implementation's value.

@@ -3,7 +3,9 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
   /// The longest ``key`` that a Pod may use, in UTF-8 bytes.
   package static let maximumKeyBytes = 4096
 
+  /// The namespace of the Pods that share the key.
   package let namespace: String
+  /// The value of the `key` annotation.
   package let key: String
 
   package init(namespace: String, key: String) {
@@ -12,6 +14,8 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
   }
 
   /// Parses `<namespace>/<key>`. The key may contain slashes.
+  ///
+  /// - Returns: Nil if there is no slash, or either part is empty.
   package init?(parsing text: String) {
     // Search bytes, because a combining character at the start of the key would merge with the
     // slash.
@@ -35,30 +39,6 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
     }
   }
 
+  /// `<namespace>/<key>`.
   package var description: String { "\(namespace)/\(key)" }
-
-  /// Whether Pods use this key. The keys of the hooks themselves start with an underscore.
-  var isTenantKey: Bool { !namespace.hasPrefix("_") }
-
-  /// The key that health checks use for their test writes. No Kubernetes namespace starts with an
-  /// underscore, so it never belongs to a lock or a semaphore.
-  static let probe = NamespacedKey(namespace: "_check", key: "probe")
-}
-
-/// The encoded form is `<namespace>/<key>`.
-extension NamespacedKey: Codable {
-  package init(from decoder: any Decoder) throws {
-    let container = try decoder.singleValueContainer()
-    guard let key = NamespacedKey(parsing: try container.decode(String.self)) else {
-      throw DecodingError.dataCorruptedError(
-        in: container, debugDescription: "a key must be <namespace>/<key>")
-    }
-    self = key
-  }
-
-  package func encode(to encoder: any Encoder) throws { try description.encode(to: encoder) }
-}
-
-extension Sequence<NamespacedKey> {
-  func sortedByName() -> [NamespacedKey] { sorted { $0.description < $1.description } }
 }

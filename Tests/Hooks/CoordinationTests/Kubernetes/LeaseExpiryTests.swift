@@ -130,7 +130,8 @@ extension LeaseTests {
     func permitHoldersGetTimeToReturnAfterAnOutage(ofWritesOnly: Bool) async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica()
-        let (store, proxy) = (replica.permits, replica.proxy)
+        let store = replica.permits
+        let proxy = replica.proxy
         let alive = try await store.permit(key, of: 2, as: holder)
         _ = try await store.permit(key, of: 2, as: .pod("dead", uid: "u2"))
         proxy.setRule { $0.isWrite || !ofWritesOnly ? .reject(503) : .forward }

@@ -17,7 +17,9 @@ extension LeaseTests {
     func aClaimWithAnUnknownOutcomeIsUndone(action: APIServerProxy.Action) async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica()
-        let (locks, permits, proxy) = (replica.locks, replica.permits, replica.proxy)
+        let locks = replica.locks
+        let permits = replica.permits
+        let proxy = replica.proxy
         // Both Leases exist, so the next write is the one that takes them.
         _ = try await locks.release(key, token: locks.take(key).token, podUID: nil, deadline: later)
         _ = try await permits.reconcile(key, 1)
@@ -25,7 +27,8 @@ extension LeaseTests {
         func fail(_ take: () async throws -> Void, version: @escaping @Sendable () -> UInt64?)
           async throws
         {
-          let (sent, before) = (proxy.requests.count, version())
+          let sent = proxy.requests.count
+          let before = version()
           proxy.failWrites(with: action)
           #expect(try await storeError(take).description.contains("504"))
           try await waitUntil("the Lease is rewritten") { version() != before }
@@ -58,7 +61,8 @@ extension LeaseTests {
         #expect(try await other.locks.isHeld(key, by: grant.token))
         let path = cluster.path(ofLock: key)
         func reads() -> Int { other.proxy.requests.count { $0.target == path } }
-        let (before, start) = (reads(), other.clock.now)
+        let before = reads()
+        let start = other.clock.now
         for _ in 0..<100 {
           #expect(try await other.locks.recentHolder(key, deadline: later) == holder)
         }
@@ -193,7 +197,8 @@ extension LeaseTests {
             try await cluster.addReplica(clockOffset: .zero) { $0.idleTimeout = .zero })
         }
         let stores: [any LockStore] = replicas.map(\.locks)
-        let (holdLog, register) = (Observed(RandomHolders.HoldLog()), FencedRegister())
+        let holdLog = Observed(RandomHolders.HoldLog())
+        let register = FencedRegister()
         let enough = Soak.size(8, soaking: 200)
         try await withThrowingTaskGroup(of: Void.self) { group in
           defer { group.cancelAll() }

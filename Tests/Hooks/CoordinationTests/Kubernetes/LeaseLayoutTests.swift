@@ -64,7 +64,8 @@ extension LeaseTests {
     /// It would vanish under its holder as soon as the other finalizer is removed.
     @Test func aDeletedLeaseThatOnlyAnotherFinalizerKeepsIsNotGranted() async throws {
       try await LeaseCluster.with { cluster in
-        let (replica, path) = (try await cluster.addReplica(), cluster.path(ofLock: key))
+        let replica = try await cluster.addReplica()
+        let path = cluster.path(ofLock: key)
         let token = try await replica.locks.take(key).token
         _ = try await replica.locks.release(key, token: token, podUID: nil, deadline: later)
         try await cluster.server.send(.PATCH, path, ["metadata": ["finalizers": ["a.test/b"]]])
@@ -93,7 +94,8 @@ extension LeaseTests {
     @Test func onlyUnusedLeasesAreDeleted() async throws {
       try await LeaseCluster.with { cluster in
         let replica = try await cluster.addReplica { $0.idleTimeout = ttl * 20 }
-        let (locks, permits) = (replica.locks, replica.permits)
+        let locks = replica.locks
+        let permits = replica.permits
         func named(_ name: String) -> NamespacedKey { NamespacedKey(namespace: "team", key: name) }
         _ = try await locks.take(named("held"), ttl: ttl * 1000)
         _ = try await locks.take(named("expired"))
@@ -116,9 +118,8 @@ extension LeaseTests {
     @Test func theLargestSemaphoreFitsInALease() async throws {
       try await LeaseCluster.with { cluster in
         let store = try await cluster.addReplica { $0.waiterLifetime = .seconds(3600) }.permits
-        let (most, queued) = (
-          LeaseStoreConfiguration.maximumPermits, LeaseStoreConfiguration.maximumWaiters
-        )
+        let most = LeaseStoreConfiguration.maximumPermits
+        let queued = LeaseStoreConfiguration.maximumWaiters
         let name = String(repeating: "n", count: 63)
         let pod = Holder(
           pod: name, podUID: Token.uuid().text, node: name, owner: "ReplicaSet/\(name)",

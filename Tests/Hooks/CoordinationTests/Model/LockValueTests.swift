@@ -38,7 +38,8 @@ import Testing
   }
 
   @Test func aTokenShowsAllItsBits() {
-    var (random, reference) = (SeededRandom(seed: 2), SeededRandom(seed: 2))
+    var random = SeededRandom(seed: 2)
+    var reference = SeededRandom(seed: 2)
     for _ in 0..<1000 {
       let text = Token.random(using: &random).text
       #expect(UInt64(text.prefix(16), radix: 16) == reference.next())

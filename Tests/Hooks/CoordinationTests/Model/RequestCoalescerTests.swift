@@ -16,7 +16,8 @@ import Testing
   init() { semaphore = Semaphore(store: store, locks: locks, name: "test", time: clock) }
 
   private func waitForFollowers(_ count: Int) async throws {
-    let (semaphore, key) = (semaphore, key)
+    let semaphore = semaphore
+    let key = key
     try await waitUntil("\(count) callers wait") { semaphore.coalescer.followers(of: key) == count }
   }
 
@@ -28,7 +29,8 @@ import Testing
   private func caller(
     _ length: Int = 100, deadline: Duration? = nil
   ) -> Task<Result<Semaphore.Acquisition, SemaphoreError>, Never> {
-    let (semaphore, key) = (semaphore, key)
+    let semaphore = semaphore
+    let key = key
     return Task { await semaphore.result(key, length, deadline: deadline) }
   }
 

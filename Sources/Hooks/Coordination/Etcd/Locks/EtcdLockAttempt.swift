@@ -6,8 +6,8 @@ struct EtcdLockAttempt: Sendable {
   typealias QueueEntry = (etcdKey: String, position: QueuePosition)
 
   let keys: EtcdLockKeys
-  let lease: GrantedLease
-  /// Whether the lease was granted for this attempt and is not shared through ``LeasePool``.
+  let lease: TimedEtcdLease
+  /// Whether the lease was granted for this attempt and is not shared through ``EtcdLeasePool``.
   let hasOwnLease: Bool
   let nonce: Token
   let holder: Holder

@@ -1,4 +1,3 @@
-import Core
 import EtcdClient
 
 /// The etcd keys of one lock.
@@ -10,9 +9,8 @@ struct EtcdLockKeys: Sendable {
   let prefix: String
   let key: NamespacedKey
 
-  /// The prefix of all contenders' keys. The lock's key is percent-encoded, so the locks `a` and
-  /// `a/b` never overlap and no name contains whitespace.
-  var contenders: String { "\(prefix)\(key.namespace)/\(Self.encoded(key.key))/" }
+  /// The prefix of all contenders' keys.
+  var contenders: String { "\(prefix)\(EtcdPath.of(key))/" }
 
   /// The read that returns the owner: the contender with the lowest create revision.
   var ownerRange: EtcdRange { EtcdRange(.prefix(contenders), limit: 1, order: .createRevision) }
@@ -28,7 +26,7 @@ struct EtcdLockKeys: Sendable {
   }
 
   /// The prefix of all waiters' keys. No namespace starts with `_`.
-  var waitQueue: String { "\(prefix)_line/\(key.namespace)/\(Self.encoded(key.key))/" }
+  var waitQueue: String { "\(prefix)_line/\(EtcdPath.of(key))/" }
 
   func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
@@ -43,26 +41,7 @@ struct EtcdLockKeys: Sendable {
     guard let slash = rest.lastIndex(of: UInt8(ascii: "/")), isLeaseID(rest[(slash + 1)...]) else {
       return nil
     }
-    return namespacedKey(rest[..<slash])
-  }
-
-  /// Parses `<namespace>/<encoded key>`.
-  static func namespacedKey(_ path: some Collection<UInt8>) -> NamespacedKey? {
-    let parts = path.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
-    guard parts.count == 2, !parts[0].isEmpty, parts[0].allSatisfy(isNamespaceByte),
-      let key = PercentEncoding.decodeText(parts[1]), !key.isEmpty,
-      encoded(key).utf8.elementsEqual(parts[1])
-    else { return nil }
-    return NamespacedKey(namespace: String(decoding: parts[0], as: UTF8.self), key: key)
-  }
-
-  private static func isNamespaceByte(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"),
-      UInt8(ascii: "-"), UInt8(ascii: "."):
-      true
-    default: false
-    }
+    return EtcdPath.namespacedKey(rest[..<slash])
   }
 
   /// Whether the bytes are a lease ID as Go's `%x` prints it: lower-case hex without leading zeros.
@@ -74,25 +53,5 @@ struct EtcdLockKeys: Sendable {
       default: false
       }
     }
-  }
-
-  // MARK: Percent-encoding
-
-  static func encoded(_ text: String) -> String {
-    var result = ""
-    for scalar in text.unicodeScalars {
-      let isEncoded =
-        scalar == "%" || scalar == "/" || scalar.properties.isWhitespace
-        || scalar.properties.generalCategory == .control
-      guard isEncoded else {
-        result.unicodeScalars.append(scalar)
-        continue
-      }
-      for byte in UTF8.encode(scalar) ?? .init() {
-        result += byte < 16 ? "%0" : "%"
-        result += String(byte, radix: 16, uppercase: true)
-      }
-    }
-    return result
   }
 }

@@ -24,20 +24,26 @@ package final class EtcdLockStore: LockStore {
   }
 
   /// The cached state of a lock that this process holds.
-  struct HeldLock: HeldLease {
-    var lease: GrantedLease
+  struct HeldLock: HeldEtcdKey {
+    var lease: TimedEtcdLease
     let requestedTTL: Duration
-    var pending: GrantedLease?
+    var pending: TimedEtcdLease?
   }
 
   let etcd: EtcdBackend
   /// Held locks by token. A missing entry is rebuilt on the next extension.
   let held = EtcdKeyCache<HeldLock>()
   private let time: any TimeSource
-  private let leasePool: LeasePool
+  private let leasePool: EtcdLeasePool
   private let waitQueue: EtcdWaitQueue
 
-  /// - Parameter client: The client to use. ``run()`` runs it.
+  /// Creates a store.
+  ///
+  /// - Parameters:
+  ///   - client: The client to use. ``run()`` runs it.
+  ///   - configuration: The key prefix.
+  ///   - time: The clock that deadlines refer to.
+  ///   - logger: Receives failures of background work.
   package init(
     client: EtcdClient, configuration: Configuration = Configuration(),
     time: any TimeSource = SystemTime(), logger: Logger
@@ -45,7 +51,7 @@ package final class EtcdLockStore: LockStore {
     self.time = time
     etcd = EtcdBackend(
       client: client, keyPrefix: configuration.keyPrefix, time: time, logger: logger)
-    leasePool = LeasePool(etcd)
+    leasePool = EtcdLeasePool(etcd)
     waitQueue = EtcdWaitQueue(etcd)
   }
 
@@ -89,7 +95,7 @@ package final class EtcdLockStore: LockStore {
     _ keys: EtcdLockKeys, as holder: Holder, ttl: Duration,
     queueEntry: EtcdLockAttempt.QueueEntry?, deadline: Duration
   ) async throws(EtcdError) -> LockAcquisition {
-    var shared: GrantedLease?
+    var shared: TimedEtcdLease?
     if holder.podUID == nil {
       shared = try await leasePool.lease(for: keys.key, ttl: ttl, deadline: deadline)
     }
@@ -171,7 +177,7 @@ package final class EtcdLockStore: LockStore {
     etcd.inBackground { [etcd] in try await attempt.void(in: etcd, deadline: $0) }
   }
 
-  private func remember(_ token: Token, _ lease: GrantedLease, ttl: Duration) {
+  private func remember(_ token: Token, _ lease: TimedEtcdLease, ttl: Duration) {
     held[token.text] = HeldLock(lease: lease, requestedTTL: ttl)
   }
 
@@ -304,7 +310,7 @@ package final class EtcdLockStore: LockStore {
       etcd.revokeInBackground(lease.id)
       return nil
     }
-    // The lease of an unbound claim is shared, so it is left to expire.
+    // The lease of a claim is shared, so it is left to expire.
     if entry.isBound { etcd.revokeInBackground(entry.keyValue.lease) }
     remember(token, lease, ttl: ttl)
     guard lease.validUntil > time.now else { throw .lateResponse(mayHaveRun: true) }
@@ -325,7 +331,7 @@ package final class EtcdLockStore: LockStore {
           if: [.value(of: token.text, is: entry.keyValue.value)], then: [.delete(.key(token.text))],
           deadline: deadline)
         if result.succeeded {
-          // The lease of an unbound claim is shared, unless this process granted it for the claim.
+          // The lease of a claim is shared, unless this process granted it for the claim.
           let hasOwnLease = entry.isBound || held[token.text] != nil
           held[token.text] = nil
           if hasOwnLease { etcd.revokeInBackground(entry.keyValue.lease) }

@@ -20,7 +20,7 @@ struct EtcdSemaphoreKeys: Sendable {
   let prefix: String
   let key: NamespacedKey
 
-  private var path: String { "\(key.namespace)/\(EtcdLockKeys.encoded(key.key))" }
+  private var path: String { EtcdPath.of(key) }
 
   var record: String { "\(prefix)_semaphore/\(path)" }
   var queue: String { all(.queue) }
@@ -33,7 +33,7 @@ struct EtcdSemaphoreKeys: Sendable {
   /// The prefix of all of this semaphore's keys in a group.
   func all(_ keyGroup: KeyGroup) -> String { "\(prefix)\(keyGroup.rawValue)\(path)/" }
 
-  func permit(_ token: Token) -> String { inFlight + EtcdLockKeys.encoded(token.text) }
+  func permit(_ token: Token) -> String { inFlight + EtcdPath.encoded(token.text) }
 
   func newPlaceholder() -> [UInt8] { Array((queue + Token.uuid().text).utf8) }
 
@@ -53,7 +53,7 @@ struct EtcdSemaphoreKeys: Sendable {
     guard etcdKey.starts(with: start), let slash = etcdKey.lastIndex(of: UInt8(ascii: "/")),
       slash >= start.count
     else { return nil }
-    return EtcdLockKeys.namespacedKey(etcdKey[start.count..<slash])
+    return EtcdPath.namespacedKey(etcdKey[start.count..<slash])
   }
 
   /// A random position in the queue, so that concurrent callers seldom pick the same placeholder.
@@ -74,9 +74,10 @@ struct EtcdSemaphoreKeys: Sendable {
     }
 
     /// Extracts the record and a placeholder from a transaction that began with `reads`.
-    static func parse(_ result: EtcdTransactionResult) -> (EtcdSemaphoreState, EtcdKeyValue?) {
+    static func parse(_ result: EtcdTransactionResult) -> (VersionedSemaphoreRecord, EtcdKeyValue?)
+    {
       let placeholder = result.keyValues(at: 1).first ?? result.keyValues(at: 2).first
-      return (EtcdSemaphoreState(result.keyValues(at: 0).first), placeholder)
+      return (VersionedSemaphoreRecord(result.keyValues(at: 0).first), placeholder)
     }
   }
 

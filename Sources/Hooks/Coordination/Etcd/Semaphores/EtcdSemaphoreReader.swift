@@ -1,35 +1,5 @@
 import EtcdClient
 
-/// The settings and permit counts of a semaphore in etcd at one revision. A permit is free, or in
-/// flight while a Pod holds it.
-struct EtcdSemaphoreSnapshot: Sendable {
-  let state: EtcdSemaphoreState
-  let free: Int
-  let inFlight: Int
-  let waiting: Int
-  /// The in-flight permit that was taken first.
-  let oldest: EtcdKeyValue?
-
-  /// The reads that make up a snapshot. They are cheap: etcd counts keys in its in-memory index,
-  /// and the oldest permit has the lowest key.
-  static func reads(_ keys: EtcdSemaphoreKeys) -> [EtcdTransaction.Operation] {
-    [
-      .get(keys.record), .range(EtcdRange(.prefix(keys.queue), countOnly: true)),
-      .range(EtcdRange(.prefix(keys.inFlight), countOnly: true)),
-      .range(EtcdRange(.prefix(keys.inFlight), limit: 1)),
-      .range(EtcdRange(.prefix(keys.waitQueue), countOnly: true)),
-    ]
-  }
-
-  init(_ result: EtcdTransactionResult) {
-    state = EtcdSemaphoreState(result.keyValues(at: 0).first)
-    free = result.range(at: 1)?.count ?? 0
-    inFlight = result.range(at: 2)?.count ?? 0
-    oldest = result.keyValues(at: 3).first
-    waiting = result.range(at: 4)?.count ?? 0
-  }
-}
-
 /// The read-only operations on one semaphore in etcd.
 struct EtcdSemaphoreReader: Sendable {
   /// The maximum number of concurrent lease lookups.
@@ -52,7 +22,7 @@ struct EtcdSemaphoreReader: Sendable {
       let age = try await heartbeatAge(of: entry.lease, deadline: deadline)
       oldest = permit(entry, age: age ?? .zero)
     }
-    let record = snapshot.state.record
+    let record = snapshot.stored.record
     return SemaphoreCounts(
       length: record?.length, free: snapshot.free, inFlight: snapshot.inFlight, stale: 0,
       waiting: snapshot.waiting, oldest: oldest,

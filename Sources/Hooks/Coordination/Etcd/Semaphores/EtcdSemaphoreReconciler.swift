@@ -31,31 +31,32 @@ struct EtcdSemaphoreReconciler: Sendable {
     var hasWrittenLength = false
     while true {
       let snapshot = try await reader.snapshot(deadline: deadline)
-      let state = snapshot.state
+      let stored = snapshot.stored
       // Another caller has written a different length since, and the last one wins.
-      let isSuperseded = hasWrittenLength && state.record?.length != length
+      let isSuperseded = hasWrittenLength && stored.record?.length != length
       guard !isSuperseded,
         let change = EtcdSemaphoreRecord.change(
-          of: state.record, free: snapshot.free, inFlight: snapshot.inFlight, length: length,
+          of: stored.record, free: snapshot.free, inFlight: snapshot.inFlight, length: length,
           step: EtcdSemaphoreRecord.step(keyLength: keys.newPlaceholder().count))
       else {
-        await renewRecord(keys, lease: state.lease, deadline: deadline)
+        await renewRecord(keys, lease: stored.lease, deadline: deadline)
         return try await reader.counts(snapshot, deadline: deadline)
       }
-      if try await apply(change, keys, state, deadline: deadline) { hasWrittenLength = true }
+      if try await apply(change, keys, stored, deadline: deadline) { hasWrittenLength = true }
     }
   }
 
   /// Returns false if the record changed concurrently.
   private func apply(
-    _ change: EtcdSemaphoreRecord.Change, _ keys: EtcdSemaphoreKeys, _ state: EtcdSemaphoreState,
+    _ change: EtcdSemaphoreRecord.Change, _ keys: EtcdSemaphoreKeys,
+    _ stored: VersionedSemaphoreRecord,
     deadline: Duration
   ) async throws(EtcdError) -> Bool {
     var newLease: EtcdLease?
-    if state.lease == nil {
+    if stored.lease == nil {
       newLease = try await etcd.grantLease(ttl: Self.recordTTL, deadline: deadline).id
     }
-    let lease = state.lease ?? newLease
+    let lease = stored.lease ?? newLease
     var operations = (0..<change.filled).map { _ in keys.putPlaceholder(lease: lease) }
     if change.trimmed > 0 {
       let excess = EtcdRange(.prefix(keys.queue), limit: change.trimmed, keysOnly: true)
@@ -65,7 +66,7 @@ struct EtcdSemaphoreReconciler: Sendable {
     }
     do throws(EtcdError) {
       let result = try await etcd.transact(
-        if: [state.unchanged(keys.record)],
+        if: [stored.unchanged(keys.record)],
         then: [.put(keys.record, change.record.value, lease: lease)] + Self.batches(operations),
         deadline: deadline)
       if !result.succeeded, !result.mayHaveRunBefore { etcd.revokeInBackground(newLease) }

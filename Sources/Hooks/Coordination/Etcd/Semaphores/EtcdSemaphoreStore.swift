@@ -29,10 +29,10 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   }
 
   /// The cached state of a permit that this process holds.
-  struct HeldPermit: HeldLease {
-    var lease: GrantedLease
+  struct HeldPermit: HeldEtcdKey {
+    var lease: TimedEtcdLease
     let podUID: String
-    var pending: GrantedLease?
+    var pending: TimedEtcdLease?
   }
 
   package let staleAfter: Duration
@@ -40,11 +40,17 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   /// Held permits by etcd key. A missing entry is rebuilt on the next heartbeat.
   let held = EtcdKeyCache<HeldPermit>()
   private let time: any TimeSource
-  private let leasePool: LeasePool
+  private let leasePool: EtcdLeasePool
   private let waitQueue: EtcdWaitQueue
   private let reconciler: EtcdSemaphoreReconciler
 
-  /// - Parameter client: The client to use. ``run()`` runs it.
+  /// Creates a store.
+  ///
+  /// - Parameters:
+  ///   - client: The client to use. ``run()`` runs it.
+  ///   - configuration: The key prefix and the stale threshold.
+  ///   - time: The clock that deadlines refer to.
+  ///   - logger: Receives failures of background work.
   package init(
     client: EtcdClient, configuration: Configuration = Configuration(),
     time: any TimeSource = SystemTime(), logger: Logger
@@ -53,7 +59,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     staleAfter = configuration.staleAfter
     etcd = EtcdBackend(
       client: client, keyPrefix: configuration.keyPrefix, time: time, logger: logger)
-    leasePool = LeasePool(etcd)
+    leasePool = EtcdLeasePool(etcd)
     waitQueue = EtcdWaitQueue(etcd)
     reconciler = EtcdSemaphoreReconciler(etcd)
   }
@@ -82,7 +88,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   private struct Attempt: Sendable {
     let keys: EtcdSemaphoreKeys
     let holder: Holder
-    let lease: GrantedLease
+    let lease: TimedEtcdLease
     let token: Token
     /// The free permit to take. Its name is never reused, so the attempt succeeds at most once.
     let placeholder: EtcdKeyValue
@@ -121,10 +127,10 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     var sample = keys.sample(expecting: length)
     var result = try await etcd.transact(then: sample.reads, deadline: deadline)
     // A lease that was granted for a bound permit and is not in use yet.
-    var unusedLease: GrantedLease?
+    var unusedLease: TimedEtcdLease?
     defer { etcd.revokeInBackground(unusedLease?.id) }
     while true {
-      let (state, placeholder) = EtcdSemaphoreKeys.Sample.parse(result)
+      let (stored, placeholder) = EtcdSemaphoreKeys.Sample.parse(result)
       guard let placeholder else {
         // Only the sampled part of the queue is known to be empty.
         if sample.prefix.utf8.elementsEqual(keys.queue.utf8) { return nil }
@@ -132,9 +138,9 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
         result = try await etcd.transact(then: sample.reads, deadline: deadline)
         continue
       }
-      guard let conditions = try await capacityConditions(keys, state, length, deadline: deadline)
+      guard let conditions = try await capacityConditions(keys, stored, length, deadline: deadline)
       else { return nil }
-      let lease: GrantedLease
+      let lease: TimedEtcdLease
       if holder.podUID == nil {
         lease = try await leasePool.lease(ttl: ttl, deadline: deadline)
       } else if let unusedLease {
@@ -181,9 +187,9 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   /// If at most `length` permits exist, any free one may be taken. Otherwise the in-flight permits
   /// are counted, and none may be added before the transaction.
   private func capacityConditions(
-    _ keys: EtcdSemaphoreKeys, _ state: EtcdSemaphoreState, _ length: Int, deadline: Duration
+    _ keys: EtcdSemaphoreKeys, _ stored: VersionedSemaphoreRecord, _ length: Int, deadline: Duration
   ) async throws(EtcdError) -> [EtcdCompare]? {
-    if let total = state.record?.total, total <= length { return [] }
+    if let total = stored.record?.total, total <= length { return [] }
     let inFlight = EtcdKeyRange.prefix(keys.inFlight)
     let result = try await etcd.range(EtcdRange(inFlight, countOnly: true), deadline: deadline)
     guard result.count < length else { return nil }
@@ -205,7 +211,8 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   /// Undoes an attempt. Replacing its placeholder prevents a stalled member from applying it later.
   private func voidInBackground(_ attempt: Attempt) {
     etcd.inBackground { [self] deadline in
-      let (placeholder, podUID) = (attempt.placeholder, attempt.holder.podUID)
+      let placeholder = attempt.placeholder
+      let podUID = attempt.holder.podUID
       do throws(EtcdError) {
         try await etcd.transact(
           if: [attempt.placeholderExists],
@@ -334,7 +341,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     return true
   }
 
-  /// The lease of an unbound claim is shared, so it is left to expire.
+  /// The lease of a claim is shared, so it is left to expire.
   private func revokeLeaseIfBound(_ entry: EtcdKeyValue) {
     if entry.holder?.podUID != nil { etcd.revokeInBackground(entry.lease) }
   }
@@ -352,14 +359,14 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     while expiredFor > .zero {
       let snapshot = try await reader(keys.key).snapshot(deadline: deadline)
       // The record expires if the semaphore is unused for a long time.
-      guard var record = snapshot.state.record else { break }
+      guard var record = snapshot.stored.record else { break }
       let overLength = snapshot.inFlight + 1 > record.length ? expiredFor : .zero
       record.lost += 1
       record.overLengthMilliseconds += Int(overLength.attoseconds / 1_000_000_000_000_000)
       let value = record.value
       let result = try await etcd.transact(
-        if: [snapshot.state.unchanged(keys.record)],
-        then: [.put(keys.record, value, lease: snapshot.state.lease)],
+        if: [snapshot.stored.unchanged(keys.record)],
+        then: [.put(keys.record, value, lease: snapshot.stored.lease)],
         else: [.get(keys.record)], deadline: deadline)
       let wasWrittenBefore =
         result.mayHaveRunBefore && result.keyValues(at: 0).first?.value == value
@@ -411,14 +418,14 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
       }
       guard entry.holder?.isAvailable(to: podUID) ?? true, lease == nil || lease == entry.lease
       else { return false }
-      let state = EtcdSemaphoreState(read.keyValues(at: 1).first)
+      let stored = VersionedSemaphoreRecord(read.keyValues(at: 1).first)
       let result: EtcdTransactionResult
       do throws(EtcdError) {
         result = try await etcd.transact(
           if: [
             EtcdCompare(.key(etcdKey), .equal, .modRevision(entry.modRevision)),
-            state.unchanged(keys.record),
-          ], then: [.delete(.key(etcdKey))] + replacement(keys, state, deadline: deadline),
+            stored.unchanged(keys.record),
+          ], then: [.delete(.key(etcdKey))] + replacement(keys, stored, deadline: deadline),
           deadline: deadline)
       } catch  where error.kind == .leaseNotFound {
         // The record and the queue have just expired.
@@ -438,18 +445,18 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   /// Returns the write that accompanies a release: a new placeholder, or a lower total while there
   /// are more permits than the length.
   private func replacement(
-    _ keys: EtcdSemaphoreKeys, _ state: EtcdSemaphoreState, deadline: Duration
+    _ keys: EtcdSemaphoreKeys, _ stored: VersionedSemaphoreRecord, deadline: Duration
   ) async throws(EtcdError) -> [EtcdTransaction.Operation] {
     // Without a record the length is unknown. The next reconciliation fills the queue.
-    guard var record = state.record else { return [] }
+    guard var record = stored.record else { return [] }
     if record.total > record.length {
       let snapshot = try await reader(keys.key).snapshot(deadline: deadline)
       if snapshot.free + snapshot.inFlight > record.length {
         record.total -= 1
-        return [.put(keys.record, record.value, lease: state.lease)]
+        return [.put(keys.record, record.value, lease: stored.lease)]
       }
     }
-    return [keys.putPlaceholder(lease: state.lease)]
+    return [keys.putPlaceholder(lease: stored.lease)]
   }
 
   // MARK: Wait queue

@@ -13,11 +13,13 @@ package struct LockRecord: Sendable, Hashable {
     self.holder = holder
   }
 
+  /// Parses ``text``. A value in any other form is a token without a holder.
   package init(parsing text: String) {
     let parts = text.split(separator: " ", maxSplits: 1, omittingEmptySubsequences: false)
     token = Token(String(parts.first ?? ""))
     holder = parts.count == 2 ? Holder(parsing: String(parts[1])) : nil
   }
 
+  /// The stored form.
   package var text: String { holder.map { "\(token.text) \($0.text)" } ?? token.text }
 }

@@ -14,6 +14,8 @@ package protocol PermitHolderStore: RunnableStore {
   /// Reclaims stale permits, then fills or trims the queue so that `length` permits exist, and
   /// stores the length. Live holders are never evicted, so a lowered length takes effect as they
   /// finish.
+  ///
+  /// - Returns: The counts afterwards. Their length is lower if the store cannot keep that many.
   func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts
@@ -37,6 +39,8 @@ package protocol PermitHolderStore: RunnableStore {
 
   /// Joins the wait queue, or renews the waiter's entry for ``Waiter/lifetime``. Taking a permit
   /// does not remove the entry.
+  ///
+  /// - Returns: The waiter's position, and the counts at that moment.
   func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts)
@@ -52,12 +56,15 @@ package protocol PermitHolderStore: RunnableStore {
   func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 
-  /// Renews a permit and, if it is an unbound claim, binds it to `holder.podUID`, atomically.
+  /// Renews a permit and, if it is a claim, binds it to `holder.podUID`, atomically.
+  ///
+  /// - Returns: Whether the caller still holds the permit.
+  /// - Throws: ``StoreError`` if the outcome is unknown. Repeating the call is safe.
   func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> HeartbeatResult
 
-  /// Releases the permit if it is unbound or bound to this Pod. A second call does nothing.
+  /// Releases the permit if it is a claim or is bound to this Pod. A second call does nothing.
   ///
   /// - Returns: False if there was nothing to release.
   func release(
@@ -70,12 +77,14 @@ package protocol PermitHolderStore: RunnableStore {
   /// Reads a semaphore's counts without changing anything, and without listing its permits.
   func counts(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> SemaphoreCounts
 
-  /// Reads one permit. Returns nil if it is not in flight.
+  /// Reads one permit.
+  ///
+  /// - Returns: Nil if it is not in flight.
   func permit(
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws(StoreError) -> Permit?
 
   /// Returns all in-flight permits, oldest heartbeat first. It reads every one, so use it only for
-  /// diagnostics and for a restarted sidecar.
+  /// diagnostics and for a restarted sidecar. The store API returns only the calling Pod's.
   func permits(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Permit]
 }

@@ -1,5 +1,4 @@
 import Core
-import Glibc
 import ServiceLifecycle
 
 /// The distributed lock under which a ``Semaphore`` reconciles permits that are kept in Redis.
@@ -33,7 +32,7 @@ struct ReconciliationLock: Sendable {
     _ key: NamespacedKey, ttl: Duration, deadline: Duration, onWait: (LockOwnership?) -> Void
   ) async throws(SemaphoreError) -> Token {
     isUsed.update { $0 = true }
-    let holder = Holder(pod: "", owner: name, since: Glibc.time(nil))
+    let holder = Holder(pod: "", owner: name, since: time.unixSeconds)
     var backoff = Self.backoff
     var owner: LockOwnership?
     while true {

@@ -11,6 +11,7 @@ package import Core
 package final class Semaphore: RunnableStore {
   /// The result of an attempt to acquire a permit.
   package enum Acquisition: Sendable {
+    /// The caller now holds the permit with this token.
     case granted(Token)
     /// No permit is available. The payload is the most recent counts.
     case exhausted(SemaphoreCounts)

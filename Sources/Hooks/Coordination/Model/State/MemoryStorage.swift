@@ -8,12 +8,14 @@ package typealias MemoryLockStore = StateLockStore<MemoryStorage<LockState>>
 package typealias MemorySemaphoreStore = StateSemaphoreStore<MemoryStorage<SemaphoreState>>
 
 extension MemoryLockStore {
+  /// Creates an empty store whose locks expire on `time`.
   package init(time: any TimeSource = SystemTime()) {
     self.init(storage: MemoryStorage(time: time), time: time, allowsForClockDrift: false)
   }
 }
 
 extension MemorySemaphoreStore {
+  /// Creates an empty store whose holders are stale after `staleAfter` without a heartbeat.
   package init(staleAfter: Duration = .seconds(120), time: any TimeSource = SystemTime()) {
     self.init(storage: MemoryStorage(time: time), staleAfter: staleAfter, time: time)
   }

@@ -10,7 +10,8 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   package func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
   ) async throws(StoreError) -> LockAcquisition {
-    let (token, validUntil) = (Token.random(), validUntil(ttl))
+    let token = Token.random()
+    let validUntil = validUntil(ttl)
     // A waiter polls, so an outdated refusal costs it little. A refused admission is final.
     return try await storage.update(key, allowsCached: waiter != nil, deadline: deadline) {
       $0.acquire(with: token, as: holder, ttl: ttl, waiter: waiter, validUntil: validUntil, $1)

@@ -20,7 +20,8 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token? {
-    let (token, lifetime) = (Token.uuid(), min(lifetime, staleAfter))
+    let token = Token.uuid()
+    let lifetime = min(lifetime, staleAfter)
     let isTaken = try await storage.update(key, allowsCached: false, deadline: deadline) {
       $0.pop(with: token, length: length, ahead: ahead, as: holder, lifetime: lifetime, now: $1.now)
     } undo: { _ in

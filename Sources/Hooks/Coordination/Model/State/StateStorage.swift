@@ -1,13 +1,3 @@
-/// The whole state of one lock or semaphore, as a value that is read and replaced atomically.
-package protocol KeyState: Sendable, Equatable, Codable {
-  /// The state of a key that has never been used.
-  init()
-
-  /// The IDs of the waiters that may acquire now, or nil if nothing is free. Waiters are woken when
-  /// this changes.
-  var nextInQueue: [String]? { get }
-}
-
 /// Keeps one ``KeyState`` for each key: in memory, or in Kubernetes Leases.
 package protocol StateStorage<State>: CoordinationStore {
   associatedtype State: KeyState
@@ -61,21 +51,3 @@ extension StateStorage {
 
 /// A change of a ``KeyState``, without side effects.
 package typealias StateChange<State, Result> = @Sendable (inout State, ChangeContext) -> Result
-
-/// What a ``StateChange`` needs to know about its storage.
-package struct ChangeContext: Sendable {
-  /// The time on the store's ``TimeSource``.
-  let now: Duration
-  /// The storage's version of the state that is being changed, or 0 if it has no versions.
-  var version: UInt64 = 0
-  /// How long an entry of the wait queue lives without a renewal.
-  var waiterLifetime = Waiter.lifetime
-  /// An entry of the wait queue is not rewritten while it is younger than this.
-  var waiterRenewalInterval = Duration.zero
-  var maximumWaiters = Int.max
-  var maximumPermits = Int.max
-  /// The number of reclaimed permits that a semaphore remembers.
-  var maximumTombstones = 1000
-  /// The storage's recent outages, as this process saw them.
-  var outages: [Outage] = []
-}

@@ -3,7 +3,9 @@
 package protocol CoordinationStore: RunnableStore {
   /// Succeeds if enough servers accept writes for the store to grant a lock or a permit.
   ///
-  /// Changes no data. The error names each failing server and, if it responded, what to change.
+  /// Changes no data.
+  ///
+  /// - Throws: ``StoreError``, which names each failing server and, if it responded, what to change.
   func check(deadline: Duration) async throws(StoreError)
 
   /// Returns the problems of every server, such as settings that lose data. Changes no data.
@@ -34,18 +36,5 @@ extension CoordinationStore {
       try await check(deadline: deadline)
       return .failure(error)
     }
-  }
-}
-
-/// The health of one member of a store (such as a Redis server), for diagnostics.
-package struct StoreMember: Sendable, Hashable {
-  /// The server's address.
-  package let name: String
-  /// Nil if the server is healthy.
-  package let failure: String?
-
-  package init(name: String, failure: String?) {
-    self.name = name
-    self.failure = failure
   }
 }

@@ -33,6 +33,12 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
   package let memberCount: Int
   package let failures: [MemberFailure]
 
+  /// - Parameters:
+  ///   - kind: Why the operation failed.
+  ///   - key: The lock or semaphore, if the request was about one.
+  ///   - quorum: The number of members that must agree.
+  ///   - memberCount: The number of members that the store has.
+  ///   - failures: The members that failed. Their reasons must hold no credentials.
   package init(
     _ kind: Kind, key: NamespacedKey?, quorum: Int, members memberCount: Int,
     failures: [MemberFailure] = []
@@ -59,7 +65,13 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     }
   }
 
-  static func cancelled(_ key: NamespacedKey) -> StoreError {
+  static func cancelled(_ key: NamespacedKey?) -> StoreError {
     StoreError(.cancelled, key: key, quorum: 1, members: 1)
+  }
+
+  /// The failure of a store that has a single member.
+  static func unavailable(_ key: NamespacedKey?, member: String, reason: String) -> StoreError {
+    StoreError(
+      .noQuorum, key: key, quorum: 1, members: 1, failures: [.init(member: member, reason: reason)])
   }
 }

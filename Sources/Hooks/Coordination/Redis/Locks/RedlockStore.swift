@@ -57,7 +57,13 @@ package final class RedlockStore: LockStore {
     }
   }
 
-  /// Creates a store with clients on at least one event loop. ``run()`` runs them.
+  /// Creates a store.
+  ///
+  /// - Parameters:
+  ///   - perEventLoop: The clients of at least one event loop. ``run()`` runs them.
+  ///   - configuration: The key prefix and the time limits.
+  ///   - time: The clock that deadlines and grants refer to.
+  ///   - logger: Receives the results of repairs on single servers.
   package init(
     clients perEventLoop: [EventLoopClients], configuration: Configuration = Configuration(),
     time: any TimeSource = SystemTime(), logger: Logger
@@ -280,7 +286,8 @@ package final class RedlockStore: LockStore {
     on targets: [(node: Int, stale: Token?)], deadline: Duration
   ) async {
     if targets.isEmpty { return }
-    let (nodes, timeout) = (connections[connections.currentIndex], timeout(until: deadline))
+    let nodes = connections[connections.currentIndex]
+    let timeout = timeout(until: deadline)
     await withDiscardingTaskGroup { group in
       for (node, stale) in targets {
         group.addTask {
@@ -336,7 +343,8 @@ package final class RedlockStore: LockStore {
     wakesWaiter: Bool = true
   ) {
     for index in indices {
-      let (node, keys) = (connections[loop][index], keys(of: key))
+      let node = connections[loop][index]
+      let keys = keys(of: key)
       releaser.submit(time: time) { timeout throws(RedisError) in
         _ = try await node.release(
           keys, token: token, podUID: podUID, wakesWaiter: wakesWaiter, timeout: timeout)

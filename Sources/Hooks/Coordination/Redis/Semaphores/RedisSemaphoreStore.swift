@@ -44,7 +44,13 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   package var staleAfter: Duration { configuration.staleAfter }
 
-  /// Creates a store with at least one client, all of the same server. ``run()`` runs them.
+  /// Creates a store.
+  ///
+  /// - Parameters:
+  ///   - perEventLoop: At least one client, all of the same server. ``run()`` runs them.
+  ///   - configuration: The key prefix and the time limits.
+  ///   - time: The clock that deadlines refer to.
+  ///   - logger: Receives the results of background releases.
   package init(
     clients perEventLoop: [EventLoopClient], configuration: Configuration = Configuration(),
     time: any TimeSource = SystemTime(), logger: Logger
@@ -173,12 +179,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
         ], deadline
       ).array ?? []
     guard fields.count == 3 else {
-      throw StoreError(
-        .noQuorum, key: key, quorum: 1, members: 1,
-        failures: [
-          .init(member: connections[0].address, reason: "joining the wait queue: unexpected reply")
-        ]
-      )
+      throw .unavailable(
+        key, member: connections[0].address, reason: "joining the wait queue: unexpected reply")
     }
     return (QueuePosition(ahead: fields[0], arrival: fields[1]), SemaphoreCounts(fields[2]))
   }

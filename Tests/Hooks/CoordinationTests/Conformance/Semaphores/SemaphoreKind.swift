@@ -107,7 +107,7 @@ private func etcdSubject(client: EtcdClient) -> SemaphoreSubject {
     clock.advance(by: duration)
     try await store.expirePermits(of: key) { name, lease in
       if let held = store.held[name] { return held.lease.validUntil <= clock.now }
-      // The lease of an unbound claim is never renewed.
+      // The lease of a claim is never renewed.
       let start = firstSeen.current[lease] ?? before
       firstSeen.update { $0[lease] = start }
       let ttl = try await client.timeToLive(of: lease, timeout: .seconds(60)).grantedTTL

@@ -75,7 +75,7 @@ import Testing
   }
 
   private func move(_ name: String, with etcd: EtcdBackend, at server: EtcdServer) async throws
-    -> GrantedLease
+    -> TimedEtcdLease
   {
     let moved = try await etcd.grantLease(ttl: .seconds(600), deadline: later)
     try await server.etcdctl(

@@ -6,10 +6,10 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdLayoutTests {
   @Test func lockKeysArePercentEncoded() {
-    #expect(EtcdLockKeys.encoded("plain-Key_1.é鍵🔑") == "plain-Key_1.é鍵🔑")
-    #expect(EtcdLockKeys.encoded("a/b%c") == "a%2Fb%25c")
+    #expect(EtcdPath.encoded("plain-Key_1.é鍵🔑") == "plain-Key_1.é鍵🔑")
+    #expect(EtcdPath.encoded("a/b%c") == "a%2Fb%25c")
     #expect(
-      EtcdLockKeys.encoded(" \t\n\u{0}\u{7F}\u{A0}\u{2003}\u{85}")
+      EtcdPath.encoded(" \t\n\u{0}\u{7F}\u{A0}\u{2003}\u{85}")
         == "%20%09%0A%00%7F%C2%A0%E2%80%83%C2%85")
   }
 

@@ -124,7 +124,8 @@ import Testing
   /// A page has 1,000 entries.
   @Test func permitsAreListedAcrossPages() async throws {
     try await withEtcdSemaphores(1) { _, stores in
-      let (store, key) = (stores[0], NamespacedKey(namespace: "team", key: "paged"))
+      let store = stores[0]
+      let key = NamespacedKey(namespace: "team", key: "paged")
       let tokens = (0..<1100).map { Token("permit-\($0)") }
       let keys = store.keys(of: key)
       for start in stride(from: 0, to: tokens.count, by: 100) {

@@ -13,7 +13,8 @@ import Testing
     try await withEtcdSemaphores(1, staleAfter: .seconds(6)) { servers, stores in
       // Use a TTL that survives a stalled test machine.
       try await withEtcdSemaphores(on: servers, staleAfter: .seconds(600)) { withoutTimeout in
-        let (store, other) = (stores[0], withoutTimeout[0])
+        let store = stores[0]
+        let other = withoutTimeout[0]
         let token = try await store.permit(key, of: 2, as: holder)
         let start = time.now
         #expect(try await store.heartbeat(key, token, as: holder) == .alive)
@@ -76,7 +77,8 @@ import Testing
       let token = try await stores[0].permit(key, of: 3, as: holder)
       let before = try await servers[0].leases()
       #expect(try await stores[1].heartbeat(key, token, as: holder) == .alive)
-      let (server, count) = (servers[0], before.count)
+      let server = servers[0]
+      let count = before.count
       try await waitUntil("the previous lease is gone") {
         let now = try await server.leases()
         return now.count == count && now != before

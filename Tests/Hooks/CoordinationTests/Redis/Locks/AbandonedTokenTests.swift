@@ -12,7 +12,9 @@ import Testing
   /// A release that the network delays by a minute must not free a lock that is in use.
   @Test(arguments: [1, 3])
   func anAbandonedTokenIsReleasedAgainAndNotAdopted(servers: Int) async throws {
-    let (clock, key, holder) = (ManualTime(.running), key, Holder.pod("a", uid: "u1"))
+    let clock = ManualTime(.running)
+    let key = key
+    let holder = Holder.pod("a", uid: "u1")
     try await withRedisServers(count: servers) { servers in
       try await withStores(on: servers, clock: clock) { cluster in
         let store = cluster.store

@@ -23,11 +23,14 @@ import Testing
       fault == .paused ? .nodeTimeout(.seconds(5)) : .withoutTimeout
     try await withCluster(3, stores: [.withoutTimeout, shortTimeout], settings: settings) {
       cluster in
-      let (key, store, holder) = (key, cluster.stores[1], Holder.pod("a", uid: "u1"))
+      let key = key
+      let store = cluster.stores[1]
+      let holder = Holder.pod("a", uid: "u1")
       let held = NamespacedKey(namespace: "team", key: "held")
       let grant = try await cluster.store.take(held, as: holder)
       let down = Set(cluster.servers[..<2].map(\.address))
-      let (ttl, deadline) = (Duration.seconds(300), time.now + .seconds(3600))
+      let ttl = Duration.seconds(300)
+      let deadline = time.now + .seconds(3600)
       let calls = [
         Call(key: key) {
           _ = try await store.acquire(key, as: .pod("b"), ttl: ttl, deadline: deadline)

@@ -6,12 +6,12 @@ import Testing
 
 @testable import Coordination
 
-@Suite struct LeasePoolTests {
+@Suite struct EtcdLeasePoolTests {
   /// A pool whose clock moves on by `delay` while a lease is granted.
   private func pool(
     delay: Duration, _ clock: ManualTime, _ granted: Observed<Int>
-  ) -> LeasePool {
-    LeasePool(time: clock) { ttl, _ in
+  ) -> EtcdLeasePool {
+    EtcdLeasePool(time: clock) { ttl, _ in
       let start = clock.now
       clock.advance(by: delay)
       let number = granted.update {
@@ -19,17 +19,18 @@ import Testing
         return $0
       }
       return .success(
-        GrantedLease(id: EtcdLease(Int64(number)), start: start, ttl: ttl, raftTerm: 1))
+        TimedEtcdLease(id: EtcdLease(Int64(number)), start: start, ttl: ttl, raftTerm: 1))
     }
   }
 
   @Test func aLeaseIsSharedButOnlyOncePerLock() async throws {
-    let (clock, granted) = (ManualTime(.stopped), Observed(0))
+    let clock = ManualTime(.stopped)
+    let granted = Observed(0)
     let pool = pool(delay: .zero, clock, granted)
     let ttl = Duration.seconds(60)
     let key = NamespacedKey(namespace: "team", key: "a")
     let first = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(first.ttl == ttl + LeasePool.sharingWindow)
+    #expect(first.ttl == ttl + EtcdLeasePool.sharingWindow)
     for _ in 0..<3 {
       let next = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
       #expect(next.id == first.id)
@@ -38,7 +39,7 @@ import Testing
     let deadline = clock.now + .seconds(60)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline)?.id == first.id)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline) == nil)
-    clock.advance(by: LeasePool.sharingWindow)
+    clock.advance(by: EtcdLeasePool.sharingWindow)
     let later = clock.now + .seconds(60)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: later)?.id == EtcdLease(2))
     #expect(granted.current == 2)
@@ -46,8 +47,9 @@ import Testing
 
   /// Otherwise a slow etcd would never yield a lease.
   @Test func aSlowlyGrantedLeaseIsStillUsed() async throws {
-    let (clock, granted) = (ManualTime(.stopped), Observed(0))
-    let pool = pool(delay: LeasePool.sharingWindow * 3, clock, granted)
+    let clock = ManualTime(.stopped)
+    let granted = Observed(0)
+    let pool = pool(delay: EtcdLeasePool.sharingWindow * 3, clock, granted)
     let ttl = Duration.seconds(60)
     let lease = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
     #expect(lease.id == EtcdLease(1))

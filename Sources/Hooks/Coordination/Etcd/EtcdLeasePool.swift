@@ -7,17 +7,17 @@ import Synchronization
 ///
 /// A lock's token is derived from its lease and must be unique, so a lease is handed out at most
 /// once for each lock.
-final class LeasePool: Sendable {
-  private typealias Grant = SharedTask<Result<GrantedLease, EtcdError>>
+final class EtcdLeasePool: Sendable {
+  private typealias Request = SharedTask<Result<TimedEtcdLease, EtcdError>>
 
   private struct Current {
-    var lease: GrantedLease
+    var lease: TimedEtcdLease
     var usedKeys: Set<NamespacedKey> = []
   }
 
   private struct State {
     var current: [Duration: Current] = [:]
-    var granting: [Duration: Grant] = [:]
+    var requests: [Duration: Request] = [:]
   }
 
   /// How long a lease is handed out. Its TTL is longer than requested by the same amount.
@@ -30,11 +30,11 @@ final class LeasePool: Sendable {
   private let state = Mutex(State())
   private let time: any TimeSource
   /// Requests a lease, given a TTL and a timeout.
-  private let grant: @Sendable (Duration, Duration) async -> Result<GrantedLease, EtcdError>
+  private let grant: @Sendable (Duration, Duration) async -> Result<TimedEtcdLease, EtcdError>
 
   init(
     time: any TimeSource,
-    grant: @escaping @Sendable (Duration, Duration) async -> Result<GrantedLease, EtcdError>
+    grant: @escaping @Sendable (Duration, Duration) async -> Result<TimedEtcdLease, EtcdError>
   ) {
     self.time = time
     self.grant = grant
@@ -54,7 +54,7 @@ final class LeasePool: Sendable {
   /// The caller then needs its own lease.
   func lease(
     for key: NamespacedKey, ttl: Duration, deadline: Duration
-  ) async throws(EtcdError) -> GrantedLease? {
+  ) async throws(EtcdError) -> TimedEtcdLease? {
     let lease = try await lease(ttl: ttl, deadline: deadline)
     // Mutate in place. Copying the set for each claim would cost more than the claim.
     let isNew = state.withLock { state in
@@ -65,36 +65,36 @@ final class LeasePool: Sendable {
   }
 
   /// Returns a shared lease. It has at least `ttl` left, unless etcd was slow to grant it.
-  func lease(ttl: Duration, deadline: Duration) async throws(EtcdError) -> GrantedLease {
+  func lease(ttl: Duration, deadline: Duration) async throws(EtcdError) -> TimedEtcdLease {
     while true {
       let now = time.now
       enum Next {
-        case use(GrantedLease)
-        case wait(Grant, isInitiator: Bool)
+        case use(TimedEtcdLease)
+        case wait(Request, isInitiator: Bool)
       }
       let next: Next = state.withLock { state in
-        if let running = state.granting[ttl] { return .wait(running, isInitiator: false) }
+        if let running = state.requests[ttl] { return .wait(running, isInitiator: false) }
         if let lease = state.current[ttl]?.lease, now - lease.start < Self.sharingWindow {
           return .use(lease)
         }
         // Time out just before the initiating caller does, so that it sees the members' errors.
         let timeout = min(Self.grantTimeout, (deadline - now) * 0.9)
-        let granting = Grant { [grant] in
+        let request = Request { [grant] in
           let result = await grant(ttl + Self.sharingWindow, timeout)
           self.state.withLock { state in
-            state.granting[ttl] = nil
+            state.requests[ttl] = nil
             if state.current.count >= Self.capacity { state.current = [:] }
             if case .success(let lease) = result { state.current[ttl] = Current(lease: lease) }
           }
           return result
         }
-        state.granting[ttl] = granting
-        return .wait(granting, isInitiator: true)
+        state.requests[ttl] = request
+        return .wait(request, isInitiator: true)
       }
       switch next {
       case .use(let lease): return lease
-      case .wait(let granting, let isInitiator):
-        guard deadline > now, let result = await granting.value(within: deadline - now) else {
+      case .wait(let request, let isInitiator):
+        guard deadline > now, let result = await request.value(within: deadline - now) else {
           throw Task.isCancelled
             ? .cancelled
             : EtcdError(.unavailable, "no lease was granted in time")

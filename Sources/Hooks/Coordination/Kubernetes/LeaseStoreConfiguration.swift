@@ -31,6 +31,13 @@ package typealias LeaseLockStore = StateLockStore<LeaseStorage<LockState>>
 package typealias LeaseSemaphoreStore = StateSemaphoreStore<LeaseStorage<SemaphoreState>>
 
 extension LeaseLockStore {
+  /// Creates a store.
+  ///
+  /// - Parameters:
+  ///   - client: Must be allowed to get, list, watch, create, update and delete Leases.
+  ///   - configuration: The namespace of the Leases, and how they are maintained.
+  ///   - time: The clock that deadlines refer to, and on which expiry is measured.
+  ///   - logger: Receives failures of the watch and of the clean-up.
   package init(
     client: KubernetesClient, configuration: LeaseStoreConfiguration,
     time: any TimeSource = SystemTime(), logger: Logger
@@ -42,6 +49,14 @@ extension LeaseLockStore {
 }
 
 extension LeaseSemaphoreStore {
+  /// Creates a store.
+  ///
+  /// - Parameters:
+  ///   - client: Must be allowed to get, list, watch, create, update and delete Leases.
+  ///   - configuration: The namespace of the Leases, and how they are maintained.
+  ///   - staleAfter: How long after its last heartbeat a holder counts as dead.
+  ///   - time: The clock that deadlines refer to, and on which expiry is measured.
+  ///   - logger: Receives failures of the watch and of the clean-up.
   package init(
     client: KubernetesClient, configuration: LeaseStoreConfiguration, staleAfter: Duration,
     time: any TimeSource = SystemTime(), logger: Logger

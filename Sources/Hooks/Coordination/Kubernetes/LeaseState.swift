@@ -1,0 +1,57 @@
+package import Kubernetes
+
+/// A ``KeyState`` that can be kept in a Lease.
+package protocol LeaseState: KeyState {
+  /// The prefix of the Leases' names, and the value of their label.
+  static var kind: String { get }
+  /// Describes the holders for `kubectl get leases`. Nil if nothing is held.
+  func leaseHolder(in namespace: String) -> KubernetesLease.Holder?
+  /// Drops everything that has expired, and returns whether the rest can be deleted.
+  mutating func cleanUp(_ context: ChangeContext) -> Bool
+  /// Whether a holder is late whose expiry an outage of the API server would postpone.
+  func hasLateHeartbeat(now: Duration) -> Bool
+}
+
+extension LockState: LeaseState {
+  package static var kind: String { "lock" }
+
+  package func leaseHolder(in namespace: String) -> KubernetesLease.Holder? {
+    owner.map { .init("\(namespace)/\($0.holder.displayName)", $0.renewal) }
+  }
+
+  package mutating func cleanUp(_ context: ChangeContext) -> Bool {
+    removeExpired(now: context.now)
+    return isEmpty
+  }
+
+  package func hasLateHeartbeat(now: Duration) -> Bool { false }
+}
+
+extension SemaphoreState: LeaseState {
+  package static var kind: String { "semaphore" }
+
+  package func leaseHolder(in namespace: String) -> KubernetesLease.Holder? {
+    inFlight.last.map { last in
+      let others = inFlight.count > 1 ? " and \(inFlight.count - 1) more" : ""
+      return .init("\(namespace)/\(last.holder.displayName)\(others)", last.renewal)
+    }
+  }
+
+  package mutating func cleanUp(_ context: ChangeContext) -> Bool {
+    reclaim(context)
+    waitQueue.removeExpired(now: context.now)
+    return inFlight.isEmpty && waitQueue.ids.isEmpty
+  }
+
+  package func hasLateHeartbeat(now: Duration) -> Bool {
+    inFlight.contains { $0.renewal.expiresAt - now < $0.renewal.ttl / 2 }
+  }
+}
+
+extension KubernetesLease.Holder {
+  fileprivate init(_ identity: String, _ renewal: Renewal) {
+    self.init(
+      identity: identity, durationSeconds: renewal.ttlMilliseconds / 1000,
+      renewedAtUnixMilliseconds: Timestamp.unixMilliseconds(of: renewal.at.id))
+  }
+}

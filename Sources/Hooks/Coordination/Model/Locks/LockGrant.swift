@@ -1,0 +1,28 @@
+/// A granted or extended lock, as its holder sees it.
+package struct LockGrant: Sendable, Hashable {
+  /// Proves ownership in extensions and in the release.
+  package let token: Token
+  /// A number that increases with each new holder of the key.
+  package let fencingToken: UInt64
+  /// The time on the store's `TimeSource` until which the lock is certainly held. It is
+  /// counted from before the request was sent, minus clock drift.
+  package let validUntil: Duration
+
+  package init(token: Token, fencingToken: UInt64, validUntil: Duration) {
+    self.token = token
+    self.fencingToken = fencingToken
+    self.validUntil = validUntil
+  }
+
+  /// Identifies the lock to extend.
+  package struct Reference: Sendable {
+    package let token: Token
+    /// Nil if only the token is known. The extension then reads the fencing token.
+    package let fencingToken: UInt64?
+
+    package init(token: Token, fencingToken: UInt64? = nil) {
+      self.token = token
+      self.fencingToken = fencingToken
+    }
+  }
+}

@@ -1,0 +1,15 @@
+/// The state of a lock at one moment.
+package struct LockSnapshot: Sendable {
+  /// Nil if the lock is free.
+  package let owner: LockOwnership?
+  /// The greatest fencing token issued so far, or 0 if none is known.
+  package let fencingToken: UInt64
+  /// The waiting Pods in arrival order. A long queue is truncated.
+  package let waiters: [Holder]
+
+  package init(owner: LockOwnership?, fencingToken: UInt64, waiters: [Holder] = []) {
+    self.owner = owner
+    self.fencingToken = fencingToken
+    self.waiters = waiters
+  }
+}

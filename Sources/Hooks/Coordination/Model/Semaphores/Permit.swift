@@ -1,0 +1,14 @@
+/// An in-flight permit.
+package struct Permit: Sendable, Hashable {
+  package let token: Token
+  /// Nil if another implementation took the permit.
+  package let holder: Holder?
+  /// The time since the last heartbeat, or since the permit was taken.
+  package let heartbeatAge: Duration
+
+  package init(token: Token, holder: Holder?, heartbeatAge: Duration) {
+    self.token = token
+    self.holder = holder
+    self.heartbeatAge = heartbeatAge
+  }
+}

@@ -1,0 +1,17 @@
+/// What a ``StateChange`` needs to know about its storage.
+package struct ChangeContext: Sendable {
+  /// The time on the store's `TimeSource`.
+  let now: Duration
+  /// The storage's version of the state that is being changed, or 0 if it has no versions.
+  var version: UInt64 = 0
+  /// How long an entry of the wait queue lives without a renewal.
+  var waiterLifetime = Waiter.lifetime
+  /// An entry of the wait queue is not rewritten while it is younger than this.
+  var waiterRenewalInterval = Duration.zero
+  var maximumWaiters = Int.max
+  var maximumPermits = Int.max
+  /// The number of reclaimed permits that a semaphore remembers.
+  var maximumTombstones = 1000
+  /// The storage's recent outages, as this process saw them.
+  var outages: [Outage] = []
+}
