@@ -1,3 +1,5 @@
+import ServiceKit
+
 /// The contents of the API keys file: who may use the gateway, and with which limits.
 ///
 /// The file is a JSON object with an array `keys`. Each entry has these fields:
@@ -21,13 +23,9 @@ struct APIKeys: Sendable {
 
   /// - Parameter hasPrices: Whether a price table is configured, which money budgets need.
   /// - Throws: Every problem in the file. No entry of an invalid file is used.
-  init(parsing bytes: [UInt8], hasPrices: Bool = true) throws(APIKeysError) {
-    keysByHash = try APIKeysReader.read(bytes)
+  init(parsing bytes: [UInt8], hasPrices: Bool = true) throws(ConfigurationError) {
+    keysByHash = try APIKeysReader.read(bytes, hasPrices: hasPrices)
     all = keysByHash.values.sorted { $0.entryNumber < $1.entryNumber }
-    if !hasPrices, let key = all.first(where: { $0.moneyBudget != nil }) {
-      throw APIKeysError(
-        problems: [.init(entryNumber: key.entryNumber, field: "budget", "requires --prices")])
-    }
   }
 
   /// Returns the entry for a key, even if it has expired.
@@ -37,37 +35,5 @@ struct APIKeys: Sendable {
   func find(_ key: String) -> APIKey? {
     guard !key.isEmpty, key.utf8.count <= Self.maximumKeyLength else { return nil }
     return keysByHash[SHA256Hash(of: key)]
-  }
-}
-
-/// The problems in an API keys file. The description never contains values from the file.
-struct APIKeysError: Error, Sendable, Hashable, CustomStringConvertible {
-  struct Problem: Sendable, Hashable, CustomStringConvertible {
-    /// The position of the entry, starting at 1; `nil` for the file as a whole.
-    let entryNumber: Int?
-    let field: String?
-    let message: String
-
-    init(entryNumber: Int? = nil, field: String? = nil, _ message: String) {
-      self.entryNumber = entryNumber
-      self.field = field
-      self.message = message
-    }
-
-    var description: String {
-      let prefix = entryNumber.map { "entry \($0): " } ?? ""
-      return prefix + (field.map { "\"\($0)\" " } ?? "") + message
-    }
-  }
-
-  private static let maximumShown = 10
-
-  /// Never empty.
-  let problems: [Problem]
-
-  var description: String {
-    let texts = problems.prefix(Self.maximumShown).map(\.description)
-    let rest = problems.count - texts.count
-    return (texts + (rest > 0 ? ["and \(rest) more"] : [])).joined(separator: "; ")
   }
 }

@@ -1,136 +1,67 @@
 import FoundationEssentials
-import JSON
+import ServiceKit
 
-/// Parses the file that `APIKeys` describes, and collects all its problems.
-struct APIKeysReader {
-  private typealias Problem = APIKeysError.Problem
-
+/// Reads the file that `APIKeys` describes.
+enum APIKeysReader {
   /// The limit on owner and model names, in bytes.
   static let maximumNameLength = 256
   /// The limit on model patterns per entry.
   static let maximumModels = 1000
 
-  private var keys: [SHA256Hash: APIKey] = [:]
-  private var problems: [Problem] = []
+  private static let fields = [
+    "sha256", "owner", "token_limit", "models", "expires", "budget", "budget_period",
+  ]
 
-  static func read(_ bytes: [UInt8]) throws(APIKeysError) -> [SHA256Hash: APIKey] {
-    var reader = APIKeysReader()
-    for (index, node) in try entries(of: bytes).enumerated() {
-      reader.read(node, entryNumber: index + 1)
-    }
-    if !reader.problems.isEmpty { throw APIKeysError(problems: reader.problems) }
-    return reader.keys
-  }
-
-  private static func entries(of bytes: [UInt8]) throws(APIKeysError) -> [JSONNode] {
-    let root: JSONNode
-    do throws(JSONError) {
-      root = try JSONDocument(
-        parsing: bytes, limits: .init(bytes: APIKeys.maximumBytes, depth: 8, values: 1 << 20)
-      ).root
-    } catch {
-      throw APIKeysError(problems: [Problem("it is not valid JSON: \(error)")])
-    }
-    let members = root.members
-    guard members.count == 1, members[0].key == "keys", members[0].value.isArray else {
-      throw APIKeysError(
-        problems: [Problem(#"it must be an object with only a list "keys""#)])
-    }
-    let entries = members[0].value.elements
-    guard entries.count <= APIKeys.maximumKeys else {
-      throw APIKeysError(problems: [Problem("it has more than \(APIKeys.maximumKeys) entries")])
-    }
-    return entries
-  }
-
-  private mutating func read(_ node: JSONNode, entryNumber: Int) {
-    let before = problems.count
-    var keyHash: SHA256Hash?
-    var owner: String?
-    var tokenLimit: Int?
-    var budget: Money?
-    var period: Period.Length?
-    var models: [ModelPattern]?
-    var expiry: Int64?
-    if !node.isObject { return report(entryNumber, nil, "must be an object") }
-    var seen: Set<String> = []
-    for (name, value) in node.members {
-      if !seen.insert(name).inserted {
-        report(entryNumber, Self.fields.contains(name) ? name : nil, "appears twice")
-        continue
-      }
-      // Messages never quote a value, which could be a key pasted instead of its hash.
-      func require<Value>(_ parsed: Value?, toBe allowed: String) -> Value? {
-        if parsed == nil { report(entryNumber, name, "must be \(allowed)") }
-        return parsed
-      }
-      switch name {
-      case "sha256":
-        keyHash = require(
-          value.string.flatMap(SHA256Hash.init(parsing:)), toBe: "a string of 64 hexadecimal digits"
-        )
-        if keyHash == SHA256Hash(of: "") {
-          report(entryNumber, name, "is the hash of an empty key")
+  static func read(
+    _ bytes: [UInt8], hasPrices: Bool
+  ) throws(ConfigurationError) -> [SHA256Hash: APIKey] {
+    var keys: [SHA256Hash: APIKey] = [:]
+    try ConfigurationObject.read(bytes, fields: ["keys"], quotesUnknownFields: false) { file in
+      file.forEach("keys", count: 0...APIKeys.maximumKeys, fields: fields) { entry, number in
+        if !hasPrices, entry.has("budget") { entry.report("budget", "requires --prices") }
+        guard let key = key(entry, number: number) else { return }
+        if let other = keys.updateValue(key, forKey: key.keyHash) {
+          entry.report("sha256", "duplicates entry \(other.entryNumber)")
         }
-      case "owner":
-        owner = require(
-          Self.name(value),
-          toBe: "a string of 1 to \(Self.maximumNameLength) bytes without control characters")
-      case "token_limit":
-        tokenLimit = require(
-          value.integer.flatMap { (1...1_000_000_000_000_000).contains($0) ? $0 : nil },
-          toBe: "a whole number from 1 to 10^15, without quotes")
-      case "budget":
-        budget = require(
-          value.number.flatMap(Money.init(parsing:)), toBe: "\(Money.allowed), without quotes")
-      case "budget_period":
-        period = require(value.string.flatMap(Period.Length.init(rawValue:)), toBe: "day or month")
-      case "models":
-        models = require(
-          Self.patterns(value),
-          toBe: "a list of names, each with at most one *, at its end; without the field all "
-            + "models are allowed")
-      case "expires":
-        expiry = require(
-          value.string.flatMap(Self.unixTime(endOf:)),
-          toBe: "a date such as 2027-01-31 or a timestamp such as 2027-01-31T12:00:00Z")
-      default:
-        report(
-          entryNumber, nil,
-          "has an unknown field; allowed: \(Self.fields.joined(separator: ", "))")
       }
     }
-    for name in ["sha256", "owner"] where !seen.contains(name) {
-      report(entryNumber, name, "is missing")
+    return keys
+  }
+
+  private static func key(_ entry: ConfigurationObject, number: Int) -> APIKey? {
+    let keyHash = entry.required(
+      "sha256", toBe: "a string of 64 hexadecimal digits", SHA256Hash.init(parsing:))
+    if keyHash == SHA256Hash(of: "") { entry.report("sha256", "is the hash of an empty key") }
+    let owner = entry.required(
+      "owner", toBe: "a string of 1 to \(maximumNameLength) bytes without control characters", name)
+    let tokenLimit = entry.optional(
+      "token_limit", toBe: "a whole number from 1 to 10^15, without quotes"
+    ) { (limit: Int) in (1...1_000_000_000_000_000).contains(limit) ? limit : nil }
+    let budget = entry.optional("budget", as: Money.self, toBe: "\(Money.allowed), without quotes")
+    let period = entry.optional("budget_period", as: Period.Length.self, toBe: "day or month")
+    if entry.has("budget_period"), !entry.has("budget") {
+      entry.report("budget_period", #"requires "budget""#)
     }
-    if seen.contains("budget_period"), !seen.contains("budget") {
-      report(entryNumber, "budget_period", #"requires "budget""#)
-    }
-    guard problems.count == before, let keyHash, let owner else { return }
-    if let other = keys[keyHash] {
-      return report(entryNumber, "sha256", "duplicates entry \(other.entryNumber)")
-    }
-    keys[keyHash] = APIKey(
-      entryNumber: entryNumber, keyHash: keyHash, owner: owner, tokenLimit: tokenLimit,
+    let models = entry.optional(
+      "models",
+      toBe: "a list of names, each with at most one *, at its end; without the field all "
+        + "models are allowed", patterns)
+    let expiry = entry.optional(
+      "expires", toBe: "a date such as 2027-01-31 or a timestamp such as 2027-01-31T12:00:00Z",
+      unixTime(endOf:))
+    guard let keyHash, let owner else { return nil }
+    return APIKey(
+      entryNumber: number, keyHash: keyHash, owner: owner, tokenLimit: tokenLimit,
       moneyBudget: budget.map {
         MoneyBudget(limit: $0, period: period, key: "key:\(keyHash.text)")
       },
       models: models, expiry: expiry)
   }
 
-  private static let fields = [
-    "sha256", "owner", "token_limit", "models", "expires", "budget", "budget_period",
-  ]
-
-  private mutating func report(_ entryNumber: Int, _ field: String?, _ message: String) {
-    problems.append(Problem(entryNumber: entryNumber, field: field, message))
-  }
-
-  private static func patterns(_ value: JSONNode) -> [ModelPattern]? {
-    let elements = value.elements
-    let patterns = elements.compactMap { name($0).flatMap(ModelPattern.init) }
-    let isValid = (1...maximumModels).contains(elements.count) && patterns.count == elements.count
-    return isValid ? patterns : nil
+  private static func patterns(_ texts: [String]) -> [ModelPattern]? {
+    let patterns = texts.compactMap { name($0).flatMap(ModelPattern.init) }
+    return (1...maximumModels).contains(texts.count) && patterns.count == texts.count
+      ? patterns : nil
   }
 
   /// Parses a UTC timestamp, or a date, which ends at the following midnight. Other time zones and
@@ -147,8 +78,8 @@ struct APIKeysReader {
     return Int64(date.timeIntervalSince1970) + (isDate ? 86_400 : 0)
   }
 
-  private static func name(_ value: JSONNode) -> String? {
-    guard let text = value.string, (1...maximumNameLength).contains(text.utf8.count),
+  private static func name(_ text: String) -> String? {
+    guard (1...maximumNameLength).contains(text.utf8.count),
       text.unicodeScalars.allSatisfy({ $0.properties.generalCategory != .control })
     else { return nil }
     return text

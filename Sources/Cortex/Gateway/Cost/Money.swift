@@ -1,3 +1,4 @@
+import FoundationEssentials
 import JSON
 
 /// An amount in the currency of the price table, as a whole number of billionths.
@@ -64,5 +65,16 @@ extension JSONWriter {
   mutating func field(_ name: String, _ amount: Money) {
     key(name)
     raw(amount.description.utf8)
+  }
+}
+
+extension Money: Decodable {
+  /// Decodes a JSON number exactly, which a `Double` would not.
+  init(from decoder: any Decoder) throws {
+    let container = try decoder.singleValueContainer()
+    guard let money = Money(parsing: try container.decode(Decimal.self).description) else {
+      throw DecodingError.dataCorruptedError(in: container, debugDescription: Self.allowed)
+    }
+    self = money
   }
 }

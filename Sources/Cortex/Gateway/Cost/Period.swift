@@ -2,7 +2,7 @@ import FoundationEssentials
 
 /// One calendar day or month in UTC.
 struct Period: Sendable, Hashable {
-  enum Length: String, CaseIterable, Sendable {
+  enum Length: String, CaseIterable, Decodable, Sendable {
     case day, month
 
     /// The duration of the longest such period.

@@ -3,7 +3,7 @@ import ServiceKit
 
 /// The settings of one provider.
 struct ProviderConfiguration: Sendable {
-  enum Style: String, CaseIterable, Sendable {
+  enum Style: String, CaseIterable, Decodable, Sendable {
     case openai
     /// Models are deployments with their own paths, and the key goes in the `api-key` header.
     case azure

@@ -1,5 +1,4 @@
 import HTTPClient
-import JSON
 import LLMProtocols
 import ServiceKit
 
@@ -15,15 +14,9 @@ struct ProvidersFile: Sendable {
     "apis", "models", "names", "ca_file",
   ]
 
-  /// Lists every problem in the file. It never contains an API key.
-  struct ParseError: Error, CustomStringConvertible {
-    let description: String
-  }
-
   let path: String
   private let defaults: ProviderConfiguration
   private let environment: [String: String]
-  private var problems: [String] = []
   /// The versions of the files that the last `load()` depended on; `nil` for a missing one.
   private var stamps: [(path: String, stamp: FileStamp?)] = []
 
@@ -40,25 +33,28 @@ struct ProvidersFile: Sendable {
   /// Whether the file, or a key or CA file that it names, has changed since the last `load()`.
   var hasChanged: Bool { stamps.contains { FileStamp($0.path) != $0.stamp } }
 
-  mutating func load() throws(ParseError) -> [ProviderConfiguration] {
+  mutating func load() throws(ConfigurationError) -> [ProviderConfiguration] {
     stamps = []
     let bytes: [UInt8]
     do {
       bytes = try contents(of: path, limit: Self.maximumBytes)
     } catch {
-      throw ParseError(description: error.reason)
+      throw ConfigurationError(problems: [error.reason])
     }
     return try parse(bytes)
   }
 
-  mutating func parse(_ bytes: [UInt8]) throws(ParseError) -> [ProviderConfiguration] {
-    problems = []
-    let providers = entries(bytes).enumerated().map { index, node in read(node, index + 1) }
-    for (index, provider) in providers.enumerated()
-    where providers[..<index].contains(where: { $0.name == provider.name }) {
-      report(index + 1, "name", "duplicates another entry")
+  mutating func parse(_ bytes: [UInt8]) throws(ConfigurationError) -> [ProviderConfiguration] {
+    var providers: [ProviderConfiguration] = []
+    try ConfigurationObject.read(bytes, fields: ["upstreams"]) { file in
+      file.forEach("upstreams", count: 1...10_000, fields: Self.fields) { entry, _ in
+        let provider = provider(entry)
+        if providers.contains(where: { $0.name == provider.name }) {
+          entry.report("name", "duplicates another entry")
+        }
+        providers.append(provider)
+      }
     }
-    guard problems.isEmpty else { throw ParseError(description: problems.joined(separator: "; ")) }
     return providers
   }
 
@@ -68,149 +64,95 @@ struct ProvidersFile: Sendable {
     return try SmallFile.read(path, limit: limit)
   }
 
-  private mutating func entries(_ bytes: [UInt8]) -> [JSONNode] {
-    do throws(JSONError) {
-      let members = try JSONDocument(
-        parsing: bytes, limits: .init(bytes: Self.maximumBytes, depth: 8, values: 1 << 16)
-      ).root.members
-      if members.count == 1, members[0].key == "upstreams", !members[0].value.elements.isEmpty {
-        return members[0].value.elements
-      }
-      problems.append(#"it must be an object with only a list "upstreams""#)
-    } catch {
-      problems.append("it is not valid JSON: \(error)")
-    }
-    return []
-  }
-
-  private mutating func read(_ node: JSONNode, _ entryNumber: Int) -> ProviderConfiguration {
+  private mutating func provider(_ entry: ConfigurationObject) -> ProviderConfiguration {
     var provider = defaults
-    provider.keys = []
-    provider.profile = nil
-    provider.apis = nil
-    provider.name = ""
-    for (name, value) in node.members {
-      let text = value.string
-      switch name {
-      case "name": provider.name = text ?? ""
-      case "base_url":
-        provider.baseURL = text ?? ""
-        if HTTPOrigin.parse(provider.baseURL) == nil {
-          report(entryNumber, name, "must be http://host:port/path or https://…")
-        }
-      case "key_file", "key_env": provider.keys = key(name, value, entryNumber).map { [$0] } ?? []
-      case "keys":
-        provider.keys = keys(value, entryNumber)
-        if node.member("key_file") != nil || node.member("key_env") != nil {
-          report(entryNumber, name, #"cannot be combined with "key_file" or "key_env""#)
-        }
-      case "weight": provider.weight = weight(value, entryNumber)
-      case "type":
-        guard let style = text.flatMap(ProviderConfiguration.Style.init) else {
-          report(entryNumber, name, "must be openai or azure")
-          continue
-        }
-        provider.style = style
-      case "profile":
-        provider.profile = text.flatMap(ProviderProfile.init(named:))
-        if provider.profile == nil {
-          report(entryNumber, name, "must be one of \(ProviderConfiguration.profileNames)")
-        }
-      case "apis":
-        let apis = value.elements.compactMap { $0.string.flatMap(ModelAPI.init) }
-        provider.apis = apis
-        if apis.isEmpty || apis.count != value.elements.count {
-          report(entryNumber, name, "must be a list of any of \(ProviderConfiguration.apiNames)")
-        }
-      case "api_version":
-        provider.apiVersion = text
-        if text == nil, !value.isNull { report(entryNumber, name, "must be a string") }
-      case "ca_file":
-        provider.caFile = text
-        if !value.isNull, (try? contents(of: text ?? "", limit: 16 << 20)) == nil {
-          report(entryNumber, name, "must name a file that can be read")
-        }
-      case "models":
-        provider.models = value.elements.compactMap { $0.string.flatMap(ModelPattern.init) }
-        if provider.models.isEmpty || provider.models.count != value.elements.count {
-          report(entryNumber, name, "must be a list of names, each with at most one *, at its end")
-        }
-      case "names":
-        if !value.isObject, !value.isNull {
-          report(entryNumber, name, "must be an object of strings")
-        }
-        for (clientName, upstreamName) in value.members {
-          guard let upstreamName = upstreamName.string else {
-            report(entryNumber, name, "must be an object of strings")
-            break
-          }
-          provider.modelNames[clientName] = upstreamName
-        }
-      default:
-        report(entryNumber, name, "is unknown; allowed: \(Self.fields.joined(separator: ", "))")
+    provider.name =
+      entry.required("name", toBe: "a string that is not empty") { (name: String) in
+        name.isEmpty ? nil : name
+      } ?? ""
+    provider.baseURL =
+      entry.required("base_url", toBe: "http://host:port/path or https://…") { (url: String) in
+        HTTPOrigin.parse(url) == nil ? nil : url
+      } ?? ""
+    provider.keys = keys(entry)
+    provider.weight = weight(entry) ?? defaults.weight
+    provider.style =
+      entry.optional("type", as: ProviderConfiguration.Style.self, toBe: "openai or azure")
+      ?? defaults.style
+    provider.profile = entry.optional(
+      "profile", toBe: "one of \(ProviderConfiguration.profileNames)", ProviderProfile.init(named:))
+    provider.apis = entry.optional(
+      "apis", toBe: "a list of any of \(ProviderConfiguration.apiNames)"
+    ) { (apis: [ModelAPI]) in apis.isEmpty ? nil : apis }
+    provider.models =
+      entry.optional("models", toBe: "a list of names, each with at most one *, at its end") {
+        (names: [String]) -> [ModelPattern]? in
+        let patterns = names.compactMap(ModelPattern.init)
+        return names.isEmpty || patterns.count < names.count ? nil : patterns
+      } ?? defaults.models
+    if let version = entry.optional("api_version", as: String?.self, toBe: "a string") {
+      provider.apiVersion = version
+    }
+    if let path = entry.optional("ca_file", as: String?.self, toBe: "a string") {
+      provider.caFile = path
+      if let path, (try? contents(of: path, limit: 16 << 20)) == nil {
+        entry.report("ca_file", "must name a file that can be read")
       }
     }
-    if provider.name.isEmpty { report(entryNumber, "name", "is missing or empty") }
-    if node.member("base_url") == nil { report(entryNumber, "base_url", "is missing") }
+    let names = entry.optional("names", as: [String: String]?.self, toBe: "an object of strings")
+    if case let names?? = names { provider.modelNames.merge(names) { $1 } }
     return provider
   }
 
-  private mutating func keys(_ list: JSONNode, _ entryNumber: Int) -> [ProviderConfiguration.Key] {
-    let shape =
-      #"must be a list of objects, each with "key_file" or "key_env" and optionally "weight""#
-    if list.elements.isEmpty { report(entryNumber, "keys", shape) }
+  private mutating func keys(_ entry: ConfigurationObject) -> [ProviderConfiguration.Key] {
+    guard entry.has("keys") else { return key(entry).map { [$0] } ?? [] }
+    if entry.has("key_file") || entry.has("key_env") {
+      entry.report("keys", #"cannot be combined with "key_file" or "key_env""#)
+    }
     var keys: [ProviderConfiguration.Key] = []
-    for node in list.elements {
-      let sources = node.members.filter { $0.key != "weight" }
-      guard sources.count == 1, ["key_file", "key_env"].contains(sources[0].key) else {
-        report(entryNumber, "keys", shape)
-        continue
+    let fields = ["key_file", "key_env", "weight"]
+    entry.forEach("keys", label: "key", count: 1...10_000, fields: fields) { object, _ in
+      if !object.has("key_file"), !object.has("key_env") {
+        object.report(#"either "key_file" or "key_env" is required"#)
       }
-      guard var key = key(sources[0].key, sources[0].value, entryNumber) else { continue }
-      if let value = node.member("weight") { key.weight = weight(value, entryNumber) }
+      guard var key = key(object) else { return }
+      key.weight = weight(object) ?? key.weight
       if keys.contains(where: { $0.source == key.source }) {
-        report(entryNumber, "keys", "names a file or variable twice")
+        entry.report("keys", "names a file or variable twice")
       }
       keys.append(key)
     }
     return keys
   }
 
-  /// - Parameter field: `key_file` or `key_env`.
-  private mutating func key(
-    _ field: String, _ value: JSONNode, _ entryNumber: Int
-  ) -> ProviderConfiguration.Key? {
-    let source = value.string ?? ""
-    if field == "key_env" {
-      if let key = environment[source], !key.isEmpty {
-        return .init(secret: Secret(key), source: source)
+  /// Reads the key that `key_file` or `key_env` names.
+  private mutating func key(_ object: ConfigurationObject) -> ProviderConfiguration.Key? {
+    if object.has("key_env") {
+      if object.has("key_file") { object.report("key_env", #"cannot be combined with "key_file""#) }
+      return object.optional("key_env", toBe: "the name of a variable that is set") {
+        (name: String) -> ProviderConfiguration.Key? in
+        guard let key = environment[name], !key.isEmpty else { return nil }
+        return .init(secret: Secret(key), source: name)
       }
-      report(entryNumber, field, "must name a variable that is set")
+    }
+    guard let path = object.optional("key_file", as: String.self, toBe: "a string") else {
       return nil
     }
-    guard let bytes = try? contents(of: source, limit: 64 << 10) else {
-      report(entryNumber, field, "must name a file that can be read")
+    guard let bytes = try? contents(of: path, limit: 64 << 10) else {
+      object.report("key_file", "must name a file that can be read")
       return nil
     }
     let key = String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline }
-    if key.isEmpty { report(entryNumber, field, "names an empty file") }
+    if key.isEmpty { object.report("key_file", "names an empty file") }
     if !key.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) {
-      report(entryNumber, field, "must name a file whose first line is printable ASCII")
+      object.report("key_file", "must name a file whose first line is printable ASCII")
     }
-    return .init(secret: Secret(String(key)), source: source)
+    return .init(secret: Secret(String(key)), source: path)
   }
 
-  private mutating func weight(_ value: JSONNode, _ entryNumber: Int) -> Double {
-    if let weight = value.number.flatMap(Double.init),
-      (0...Double(Self.maximumWeight)).contains(weight)
-    {
-      return weight
+  private func weight(_ object: ConfigurationObject) -> Double? {
+    object.optional("weight", toBe: "a number from 0 to \(Self.maximumWeight)") {
+      (weight: Double) in (0...Double(Self.maximumWeight)).contains(weight) ? weight : nil
     }
-    report(entryNumber, "weight", "must be a number from 0 to \(Self.maximumWeight)")
-    return 0
-  }
-
-  private mutating func report(_ entryNumber: Int, _ field: String, _ message: String) {
-    problems.append("entry \(entryNumber): \"\(field)\" \(message)")
   }
 }

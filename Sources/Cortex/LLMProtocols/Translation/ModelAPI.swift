@@ -1,5 +1,5 @@
 /// One of the HTTP APIs through which a client can request a response from a language model.
-package enum ModelAPI: String, CaseIterable, Sendable {
+package enum ModelAPI: String, CaseIterable, Decodable, Sendable {
   /// OpenAI's Chat Completions (https://platform.openai.com/docs/api-reference/chat).
   case chat
   /// OpenAI's Responses (https://platform.openai.com/docs/api-reference/responses).

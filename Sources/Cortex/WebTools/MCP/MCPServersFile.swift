@@ -1,6 +1,5 @@
 import Core
-import JSON
-import ServiceKit
+package import ServiceKit
 
 /// Parses the file that lists the agent's Model Context Protocol (MCP) tool servers. It has the
 /// format that other MCP clients use.
@@ -20,153 +19,90 @@ package struct MCPServersFile {
   static let maximumTimeout = Duration.seconds(3600)
   private static let fields = ["url", "headers", "tools", "timeout", "type"]
 
-  /// Lists every problem in the file. It never includes header values.
-  package struct ValidationError: Error, CustomStringConvertible {
-    package let description: String
-  }
-
   private let environment: [String: String]
-  private var problems: [String] = []
 
+  /// Parses a file's contents.
+  ///
+  /// - Parameter environment: The variables that URLs and headers can refer to.
+  /// - Throws: Every problem in the file, without the values of headers.
   package static func read(
     _ bytes: [UInt8], environment: [String: String]
-  ) throws(ValidationError) -> [MCPServer] {
-    var file = MCPServersFile(environment: environment)
-    let servers = file.entries(bytes).compactMap { file.read($0, $1) }
-    guard file.problems.isEmpty else {
-      throw ValidationError(description: file.problems.joined(separator: "; "))
+  ) throws(ConfigurationError) -> [MCPServer] {
+    let reader = Self(environment: environment)
+    var servers: [MCPServer] = []
+    try ConfigurationObject.read(bytes, fields: ["mcpServers"]) { file in
+      file.forEachMember("mcpServers", label: "server", fields: fields) { entry, name in
+        if let server = reader.server(entry, name: name) { servers.append(server) }
+      }
+      if servers.count > maximumServers {
+        file.report("it has more than \(maximumServers) servers")
+      }
     }
     return servers
   }
 
-  private init(environment: [String: String]) { self.environment = environment }
-
-  private mutating func entries(_ bytes: [UInt8]) -> [(key: String, value: JSONNode)] {
-    do throws(JSONError) {
-      let members = try JSONDocument(
-        parsing: bytes, limits: .init(bytes: Self.maximumBytes, depth: 8, values: 1 << 16)
-      ).root.members
-      guard members.count == 1, members[0].key == "mcpServers", members[0].value.isObject else {
-        problems.append(#"it must be an object with an object "mcpServers", and nothing else"#)
-        return []
-      }
-      let entries = members[0].value.members
-      if entries.count > Self.maximumServers {
-        problems.append("it has more than \(Self.maximumServers) servers")
-      }
-      return entries
-    } catch {
-      problems.append("it is not valid JSON: \(error)")
-      return []
-    }
-  }
-
-  private mutating func read(_ name: String, _ node: JSONNode) -> MCPServer? {
+  private func server(_ entry: ConfigurationObject, name: String) -> MCPServer? {
     let isAllowed =
       (1...32).contains(name.utf8.count) && name.unicodeScalars.allSatisfy(ToolNames.allows)
       && !name.contains("__") && !name.hasSuffix("_")
     if !isAllowed {
-      problems.append(
-        "server \"\(name.oneLine(to: 64))\": a name has at most 32 of A-Z a-z 0-9 - _, no two _ "
-          + "in a row and none at its end")
+      entry.report(
+        "a name has at most 32 of A-Z a-z 0-9 - _, no two _ in a row and none at its end")
     }
-    guard node.isObject else {
-      addProblem(name, "must be an object")
-      return nil
+    if !entry.has("url") {
+      entry.report("url", "is missing: only remote servers are supported, not commands")
     }
-    let members = node.members
-    for (index, member) in members.enumerated()
-    where members[..<index].contains(where: { $0.key == member.key }) {
-      addProblem(name, "\"\(member.key.oneLine(to: 64))\" is duplicated")
+    let address = entry.optional("url", toBe: "https://host/path or http://…") { (text: String) in
+      expanded(text, in: entry, at: "url").flatMap { WebAddress($0) }
     }
-    var server: MCPServer?
-    if let text = members.first(where: { $0.key == "url" })?.value.string {
-      if let address = expanded(text, name, "url").flatMap({ WebAddress($0) }) {
-        server = MCPServer(name: name, address: address)
-      } else {
-        addProblem(name, "\"url\" must be https://host/path or http://…")
-      }
-    } else {
-      addProblem(name, "\"url\" is missing: only remote servers are supported, not commands")
+    let headers = headers(entry)
+    let tools = entry.optional("tools", toBe: "a list of names; leave it out for all tools") {
+      (tools: Set<String>) in tools.isEmpty ? nil : tools
     }
-    for (field, value) in members {
-      switch field {
-      case "url": continue
-      case "headers": server?.headers = headers(value, name)
-      case "tools":
-        let tools = value.elements.compactMap(\.string)
-        if tools.isEmpty || tools.count != value.elements.count {
-          addProblem(name, "\"tools\" must be a list of names; leave it out for all tools")
-        }
-        server?.tools = Set(tools)
-      case "timeout":
-        guard let timeout = value.string.flatMap({ Duration(text: $0) }), timeout > .zero,
-          timeout <= Self.maximumTimeout
-        else {
-          addProblem(
-            name, "\"timeout\" must be a duration such as \"30s\" or \"5m\", at most an hour")
-          continue
-        }
-        server?.timeout = timeout
-      case "type":
-        guard ["http", "streamable-http", "streamableHttp"].contains(value.string) else {
-          addProblem(name, "\"type\" must be http: other transports are not supported")
-          continue
-        }
-      default:
-        addProblem(
-          name,
-          "\"\(field.oneLine(to: 64))\" is unknown; allowed: "
-            + Self.fields.joined(separator: ", "))
-      }
+    let timeout = entry.optional(
+      "timeout", toBe: #"a duration such as "30s" or "5m", at most an hour"#
+    ) { (text: String) in
+      Duration(text: text).flatMap { $0 > .zero && $0 <= Self.maximumTimeout ? $0 : nil }
     }
+    _ = entry.optional("type", toBe: "http: other transports are not supported") { (type: String) in
+      ["http", "streamable-http", "streamableHttp"].contains(type) ? type : nil
+    }
+    guard let address else { return nil }
+    var server = MCPServer(name: name, address: address)
+    server.headers = headers
+    server.tools = tools
+    if let timeout { server.timeout = timeout }
     return server
   }
 
-  private mutating func headers(
-    _ node: JSONNode, _ server: String
-  ) -> [(name: String, value: Secret)] {
-    guard node.isObject else {
-      addProblem(server, "\"headers\" must be an object of strings")
-      return []
-    }
+  private func headers(_ entry: ConfigurationObject) -> [(name: String, value: Secret)] {
+    let texts = entry.optional("headers", as: [String: String].self, toBe: "an object of strings")
     var headers: [(name: String, value: Secret)] = []
-    for (name, value) in node.members {
+    for (name, text) in (texts ?? [:]).sorted(by: { $0.key < $1.key }) {
       let location = "header \"\(name.oneLine(to: 64))\""
-      guard HeaderSyntax.isName(name) else {
-        addProblem(server, "\(location): invalid header name")
-        continue
+      if !HeaderSyntax.isName(name) { entry.report("\(location): invalid header name") }
+      if HeaderSyntax.reserved.contains(name.lowercased()) {
+        entry.report("\(location) is reserved by the client")
       }
-      guard !HeaderSyntax.reserved.contains(name.lowercased()) else {
-        addProblem(server, "\(location) is reserved by the client")
-        continue
+      guard let value = expanded(text, in: entry, at: location) else { continue }
+      if !HeaderSyntax.isValue(value) {
+        entry.report("\(location) must be one line of ASCII without surrounding whitespace")
       }
-      guard let text = value.string else {
-        addProblem(server, "\(location) must be a string")
-        continue
-      }
-      guard let expanded = expanded(text, server, location) else { continue }
-      guard HeaderSyntax.isValue(expanded) else {
-        addProblem(server, "\(location) must be one line of ASCII without surrounding whitespace")
-        continue
-      }
-      headers.append((name, Secret(expanded)))
+      headers.append((name, Secret(value)))
     }
     return headers
   }
 
-  /// Expands environment variables, or records a problem and returns nil.
-  private mutating func expanded(_ text: String, _ server: String, _ location: String) -> String? {
+  /// Expands environment variables, or reports a problem and returns nil.
+  private func expanded(
+    _ text: String, in entry: ConfigurationObject, at location: String
+  ) -> String? {
     do throws(VariableExpander.ValidationError) {
       return try VariableExpander.expand(text, environment)
     } catch {
-      addProblem(server, "\(location): \(error)")
+      entry.report("\(location): \(error)")
       return nil
     }
-  }
-
-  private mutating func addProblem(_ server: String, _ message: String) {
-    problems.append("server \"\(server.oneLine(to: 64))\": \(message)")
   }
 }
 

@@ -54,7 +54,7 @@ struct AccessControl: Sendable {
 }
 
 /// A class of operations that a token can allow. The raw values appear in the tokens file.
-enum Permission: String, CaseIterable, Sendable, Hashable {
+enum Permission: String, CaseIterable, Decodable, Sendable, Hashable {
   /// GET and HEAD of values.
   case read
   /// POST, PUT, DELETE, MKCOL, LOCK and UNLOCK.

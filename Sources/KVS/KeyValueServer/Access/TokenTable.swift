@@ -1,5 +1,5 @@
 import Crypto
-import JSON
+import ServiceKit
 
 /// The parsed tokens file, which maps each token to its permissions.
 struct TokenTable: Sendable {
@@ -17,13 +17,6 @@ struct TokenTable: Sendable {
     }
   }
 
-  /// The reason why a file is invalid. It names the entry, but never contains a token.
-  struct ParseError: Error, Hashable, CustomStringConvertible {
-    let description: String
-
-    init(_ description: String) { self.description = description }
-  }
-
   private let entries: [(digest: [UInt8], grant: Grant)]
 
   init() { entries = [] }
@@ -33,77 +26,32 @@ struct TokenTable: Sendable {
   /// Each entry has a `token`, or its hexadecimal `sha256` so that the file holds no secret. It
   /// also has `rights`, an array of `read`, `write` and `list`, and an optional key `prefix`. A
   /// token may have several entries.
-  init(parsing bytes: [UInt8]) throws(ParseError) {
-    let root: JSONNode
-    let list: JSONNode?
-    do throws(JSONError) {
-      root = try JSONDocument(
-        parsing: bytes, limits: .init(bytes: Self.maximumBytes, depth: 8, values: 1 << 16)
-      ).root
-      list = try root.field("tokens")
-    } catch {
-      throw ParseError("invalid JSON: \(error)")
-    }
-    guard let list, list.isArray, root.members.count == 1 else {
-      throw ParseError(#"the file must be an object whose only member is the array "tokens""#)
-    }
-    guard list.elements.count <= Self.maximumEntries else {
-      throw ParseError("the file has more than \(Self.maximumEntries) entries")
-    }
+  init(parsing bytes: [UInt8]) throws(ConfigurationError) {
     var entries: [(digest: [UInt8], grant: Grant)] = []
-    for (number, node) in list.elements.enumerated() {
-      do throws(ParseError) {
-        entries.append(try Self.entry(node))
-      } catch {
-        throw ParseError("entry \(number + 1): \(error)")
+    let fields = ["token", "sha256", "prefix", "rights"]
+    try ConfigurationObject.read(bytes, fields: ["tokens"], quotesUnknownFields: false) { file in
+      file.forEach("tokens", count: 0...Self.maximumEntries, fields: fields) { entry, _ in
+        let digest = Self.digest(of: entry)
+        let prefix = entry.optional("prefix", as: String.self, toBe: "a string")
+        let permissions = entry.required("rights", toBe: "a list of any of read, write and list") {
+          (rights: Set<Permission>) in rights.isEmpty ? nil : rights
+        }
+        guard let digest, let permissions else { return }
+        entries.append((digest, Grant(prefix: prefix ?? "", permissions: permissions)))
       }
     }
     self.entries = entries
   }
 
-  private static func entry(_ node: JSONNode) throws(ParseError) -> (digest: [UInt8], grant: Grant)
-  {
-    var digest: [UInt8]?
-    var permissions: Set<Permission> = []
-    var prefix = ""
-    var seen: Set<String> = []
-    for (name, value) in node.members {
-      guard seen.insert(name).inserted else { throw ParseError("\"\(name)\" appears twice") }
-      switch name {
-      case "token":
-        guard let token = value.string, !token.isEmpty, token.utf8.allSatisfy(isTokenByte) else {
-          throw ParseError("\"token\" must be a string of visible ASCII characters")
-        }
-        guard digest == nil else {
-          throw ParseError("\"token\" and \"sha256\" are mutually exclusive")
-        }
-        digest = Self.digest(token)
-      case "sha256":
-        guard let text = value.string, let bytes = hexadecimal(text), bytes.count == 32 else {
-          throw ParseError("\"sha256\" must have 64 hexadecimal digits")
-        }
-        guard digest == nil else {
-          throw ParseError("\"token\" and \"sha256\" are mutually exclusive")
-        }
-        digest = bytes
-      case "prefix":
-        guard let text = value.string else { throw ParseError("\"prefix\" must be a string") }
-        prefix = text
-      case "rights":
-        for element in value.elements {
-          guard let permission = element.string.flatMap(Permission.init) else {
-            throw ParseError("\"rights\" may contain only read, write and list")
-          }
-          permissions.insert(permission)
-        }
-      default: throw ParseError("the only allowed members are token, sha256, prefix and rights")
-      }
+  private static func digest(of entry: ConfigurationObject) -> [UInt8]? {
+    if entry.has("token") == entry.has("sha256") {
+      entry.report(#"exactly one of "token" and "sha256" is required"#)
     }
-    guard let digest else { throw ParseError("either \"token\" or \"sha256\" is required") }
-    guard !permissions.isEmpty else {
-      throw ParseError("\"rights\" must contain read, write or list")
+    let digest = entry.optional("token", toBe: "a string of visible ASCII characters") {
+      (token: String) in
+      !token.isEmpty && token.utf8.allSatisfy(isTokenByte) ? Self.digest(token) : nil
     }
-    return (digest, Grant(prefix: prefix, permissions: permissions))
+    return digest ?? entry.optional("sha256", toBe: "64 hexadecimal digits", parseDigest)
   }
 
   /// Returns a token's grants, which are empty if it is unknown.
@@ -125,9 +73,9 @@ struct TokenTable: Sendable {
 
   private static func isTokenByte(_ byte: UInt8) -> Bool { (0x21...0x7e).contains(byte) }
 
-  private static func hexadecimal(_ text: String) -> [UInt8]? {
+  private static func parseDigest(_ text: String) -> [UInt8]? {
     let digits = text.utf8.map { Character(Unicode.Scalar($0)).hexDigitValue }
-    guard digits.count.isMultiple(of: 2) else { return nil }
+    guard digits.count == 64 else { return nil }
     var bytes: [UInt8] = []
     for index in stride(from: 0, to: digits.count, by: 2) {
       guard let high = digits[index], let low = digits[index + 1] else { return nil }

@@ -1,9 +1,10 @@
+import ServiceKit
 import Testing
 
 @testable import ChromiumServer
 
 @Suite struct LimitsFileTests {
-  private func parse(_ text: String) throws(LimitsFile.ParseError) -> SessionLimits {
+  private func parse(_ text: String) throws(ConfigurationError) -> SessionLimits {
     try LimitsFile.parse(Array(text.utf8), base: SessionLimits())
   }
 
@@ -23,7 +24,7 @@ import Testing
     ("[]", "object"), ("", "JSON"), (#"{"concurrency":0}"#, "from 1 to 1000"),
     (#"{"concurrency":"4"}"#, "from 1 to 1000"), (#"{"queue":1,"queue":2}"#, "twice"),
     (#"{"idleTimeout":5}"#, "a duration"), (#"{"idleTimeout":"1ms"}"#, "from 10ms"),
-    (#"{"idle":"1m"}"#, "one of concurrency"),
+    (#"{"idle":"1m"}"#, "allowed: concurrency"),
   ])
   func invalidFilesAreExplained(_ text: String, _ expected: String) {
     #expect {

@@ -1,3 +1,4 @@
+import ServiceKit
 import TestSupport
 import Testing
 
@@ -75,9 +76,11 @@ import Testing
 
   // MARK: Invalid files
 
+  private static let mustBeAList = #""keys" must be a list of 0 to 10000 objects"#
+
   private func problems(_ text: String) throws -> String {
     let error = try #require(
-      #expect(throws: APIKeysError.self) { try keys(text) })
+      #expect(throws: ConfigurationError.self) { try keys(text) })
     return "\(error)"
   }
 
@@ -107,9 +110,10 @@ import Testing
   }
 
   @Test(arguments: [
-    ("", "it is not valid JSON"), ("[]", "it must be an object"), ("{}", "it must be an object"),
-    (#"{"keys": {}}"#, "it must be"), (#"{"keys": [], "more": 1}"#, "it must be"),
-    (#"{"keys": [], "keys": []}"#, "it must be"), (#"{"keys": [5]}"#, "entry 1: must be"),
+    ("", "it is not valid JSON"), ("[]", "it must be an object"), ("{}", mustBeAList),
+    (#"{"keys": {}}"#, mustBeAList), (#"{"keys": [], "more": 1}"#, "a field is unknown"),
+    (#"{"keys": [], "keys": []}"#, #""keys" appears twice"#),
+    (#"{"keys": [5]}"#, "entry 1: it must be an object"),
     (#"{"keys": [{}]}"#, #"entry 1: "sha256" is missing; entry 1: "owner" is missing"#),
   ])
   func rejectsAnInvalidFile(text: String, problem: String) throws {
@@ -142,7 +146,7 @@ import Testing
         entry 1: "sha256" must be a string of 64 hexadecimal digits; \
         entry 1: "token_limit" must be a whole number from 1 to 10^15, without quotes; \
         entry 2: "owner" appears twice; \
-        entry 2: has an unknown field; \
+        entry 2: a field is unknown; \
         allowed: sha256, owner, token_limit, models, expires, budget, budget_period; \
         entry 3: "owner" is missing
         """)
@@ -152,7 +156,7 @@ import Testing
     let entries = Array(repeating: "{}", count: 50).joined(separator: ",")
     #expect(try problems(#"{"keys": [\#(entries)]}"#).hasSuffix("; and 90 more"))
     let many = Array(repeating: "{}", count: 10_001).joined(separator: ",")
-    #expect(try problems(#"{"keys": [\#(many)]}"#) == "it has more than 10000 entries")
+    #expect(try problems(#"{"keys": [\#(many)]}"#) == Self.mustBeAList)
   }
 
   @Test func mutatedFilesAreParsedOrRejected() throws {
@@ -166,7 +170,7 @@ import Testing
         state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
         bytes[Int(state >> 33) % bytes.count] = UInt8(truncatingIfNeeded: state >> 24)
       }
-      do throws(APIKeysError) {
+      do throws(ConfigurationError) {
         #expect(try APIKeys(parsing: bytes).all.count == 1)
       } catch {
         #expect(!error.problems.isEmpty)

@@ -1,4 +1,5 @@
 import LLMProtocols
+import ServiceKit
 import Testing
 
 @testable import Gateway
@@ -83,7 +84,7 @@ extension PriceTable {
   }
 
   @Test(arguments: [
-    (#"{"model":"m","input":1}"#, #"entry 1: "output" must be a number"#),
+    (#"{"model":"m","input":1}"#, #"entry 1: "output" is missing"#),
     (#"{"model":"m","input":"1","output":1}"#, #"entry 1: "input" must be a number"#),
     (#"{"model":"*m","input":1,"output":1}"#, #"entry 1: "model" must be a name"#),
     (#"{"model":"m","input":1,"input":1}"#, #"entry 1: "input" appears twice"#),
@@ -92,7 +93,7 @@ extension PriceTable {
     (#"{"model":"m","input":1,"output":1},{"model":"m","input":2,"output":2}"#, "entry 2: an earl"),
   ])
   func errorsNameTheEntryAndField(entries: String, message: String) {
-    let error = #expect(throws: PriceTable.Invalid.self) { try PriceTable(entries: entries) }
+    let error = #expect(throws: ConfigurationError.self) { try PriceTable(entries: entries) }
     #expect(error?.description.hasPrefix(message) == true)
   }
 }

@@ -34,9 +34,9 @@ import Testing
   }
 
   @Test(arguments: [
-    ("", "not valid JSON"), ("[]", "an object with only a list"),
-    (#"{"upstreams":[]}"#, "an object with"),
-    (#"{"upstreams":[{}]}"#, #"entry 1: "name" is missing or empty; entry 1: "base_url" is"#),
+    ("", "not valid JSON"), ("[]", "it must be an object"),
+    (#"{"upstreams":[]}"#, "a list of 1 to"),
+    (#"{"upstreams":[{}]}"#, #"entry 1: "name" is missing; entry 1: "base_url" is"#),
     (#"{"upstreams":[{"name":"a","base_url":"ftp://x"}]}"#, "http://host:port/path"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","key_env":"NO"}]}"#, "a variable that"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","key_file":"/no"}]}"#, "can be read"),
@@ -45,7 +45,7 @@ import Testing
     (#"{"upstreams":[{"name":"a","base_url":"http://x","models":["*b"]}]}"#, "a list of names"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","names":{"b":1}}]}"#, "object of strings"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","weight":-1}]}"#, "a number from 0"),
-    (#"{"upstreams":[{"name":"a","base_url":"http://x","keys":["secret"]}]}"#, "list of objects"),
+    (#"{"upstreams":[{"name":"a","base_url":"http://x","keys":["secret"]}]}"#, "key 1: it must"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","keys":[],"key_env":""}]}"#, "be combined"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","ca_file":"/no"}]}"#, "can be read"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","profile":"b"}]}"#, "one of openai"),

@@ -1,3 +1,4 @@
+import ServiceKit
 import Testing
 
 @testable import KeyValueServer
@@ -58,12 +59,12 @@ import Testing
     #"{"tokens": [{"token": "a", "rights": ["read"], "rights": ["write"]}]}"#,
   ])
   func anInvalidFileIsRejected(_ text: String) {
-    #expect(throws: TokenTable.ParseError.self) { try table(text) }
+    #expect(throws: ConfigurationError.self) { try table(text) }
   }
 
   @Test func anErrorNamesTheEntryButNotTheToken() {
     #expect { try table(#"{"tokens": [{"token": "geheim", "rights": ["fly"]}]}"#) } throws: {
-      "\($0)" == "entry 1: \"rights\" may contain only read, write and list"
+      "\($0)" == "entry 1: \"rights\" must be a list of any of read, write and list"
     }
   }
 }

@@ -1,4 +1,4 @@
-import JSON
+import ServiceKit
 
 /// The contents of the `--prices` file: what each model costs, optionally per upstream.
 ///
@@ -19,42 +19,25 @@ struct PriceTable: Sendable {
     func rates(tier: String?) -> Rates { tier.flatMap { tiers[$0] } ?? standard }
   }
 
-  /// The first problem in a prices file.
-  struct Invalid: Error, CustomStringConvertible {
-    let description: String
-
-    init(_ description: String) { self.description = description }
-  }
-
   static let maximumBytes = 4 << 20
 
   /// A label for responses. Amounts are never converted.
   let currency: String
   /// By upstream. The key `nil` has the entries for all upstreams.
-  private var entries: [String?: Entries] = [:]
+  private let entries: [String?: Entries]
 
-  init(parsing bytes: [UInt8]) throws(Invalid) {
-    let root: JSONNode
-    do throws(JSONError) {
-      root = try JSONDocument(
-        parsing: bytes, limits: .init(bytes: Self.maximumBytes, depth: 8, values: 1 << 20)
-      ).root
-    } catch {
-      throw Invalid("it is not valid JSON: \(error)")
-    }
-    let fields = try Self.fields(of: root, allowed: ["currency", "prices"])
-    guard let list = fields["prices"], list.isArray else {
-      throw Invalid(#""prices" must be a list"#)
-    }
-    currency = try Self.name(fields, "currency") ?? "USD"
-    for (index, node) in list.elements.enumerated() {
-      do throws(Invalid) {
-        let entry = try Self.entry(node)
-        try entries[entry.upstream, default: Entries()].add(entry)
-      } catch {
-        throw Invalid("entry \(index + 1): \(error)")
+  init(parsing bytes: [UInt8]) throws(ConfigurationError) {
+    var entries: [String?: Entries] = [:]
+    currency = try ConfigurationObject.read(bytes, fields: ["currency", "prices"]) { file in
+      file.forEach("prices", count: 0...100_000, fields: Self.entryFields) { object, _ in
+        guard let entry = Self.entry(object) else { return }
+        if !entries[entry.upstream, default: Entries()].add(entry) {
+          object.report("an earlier entry has the same model and upstream")
+        }
       }
+      return file.optional("currency", toBe: Self.allowedName, Self.name) ?? "USD"
     }
+    self.entries = entries
   }
 
   /// Returns the entry that applies at an upstream.
@@ -72,12 +55,11 @@ struct PriceTable: Sendable {
     /// The patterns other than `*`.
     private var patterns: [ModelPattern] = []
 
-    mutating func add(_ entry: Entry) throws(Invalid) {
+    /// Returns false if there is already an entry for the model.
+    mutating func add(_ entry: Entry) -> Bool {
       let text = entry.model.text
-      guard byModel.updateValue(entry, forKey: text) == nil else {
-        throw Invalid("an earlier entry has the same model and upstream")
-      }
       if text != "*", text.hasSuffix("*") { patterns.append(entry.model) }
+      return byModel.updateValue(entry, forKey: text) == nil
     }
 
     func find(_ names: [String]) -> Entry? {
@@ -92,61 +74,35 @@ struct PriceTable: Sendable {
   // MARK: Parsing
 
   private static let rateFields = Rates.Kind.allCases.map(\.rawValue)
+  private static let entryFields = ["model", "upstream", "service_tiers"] + rateFields
+  private static let allowedName = "a string of 1 to 256 bytes"
 
-  private static func entry(_ node: JSONNode) throws(Invalid) -> Entry {
-    let entry = try fields(of: node, allowed: ["model", "upstream", "service_tiers"] + rateFields)
-    guard let model = try name(entry, "model").flatMap(ModelPattern.init) else {
-      throw Invalid(#""model" must be a name with at most one *, at its end"#)
+  private static func entry(_ object: ConfigurationObject) -> Entry? {
+    let model = object.required("model", toBe: "a name with at most one *, at its end") {
+      (text: String) in name(text).flatMap(ModelPattern.init)
     }
     var tiers: [String: Rates] = [:]
-    if let node = entry["service_tiers"] {
-      guard node.isObject else { throw Invalid(#""service_tiers" must be an object"#) }
-      for (tier, prices) in node.members {
-        do throws(Invalid) {
-          guard tiers[tier] == nil else { throw Invalid("it appears twice") }
-          tiers[tier] = try rates(fields(of: prices, allowed: rateFields))
-        } catch {
-          throw Invalid("service tier \"\(tier.prefix(64))\": \(error)")
-        }
+    if object.has("service_tiers") {
+      object.forEachMember("service_tiers", label: "service tier", fields: rateFields) {
+        prices, tier in tiers[tier] = rates(prices)
       }
     }
-    return Entry(
-      model: model, upstream: try name(entry, "upstream"), standard: try rates(entry), tiers: tiers)
+    let upstream = object.optional("upstream", toBe: allowedName, name)
+    guard let standard = rates(object), let model else { return nil }
+    return Entry(model: model, upstream: upstream, standard: standard, tiers: tiers)
   }
 
-  private static func rates(_ fields: [String: JSONNode]) throws(Invalid) -> Rates {
+  private static func rates(_ object: ConfigurationObject) -> Rates? {
     var prices: [Rates.Kind: Money] = [:]
-    for kind in Rates.Kind.allCases where fields[kind.rawValue] != nil || kind.fallback == nil {
-      guard let price = fields[kind.rawValue]?.number.flatMap(Money.init(parsing:)) else {
-        throw Invalid("\"\(kind.rawValue)\" must be \(Money.allowed), without quotes")
+    for kind in Rates.Kind.allCases where object.has(kind.rawValue) || kind.fallback == nil {
+      prices[kind] = object.required(kind.rawValue, toBe: "\(Money.allowed), without quotes") {
+        (price: Money) in price
       }
-      prices[kind] = price
     }
-    return Rates(prices: prices)
+    return prices[.input] == nil || prices[.output] == nil ? nil : Rates(prices: prices)
   }
 
-  private static func name(_ fields: [String: JSONNode], _ key: String) throws(Invalid) -> String? {
-    guard let node = fields[key] else { return nil }
-    guard let text = node.string, (1...256).contains(text.utf8.count) else {
-      throw Invalid("\"\(key)\" must be a string of 1 to 256 bytes")
-    }
-    return text
-  }
-
-  private static func fields(
-    of node: JSONNode, allowed: [String]
-  ) throws(Invalid) -> [String: JSONNode] {
-    guard node.isObject else { throw Invalid("it must be an object") }
-    var fields: [String: JSONNode] = [:]
-    for (name, value) in node.members {
-      guard allowed.contains(name) else {
-        throw Invalid(
-          "\"\(name.prefix(64))\" is unknown; allowed: \(allowed.joined(separator: ", "))")
-      }
-      guard fields.updateValue(value, forKey: name) == nil else {
-        throw Invalid("\"\(name)\" appears twice")
-      }
-    }
-    return fields
+  private static func name(_ text: String) -> String? {
+    (1...256).contains(text.utf8.count) ? text : nil
   }
 }
