@@ -46,7 +46,7 @@ struct Sidecar: AsyncParsableCommand {
       let (configuration, address) = sidecar.resolve(
         &reader, key: ("QUEUE_NAME", queueName), token: ("QUEUE_VALUE", queueValue),
         defaultPort: AtLeastSemaphorePodHook.probePort, environment: ProcessEnvironment.current,
-        now: WallClock.now.seconds)
+        now: SystemTime().unixSeconds)
       let stores = StorePair(locks: store.resolve(&reader, remote: remote), queue: queue, &reader)
       let settings = permit.resolve(&reader, queue: stores.queue)
       _ = hook.resolve(&reader)

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Coordination
+import Core
 import PodHook
 import ServiceKit
 
@@ -50,7 +51,7 @@ struct Release: AsyncParsableCommand {
     let result = try await withRunningStores([locks]) {
       let inspection = LockInspection(store: locks)
       let report = try await inspection.report(lockKey)
-      print(LockReport.table([report], now: WallClock.now.seconds), terminator: "")
+      print(LockReport.table([report], now: SystemTime().unixSeconds), terminator: "")
       fflush(nil)
       return try await inspection.release(report, token: token)
     }

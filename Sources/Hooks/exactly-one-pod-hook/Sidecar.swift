@@ -1,5 +1,6 @@
 import ArgumentParser
 import Coordination
+import Core
 import NIOPosix
 import PodHook
 import ServiceKit
@@ -46,7 +47,7 @@ struct Sidecar: AsyncParsableCommand {
         &reader,
         key: ("UNLOCK_KEY", unlockKey), token: ("UNLOCK_VALUE", unlockValue),
         defaultPort: ExactlyOnePodHook.probePort, environment: ProcessEnvironment.current,
-        now: WallClock.now.seconds)
+        now: SystemTime().unixSeconds)
       let storeConfiguration = store.resolve(&reader, remote: remote)
       let timing = lease.resolve(
         &reader, gracePeriod: configuration.gracePeriod, usesLeases: storeConfiguration.usesLeases)

@@ -1,12 +1,11 @@
+import Core
 import Testing
 
-@testable import PodHook
-
-@Suite struct WallClockTests {
+@Suite struct RFC3339TimestampTests {
   @Test func timestampsKeepEveryMillisecond() {
     for milliseconds in 0..<1000 {
       let digits = String(1000 + milliseconds).dropFirst()
-      let text = WallClock.timestamp(seconds: 1_795_251_600, milliseconds: milliseconds)
+      let text = RFC3339Timestamp.text(unixMilliseconds: 1_795_251_600_000 + milliseconds)
       #expect(text == "2026-11-21T09:00:00.\(digits)Z")
     }
   }
@@ -14,6 +13,6 @@ import Testing
   /// The time in a holder's record comes from the store and can be anything.
   @Test(arguments: [Int.min, -1, 0, .max])
   func anyTimeCanBeFormatted(seconds: Int) {
-    #expect(WallClock.timestamp(seconds: seconds).hasSuffix("Z"))
+    #expect(RFC3339Timestamp.text(seconds: seconds, milliseconds: 0).hasSuffix("Z"))
   }
 }

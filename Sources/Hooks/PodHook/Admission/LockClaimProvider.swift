@@ -1,4 +1,5 @@
 package import Coordination
+import Core
 
 /// Acquires locks for `exactly-one-pod-hook`, so that at most one Pod per key runs. A *claim* is a
 /// lock acquired in the store at admission, which the Pod's sidecar takes over.
@@ -20,7 +21,7 @@ package struct LockClaimProvider: ClaimProvider {
   package init(
     store: any LockStore, claimTTL: Duration?, releaseDelay: Duration = .zero,
     usesLeases: Bool = false,
-    wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
+    wallClock: @escaping @Sendable () -> Int = { SystemTime().unixSeconds }
   ) {
     self.store = store
     self.claimTTL = claimTTL

@@ -38,7 +38,7 @@ struct PodAdmission: Sendable {
   /// The clock of the deadlines.
   var time: any TimeSource = SystemTime()
   /// Returns Unix time in seconds.
-  var wallClock: @Sendable () -> Int = { WallClock.now.seconds }
+  var wallClock: @Sendable () -> Int = { SystemTime().unixSeconds }
 
   /// Reviews a request. Errors become refusals, so the webhook fails closed.
   ///

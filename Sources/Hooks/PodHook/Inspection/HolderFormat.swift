@@ -1,3 +1,4 @@
+import Core
 import ServiceKit
 import Coordination
 import JSON

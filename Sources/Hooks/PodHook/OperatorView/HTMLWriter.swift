@@ -1,3 +1,4 @@
+import Core
 import ServiceKit
 
 /// Builds HTML. Markup must be a `StaticString`; all run-time text is escaped, which prevents XSS.

@@ -1,3 +1,4 @@
+import Core
 import ServiceKit
 
 /// Formats times and counts for the webhook's status page.

@@ -56,10 +56,10 @@ struct ClusterServices: Sendable {
         deletesUsurped: configuration.deletesUsurped,
         election: LeaderElection(
           store.lockStore, of: identity.name("reaper"), candidate: replica,
-          now: WallClock.now.seconds, time: time, logger: logger),
+          now: time.unixSeconds, time: time, logger: logger),
         events: PodEventRecorder(
           client, as: EventReporter(controller: identity.name("webhook"), instance: replica),
-          time: time, wallClock: { Self.eventTime() }, logger: logger),
+          time: time, logger: logger),
         metrics: metrics, time: time, logger: logger))
     // With an ordinary sidecar, the application may be running before the claim is taken over.
     guard template.usesNativeSidecar else { return }
@@ -72,11 +72,5 @@ struct ClusterServices: Sendable {
       }, metrics: metrics, time: time, logger: logger)
     claimCollector = collector
     services.append(collector)
-  }
-
-  /// The current time as a Kubernetes `MicroTime`, which needs exactly six fractional digits.
-  private static func eventTime() -> String {
-    let (seconds, milliseconds) = WallClock.now
-    return WallClock.timestamp(seconds: seconds, milliseconds: milliseconds).dropLast() + "000Z"
   }
 }

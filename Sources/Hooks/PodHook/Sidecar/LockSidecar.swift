@@ -32,7 +32,6 @@ package final class LockSidecar: PodSidecar {
   private let store: any LockHolderStore
   private let metrics = LockMetrics()
   /// Returns Unix time in seconds.
-  private let wallClock: @Sendable () -> Int
 
   var status: SidecarStatus { runtime.status }
   private var configuration: SidecarConfiguration { runtime.configuration }
@@ -49,13 +48,11 @@ package final class LockSidecar: PodSidecar {
   ///   - timing: When the lock is renewed and when it counts as lost.
   ///   - store: The store of the lock. The caller must run it.
   ///   - time: The clock of the store's deadlines.
-  ///   - wallClock: Returns Unix time in seconds, for the holder's description only.
   ///   - effects: The effects that ``SidecarProcess`` provides.
   ///   - logger: Receives the key and the Pod's name as metadata.
   package init(
     configuration: SidecarConfiguration, timing: LockTiming, store: any LockHolderStore,
     time: any TimeSource = SystemTime(),
-    wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds },
     effects: SidecarEffects, logger: Logger
   ) {
     let key = configuration.key
@@ -67,7 +64,6 @@ package final class LockSidecar: PodSidecar {
       logger: logger)
     self.timing = timing
     self.store = store
-    self.wallClock = wallClock
   }
 
   package func run() async throws {
@@ -75,10 +71,8 @@ package final class LockSidecar: PodSidecar {
       hold: { try await self.hold() }, release: { try await self.release(deadline: $0) })
   }
 
-  package func routes(
-    registry: PrometheusRegistry, wallClock: @escaping @Sendable () -> (seconds: Int, ms: Int)
-  ) -> MonitorRoutes {
-    runtime.routes(registry: registry, wallClock: wallClock)
+  package func routes(registry: PrometheusRegistry) -> MonitorRoutes {
+    runtime.routes(registry: registry)
   }
 
   // MARK: - Holding
@@ -207,7 +201,7 @@ package final class LockSidecar: PodSidecar {
     _ waiter: inout Waiter, _ holder: inout Holder
   ) async throws -> SidecarRuntime.PollResult<LockGrant> {
     let result = try await runtime.retrier.retry("lock could not be requested") {
-      holder.since = wallClock()
+      holder.since = time.unixSeconds
       return try await store.acquire(key, as: holder, ttl: timing.ttl, waiter: waiter, deadline: $0)
     }
     switch result {

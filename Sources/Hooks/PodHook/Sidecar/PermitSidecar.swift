@@ -34,7 +34,6 @@ package final class PermitSidecar: PodSidecar {
   private let semaphore: Semaphore
   private let metrics = PermitMetrics()
   /// Returns Unix time in seconds.
-  private let wallClock: @Sendable () -> Int
 
   var status: SidecarStatus { runtime.status }
   private var store: any PermitHolderStore { semaphore.store }
@@ -51,13 +50,11 @@ package final class PermitSidecar: PodSidecar {
   ///   - settings: The number of permits and the heartbeat interval.
   ///   - semaphore: The source of permits. The caller must run it.
   ///   - time: The clock of the store's deadlines.
-  ///   - wallClock: Returns Unix time in seconds, for the holder's description only.
   ///   - effects: The effects that ``SidecarProcess`` provides.
   ///   - logger: Receives the key and the Pod's name as metadata.
   package init(
     configuration: SidecarConfiguration, settings: PermitSettings, semaphore: Semaphore,
     time: any TimeSource = SystemTime(),
-    wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds },
     effects: SidecarEffects, logger: Logger
   ) {
     let (key, store) = (configuration.key, semaphore.store)
@@ -69,7 +66,6 @@ package final class PermitSidecar: PodSidecar {
       logger: logger)
     self.settings = settings
     self.semaphore = semaphore
-    self.wallClock = wallClock
   }
 
   package func run() async throws {
@@ -77,10 +73,8 @@ package final class PermitSidecar: PodSidecar {
       hold: { try await self.hold() }, release: { try await self.release(deadline: $0) })
   }
 
-  package func routes(
-    registry: PrometheusRegistry, wallClock: @escaping @Sendable () -> (seconds: Int, ms: Int)
-  ) -> MonitorRoutes {
-    runtime.routes(registry: registry, wallClock: wallClock)
+  package func routes(registry: PrometheusRegistry) -> MonitorRoutes {
+    runtime.routes(registry: registry)
   }
 
   // MARK: - Holding
@@ -200,7 +194,7 @@ package final class PermitSidecar: PodSidecar {
 
   /// Acquires a new permit, and waits if none is free.
   private func acquire(isApplicationRunning: Bool, _ holder: inout Holder) async throws -> Token {
-    holder.since = wallClock()
+    holder.since = time.unixSeconds
     if isApplicationRunning, let token = try await reacquire(&holder) { return token }
     return try await runtime.waitInQueue { try await poll(&$0, &holder) }
   }
@@ -258,7 +252,7 @@ package final class PermitSidecar: PodSidecar {
     var candidate = holder
     let result = try await runtime.retrier.retry("permit could not be requested", until: limit) {
       // The permit is held from this attempt, not from when the Pod began to wait.
-      candidate.since = wallClock()
+      candidate.since = time.unixSeconds
       return try await semaphore.acquire(
         key, length: length(counts), lockTTL: settings.lockTTL, as: candidate,
         lifetime: store.staleAfter, ahead: ahead, deadline: $0)

@@ -9,10 +9,6 @@ package import ServiceLifecycle
 package protocol PodSidecar: Service {
   /// The HTTP routes for the kubelet's probes, the application and Prometheus.
   ///
-  /// - Parameters:
-  ///   - registry: The metrics that `/metrics` serves.
-  ///   - wallClock: Returns Unix time, for the expiry that `/lock` reports.
-  func routes(
-    registry: PrometheusRegistry, wallClock: @escaping @Sendable () -> (seconds: Int, ms: Int)
-  ) -> MonitorRoutes
+  /// - Parameter registry: The metrics that `/metrics` serves.
+  func routes(registry: PrometheusRegistry) -> MonitorRoutes
 }

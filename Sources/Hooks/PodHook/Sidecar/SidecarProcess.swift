@@ -40,7 +40,7 @@ package struct SidecarProcess: Sendable {
       SidecarEffects(
         supervisors: supervisors, didStart: ResidentCode.release,
         setTerminationMessage: { Self.writeTerminationMessage($0) }))
-    let routes = sidecar.routes(registry: registry) { WallClock.now }
+    let routes = sidecar.routes(registry: registry)
     let probes = try MonitorServer(
       name: "probes", address: probeAddress, option: "probe-address",
       eventLoopGroup: eventLoopGroup, logger: logger, respond: routes.respond)

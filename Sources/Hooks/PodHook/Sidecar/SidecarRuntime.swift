@@ -229,9 +229,7 @@ struct SidecarRuntime: Sendable {
   ///
   /// Probe paths contain the token's public ID, so that the sidecar never responds to a probe that
   /// was meant for another Pod at the same address.
-  func routes(
-    registry: PrometheusRegistry, wallClock: @escaping @Sendable () -> (seconds: Int, ms: Int)
-  ) -> MonitorRoutes {
+  func routes(registry: PrometheusRegistry) -> MonitorRoutes {
     let id = configuration.token.publicID
     var routes = MonitorRoutes()
     routes.add("/startupz/\(id)") { request in
@@ -247,7 +245,7 @@ struct SidecarRuntime: Sendable {
       status.grant(at: time.now) != nil
         ? .text("held") : Self.unavailable(status.waitReason ?? "the \(resource) is not held")
     }
-    routes.add("/lock") { _ in .json(statusJSON(wallClock: wallClock())) }
+    routes.add("/lock") { _ in .json(statusJSON()) }
     routes.addMetrics(registry, readiness: nil)
     return routes
   }
@@ -266,7 +264,7 @@ struct SidecarRuntime: Sendable {
   }
 
   /// The body of `GET /lock`.
-  private func statusJSON(wallClock: (seconds: Int, ms: Int)) -> [UInt8] {
+  private func statusJSON() -> [UInt8] {
     let now = time.now
     let grant = status.grant(at: now)
     var writer = JSONWriter(reserving: 128)
@@ -277,9 +275,8 @@ struct SidecarRuntime: Sendable {
       if let fencingToken = grant?.fencingToken { lock.integer(fencingToken) } else { lock.null() }
       lock.key("expiresAt")
       if let validUntil = grant?.validUntil {
-        let expiry =
-          wallClock.seconds * 1000 + wallClock.ms + Int((validUntil - now).inMilliseconds)
-        lock.string(WallClock.timestamp(seconds: expiry / 1000, milliseconds: expiry % 1000))
+        let expiry = time.unixMilliseconds + Int((validUntil - now).inMilliseconds)
+        lock.string(RFC3339Timestamp.text(unixMilliseconds: expiry))
       } else {
         lock.null()
       }

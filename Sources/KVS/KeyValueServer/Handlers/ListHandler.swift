@@ -1,3 +1,4 @@
+import Core
 import HTTPServer
 import JSON
 import NIOCore

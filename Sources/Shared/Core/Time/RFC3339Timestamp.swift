@@ -1,5 +1,4 @@
 import FoundationEssentials
-import Glibc
 import Synchronization
 
 /// Formats times as RFC 3339 in UTC with milliseconds: `2026-11-21T09:00:00.123Z`.
@@ -8,10 +7,9 @@ package enum RFC3339Timestamp {
   /// line.
   private static let lastSecond = Mutex<(seconds: Int, text: String)?>(nil)
 
-  package static func now() -> String {
-    var time = timespec()
-    clock_gettime(CLOCK_REALTIME, &time)
-    return text(seconds: time.tv_sec, milliseconds: time.tv_nsec / 1_000_000)
+  /// - Parameter unixMilliseconds: The Unix time; not negative.
+  package static func text(unixMilliseconds: Int) -> String {
+    text(seconds: unixMilliseconds / 1000, milliseconds: unixMilliseconds % 1000)
   }
 
   /// - Parameters:

@@ -1,3 +1,4 @@
+import Core
 package import Logging
 
 /// Writes each log event as one line of JSON.
@@ -40,7 +41,8 @@ package struct JSONLogHandler: LogHandler {
   package func log(event: LogEvent) {
     sink.write(
       LogLine.encode(
-        event, label: label, metadata: merged(with: event.metadata), time: RFC3339Timestamp.now()))
+        event, label: label, metadata: merged(with: event.metadata),
+        time: RFC3339Timestamp.text(unixMilliseconds: SystemTime().unixMilliseconds)))
   }
 
   package subscript(metadataKey key: String) -> Logger.Metadata.Value? {

@@ -24,11 +24,12 @@ struct PodEventTests {
 
   @Test("An Event is created, and its repeats update its series")
   func sendsCreateAndPatchRequests() async throws {
-    let time = ManualTime(mode: .skipping())
+    let time = ManualTime(unixSeconds: 1_767_323_045, mode: .skipping())
+    time.advance(by: .milliseconds(6))
     try await StubAPIServer.with([.json(201, "{}"), .json("{}")]) { client, api in
       let events = PodEventRecorder(
         client, as: EventReporter(controller: "example.com/hook", instance: "hook-1"),
-        time: time, wallClock: { "2026-01-02T03:04:05.006000Z" },
+        time: time,
         logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
       let requests = try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await events.run() }

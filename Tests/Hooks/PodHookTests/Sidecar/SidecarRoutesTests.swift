@@ -12,9 +12,7 @@ import Testing
   private func fetch(_ fixture: LockSidecarFixture, _ uri: String) async -> (
     status: Int, body: String
   ) {
-    let routes = fixture.sidecar.routes(registry: PrometheusRegistry()) {
-      (LockSidecarFixture.today, 250)
-    }
+    let routes = fixture.sidecar.routes(registry: PrometheusRegistry())
     let response = await routes.respond(to: MonitorRequest(uri: uri))
     return (Int(response.status.code), String(decoding: response.body, as: UTF8.self))
   }
@@ -49,7 +47,7 @@ import Testing
         try await lock(fixture)
           == [
             "key": "demo/k", "held": true, "fencingToken": 1,
-            "expiresAt": "2026-11-21T09:00:58.750Z",
+            "expiresAt": "2026-11-21T09:01:00.000Z",
           ])
       await group.triggerGracefulShutdown()
     }

@@ -38,7 +38,7 @@ import Testing
 
   @Test func lockIsHeldSinceTheAttemptThatSucceeded() async throws {
     let time = ManualTime()
-    let fixture = LockSidecarFixture(time: time, wallClock: { Int(time.now.components.seconds) })
+    let fixture = LockSidecarFixture(time: time)
     fixture.store.fail(.acquire)
     try await fixture.run { group async throws in
       await time.settle()
@@ -46,7 +46,7 @@ import Testing
       time.advance(by: .seconds(20))
       try await fixture.sidecar.status.waitForGate()
       let holder = try await fixture.owner()?.record.holder
-      #expect(holder?.since == Int(time.now.components.seconds))
+      #expect(holder?.since == time.unixSeconds)
       await group.triggerGracefulShutdown()
     }
   }
@@ -54,7 +54,7 @@ import Testing
   @Test func permitIsHeldSinceTheEndOfTheWait() async throws {
     let time = ManualTime()
     let fixture = PermitSidecarFixture(
-      length: 1, time: time, wallClock: { Int(time.now.components.seconds) })
+      length: 1, time: time)
     let others = try await fixture.queue.occupy(length: 1)
     try await fixture.run { group async throws in
       await time.settle()
@@ -63,7 +63,7 @@ import Testing
       fixture.queue.releaseOccupied(others[0], of: 1)
       try await fixture.sidecar.status.waitForGate()
       let holder = try await fixture.own().first?.holder
-      #expect(holder?.since == Int(time.now.components.seconds))
+      #expect(holder?.since == time.unixSeconds)
       await group.triggerGracefulShutdown()
     }
   }

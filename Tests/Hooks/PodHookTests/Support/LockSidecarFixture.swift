@@ -28,8 +28,9 @@ struct LockSidecarFixture {
     margin: Duration = .seconds(5),
     grace: Duration = .seconds(10), releaseDelay: Duration = .zero, uid: String = Self.uid,
     prerequisites: [String] = [], outlastsOutages: Bool = false,
-    beside other: LockSidecarFixture? = nil, time: ManualTime = ManualTime(),
-    store: ScriptedStore? = nil, wallClock: @escaping @Sendable () -> Int = { Self.today }
+    beside other: LockSidecarFixture? = nil,
+    time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
+    store: ScriptedStore? = nil
   ) {
     self.time = other?.time ?? time
     self.store = other?.store ?? store ?? ScriptedStore(time: self.time)
@@ -46,8 +47,7 @@ struct LockSidecarFixture {
       timing: LockTiming(
         expiration: expiration, fenceMargin: margin, releaseDelay: releaseDelay,
         outlastsOutages: outlastsOutages),
-      store: self.store, time: self.time,
-      wallClock: wallClock, effects: effects,
+      store: self.store, time: self.time, effects: effects,
       logger: Logger(label: "test") { _ in capture.handler })
   }
 
@@ -57,7 +57,7 @@ struct LockSidecarFixture {
     grace: Duration = .seconds(10),
     releaseDelay: Duration = .zero
   ) async throws -> LockSidecarFixture {
-    let time = ManualTime()
+    let time = ManualTime(unixSeconds: LockSidecarFixture.today)
     let store = ScriptedStore(time: time)
     let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: today - 5)
     let result = try await store.memory.acquire(

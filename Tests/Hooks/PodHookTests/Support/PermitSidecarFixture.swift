@@ -33,8 +33,8 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     token: Token? = nil, length: Int = 2,
     grace: Duration = .seconds(10), uid: String = Self.uid,
     beside other: PermitSidecarFixture? = nil,
-    time: ManualTime = ManualTime(), queue: ScriptedQueue? = nil,
-    wallClock: @escaping @Sendable () -> Int = { LockSidecarFixture.today }
+    time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
+    queue: ScriptedQueue? = nil
   ) {
     self.time = other?.time ?? time
     self.queue = other?.queue ?? queue ?? ScriptedQueue(time: self.time)
@@ -57,7 +57,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
         settings: PermitSettings(
           length: length, lockTTL: .seconds(10), heartbeatInterval: .seconds(30)),
         semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: clock),
-        time: clock, wallClock: wallClock, effects: effects,
+        time: clock, effects: effects,
         logger: Logger(label: "test") { _ in capture.handler })
     }
   }
@@ -67,7 +67,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     length: Int = 2,
     grace: Duration = .seconds(10)
   ) async throws -> PermitSidecarFixture {
-    let time = ManualTime()
+    let time = ManualTime(unixSeconds: LockSidecarFixture.today)
     let queue = ScriptedQueue(time: time)
     let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: LockSidecarFixture.today - 5)
     try await queue.settleNow(length: length)

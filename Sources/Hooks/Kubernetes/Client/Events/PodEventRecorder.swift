@@ -10,7 +10,6 @@ package struct PodEventRecorder: Sendable {
   private let reporter: EventReporter
   private let time: any TimeSource
   /// Returns the current time in RFC 3339 with microseconds.
-  private let wallClock: @Sendable () -> String
   private let logger: Logger
   private let queue: AsyncStream<PodEvent>
   private let continuation: AsyncStream<PodEvent>.Continuation
@@ -20,14 +19,17 @@ package struct PodEventRecorder: Sendable {
   private static let burst = 50
   private static let interval = Duration.milliseconds(100)
 
+  /// The current time as a Kubernetes `MicroTime`, which needs exactly six fractional digits.
+  private var eventTime: String {
+    RFC3339Timestamp.text(unixMilliseconds: time.unixMilliseconds).dropLast() + "000Z"
+  }
+
   package init(
-    _ client: KubernetesClient, as reporter: EventReporter, time: any TimeSource,
-    wallClock: @escaping @Sendable () -> String, logger: Logger
+    _ client: KubernetesClient, as reporter: EventReporter, time: any TimeSource, logger: Logger
   ) {
     self.client = client
     self.reporter = reporter
     self.time = time
-    self.wallClock = wallClock
     self.logger = logger
     (queue, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.capacity))
   }
@@ -55,9 +57,9 @@ package struct PodEventRecorder: Sendable {
     do throws(KubernetesError) {
       switch action {
       case .create(let name):
-        try await client.create(event, name: name, by: reporter, time: wallClock())
+        try await client.create(event, name: name, by: reporter, time: eventTime)
       case .update(let name, let count):
-        try await client.updateSeries(of: event, name: name, count: count, time: wallClock())
+        try await client.updateSeries(of: event, name: name, count: count, time: eventTime)
       case .suppress: break
       }
     } catch {

@@ -53,7 +53,7 @@ import Testing
       #expect(fixture.isReady)
       let own = try await fixture.own()
       #expect(own.count == 1 && own[0].token != fixture.configuration.token)
-      #expect(own[0].holder?.since == LockSidecarFixture.today && own[0].holder?.node == "node-1")
+      #expect(own[0].holder?.since == fixture.time.unixSeconds && own[0].holder?.node == "node-1")
       await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.queue.numbers().inFlight == 0)

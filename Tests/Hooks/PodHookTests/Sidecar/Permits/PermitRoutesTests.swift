@@ -12,9 +12,7 @@ import Testing
   private func fetch(_ fixture: PermitSidecarFixture, _ uri: String) async -> (
     status: Int, body: String
   ) {
-    let routes = fixture.sidecar.routes(registry: fixture.registry) {
-      (LockSidecarFixture.today, 250)
-    }
+    let routes = fixture.sidecar.routes(registry: fixture.registry)
     let response = await routes.respond(to: MonitorRequest(uri: uri))
     return (Int(response.status.code), String(decoding: response.body, as: UTF8.self))
   }
@@ -50,7 +48,7 @@ import Testing
         try await lock(fixture)
           == [
             "key": "demo/k", "held": true, "fencingToken": .null,
-            "expiresAt": "2026-11-21T09:01:58.750Z",
+            "expiresAt": "2026-11-21T09:02:00.000Z",
           ])
       await group.triggerGracefulShutdown()
     }
@@ -71,7 +69,7 @@ import Testing
       #expect(await fetch(fixture, "/held/\(id)").status == 200)
       let document = try await lock(fixture)
       #expect(document["held"] == true)
-      #expect(document["expiresAt"] == "2026-11-21T08:59:50.250Z")
+      #expect(document["expiresAt"] == "2026-11-21T09:02:00.000Z")
       await group.triggerGracefulShutdown()
     }
   }
