@@ -42,7 +42,9 @@ package enum HTTPDate {
   ///   - text: The header value, without surrounding whitespace.
   ///   - now: A two-digit year is taken to be at most 50 years after this time.
   /// - Returns: Nil if the text has another format or the date does not exist.
-  package static func seconds(parsing text: String, now: Int64 = now) -> Int64? {
+  package static func seconds(parsing text: String, now: Int64 = Int64(SystemTime().unixSeconds))
+    -> Int64?
+  {
     var text = text
     return text.withUTF8 { bytes -> Int64? in
       var scanner = Scanner(rest: bytes[...])
