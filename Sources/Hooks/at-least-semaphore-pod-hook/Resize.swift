@@ -27,13 +27,13 @@ struct Resize: AsyncParsableCommand {
     var reader = OptionReader()
     let semaphoreKey = NamespacedKey.read(key, &reader)
     let permitCount = Int(length).flatMap {
-      PermitClaimProvider.lengthRange.contains($0) ? $0 : nil
+      PermitTerms.lengthRange.contains($0) ? $0 : nil
     }
     if permitCount == nil {
       reader.rejectArgument(
         "LENGTH", value: length,
-        allowed: "a whole number from \(PermitClaimProvider.lengthRange.lowerBound) to "
-          + "\(PermitClaimProvider.lengthRange.upperBound)")
+        allowed: "a whole number from \(PermitTerms.lengthRange.lowerBound) to "
+          + "\(PermitTerms.lengthRange.upperBound)")
     }
     let runner = InspectionRunner(store, queue, kubernetes, logging, &reader)
     if runner.usesLeases, let permitCount, permitCount > LeaseStoreConfiguration.maximumPermits {

@@ -17,7 +17,6 @@ struct Webhook: AsyncParsableCommand {
   @OptionGroup(title: "Sidecar") var release: ReleaseOptions
   @OptionGroup(title: "Images") var registry: RegistryOptions
   @OptionGroup(title: "Cluster") var cluster: ClusterOptions
-  @OptionGroup(title: "Cluster") var usurpation: UsurpationOptions
   @OptionGroup(title: "Store") var store: StoreOptions
   @OptionGroup(title: "Store API") var storeAPI: StoreAPIOptions
   @OptionGroup var hook: HookOptions
@@ -27,7 +26,7 @@ struct Webhook: AsyncParsableCommand {
     var reader = OptionReader()
     let identity = HookIdentity.exactlyOne(variant: hook.resolve(&reader))
     let configuration = webhook.resolve(&reader)
-    var clusterConfiguration = cluster.resolve(
+    let clusterConfiguration = cluster.resolve(
       &reader, environment: ProcessEnvironment.current, identity: identity)
     let storeConfiguration = store.resolve(&reader, cluster: clusterConfiguration)
     let api = storeAPI.resolve(&reader, store: storeConfiguration, cluster: clusterConfiguration)
@@ -35,7 +34,6 @@ struct Webhook: AsyncParsableCommand {
       &reader, image: ExactlyOnePodHook.image, probePort: ExactlyOnePodHook.probePort,
       access: storeConfiguration.sidecarAccess)
     let releaseDelay = release.resolve(&reader)
-    usurpation.resolve(&reader, &clusterConfiguration)
     let registries = registry.resolve(&reader, cluster: clusterConfiguration)
     let level = logging.resolve(&reader)
     let traces = OTLPConfiguration(reader: &reader, serviceName: "exactly-one-pod-hook")
@@ -50,7 +48,7 @@ struct Webhook: AsyncParsableCommand {
       clientName: "exactly-one-pod-webhook", eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
       logger: telemetry.logger)
     let claims = LockClaimProvider(
-      store: lockStore, claimTTL: template.usesNativeSidecar ? configuration.claimTTL : nil,
+      store: lockStore, claimTTL: configuration.claimTTL,
       releaseDelay: releaseDelay, usesLeases: storeConfiguration.usesLeases)
     let process = try await WebhookProcess(
       configuration: configuration, cluster: clusterConfiguration, registries: registries,

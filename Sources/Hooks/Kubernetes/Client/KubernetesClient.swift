@@ -5,7 +5,7 @@ import JSON
 package import NIOCore
 import NIOHTTP1
 
-/// A minimal Kubernetes API client for Pods, pull Secrets, Events and the server version.
+/// A minimal Kubernetes API client for Pods, pull Secrets and Events.
 ///
 /// Every call has its own timeout. Objects are read in place from the response's JSON, so unused
 /// fields are never decoded.
@@ -32,16 +32,6 @@ package final class KubernetesClient: Sendable {
       readFile: readFile)
   }
 
-  /// Returns the API server's version.
-  package func version() async throws(KubernetesError) -> KubernetesVersion {
-    let body = try await perform(
-      Request(target: "/version", maximumResponseBytes: 64 << 10, timeout: .seconds(5)))
-    guard let version = KubernetesVersion(parsing: body) else {
-      throw KubernetesError(.malformed, "the response of /version has no version")
-    }
-    return version
-  }
-
   // MARK: Pods
 
   /// Whether any Pod matches the selector. This is a consistent read.
@@ -56,60 +46,18 @@ package final class KubernetesClient: Sendable {
 
   /// Whether the Pod with this UID exists.
   package func hasPod(_ pod: PodReference) async throws(KubernetesError) -> Bool {
-    try await object(
-      pod, accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json")
-      != nil
-  }
-
-  /// Reads the Pod with this UID consistently. Returns nil if it is gone or its name was reused.
-  package func pod(_ pod: PodReference) async throws(KubernetesError) -> KubernetesPod? {
-    guard let object = try await object(pod, accept: "application/json") else { return nil }
-    return try KubernetesPod(decoding: object)
-  }
-
-  private func object(
-    _ pod: PodReference, accept: String
-  ) async throws(KubernetesError) -> JSONNode? {
     do throws(KubernetesError) {
       let body = try await perform(
         Request(
-          target: PodSelector.path(pod.namespace, pod: pod.name), accept: accept,
-          maximumResponseBytes: 8 << 20,
-          timeout: .seconds(5)))
+          target: PodSelector.path(pod.namespace, pod: pod.name),
+          accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json",
+          maximumResponseBytes: 8 << 20, timeout: .seconds(5)))
       guard let root = try? JSONDocument(parsing: body).root,
         let uid = (try? root.field("metadata", "uid"))?.string
       else { throw KubernetesError(.malformed, "the response is not a Pod") }
-      return uid == pod.uid ? root : nil
+      return uid == pod.uid
     } catch {
-      if error.kind == .notFound { return nil }
-      throw error
-    }
-  }
-
-  /// Gracefully deletes the Pod with this UID, and only at resource version `version` if that is
-  /// set.
-  ///
-  /// - Returns: False if the Pod was already gone or a precondition failed.
-  package func delete(
-    _ pod: PodReference, version: String? = nil
-  ) async throws(KubernetesError) -> Bool {
-    var options = JSONWriter()
-    options.object {
-      $0.field("apiVersion", "v1")
-      $0.field("kind", "DeleteOptions")
-      $0.object("preconditions") {
-        $0.field("uid", pod.uid)
-        if let version { $0.field("resourceVersion", version) }
-      }
-    }
-    do throws(KubernetesError) {
-      _ = try await perform(
-        Request(
-          method: .DELETE, target: PodSelector.path(pod.namespace, pod: pod.name),
-          body: options.bytes, maximumResponseBytes: 8 << 20, timeout: .seconds(10)))
-      return true
-    } catch {
-      if error.kind == .notFound || error.kind == .conflict { return false }
+      if error.kind == .notFound { return false }
       throw error
     }
   }

@@ -14,11 +14,11 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case invalidLength = "invalid_length"
   case invalidExpiration = "invalid_expiration"
   case invalidPolicy = "invalid_policy"
-  /// `fence` or `image-commands` is malformed.
+  /// `image-commands` is malformed.
   case invalidAnnotation = "invalid_annotation"
   /// `standby` is malformed, or the Pod could not be Ready while it waits.
   case invalidStandby = "invalid_standby"
-  /// No permitted fence could stop the Pod, for example because a command is unknown.
+  /// The Pod cannot run under the supervisor, for example because a command is unknown.
   case cannotFence = "cannot_fence"
   /// The Pod cannot be read unambiguously, or the request has no namespace.
   case ambiguous

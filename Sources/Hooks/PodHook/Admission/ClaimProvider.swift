@@ -30,17 +30,11 @@ package protocol ClaimProvider: Sendable {
   /// Releases a claim without waiting for the store.
   func releaseInBackground(_ key: NamespacedKey, token: Token)
 
-  /// The sidecar's arguments, other than the key and token, for these annotations.
-  func sidecarArguments(_ annotations: PodAnnotations, fencing: PodFencing) -> SidecarArguments
-}
+  /// What the sidecar of a Pod with these annotations holds.
+  func terms(for annotations: PodAnnotations) -> SidecarSettings.Terms
 
-/// How one Pod is stopped after a loss.
-package struct PodFencing: Sendable {
-  let fence: Fence
-  /// Whether `restart-all` stands in for the supervisor.
-  let isFallback: Bool
-  /// The number of containers in the Pod, excluding the sidecar.
-  let otherContainers: Int
+  /// The admission warnings about valid annotations.
+  func warnings(for annotations: PodAnnotations) -> [String]
 }
 
 /// The result of trying to acquire a claim.
@@ -52,13 +46,6 @@ package enum ClaimResult: Sendable {
 
   /// The token in responses to dry runs. It is never stored.
   static let placeholder = Token(String(repeating: "0", count: 32))
-}
-
-/// The part of a sidecar's command line that depends on the Pod's annotations.
-package struct SidecarArguments: Sendable {
-  var arguments: [String]
-  /// Admission warnings for the user.
-  var warnings: [String] = []
 }
 
 /// An error that prevents an admission decision.

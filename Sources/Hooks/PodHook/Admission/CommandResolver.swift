@@ -1,13 +1,9 @@
-import Coordination
 import Core
 import JSON
-import Synchronization
 
 /// Finds the commands of containers that have no `command`: in the `image-commands` annotation, in
 /// the record of an earlier admission, or in the image's registry.
 struct CommandResolver {
-  private typealias Lookup = Result<ImageCommand, ImageLookupError>
-
   /// A container whose command was not found.
   struct Unknown {
     let name: String
@@ -15,19 +11,15 @@ struct CommandResolver {
     var isTimeout = false
   }
 
-  /// `nil` if look-ups are off.
-  let images: (any ImageLookup)?
   let annotated: [String: ImageCommand]
   let pod: PodManifest
-  let namespace: String
-  let time: any TimeSource
-  /// When all look-ups must have ended.
-  let deadline: Duration
 
   /// Fills in the commands of the supervised containers.
   ///
   /// - Returns: The containers whose command is still unknown.
-  func resolve(_ plans: inout [ContainerPlan]) async throws -> [Unknown] {
+  func resolve(
+    _ plans: inout [ContainerPlan], lookUp: PodPlanner.LookUp
+  ) async throws -> [Unknown] {
     var unknown: [Unknown] = []
     var pending: [Int] = []
     for (index, plan) in plans.enumerated() where plan.isSupervised && plan.command.needsResolution
@@ -42,7 +34,10 @@ struct CommandResolver {
       }
     }
     guard !pending.isEmpty else { return unknown }
-    let results = try await lookUp(Set(pending.map { plans[$0].command.image }))
+    let secrets = try (pod.spec?.field("imagePullSecrets")?.elements ?? []).compactMap {
+      try $0.field("name")?.string
+    }
+    let results = await lookUp(Set(pending.map { plans[$0].command.image }), secrets)
     for index in pending {
       let name = plans[index].container.name
       switch results[plans[index].command.image] {
@@ -53,26 +48,5 @@ struct CommandResolver {
       }
     }
     return unknown
-  }
-
-  private func lookUp(_ references: Set<String>) async throws -> [String: Lookup] {
-    guard let images else { return [:] }
-    let secrets = try (pod.spec?.field("imagePullSecrets")?.elements ?? []).compactMap {
-      try $0.field("name")?.string
-    }
-    let results = Mutex<[String: Lookup]>([:])
-    await concurrentForEach(Array(references)) { [namespace, time, deadline] image in
-      let result: Lookup
-      do throws(ImageLookupError) {
-        result = .success(
-          try await images.command(
-            ofImage: image, pullSecrets: secrets, namespace: namespace,
-            timeout: max(deadline - time.now, .zero)))
-      } catch {
-        result = .failure(error)
-      }
-      results.withLock { $0[image] = result }
-    }
-    return results.withLock { $0 }
   }
 }

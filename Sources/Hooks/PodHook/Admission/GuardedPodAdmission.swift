@@ -5,71 +5,52 @@ import Kubernetes
 /// Admits or refuses one Pod with valid hook annotations: acquires a claim (a lock or permit in the
 /// store, for the sidecar to take over) and builds the patch.
 struct GuardedPodAdmission {
-  let admission: PodAdmission
-  let request: AdmissionRequest
+  let claims: any ClaimProvider
+  let injection: SidecarInjection
   let pod: GuardedPod
   let annotations: PodAnnotations
-  let plan: PodPlan
   let key: NamespacedKey
+  let warnings: [String]
+  let isDryRun: Bool
   let deadline: Duration
 
-  private var claims: any ClaimProvider { admission.claims }
-  private var injection: SidecarInjection {
-    SidecarInjection(
-      identity: admission.identity, template: admission.template, pod: pod.manifest, plan: plan)
-  }
-
-  func decide() async throws -> PodAdmission.Verdict {
+  /// - Parameter now: Unix time in seconds.
+  func decide(now: Int) async throws -> PodAdmission.Verdict {
     if let verdict = try await reinvocation() { return verdict }
     let holder = Holder(
-      pod: pod.name, isGeneratedName: pod.isGeneratedName, owner: pod.owner,
-      since: admission.wallClock())
-    let isDryRun = request.isDryRun
+      pod: pod.name, isGeneratedName: pod.isGeneratedName, owner: pod.owner, since: now)
     let result =
       isDryRun
       ? try await claims.dryRunAcquire(key, annotations, for: holder, deadline: deadline)
       : try await claims.acquire(key, annotations, for: holder, deadline: deadline)
     switch result {
     case .granted(let token, let fencingToken):
-      if !isDryRun { admission.claimCollector?.track(key, token) }
       do throws(JSONError) {
-        return try admit(
-          isDryRun ? .dryRun : .granted, token: token, hasClaim: true, fencingToken: fencingToken)
+        let patch = try injection.inject(grant(token, hasClaim: true, fencingToken: fencingToken))
+        return verdict(
+          response(patch), isDryRun ? .dryRun : .granted, claim: isDryRun ? nil : token)
       } catch {
         if !isDryRun { claims.releaseInBackground(key, token: token) }
         throw error
       }
     case .refused(let outcome, let message):
       guard annotations.policy == .wait else { return verdict(.denied(message), outcome) }
-      return try admit(
-        isDryRun ? .dryRun : .waiting, token: isDryRun ? ClaimResult.placeholder : .random(),
-        hasClaim: false, fencingToken: nil)
+      let token = isDryRun ? ClaimResult.placeholder : .random()
+      let patch = try injection.inject(grant(token, hasClaim: false, fencingToken: nil))
+      return verdict(response(patch), isDryRun ? .dryRun : .waiting)
     }
   }
 
-  private func admit(
-    _ outcome: AdmissionOutcome, token: Token, hasClaim: Bool, fencingToken: UInt64?
-  ) throws(JSONError) -> PodAdmission.Verdict {
-    let fencing = PodFencing(
-      fence: plan.fence, isFallback: plan.isFallback, otherContainers: plan.containers.count)
-    let sidecar = claims.sidecarArguments(annotations, fencing: fencing)
-    let injected = try injection.inject(
-      .init(
-        key: key, token: token, arguments: sidecar.arguments, hasClaim: hasClaim,
-        fencingToken: fencingToken))
-    var warnings = sidecar.warnings + injected.warnings
-    if let weakness = admission.template.fenceWarning { warnings.append(weakness) }
-    return verdict(
-      response(injected.patch, warnings: warnings), outcome,
-      claim: outcome == .granted ? token : nil)
+  private func grant(_ token: Token, hasClaim: Bool, fencingToken: UInt64?)
+    -> SidecarInjection.Grant
+  {
+    SidecarInjection.Grant(
+      key: key, token: token, terms: claims.terms(for: annotations), hasClaim: hasClaim,
+      fencingToken: fencingToken)
   }
 
-  private func response(_ patch: JSONPatch, warnings: [String] = []) -> AdmissionResponse {
-    AdmissionResponse(
-      patch: patch.isEmpty ? nil : patch.bytes,
-      warnings: (plan.warnings + warnings).map {
-        $0.truncated(toBytes: PodAdmission.maximumWarningBytes)
-      })
+  private func response(_ patch: JSONPatch) -> AdmissionResponse {
+    AdmissionResponse(patch: patch.isEmpty ? nil : patch.bytes, warnings: warnings)
   }
 
   private func verdict(
@@ -89,16 +70,11 @@ struct GuardedPodAdmission {
   ///
   /// - Returns: `nil` if this is not a reinvocation.
   private func reinvocation() async throws -> PodAdmission.Verdict? {
-    let existing = injection.existing
-    guard existing.count == 1, let sidecar = existing.first else { return nil }
-    let arguments = try sidecar.node.strings("args")
-    guard arguments.count > 2, arguments[0] == "sidecar",
-      arguments[1] == key.description.escapingDollars
-    else { return nil }
-    let token = Token(arguments[2])
+    guard let settings = injection.existingSettings, settings.key == key else { return nil }
+    let token = settings.token
     var hasClaim = true
     if token == ClaimResult.placeholder {
-      guard request.isDryRun else { return nil }
+      guard isDryRun else { return nil }
       // The sidecar may come from an older dry run, so check the store's current state.
       let current = try await claims.dryRunAcquire(
         key, annotations, for: Holder(pod: pod.name, since: 0), deadline: deadline)
@@ -109,17 +85,8 @@ struct GuardedPodAdmission {
         holder.pod == pod.name, holder.isGeneratedName == pod.isGeneratedName
       else { return nil }
     }
-    // Containers that other webhooks added since can change the plan.
-    guard try injection.fitsPlan(sidecar, hasClaim: hasClaim) else {
-      let fencingToken = try pod.annotations.field(admission.identity.fencingTokenAnnotation)
-      return try admit(
-        .reinvoked, token: token, hasClaim: hasClaim,
-        fencingToken: fencingToken?.string.flatMap { UInt64($0) })
-    }
-    // Keep the sidecar as it is, including what other webhooks changed in it.
-    let port = arguments.value(after: "--probe-address")?.split(separator: ":").last
-    var patch = JSONPatch()
-    try injection.writeSurroundings(probePort: port.flatMap { Int($0) }, to: &patch)
+    let patch = try injection.reinject(
+      grant(token, hasClaim: hasClaim, fencingToken: pod.fencingToken))
     return verdict(response(patch), .reinvoked)
   }
 }

@@ -5,21 +5,22 @@ import Core
 /// lock acquired in the store at admission, which the Pod's sidecar takes over.
 package struct LockClaimProvider: ClaimProvider {
   private let store: any LockStore
-  /// How long a claim lasts if no sidecar takes it over. `nil` uses the Pod's `expiration`, for
-  /// sidecars that start together with the application.
-  private let claimTTL: Duration?
+  /// How long a claim lasts if no sidecar takes it over.
+  private let claimTTL: Duration
   /// How long a lock stays held after its sidecar releases it.
   private let releaseDelay: Duration
   private let usesLeases: Bool
   /// Returns Unix time in seconds.
   private let wallClock: @Sendable () -> Int
 
-  package static let expirationRange = 1...31_536_000
   /// Below this many seconds, a busy node or a slow store can make a healthy Pod lose its lock.
   private static let minimumSafeExpiration = 10
+  /// Below this many seconds, a restart of the API server can outlast a lock in a Lease.
+  private static let minimumLeaseExpiration = 60
 
+  /// - Parameter usesLeases: Whether `store` keeps its locks in Kubernetes Leases.
   package init(
-    store: any LockStore, claimTTL: Duration?, releaseDelay: Duration = .zero,
+    store: any LockStore, claimTTL: Duration, releaseDelay: Duration = .zero,
     usesLeases: Bool = false,
     wallClock: @escaping @Sendable () -> Int = { SystemTime().unixSeconds }
   ) {
@@ -31,16 +32,13 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   package var stores: [any CoordinationStore] { [store] }
-  package var annotationRules: PodAnnotations.Rules {
-    .init(expiration: Self.expirationRange, length: nil, usesLeases: usesLeases)
-  }
+  package var annotationRules: PodAnnotations.Rules { .init(expiration: LockTerms.expirationRange) }
 
   package func acquire(
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
-    let ttl = claimTTL ?? .seconds(annotations.expiration)
-    switch try await store.acquire(key, as: holder, ttl: ttl, deadline: deadline) {
-    case .granted(let lease): return .granted(lease.token, fencingToken: lease.fencingToken)
+    switch try await store.acquire(key, as: holder, ttl: claimTTL, deadline: deadline) {
+    case .granted(let grant): return .granted(grant.token, fencingToken: grant.fencingToken)
     case .taken(let owner): return taken(owner, holder)
     }
   }
@@ -71,33 +69,25 @@ package struct LockClaimProvider: ClaimProvider {
     store.releaseInBackground(key, token: token, podUID: nil)
   }
 
-  package func sidecarArguments(
-    _ annotations: PodAnnotations, fencing: PodFencing
-  ) -> SidecarArguments {
+  package func terms(for annotations: PodAnnotations) -> SidecarSettings.Terms {
+    .lock(
+      LockTerms(
+        expirationSeconds: annotations.expiration,
+        releaseDelaySeconds: Int(releaseDelay.components.seconds)))
+  }
+
+  package func warnings(for annotations: PodAnnotations) -> [String] {
     let expiration = annotations.expiration
-    let (isSupervised, otherContainers) = (fencing.fence == .supervisor, fencing.otherContainers)
-    // Supervisors act in parallel, but the kubelet stops one container after another. The margin
-    // may use at most a third of the lease.
-    let desiredMargin = isSupervised ? 3 : 3 + 2 * otherContainers
-    let margin = min(desiredMargin, max(expiration / 3, 0))
-    var sidecar = SidecarArguments(arguments: [
-      "--expiration-seconds", String(expiration), "--fence-margin-seconds", String(margin),
-    ])
-    // The kubelet does not restart the containers of a terminating Pod.
-    if fencing.isFallback { sidecar.arguments.append("--cover-grace-period") }
-    if releaseDelay > .zero {
-      sidecar.arguments += ["--release-delay-seconds", String(releaseDelay.components.seconds)]
+    if usesLeases, expiration < Self.minimumLeaseExpiration {
+      return [
+        "expiration \(expiration) is short for Leases: a brief outage of the API server stops the "
+          + "Pod; use \(Self.minimumLeaseExpiration) or more, or Redis or etcd"
+      ]
     }
-    if expiration < Self.minimumSafeExpiration, !usesLeases {
-      sidecar.warnings.append(
-        "expiration \(expiration) is below \(Self.minimumSafeExpiration): "
-          + "a slow node or store can make a healthy Pod lose its lock")
-    }
-    if margin < desiredMargin, !isSupervised {
-      sidecar.warnings.append(
-        "expiration \(expiration) is short for \(otherContainers + 1) containers: they have only "
-          + "\(margin) s to stop before the lock can expire")
-    }
-    return sidecar
+    guard expiration < Self.minimumSafeExpiration else { return [] }
+    return [
+      "expiration \(expiration) is below \(Self.minimumSafeExpiration): "
+        + "a slow node or store can make a healthy Pod lose its lock"
+    ]
   }
 }

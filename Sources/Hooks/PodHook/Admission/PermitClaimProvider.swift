@@ -12,9 +12,6 @@ package struct PermitClaimProvider: ClaimProvider {
   private let gauges: SemaphoreGauges
   private let usesLeases: Bool
 
-  package static let expirationRange = 1...3600
-  package static let lengthRange = 1...100_000
-
   /// - Parameters:
   ///   - locks: The lock store that `semaphore` uses.
   ///   - gauges: Notified of each semaphore for which a permit is requested.
@@ -32,7 +29,9 @@ package struct PermitClaimProvider: ClaimProvider {
 
   package var stores: [any CoordinationStore] { [locks, semaphore.store] }
   package var annotationRules: PodAnnotations.Rules {
-    .init(expiration: Self.expirationRange, length: Self.lengthRange, usesLeases: usesLeases)
+    .init(
+      expiration: PermitTerms.expirationRange, length: PermitTerms.lengthRange,
+      maximumLeaseLength: usesLeases ? LeaseStoreConfiguration.maximumPermits : nil)
   }
 
   package func acquire(
@@ -74,15 +73,15 @@ package struct PermitClaimProvider: ClaimProvider {
     semaphore.store.releaseInBackground(key, token: token, podUID: nil)
   }
 
-  package func sidecarArguments(
-    _ annotations: PodAnnotations, fencing: PodFencing
-  ) -> SidecarArguments {
-    SidecarArguments(arguments: [
-      "--length", String(annotations.length), "--lock-seconds", String(annotations.expiration),
-      "--heartbeat-interval-seconds", String(heartbeatInterval.components.seconds),
-      "--stale-threshold-seconds", String(semaphore.store.staleAfter.components.seconds),
-    ])
+  package func terms(for annotations: PodAnnotations) -> SidecarSettings.Terms {
+    .permit(
+      PermitTerms(
+        length: annotations.length, lockSeconds: annotations.expiration,
+        heartbeatIntervalSeconds: Int(heartbeatInterval.components.seconds),
+        staleThresholdSeconds: Int(semaphore.store.staleAfter.components.seconds)))
   }
+
+  package func warnings(for annotations: PodAnnotations) -> [String] { [] }
 }
 
 extension SemaphoreError: ClaimError {

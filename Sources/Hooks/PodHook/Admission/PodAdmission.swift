@@ -21,12 +21,12 @@ struct PodAdmission: Sendable {
 
   /// The API server may cut longer warnings.
   static let maximumWarningBytes = 256
+  /// The part of the admission's time that image look-ups leave for the store.
+  private static let storeReserve = Duration.milliseconds(1500)
 
   let identity: HookIdentity
-  var template: SidecarTemplate
+  let template: SidecarTemplate
   let claims: any ClaimProvider
-  /// Tells whether a Pod that cannot use the supervisor can fall back to `restart-all`.
-  var fenceDetector: FenceDetector?
   /// Tracks each granted claim, in case its Pod is never created.
   var claimCollector: OrphanedClaimCollector?
   /// Finds the commands of containers that have none; `nil` if look-ups are off.
@@ -54,20 +54,24 @@ struct PodAdmission: Sendable {
       pod = guarded.displayName
       let annotations = try PodAnnotations(
         reading: guarded.annotations, of: identity, by: claims.annotationRules)
-      key = NamespacedKey(namespace: request.namespace, key: annotations.key)
+      let requested = NamespacedKey(namespace: request.namespace, key: annotations.key)
+      key = requested
       guard !request.namespace.isEmpty else {
         return refuse(.ambiguous, .denied("the request has no namespace"), nil, pod)
       }
-      var admission = self
-      if let storeRoutes { admission.template.storeRoute = try storeRoutes.route() }
-      let planner = PodPlanner(
-        admission: admission, pod: guarded.manifest, annotations: annotations,
-        namespace: request.namespace, deadline: deadline)
-      let decision = GuardedPodAdmission(
-        admission: admission, request: request, pod: guarded, annotations: annotations,
-        plan: try await planner.plan(),
-        key: NamespacedKey(namespace: request.namespace, key: annotations.key), deadline: deadline)
-      return try await decision.decide()
+      var template = template
+      if let storeRoutes { template.storeRoute = try storeRoutes.route() }
+      let plan = try await plan(
+        guarded.manifest, annotations, namespace: request.namespace, deadline: deadline)
+      let verdict = try await GuardedPodAdmission(
+        claims: claims,
+        injection: SidecarInjection(
+          identity: identity, template: template, pod: guarded.manifest, plan: plan),
+        pod: guarded, annotations: annotations, key: requested,
+        warnings: warnings(plan, annotations), isDryRun: request.isDryRun, deadline: deadline
+      ).decide(now: wallClock())
+      if let claim = verdict.claim { claimCollector?.track(requested, claim) }
+      return verdict
     } catch let error as PodRefusal {
       return refuse(error.outcome, .denied(error.message), key, pod)
     } catch let error as any ClaimError {
@@ -90,16 +94,31 @@ struct PodAdmission: Sendable {
       guard let pod = try guardedPod(podTemplate) else { return [] }
       let annotations = try PodAnnotations(
         reading: pod.annotations, of: identity, by: claims.annotationRules)
-      var warnings = try await PodPlanner(
-        admission: self, pod: pod.manifest, annotations: annotations, namespace: namespace,
-        deadline: deadline
-      ).plan().warnings
-      if let weakness = template.fenceWarning { warnings.append(weakness) }
-      return warnings.map { $0.truncated(toBytes: Self.maximumWarningBytes) }
+      let plan = try await plan(pod.manifest, annotations, namespace: namespace, deadline: deadline)
+      return warnings(plan, annotations)
     } catch let error as PodRefusal {
       return ["\(webhook) \(error.isTemporary ? "may" : "will") refuse the Pods: \(error.message)"]
     } catch {
       return ["\(webhook) will refuse the Pods: the Pod cannot be read: \(error)"]
+    }
+  }
+
+  private func plan(
+    _ pod: PodManifest, _ annotations: PodAnnotations, namespace: String, deadline: Duration
+  ) async throws -> PodPlan {
+    let planner = PodPlanner(
+      identity: identity, template: template, canLabelHolders: canLabelHolders, pod: pod,
+      annotations: annotations)
+    return try await planner.plan { references, pullSecrets in
+      await images?.commands(
+        ofImages: references, pullSecrets: pullSecrets, namespace: namespace, time: time,
+        deadline: deadline - Self.storeReserve) ?? [:]
+    }
+  }
+
+  private func warnings(_ plan: PodPlan, _ annotations: PodAnnotations) -> [String] {
+    (plan.warnings + claims.warnings(for: annotations)).map {
+      $0.truncated(toBytes: Self.maximumWarningBytes)
     }
   }
 
@@ -117,7 +136,7 @@ struct PodAdmission: Sendable {
       // Skip mirror Pods: the kubelet runs a static Pod regardless of admission.
       try annotations.field("kubernetes.io/config.mirror") == nil
     else { return nil }
-    return try GuardedPod(PodManifest(object), annotations: annotations)
+    return try GuardedPod(PodManifest(object), annotations: annotations, of: identity)
   }
 
   private func refuse(
@@ -125,27 +144,4 @@ struct PodAdmission: Sendable {
   ) -> Verdict {
     Verdict(response: response, outcome: outcome, key: key, pod: pod, claim: nil)
   }
-}
-
-/// A Pod that opts in to the hook with its annotation.
-struct GuardedPod {
-  /// Longer than any valid `Kind/name`. The API server validates names only after admission.
-  private static let maximumNameBytes = 320
-
-  let manifest: PodManifest
-  let annotations: JSONNode
-  let name: String
-  let isGeneratedName: Bool
-  let owner: String?
-
-  init(_ manifest: PodManifest, annotations: JSONNode) throws(JSONError) {
-    self.manifest = manifest
-    self.annotations = annotations
-    let (name, isGenerated) = try manifest.name()
-    self.name = name.truncated(toBytes: Self.maximumNameBytes)
-    isGeneratedName = isGenerated
-    owner = try manifest.owner().map { $0.truncated(toBytes: Self.maximumNameBytes) }
-  }
-
-  var displayName: String { isGeneratedName ? name + "…" : name }
 }

@@ -1,10 +1,9 @@
-import Coordination
-import JSON
+package import JSON
 
 /// The parsed and validated annotations with which a Pod requests a lock or semaphore permit.
 package struct PodAnnotations: Sendable, Hashable {
   /// What to do with a Pod when the lock is held or no permit is free.
-  enum Policy: String, CaseIterable, Sendable {
+  package enum Policy: String, CaseIterable, Sendable {
     /// Refuse the Pod.
     case deny
     /// Admit the Pod. Its containers start once the sidecar acquires the lock or a permit.
@@ -12,7 +11,7 @@ package struct PodAnnotations: Sendable, Hashable {
   }
 
   /// Whether a Pod reports Ready while it waits.
-  enum Standby: String, Sendable {
+  package enum Standby: String, Sendable {
     case unready
     /// The Pod is Ready while it waits, and has the `holder` label while it does not.
     case ready
@@ -23,40 +22,35 @@ package struct PodAnnotations: Sendable, Hashable {
     /// In seconds.
     let expiration: ClosedRange<Int>
     /// The number of permits; `nil` if the hook has no `length` annotation.
-    let length: ClosedRange<Int>?
-    /// Whether the store is Kubernetes Leases, which limits `length` and needs long expirations.
-    var usesLeases = false
+    package let length: ClosedRange<Int>?
+    /// The number of permits that one Kubernetes Lease can store; `nil` with any other store.
+    let maximumLeaseLength: Int?
 
-    /// Below this many seconds, a restart of the API server can outlast a lock in a Lease.
-    private static let minimumLeaseExpiration = 60
-
-    /// The admission warnings about valid annotations.
-    func warnings(for annotations: PodAnnotations) -> [String] {
-      guard usesLeases, length == nil, annotations.expiration < Self.minimumLeaseExpiration
-      else { return [] }
-      return [
-        "expiration \(annotations.expiration) is short for Leases: a brief outage of the API "
-          + "server stops the Pod; use \(Self.minimumLeaseExpiration) or more, or Redis or etcd"
-      ]
+    package init(
+      expiration: ClosedRange<Int>, length: ClosedRange<Int>? = nil, maximumLeaseLength: Int? = nil
+    ) {
+      self.expiration = expiration
+      self.length = length
+      self.maximumLeaseLength = maximumLeaseLength
     }
   }
 
-  let key: String
+  /// The name of the lock or semaphore within the Pod's namespace.
+  package let key: String
   /// The number of permits; 1 if the hook has no `length` annotation.
-  let length: Int
+  package let length: Int
   /// In seconds.
-  let expiration: Int
-  let policy: Policy
-  let standby: Standby
+  package let expiration: Int
+  package let policy: Policy
+  package let standby: Standby
   /// The containers that may run without the lock or permit.
   let unguardedContainers: Set<String>
   /// What images run, by container name. An entry replaces the registry look-up.
   let imageCommands: [String: ImageCommand]
-  /// Whether the Pod asks for the fallback fence, because an image must be PID 1.
-  let asksForRestartAll: Bool
 
+  /// - Parameter annotations: The Pod's `metadata.annotations`.
   /// - Throws: `PodRefusal`, or `JSONError` if an annotation appears twice.
-  init(reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules) throws {
+  package init(reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules) throws {
     guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
       // The key becomes a process argument.
       key.utf8.count <= NamespacedKey.maximumKeyBytes, !key.utf8.contains(0)
@@ -75,10 +69,10 @@ package struct PodAnnotations: Sendable, Hashable {
           "valid length is not set: set the annotation \(identity.lengthAnnotation) to a number "
             + "of permits from \(range.lowerBound) to \(range.upperBound)")
       }
-      guard !rules.usesLeases || number <= LeaseStoreConfiguration.maximumPermits else {
+      if let maximum = rules.maximumLeaseLength, number > maximum {
         throw PodRefusal(
           .invalidLength,
-          "length \(number) is more than the \(LeaseStoreConfiguration.maximumPermits) permits "
+          "length \(number) is more than the \(maximum) permits "
             + "that a Lease can store: lower it, or run the hook with Redis or etcd")
       }
       length = number
@@ -107,11 +101,6 @@ package struct PodAnnotations: Sendable, Hashable {
     let names = try text(identity.unguardedContainersAnnotation) ?? ""
     unguardedContainers = Set(names.split { $0 == "," || $0.isWhitespace }.map(String.init))
     imageCommands = try text(identity.imageCommandsAnnotation).map(Self.imageCommands) ?? [:]
-    let fence = try text(identity.fenceAnnotation)
-    asksForRestartAll = fence == Fence.restartAll.rawValue
-    guard fence == nil || asksForRestartAll else {
-      throw PodRefusal(.invalidAnnotation, "fence must be \"restart-all\" or omitted")
-    }
   }
 
   private static func policy(_ text: String?, standby: Standby) throws -> Policy {

@@ -1,39 +1,44 @@
-import Coordination
 import JSON
 
-/// Decides how a Pod is guarded: its fence, which containers are supervised, and what they run. It
-/// does not use the store.
-struct PodPlanner {
-  let admission: PodAdmission
-  let pod: PodManifest
-  let annotations: PodAnnotations
-  let namespace: String
-  /// The deadline of the whole admission.
-  let deadline: Duration
+/// Decides how a Pod is guarded: which containers are supervised, what they run, and how they wait.
+package struct PodPlanner {
+  /// The result of each look-up, by image. An image is missing if look-ups are off.
+  package typealias ImageResults = [String: Result<ImageCommand, ImageLookupError>]
+  /// Finds out what images run, given the names in the Pod's `imagePullSecrets`.
+  package typealias LookUp = (_ images: Set<String>, _ pullSecrets: [String]) async -> ImageResults
 
-  /// The part of the admission's time that image look-ups leave for the store.
-  static let storeReserve = Duration.milliseconds(1500)
+  private let identity: HookIdentity
+  private let template: SidecarTemplate
+  private let canLabelHolders: Bool
+  private let pod: PodManifest
+  private let annotations: PodAnnotations
+
   /// Service mesh containers, which are never supervised. The sidecar may need them to reach the
   /// store.
   private static let meshContainers: Set = [
     "istio-proxy", "istio-init", "istio-validation", "linkerd-proxy", "linkerd-init",
   ]
 
-  private var identity: HookIdentity { admission.identity }
-  private var template: SidecarTemplate { admission.template }
-  private var sidecarIndex: Int {
-    pod.sidecarIndex(named: identity.containerName, position: template.position)
+  /// - Parameter canLabelHolders: Whether the reaper runs, and so can set the `holder` label that
+  ///   `standby: ready` needs.
+  package init(
+    identity: HookIdentity, template: SidecarTemplate, canLabelHolders: Bool, pod: PodManifest,
+    annotations: PodAnnotations
+  ) {
+    self.identity = identity
+    self.template = template
+    self.canLabelHolders = canLabelHolders
+    self.pod = pod
+    self.annotations = annotations
   }
 
-  /// Why a Pod cannot use the supervisor.
-  private struct Obstacle {
-    let problem: String
-    let advice: String
-    var detail: String?
-  }
-
-  /// - Throws: `PodRefusal`, or `JSONError` if a field appears twice.
-  func plan() async throws -> PodPlan {
+  /// Plans the Pod.
+  ///
+  /// - Parameter lookUp: Called at most once, and only for containers whose command is in neither
+  ///   the Pod nor its annotations.
+  /// - Throws: ``PodRefusal`` if the Pod cannot be supervised, or `JSONError` if a field appears
+  ///   twice.
+  package func plan(lookUp: LookUp) async throws -> PodPlan {
     if try pod.spec?.field("os", "name")?.string == "windows" {
       throw PodRefusal(.windows, "windows pods are not supported")
     }
@@ -47,60 +52,50 @@ struct PodPlanner {
         "only the webhook may set the label \(identity.holderLabel): use it only in a Service's "
           + "selector")
     }
-    var plan = PodPlan(
-      fence: template.effectiveFence, containers: try unsupervisedContainers(),
-      standby: annotations.standby)
-    if plan.fence == .supervisor {
-      var supervised = plan
-      if let obstacle = try await supervise(&supervised) {
-        try fallBack(&plan, because: obstacle)
-      } else {
-        plan = supervised
-        orderSidecars(&plan)
-        plan.startupGate = try startupGate(plan)
-        plan.warnings += try capabilityWarnings(plan) + completionWarnings(plan)
-      }
-    }
+    var plan = PodPlan(containers: try unsupervisedContainers(), standby: annotations.standby)
+    try selectContainers(&plan)
     if plan.standby == .ready { try checkReadyStandby(plan) }
+    if template.usesNativeSidecar {
+      plan.startupGate = try startupGate(plan)
+      // A native sidecar gets SIGTERM only after the other containers have stopped.
+      plan.announcesTermination = plan.containers.contains {
+        $0.probes?.hasUnwrappedPreStop == true
+      }
+    } else {
+      try checkOrdinarySidecar(plan)
+    }
+    try await resolveCommands(&plan, lookUp: lookUp)
+    orderSidecars(&plan)
+    plan.warnings +=
+      try checkStaleDigests(plan) + capabilityWarnings(plan) + completionWarnings(plan)
     try planDNS(&plan)
-    plan.warnings += admission.claims.annotationRules.warnings(for: annotations)
     return plan
   }
 
   private func unsupervisedContainers() throws -> [ContainerPlan] {
     let text = try pod.annotations?.field(identity.resolvedCommandsAnnotation)?.string
     let records = text.flatMap { ImageCommands.parse($0, allowsImage: true) } ?? [:]
-    let (sidecar, program) = (identity.containerName, identity.supervisorPath)
-    return try pod.containers.filter { $0.name != sidecar }.map {
+    let own = [identity.containerName, identity.installerName]
+    return try pod.containers.filter { !own.contains($0.name) }.map {
       ContainerPlan(
         container: $0,
-        command: try ContainerCommand($0.node, program: program, record: records[$0.name]))
+        command: try ContainerCommand(
+          $0.node, program: identity.supervisorPath, record: records[$0.name]))
     }
   }
 
-  // MARK: - Supervisor
+  // MARK: - Commands
 
-  private func supervise(_ plan: inout PodPlan) async throws -> Obstacle? {
-    if annotations.asksForRestartAll {
-      return Obstacle(
-        problem: "the Pod requests fence restart-all",
-        advice: "remove the annotation \(identity.fenceAnnotation)")
-    }
-    try selectContainers(&plan)
-    let resolver = CommandResolver(
-      images: admission.images, annotated: annotations.imageCommands, pod: pod,
-      namespace: namespace, time: admission.time, deadline: deadline - Self.storeReserve)
-    let unknown = try await resolver.resolve(&plan.containers)
+  private func resolveCommands(_ plan: inout PodPlan, lookUp: LookUp) async throws {
+    let unknown = try await CommandResolver(annotated: annotations.imageCommands, pod: pod)
+      .resolve(&plan.containers, lookUp: lookUp)
     if let first = unknown.first(where: { !$0.isTimeout }) ?? unknown.first {
-      let obstacle = Obstacle(
-        problem: "the command of \(Self.list(unknown.map(\.name))) is unknown",
-        advice: "set command, or the annotation \(identity.imageCommandsAnnotation)",
-        detail: "container \(first.name): \(first.reason)")
-      guard first.isTimeout else { return obstacle }
-      // A slow registry must not decide the fence for the Pod's whole life.
+      let state = first.isTimeout ? "unknown for now: retry, or" : "unknown:"
       throw PodRefusal(
-        .cannotFence, "\(obstacle.problem) for now: retry, or \(obstacle.advice) (\(first.reason))",
-        isTemporary: true)
+        .cannotFence,
+        "the command of \(Self.list(unknown.map(\.name))) is \(state) set command, or the "
+          + "annotation \(identity.imageCommandsAnnotation) "
+          + "(container \(first.name): \(first.reason))", isTemporary: first.isTimeout)
     }
     for container in plan.containers where container.isSupervised {
       let name = container.container.name
@@ -110,14 +105,12 @@ struct PodPlanner {
           "container \(name) has nothing to run: it has no ENTRYPOINT or CMD; set command")
       }
       if container.command.isInitSystem, try !pod.sharesProcessNamespace() {
-        return Obstacle(
-          problem: "container \(name) runs \(program), which must be PID 1",
-          advice: "set command to the application itself, or to /.\(program) if that is not an "
-            + "init system")
+        throw PodRefusal(
+          .cannotFence,
+          "container \(name) runs \(program), which must be PID 1: set command to the application "
+            + "itself, or to /.\(program) if that is not an init system")
       }
     }
-    plan.warnings += try checkStaleDigests(plan)
-    return nil
   }
 
   /// Returns a warning for each digest that the registry could not confirm.
@@ -136,17 +129,30 @@ struct PodPlanner {
     }
   }
 
+  // MARK: - Containers
+
+  /// Whether a container comes before this hook's sidecar. A single existing sidecar in the right
+  /// list keeps its place.
+  private func precedesSidecar(_ container: PodManifest.Container) -> Bool {
+    guard container.list == template.list else { return container.list == .initContainers }
+    let existing = pod.containers(named: identity.containerName)
+    if existing.map(\.list) == [template.list] { return container.index < existing[0].index }
+    return !template.usesNativeSidecar || template.position == .last
+  }
+
   /// Marks the containers that the supervisor guards.
   private func selectContainers(_ plan: inout PodPlan) throws {
-    let sidecarIndex = sidecarIndex
     var early: [String] = []
     for (index, container) in plan.containers.map(\.container).enumerated() {
-      if annotations.unguardedContainers.contains(container.name)
+      if try annotations.unguardedContainers.contains(container.name)
         || Self.meshContainers.contains(container.name) || container.isHookSidecar
+        || container.isHookInstaller()
       {
         continue
       }
-      if container.list == .initContainers, container.index < sidecarIndex {
+      // An ordinary sidecar follows all init containers, but only `last` asks for that.
+      let mayRunEarly = template.usesNativeSidecar || template.position == .last
+      if container.list == .initContainers, mayRunEarly, precedesSidecar(container) {
         early.append(container.name)
       } else {
         plan.containers[index].probes = try ContainerProbes(container)
@@ -181,41 +187,19 @@ struct PodPlanner {
     }
   }
 
-  private func fallBack(_ plan: inout PodPlan, because obstacle: Obstacle) throws {
-    let explanation =
-      "\(obstacle.problem): \(obstacle.advice)" + (obstacle.detail.map { " (\($0))" } ?? "")
-    if plan.standby == .ready {
-      throw PodRefusal(.invalidStandby, "standby: ready needs the supervisor, but \(explanation)")
-    }
-    guard template.isFenceAutomatic else {
-      throw PodRefusal(
-        .cannotFence, "\(explanation). The webhook's --fence supervisor allows no fallback")
-    }
-    guard admission.fenceDetector?.supportsRestartAll == true else {
-      throw PodRefusal(
-        .cannotFence,
-        "\(explanation). The fallback, restart-all, needs an API server that is known to be "
-          + "Kubernetes \(FenceDetector.restartAllVersion) or later")
-    }
-    plan.fence = .restartAll
-    plan.isFallback = true
-    plan.warnings.append(
-      "using fence restart-all, so an extra Pod can run if the kubelet is busy or down; "
-        + "\(obstacle.problem): \(obstacle.advice)")
-    if let detail = obstacle.detail { plan.warnings.append(detail) }
-  }
-
-  /// Makes each supervising sidecar a prerequisite of those that start after it.
+  /// Makes each hook's sidecar a prerequisite of those that start after it.
   private func orderSidecars(_ plan: inout PodPlan) {
     for (index, container) in plan.containers.map(\.container).enumerated()
-    where container.isSupervisingSidecar {
-      if container.index < sidecarIndex {
+    where container.isHookSidecar {
+      if precedesSidecar(container) {
         plan.prerequisites.append(container.name)
       } else {
         plan.containers[index].isDependentSidecar = true
       }
     }
   }
+
+  // MARK: - Waiting
 
   /// A startup probe on the sidecar delays every start, so only Pods that need it get one.
   private func startupGate(_ plan: PodPlan) throws -> PodPlan.StartupGate {
@@ -225,12 +209,7 @@ struct PodPlanner {
     if try sensitive.contains(where: { try pod.restartPolicy(of: $0.container) == "Never" }) {
       return .always
     }
-    // Sidecars must acquire in order, and one with another fence has no prerequisites.
-    let precedesAnotherHook = plan.containers.map(\.container).contains {
-      $0.isHookSidecar && !$0.isSupervisingSidecar
-        && ($0.list == .containers || $0.index >= sidecarIndex)
-    }
-    return sensitive.isEmpty && !precedesAnotherHook ? .never : .whenWaiting
+    return sensitive.isEmpty ? .never : .whenWaiting
   }
 
   /// Refuses a Pod that could not become Ready while it waits.
@@ -238,15 +217,11 @@ struct PodPlanner {
     func refusal(_ text: String) -> PodRefusal {
       PodRefusal(.invalidStandby, "standby: ready \(text)")
     }
-    guard plan.fence == .supervisor else {
-      throw refusal("needs the supervisor, but the webhook's fence is \(plan.fence.rawValue)")
-    }
-    guard admission.canLabelHolders else {
+    guard canLabelHolders else {
       throw refusal("needs a webhook with --enable-reaper and API access, to label the holder")
     }
-    for entry in plan.containers {
-      guard let probes = entry.probes else { continue }
-      let (container, name) = (entry.container, entry.container.name)
+    for container in plan.containers.filter(\.isSupervised).map(\.container) {
+      let name = container.name
       if try container.runsToCompletion() {
         throw refusal(
           "cannot wait for init container \(name): move its work into the application, or name "
@@ -255,15 +230,59 @@ struct PodPlanner {
       if try pod.restartPolicy(of: container) == "Never" {
         throw refusal("needs restartPolicy Always or OnFailure, but container \(name) has Never")
       }
-      if let first = probes.unserved.first {
-        throw refusal(
+    }
+    if let problem = unansweredRequest(plan) { throw refusal(problem) }
+  }
+
+  /// Refuses a Pod that needs a native sidecar: one that starts before the other containers, can
+  /// hold them back, and does not keep the Pod from completing.
+  private func checkOrdinarySidecar(_ plan: PodPlan) throws {
+    func refusal(_ text: String) -> PodRefusal {
+      PodRefusal(
+        .cannotFence,
+        "without native sidecars, \(text). Alternatively, run the webhook with "
+          + "--enable-sidecar-containers=true")
+    }
+    let restartPolicy = try pod.restartPolicy()
+    guard restartPolicy == "Always" else {
+      throw refusal(
+        "a Pod with restartPolicy \(restartPolicy) could never complete: set restartPolicy: Always")
+    }
+    let initContainers = plan.containers.filter(\.isSupervised).map(\.container)
+      .filter { $0.list == .initContainers }
+    guard initContainers.isEmpty else {
+      throw refusal(
+        "init \(Self.list(initContainers.map(\.name))) cannot be guarded, because the sidecar "
+          + "starts later: use the annotation \(identity.unguardedContainersAnnotation)")
+    }
+    if annotations.policy == .wait, let problem = unansweredRequest(plan) {
+      throw refusal("a Pod with policy: wait \(problem)")
+    }
+    // Other containers make up for a wait with a restart.
+    if try startupGate(plan) == .always {
+      throw refusal(
+        "a container with restartPolicy Never would use up its probes or postStart hook while it "
+          + "waits for the sidecar: remove its restartPolicy")
+    }
+  }
+
+  /// Describes the first probe or hook that must succeed while the Pod waits, but would not.
+  private func unansweredRequest(_ plan: PodPlan) -> String? {
+    for entry in plan.containers {
+      guard let probes = entry.probes else { continue }
+      if let first = probes.unserved.first(where: {
+        plan.standby == .ready || !$0.probe.isReadiness
+      }) {
+        return
           "cannot respond to the \(first.probe.kind) of container \(first.probe.container): it "
-            + first.advice)
+          + first.advice
       }
       if probes.hasHTTPPostStart {
-        throw refusal("cannot respond to the httpGet postStart hook of container \(name): use exec")
+        return "cannot respond to the httpGet postStart hook of container "
+          + "\(entry.container.name): use exec"
       }
     }
+    return nil
   }
 
   // MARK: - Warnings
@@ -279,13 +298,13 @@ struct PodPlanner {
     return [
       "file capabilities (setcap) are lost under the supervisor in "
         + "\(Self.list(affected.map(\.name))): for low ports set the sysctl "
-        + "net.ipv4.ip_unprivileged_port_start, or use the annotation fence: restart-all"
+        + "net.ipv4.ip_unprivileged_port_start"
     ]
   }
 
   /// The sidecar runs until all regular containers have ended.
   private func completionWarnings(_ plan: PodPlan) throws -> [String] {
-    guard try pod.spec?.field("restartPolicy")?.string ?? "Always" != "Always" else { return [] }
+    guard try pod.restartPolicy() != "Always" else { return [] }
     let names = plan.containers.filter { !$0.isSupervised }.map(\.container)
       .filter { $0.list == .containers && !$0.isHookSidecar }.map(\.name)
     guard !names.isEmpty else { return [] }

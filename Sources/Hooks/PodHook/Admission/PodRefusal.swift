@@ -1,10 +1,10 @@
 /// Why a Pod is refused, regardless of the state of its lock or semaphore.
-struct PodRefusal: Error {
-  let outcome: AdmissionOutcome
+package struct PodRefusal: Error {
+  package let outcome: AdmissionOutcome
   /// What is wrong and what to change.
-  let message: String
+  package let message: String
   /// Whether the same Pod may be admitted later.
-  let isTemporary: Bool
+  package let isTemporary: Bool
 
   init(_ outcome: AdmissionOutcome, _ message: String, isTemporary: Bool = false) {
     self.outcome = outcome

@@ -19,7 +19,7 @@ struct CommandChain {
     let stripped = Self.removingWrappers(of: program, from: command)
     wasWrapped = stripped.count != command.count
     var rest = stripped[...]
-    while let first = rest.first, first.hasPrefix(HookIdentity.leaseRoot),
+    while let first = rest.first, first.hasPrefix(HookIdentity.grantRoot),
       first.hasSuffix(Self.programSuffix), let end = Self.endOfWrapper(in: rest)
     {
       otherWrappers.append(Array(rest[..<end]))

@@ -39,12 +39,8 @@ struct ContainerPatch {
   private var arguments: [String] {
     var arguments = plan.command.arguments
     guard plan.container.isHookSidecar else { return arguments }
-    let option = [SidecarContainer.prerequisiteOption, identity.leaseDirectory]
-    if let index = arguments.indices.first(where: { arguments[$0...].starts(with: option) }) {
-      if !plan.isDependentSidecar { arguments.removeSubrange(index..<index + option.count) }
-    } else if plan.isDependentSidecar {
-      arguments += option
-    }
+    SidecarSettings.setPrerequisite(
+      identity.grantDirectory, isRequired: plan.isDependentSidecar, in: &arguments)
     return arguments
   }
 
@@ -66,7 +62,7 @@ struct ContainerPatch {
 
   private func wrapper(_ mode: String, options: [String]) -> [String] {
     [
-      identity.supervisorPath, mode, "--directory", identity.leaseDirectory, "--container",
+      identity.supervisorPath, mode, "--directory", identity.grantDirectory, "--container",
       plan.container.name,
     ] + options + ["--"]
   }
@@ -89,22 +85,23 @@ struct ContainerPatch {
     return options
   }
 
-  /// Leaves exactly one read-only mount of the lease volume in a supervised container or a dependent
+  /// Leaves exactly one read-only mount of the grant volume in a supervised container or a dependent
   /// sidecar, and none in any other. Mounts that would hide the volume's files are removed.
   private func writeMounts(to patch: inout JSONPatch) throws(JSONError) {
     let mounts = try node.field("volumeMounts")
     let elements = mounts?.elements ?? []
-    let directory = identity.leaseDirectory
-    let leaseMount = identity.volumes.readOnlyLeaseMount
+    let directory = identity.grantDirectory
+    let grantMount = SidecarVolumes.grantMount(ofSidecar: identity.containerName)
+    let grantName = SidecarVolumes(identity: identity).grantName
     var isMissing = plan.isSupervised || plan.isDependentSidecar
     var stale: [Int] = []
     for (index, mount) in elements.enumerated() {
       let path = try mount.field("mountPath")?.string ?? ""
       guard
-        try mount.field("name")?.string == identity.volumes.leaseName || path == directory
+        try mount.field("name")?.string == grantName || path == directory
           || path.hasPrefix(directory + "/")
       else { continue }
-      if isMissing, try JSONValue(mount) == leaseMount {
+      if isMissing, try JSONValue(mount) == grantMount {
         isMissing = false
       } else {
         stale.append(index)
@@ -112,7 +109,7 @@ struct ContainerPatch {
     }
     patch.edit(
       mounts, at: pointer(["volumeMounts"]), removing: stale,
-      appending: isMissing ? [leaseMount] : [])
+      appending: isMissing ? [grantMount] : [])
   }
 
   private func set(

@@ -1,6 +1,6 @@
 import JSON
 
-/// How a container's probes and lifecycle hooks behave while its supervisor waits for the lease.
+/// How a container's probes and lifecycle hooks behave while its supervisor waits for a grant.
 struct ContainerProbes {
   /// A network probe that fails while the supervisor waits.
   struct UnservedProbe {
@@ -62,7 +62,7 @@ extension PodPlan {
       indexes[container.name] = index
       // Such a container has ended before the probes of later ones begin.
       if try container.runsToCompletion() { continue }
-      for port in try PodManifest.ports(of: container.node, probes: []) {
+      for port in try container.declaredPorts() {
         declarers[port, default: []].append(index)
       }
     }

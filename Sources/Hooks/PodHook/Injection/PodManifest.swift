@@ -1,7 +1,8 @@
-import JSON
+package import JSON
+import ServiceKit
 
 /// The fields of a Pod that sidecar injection needs, read in place from the API server's JSON.
-struct PodManifest {
+package struct PodManifest {
   /// A container and its position in the Pod spec.
   struct Container {
     enum List: String {
@@ -13,23 +14,46 @@ struct PodManifest {
     let index: Int
     let node: JSONNode
     let name: String
+    /// `nil` unless the container's `args` are a sidecar's.
+    let settings: SidecarSettings?
     /// Whether this is the sidecar of either hook, in any variant.
     let isHookSidecar: Bool
 
-    init(list: List, index: Int, node: JSONNode, name: String) {
+    init(list: List, index: Int, node: JSONNode) throws(JSONError) {
       self.list = list
       self.index = index
       self.node = node
-      self.name = name
-      isHookSidecar =
-        (try? node.strings("args").first) == "sidecar"
-        && HookIdentity.sidecarNames.contains { name == $0 || name.hasPrefix($0 + "-") }
+      name = try node.field("name")?.string ?? ""
+      settings = SidecarSettings(containerArguments: try node.strings("args"))
+      isHookSidecar = settings != nil && HookIdentity.isSidecarName(name)
     }
 
-    /// Whether this is a hook's sidecar that publishes a lease for supervisors.
-    var isSupervisingSidecar: Bool {
-      isHookSidecar && list == .initContainers
-        && (try? node.strings("args").value(after: "--fence")) == Fence.supervisor.rawValue
+    /// Whether this is the init container with which either hook installs its supervisor.
+    func isHookInstaller() throws(JSONError) -> Bool {
+      guard list == .initContainers, HookIdentity.isInstallerName(name) else { return false }
+      return try node.strings("command").contains(SidecarContainer.supervisorProgram)
+    }
+
+    /// The ports that the container declares, or serves as a hook's sidecar.
+    func declaredPorts() throws(JSONError) -> Set<Int> {
+      var ports: Set<Int> = []
+      for port in try node.field("ports")?.elements ?? [] {
+        if let number = try port.field("containerPort")?.integer { ports.insert(number) }
+      }
+      if let port = settings?.probeAddress?.port { ports.insert(port) }
+      return ports
+    }
+
+    /// The ports that the container's probes give as numbers.
+    func probedPorts() throws(JSONError) -> Set<Int> {
+      var ports: Set<Int> = []
+      for name in ["startupProbe", "livenessProbe", "readinessProbe"] {
+        guard let probe = try node.field(name) else { continue }
+        for action in ["httpGet", "tcpSocket", "grpc"] {
+          if let number = try probe.field(action, "port")?.integer { ports.insert(number) }
+        }
+      }
+      return ports
     }
 
     /// Whether this is an init container that is not a native sidecar.
@@ -48,7 +72,9 @@ struct PodManifest {
   let containers: [Container]
   let isHostNetwork: Bool
 
-  init(_ pod: JSONNode) throws(JSONError) {
+  /// - Parameter pod: A Pod or a Pod template.
+  /// - Throws: If a field that is read appears twice.
+  package init(_ pod: JSONNode) throws(JSONError) {
     root = pod
     metadata = try pod.field("metadata")
     spec = try pod.field("spec")
@@ -58,8 +84,7 @@ struct PodManifest {
     var containers: [Container] = []
     for list in [Container.List.initContainers, .containers] {
       for (index, node) in (try spec?.field(list.rawValue)?.elements ?? []).enumerated() {
-        let name = try node.field("name")?.string ?? ""
-        containers.append(Container(list: list, index: index, node: node, name: name))
+        containers.append(try Container(list: list, index: index, node: node))
       }
     }
     self.containers = containers
@@ -69,17 +94,16 @@ struct PodManifest {
     try spec?.field(list.rawValue)?.isArray ?? false
   }
 
-  /// The index in `initContainers`, before any patch, from which containers start after a native
-  /// sidecar. A single existing sidecar keeps its place.
-  func sidecarIndex(named name: String, position: SidecarTemplate.Position) -> Int {
-    let existing = containers.filter { $0.name == name }
-    if existing.count == 1, existing[0].list == .initContainers { return existing[0].index }
-    return position == .first ? 0 : .max
+  /// The containers called `name`. The API server rejects duplicates only after admission.
+  func containers(named name: String) -> [Container] { containers.filter { $0.name == name } }
+
+  func restartPolicy() throws(JSONError) -> String {
+    try spec?.field("restartPolicy")?.string ?? "Always"
   }
 
   func restartPolicy(of container: Container) throws(JSONError) -> String {
     if let own = try container.node.field("restartPolicy")?.string { return own }
-    return try spec?.field("restartPolicy")?.string ?? "Always"
+    return try restartPolicy()
   }
 
   /// Whether the security contexts rule out root. The image's `USER` is not visible here.
@@ -108,13 +132,13 @@ struct PodManifest {
   }
 
   /// The Pod's `name`, or its `generateName` prefix if it has no name yet.
-  func name() throws(JSONError) -> (text: String, isGenerated: Bool) {
+  package func name() throws(JSONError) -> (text: String, isGenerated: Bool) {
     if let name = try metadata?.field("name")?.string, !name.isEmpty { return (name, false) }
     return (try metadata?.field("generateName")?.string ?? "", true)
   }
 
   /// The controlling owner as `Kind/name`.
-  func owner() throws(JSONError) -> String? {
+  package func owner() throws(JSONError) -> String? {
     for reference in try metadata?.field("ownerReferences")?.elements ?? []
     where try reference.field("controller")?.bool == true {
       let kind = try reference.field("kind")?.string ?? ""
@@ -135,31 +159,6 @@ struct PodManifest {
     if try labels?.field("istio.io/rev") != nil { return true }
     if try annotations?.field("sidecar.istio.io/status") != nil { return true }
     return containers.contains { $0.name == "istio-proxy" }
-  }
-
-  /// The numeric ports that a container declares, probes, or serves as a hook's sidecar.
-  ///
-  /// - Parameter probes: The probes to include; `nil` includes all of them.
-  static func ports(
-    of container: JSONNode, probes: [String]? = nil
-  ) throws(JSONError) -> Set<Int> {
-    var ports: Set<Int> = []
-    for port in try container.field("ports")?.elements ?? [] {
-      if let number = try port.field("containerPort")?.integer { ports.insert(number) }
-    }
-    for name in probes ?? ["startupProbe", "livenessProbe", "readinessProbe"] {
-      guard let probe = try container.field(name) else { continue }
-      for action in ["httpGet", "tcpSocket", "grpc"] {
-        if let number = try probe.field(action, "port")?.integer { ports.insert(number) }
-      }
-    }
-    let arguments = try container.strings("args")
-    for (flag, value) in zip(arguments, arguments.dropFirst()) where flag == "--probe-address" {
-      if let number = value.split(separator: ":").last.flatMap({ Int($0) }) {
-        ports.insert(number)
-      }
-    }
-    return ports
   }
 }
 

@@ -1,21 +1,19 @@
 /// How one Pod is guarded. It is decided before the store is asked for a lock or permit.
-struct PodPlan {
-  /// `none` if the sidecar is an ordinary container.
-  var fence: Fence
-  /// Whether `restart-all` stands in for the supervisor, which this Pod cannot use.
-  var isFallback = false
-  /// All containers except this hook's sidecar.
+package struct PodPlan {
+  /// All containers except this hook's sidecar and installer.
   var containers: [ContainerPlan]
   var standby: PodAnnotations.Standby
   /// Whether the Pod has to wait at the sidecar's startup probe instead of in its supervisors.
-  var startupGate = StartupGate.always
-  /// The names of the supervising sidecars before this hook's. It holds its lock or permit only
+  var startupGate = StartupGate.never
+  /// Whether the sidecar needs a preStop hook to learn that the Pod is terminating.
+  var announcesTermination = false
+  /// The names of other hooks' sidecars before this hook's. It holds its lock or permit only
   /// while they hold theirs, so two Pods cannot each hold what the other waits for.
   var prerequisites: [String] = []
   /// The sidecar's `/etc/resolv.conf`; `nil` uses the Pod's.
   var resolverConfiguration: String?
   /// Admission warnings for the user.
-  var warnings: [String] = []
+  package internal(set) var warnings: [String] = []
 
   enum StartupGate {
     case never
@@ -24,10 +22,7 @@ struct PodPlan {
     case always
   }
 
-  /// Whether the sidecar's preStop hook has to tell the supervisors that the Pod is terminating.
-  var announcesTermination: Bool {
-    containers.contains { $0.probes?.hasUnwrappedPreStop == true }
-  }
+  var prerequisiteDirectories: [String] { prerequisites.map { HookIdentity.grantRoot + $0 } }
 
   func hasStartupGate(hasClaim: Bool) -> Bool {
     startupGate == .always || (startupGate == .whenWaiting && !hasClaim)

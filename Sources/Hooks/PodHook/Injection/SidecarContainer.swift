@@ -1,52 +1,67 @@
 import Coordination
-import JSON
 import GrantFile
+import JSON
+import ServiceKit
 
-/// Writes the JSON of the injected container that holds one Pod's lock or semaphore permit.
+/// Writes the JSON of the injected container that holds one Pod's lock or semaphore permit, and of
+/// the init container that installs the supervisor if the sidecar is not native.
 struct SidecarContainer {
   let identity: HookIdentity
   let template: SidecarTemplate
   let plan: PodPlan
-  let key: NamespacedKey
-  let token: Token
-  /// A non-secret ID derived from `token`, which proves ownership of the lock or permit.
+  let grant: SidecarInjection.Grant
+  /// A non-secret ID derived from the grant's token.
   let lockID: String
-  /// The arguments derived from the Pod's annotations.
-  let extraArguments: [String]
   /// The probe port; `nil` for a `hostNetwork` Pod, whose sidecar listens on a Unix socket.
   let port: Int?
-  /// Whether later containers start only once the sidecar holds the lock or permit.
-  let hasStartupGate: Bool
   let resources: SidecarResources
   /// The Pod's termination grace period in seconds.
   let gracePeriod: Int
 
-  /// Names a lease directory that must be valid for a sidecar to hold its own lock or permit.
-  static let prerequisiteOption = "--prerequisite-directory"
+  /// The supervisor's path in the sidecar's image.
+  static let supervisorProgram = "/" + SupervisorDirectory.programName
 
-  private var isSupervised: Bool { plan.fence == .supervisor }
+  private var volumes: SidecarVolumes { SidecarVolumes(identity: identity) }
+  private var installCommand: [String] {
+    [Self.supervisorProgram, "install", identity.grantDirectory]
+  }
 
   /// Listens on all addresses, including IPv6, because the kubelet probes the Pod's primary IP.
-  var probeAddress: String { port.map { ":\($0)" } ?? "unix:@\(socketName)" }
-  private var socketName: String { "\(identity.containerName)-\(lockID)" }
+  private var probeAddress: ListenAddress {
+    if let port { return .tcp(host: "", port: port) }
+    return .abstract(name: "\(identity.containerName)-\(lockID)")
+  }
 
   func write(to writer: inout JSONWriter) {
     writer.object { container in
-      container.field("name", identity.containerName)
-      container.field("image", template.image)
-      if let policy = template.imagePullPolicy { container.field("imagePullPolicy", policy) }
-      container.array("args") { $0.strings(arguments.map(\.escapingDollars)) }
+      writeCommonFields(name: identity.containerName, mounts: mounts, to: &container)
+      container.array("args") { $0.strings(settings.containerArguments) }
       container.array("env") { writeEnvironment(to: &$0) }
-      container.object("resources") { resources.write(to: &$0) }
       if template.usesNativeSidecar { writeLifecycle(to: &container) }
-      container.key("securityContext")
-      container.raw(Self.securityContext)
-      let mounts = mounts
-      if !mounts.isEmpty {
-        container.key("volumeMounts")
-        JSONValue.array(mounts).write(to: &container)
-      }
+      if plan.standby == .unready { writeReadinessProbe(to: &container) }
     }
+  }
+
+  /// Writes the installer. Ordinary containers start together, so the supervisor must be in place
+  /// before any of them does.
+  func writeInstaller(to writer: inout JSONWriter) {
+    writer.object { container in
+      writeCommonFields(
+        name: identity.installerName, mounts: [volumes.writableGrantMount], to: &container)
+      container.array("command") { $0.strings(installCommand) }
+    }
+  }
+
+  private func writeCommonFields(name: String, mounts: [JSONValue], to container: inout JSONWriter)
+  {
+    container.field("name", name)
+    container.field("image", template.image)
+    if let policy = template.imagePullPolicy { container.field("imagePullPolicy", policy) }
+    container.object("resources") { resources.write(to: &$0) }
+    container.key("securityContext")
+    container.raw(Self.securityContext)
+    container.key("volumeMounts")
+    JSONValue.array(mounts).write(to: &container)
   }
 
   private func writeEnvironment(to list: inout JSONWriter) {
@@ -61,28 +76,25 @@ struct SidecarContainer {
   /// Writes the fields that only a native sidecar has.
   private func writeLifecycle(to container: inout JSONWriter) {
     container.field("restartPolicy", "Always")
-    if plan.fence == .restartAll {
-      container.key("restartPolicyRules")
-      container.raw(Self.restartPolicyRules)
-    }
-    if hasStartupGate {
+    if plan.hasStartupGate(hasClaim: grant.hasClaim) {
       container.object("startupProbe") { probe in
         // With `?wait`, the sidecar delays its response for up to 20 s.
-        writeProbe("/startupz", query: isSupervised ? "?wait" : "", to: &probe)
+        writeProbe("/startupz", query: "?wait", to: &probe)
         probe.field("periodSeconds", 1)
-        probe.field("timeoutSeconds", isSupervised ? 25 : 1)
+        probe.field("timeoutSeconds", 25)
         probe.field("failureThreshold", 2_147_483_647)
       }
     }
-    guard isSupervised else { return }
-    // The kubelet starts the next container only after this hook has returned.
-    let (program, directory) = ("/" + SupervisorDirectory.programName, identity.leaseDirectory)
     container.object("lifecycle") { lifecycle in
-      lifecycle.object("postStart") { Self.writeExec([program, "install", directory], to: &$0) }
+      // The kubelet starts the next container only after this hook has returned.
+      lifecycle.object("postStart") { Self.writeExec(installCommand, to: &$0) }
       guard plan.announcesTermination else { return }
-      lifecycle.object("preStop") { Self.writeExec([program, "terminating", directory], to: &$0) }
+      let command = [Self.supervisorProgram, "terminating", identity.grantDirectory]
+      lifecycle.object("preStop") { Self.writeExec(command, to: &$0) }
     }
-    guard plan.standby == .unready else { return }
+  }
+
+  private func writeReadinessProbe(to container: inout JSONWriter) {
     container.object("readinessProbe") { probe in
       // An exec probe starts a process each time.
       let seconds = port == nil ? 2 : 1
@@ -95,39 +107,23 @@ struct SidecarContainer {
 
   private var mounts: [JSONValue] {
     var mounts: [JSONValue] = []
-    if template.secret != nil { mounts.append(identity.volumes.secretMount) }
-    if template.storeRoute != nil { mounts.append(identity.volumes.tokenMount) }
-    if isSupervised { mounts.append(identity.volumes.writableLeaseMount) }
-    mounts += plan.prerequisites.map(SidecarVolumes.leaseMount(ofSidecar:))
-    if plan.resolverConfiguration != nil { mounts.append(identity.volumes.resolverMount) }
+    if template.secret != nil { mounts.append(volumes.secretMount) }
+    if template.storeRoute != nil { mounts.append(volumes.tokenMount) }
+    mounts.append(volumes.writableGrantMount)
+    mounts += plan.prerequisites.map(SidecarVolumes.grantMount(ofSidecar:))
+    if plan.resolverConfiguration != nil { mounts.append(volumes.resolverMount) }
     return mounts
   }
 
-  /// Writes the liveness probe that stops an application container when the lock is lost.
-  func writeFenceProbe(to writer: inout JSONWriter) {
-    writer.object { probe in
-      writeProbe("/held", to: &probe)
-      probe.field("periodSeconds", 1)
-      probe.field("timeoutSeconds", 1)
-      probe.field("failureThreshold", 1)
-      probe.field("terminationGracePeriodSeconds", 2)
-    }
-  }
-
-  private var arguments: [String] {
-    var list = ["sidecar", key.description, token.text] + extraArguments
-    list += [
-      "--fence", plan.fence.rawValue,
-      "--termination-grace-period-seconds", String(gracePeriod),
-      "--probe-address", probeAddress,
-    ]
-    if isSupervised { list += ["--shared-directory", identity.leaseDirectory] }
-    list += plan.prerequisites.flatMap { [Self.prerequisiteOption, HookIdentity.leaseRoot + $0] }
-    if !template.usesNativeSidecar { list.append("--ungated") }
-    if let variant = identity.variant { list += ["--variant", variant] }
-    list += template.storeArguments + (template.storeRoute?.arguments ?? [])
-    if template.secret != nil { list += template.secretArguments }
-    return list
+  private var settings: SidecarSettings {
+    var settings = SidecarSettings(key: grant.key, token: grant.token, terms: grant.terms)
+    settings.gracePeriodSeconds = gracePeriod
+    settings.probeAddress = probeAddress
+    settings.sharedDirectory = identity.grantDirectory
+    settings.prerequisiteDirectories = plan.prerequisiteDirectories
+    settings.storeArguments = template.storeArguments + (template.storeRoute?.arguments ?? [])
+    if template.secret != nil { settings.storeArguments += template.secretArguments }
+    return settings
   }
 
   private func writeProbe(_ path: String, query: String = "", to probe: inout JSONWriter) {
@@ -139,7 +135,10 @@ struct SidecarContainer {
       }
     } else {
       Self.writeExec(
-        [identity.executable, "sidecar", "check", "--probe-address", probeAddress, "--path", path],
+        [
+          identity.executable, SidecarSettings.subcommand, "check", "--probe-address",
+          probeAddress.description, "--path", path,
+        ],
         to: &probe)
     }
   }
@@ -164,21 +163,6 @@ struct SidecarContainer {
       }
       return writer.bytes
     }
-  }()
-
-  /// Restarts all containers when the sidecar exits after losing its lock or permit.
-  private static let restartPolicyRules: [UInt8] = {
-    var rules = JSONWriter()
-    rules.beginArray()
-    rules.object { rule in
-      rule.field("action", "RestartAllContainers")
-      rule.object("exitCodes") { codes in
-        codes.field("operator", "In")
-        codes.array("values") { $0.integer(Fence.exitCode) }
-      }
-    }
-    rules.endArray()
-    return rules.bytes
   }()
 
   /// Complies with the "restricted" Pod Security Standard.

@@ -1,77 +1,121 @@
-import Coordination
-import JSON
-import Kubernetes
+package import Coordination
+package import JSON
+package import Kubernetes
 import ServiceKit
 
 /// Computes the minimal JSON Patch that injects the sidecar, which holds the Pod's lock or
-/// semaphore permit, and the fence, which stops the application if that is lost.
-struct SidecarInjection {
-  let identity: HookIdentity
-  let template: SidecarTemplate
-  let pod: PodManifest
-  let plan: PodPlan
-
+/// semaphore permit, and the supervisors, which stop the application if that is lost.
+///
+/// ```swift
+/// let plan = try await PodPlanner(…).plan(lookUp: …)
+/// let patch = try SidecarInjection(identity: identity, template: template, pod: pod, plan: plan)
+///   .inject(grant)
+/// ```
+package struct SidecarInjection {
   /// The lock or permit that the sidecar will hold.
-  struct Grant {
+  package struct Grant {
     let key: NamespacedKey
     let token: Token
-    /// Additional sidecar arguments.
-    let arguments: [String]
-    /// Whether the webhook has acquired the lock or permit. Otherwise the sidecar waits for it.
+    let terms: SidecarSettings.Terms
     let hasClaim: Bool
-    /// Increases with each lock acquisition. `nil` for a permit or if the Pod must still wait.
     let fencingToken: UInt64?
+
+    /// - Parameters:
+    ///   - hasClaim: Whether the webhook has acquired the lock or permit. Otherwise the sidecar
+    ///     waits for it.
+    ///   - fencingToken: Increases with each lock acquisition. `nil` for a permit, or if the Pod
+    ///     must still wait.
+    package init(
+      key: NamespacedKey, token: Token, terms: SidecarSettings.Terms, hasClaim: Bool,
+      fencingToken: UInt64?
+    ) {
+      self.key = key
+      self.token = token
+      self.terms = terms
+      self.hasClaim = hasClaim
+      self.fencingToken = fencingToken
+    }
   }
 
-  struct Result {
-    var patch = JSONPatch()
-    /// Admission warnings for the user.
-    var warnings: [String] = []
+  private let identity: HookIdentity
+  private let template: SidecarTemplate
+  private let pod: PodManifest
+  private let plan: PodPlan
+
+  /// - Parameter plan: What ``PodPlanner`` decided for the same identity, template and Pod.
+  package init(identity: HookIdentity, template: SidecarTemplate, pod: PodManifest, plan: PodPlan) {
+    self.identity = identity
+    self.template = template
+    self.pod = pod
+    self.plan = plan
   }
 
-  /// This hook's sidecars that the Pod already contains.
-  var existing: [PodManifest.Container] {
-    pod.containers.filter { $0.name == identity.containerName }
+  /// The settings of this hook's sidecar, if the Pod already has exactly one. Anyone who can create
+  /// a Pod may have written them.
+  package var existingSettings: SidecarSettings? { existingSidecar?.settings }
+
+  private var existingSidecar: PodManifest.Container? {
+    let sidecars = pod.containers(named: identity.containerName)
+    return sidecars.count == 1 ? sidecars[0] : nil
   }
 
-  /// All other containers.
+  /// All containers except this hook's own.
   private var others: [PodManifest.Container] { plan.containers.map(\.container) }
+  private var volumes: SidecarVolumes { SidecarVolumes(identity: identity) }
 
-  func inject(_ grant: Grant) throws(JSONError) -> Result {
-    var result = Result()
+  /// Returns the patch that gives the Pod a new sidecar, in place of any that it has.
+  ///
+  /// - Throws: If a field that is read appears twice.
+  package func inject(_ grant: Grant) throws(JSONError) -> JSONPatch {
     let others = others
     let port = pod.isHostNetwork ? nil : try freePort(beside: others)
     let sidecar = SidecarContainer(
-      identity: identity, template: template, plan: plan, key: grant.key, token: grant.token,
-      lockID: grant.token.publicID, extraArguments: grant.arguments, port: port,
-      hasStartupGate: plan.hasStartupGate(hasClaim: grant.hasClaim),
+      identity: identity, template: template, plan: plan, grant: grant,
+      lockID: grant.token.publicID, port: port,
       resources: try SidecarResources(template, pod: pod, containers: others),
       gracePeriod: try gracePeriod())
-    try writeMetadata(grant, sidecar, to: &result.patch)
+    var patch = JSONPatch()
+    try writeMetadata(grant, sidecar, to: &patch)
     // Patch the other containers first, because inserting the sidecar can shift their indexes.
-    try writeSurroundings(probePort: port, to: &result.patch)
-    try writeFence(sidecar, others, to: &result)
-    try place(sidecar, in: &result.patch)
-    return result
+    try writeSurroundings(probePort: port, to: &patch)
+    try place(sidecar, in: &patch)
+    return patch
   }
 
-  /// Whether an existing sidecar has the fence, the prerequisites, the preStop hook and the startup
-  /// gate that the plan requires.
-  func fitsPlan(_ sidecar: PodManifest.Container, hasClaim: Bool) throws(JSONError) -> Bool {
-    let arguments = try sidecar.node.strings("args")
-    let prerequisites = zip(arguments, arguments.dropFirst())
-      .filter { $0.0 == SidecarContainer.prerequisiteOption }.map(\.1)
+  /// Returns the patch for a Pod that this hook has just admitted and other webhooks have changed
+  /// since. It is empty if their changes do not affect the plan.
+  ///
+  /// A sidecar that still fits the plan is kept, including what other webhooks changed in it.
+  ///
+  /// - Parameter grant: What the existing sidecar was given.
+  /// - Throws: If a field that is read appears twice.
+  package func reinject(_ grant: Grant) throws(JSONError) -> JSONPatch {
+    guard let sidecar = existingSidecar, try fitsPlan(sidecar, hasClaim: grant.hasClaim) else {
+      return try inject(grant)
+    }
+    var patch = JSONPatch()
+    try writeSurroundings(probePort: sidecar.settings?.probeAddress?.port, to: &patch)
+    return patch
+  }
+
+  /// Whether an existing sidecar has the place, the installer, the prerequisites, the preStop hook
+  /// and the startup gate that the plan requires.
+  private func fitsPlan(_ sidecar: PodManifest.Container, hasClaim: Bool) throws(JSONError) -> Bool
+  {
+    let installers = pod.containers(named: identity.installerName).map(\.list)
+    let prerequisites = sidecar.settings?.prerequisiteDirectories ?? []
     let preStop = try sidecar.node.field("lifecycle", "preStop", "exec")?.strings("command") ?? []
     let hasGate = try sidecar.node.field("startupProbe") != nil
-    return arguments.value(after: "--fence") == plan.fence.rawValue
-      && Set(prerequisites) == Set(plan.prerequisites.map { HookIdentity.leaseRoot + $0 })
+    return sidecar.list == template.list
+      && installers == (template.usesNativeSidecar ? [] : [.initContainers])
+      && Set(prerequisites) == Set(plan.prerequisiteDirectories)
       && preStop.contains("terminating") == plan.announcesTermination
-      && hasGate == (template.usesNativeSidecar && plan.hasStartupGate(hasClaim: hasClaim))
+      && hasGate == plan.hasStartupGate(hasClaim: hasClaim)
   }
 
   /// Writes the changes that do not depend on the token: the supervisors, the volumes and their
   /// annotations. Writes nothing if the Pod already has them.
-  func writeSurroundings(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
+  private func writeSurroundings(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
     let outerPrograms = Set(
       others.filter { $0.isHookSidecar && $0.name < identity.containerName }
         .map { HookIdentity.supervisorPath(ofSidecar: $0.name) })
@@ -134,7 +178,7 @@ struct SidecarInjection {
   /// The grace period, clamped to what the sidecar accepts. The API server validates it later.
   private func gracePeriod() throws(JSONError) -> Int {
     let seconds = try pod.spec?.field("terminationGracePeriodSeconds")?.integer ?? 30
-    return min(max(seconds, 0), SidecarOptions.maximumGracePeriod)
+    return min(max(seconds, 0), SidecarSettings.gracePeriodRange.upperBound)
   }
 
   private func writeMetadata(
@@ -151,41 +195,60 @@ struct SidecarInjection {
     }
   }
 
-  /// Inserts the sidecar. A single existing sidecar in the right list is replaced in place.
-  /// Otherwise, existing sidecars are removed first.
+  /// A container that this hook adds to the Pod.
+  private struct Addition {
+    let name: String
+    let list: PodManifest.Container.List
+    var isFirst = false
+    let write: (inout JSONWriter) -> Void
+  }
+
+  /// Inserts the sidecar and its installer. Each replaces a single container with its name in the
+  /// right list. Any other containers with their names are removed.
   private func place(_ sidecar: SidecarContainer, in patch: inout JSONPatch) throws(JSONError) {
-    let list: PodManifest.Container.List =
-      template.usesNativeSidecar ? .initContainers : .containers
-    let stale = existing
-    if stale.count == 1, let old = stale.first, old.list == list {
-      patch.replace(JSONPointer("spec", list.rawValue, String(old.index))) {
-        sidecar.write(to: &$0)
-      }
-      return
+    // An ordinary sidecar is last, because tools take the first container for the application.
+    var additions = [
+      Addition(
+        name: identity.containerName, list: template.list,
+        isFirst: template.usesNativeSidecar && template.position == .first, write: sidecar.write)
+    ]
+    if !template.usesNativeSidecar {
+      additions.append(
+        Addition(name: identity.installerName, list: .initContainers, write: sidecar.writeInstaller)
+      )
     }
-    for old in stale.reversed() {
+    var staleNames: Set = [identity.containerName, identity.installerName]
+    for addition in additions {
+      let old = pod.containers(named: addition.name)
+      guard old.map(\.list) == [addition.list] else { continue }
+      patch.replace(
+        JSONPointer("spec", addition.list.rawValue, String(old[0].index)), addition.write)
+      staleNames.remove(addition.name)
+    }
+    for old in pod.containers.reversed() where staleNames.contains(old.name) {
       patch.remove(JSONPointer("spec", old.list.rawValue, String(old.index)))
     }
-    guard try pod.hasList(list) else {
-      patch.add(JSONPointer("spec", list.rawValue)) { writer in
-        writer.beginArray()
-        sidecar.write(to: &writer)
-        writer.endArray()
+    for addition in additions where staleNames.contains(addition.name) {
+      let list = addition.list.rawValue
+      if try pod.hasList(addition.list) {
+        patch.add(JSONPointer("spec", list, addition.isFirst ? "0" : "-"), addition.write)
+      } else {
+        patch.add(JSONPointer("spec", list)) { writer in
+          writer.beginArray()
+          addition.write(&writer)
+          writer.endArray()
+        }
       }
-      return
     }
-    // Order matters only for init containers.
-    let position = template.usesNativeSidecar && template.position == .first ? "0" : "-"
-    patch.add(JSONPointer("spec", list.rawValue, position)) { sidecar.write(to: &$0) }
   }
 
   /// Adds the sidecar's volumes. A volume with one of their names that came with a copied manifest
   /// is replaced if it differs, and removed if it is no longer needed.
   private func writeVolumes(to patch: inout JSONPatch) throws(JSONError) {
-    let volumes = try pod.spec?.field("volumes")
+    let list = try pod.spec?.field("volumes")
     var missing = requiredVolumes
     var stale: [Int] = []
-    for (index, volume) in (volumes?.elements ?? []).enumerated() {
+    for (index, volume) in (list?.elements ?? []).enumerated() {
       let name = try volume.field("name")?.string ?? ""
       if let position = missing.firstIndex(where: { $0["name"]?.string == name }) {
         let required = missing.remove(at: position)
@@ -195,96 +258,32 @@ struct SidecarInjection {
         if present != required {
           patch.replace(JSONPointer("spec", "volumes", String(index)), required.write)
         }
-      } else if identity.volumes.removableNames.contains(name) {
+      } else if volumes.removableNames.contains(name) {
         stale.append(index)
       }
     }
-    patch.edit(volumes, at: JSONPointer("spec", "volumes"), removing: stale, appending: missing)
+    patch.edit(list, at: JSONPointer("spec", "volumes"), removing: stale, appending: missing)
   }
 
   private var requiredVolumes: [JSONValue] {
-    var volumes: [JSONValue] = []
-    if let secret = template.secret { volumes.append(identity.volumes.secret(secret)) }
-    if let route = template.storeRoute { volumes.append(identity.volumes.token(for: route)) }
-    if plan.fence == .supervisor { volumes.append(identity.volumes.lease) }
-    if plan.resolverConfiguration != nil { volumes.append(identity.volumes.resolver) }
-    return volumes
+    var required: [JSONValue] = []
+    if let secret = template.secret { required.append(volumes.secret(secret)) }
+    if let route = template.storeRoute { required.append(volumes.token(for: route)) }
+    required.append(volumes.grant)
+    if plan.resolverConfiguration != nil { required.append(volumes.resolver) }
+    return required
   }
 
   /// The configured probe port, or the next lower port that no other container uses.
   private func freePort(beside others: [PodManifest.Container]) throws(JSONError) -> Int {
     var used: Set<Int> = []
-    let activeLockIDs = try Self.lockIDs(servedBy: others)
     for container in others {
-      let isStale = try Self.hasStaleFence(container, activeLockIDs: activeLockIDs)
-      used.formUnion(
-        try PodManifest.ports(
-          of: container.node, probes: isStale ? ["startupProbe", "readinessProbe"] : nil))
+      used.formUnion(try container.declaredPorts())
+      used.formUnion(try container.probedPorts())
     }
     var port = template.probePort
     while used.contains(port), port > 1 { port -= 1 }
     return port
-  }
-
-  // MARK: - Liveness fence
-
-  private static let fencePath = "/held/"
-
-  /// Adds a liveness probe to each application container if the fence is `liveness`. Always removes
-  /// or replaces the probes that an earlier injection added.
-  private func writeFence(
-    _ sidecar: SidecarContainer, _ others: [PodManifest.Container], to result: inout Result
-  ) throws(JSONError) {
-    let usesLivenessFence = plan.fence == .liveness
-    if usesLivenessFence, sidecar.port == nil {
-      result.warnings.append(
-        "fence liveness needs a port: the containers of this hostNetwork Pod are not stopped "
-          + "when the lock is lost")
-    }
-    let activeLockIDs = try Self.lockIDs(servedBy: others)
-    for container in others where container.list == .containers {
-      let pointer = JSONPointer(
-        "spec", container.list.rawValue, String(container.index), "livenessProbe")
-      let isStale = try Self.hasStaleFence(container, activeLockIDs: activeLockIDs)
-      if usesLivenessFence, sidecar.port != nil {
-        let hasOwn = try container.node.field("livenessProbe").map { !$0.isNull } ?? false
-        if isStale || !hasOwn {
-          result.patch.add(pointer) { sidecar.writeFenceProbe(to: &$0) }
-        } else {
-          result.warnings.append(
-            "container \(container.name) keeps its own livenessProbe: it is not stopped when the "
-              + "lock is lost")
-        }
-      } else if isStale {
-        result.patch.remove(pointer)
-      }
-    }
-  }
-
-  /// Whether a container's liveness probe targets a lock that no sidecar in this Pod holds.
-  private static func hasStaleFence(
-    _ container: PodManifest.Container, activeLockIDs: Set<String>
-  ) throws(JSONError) -> Bool {
-    guard let path = try container.node.field("livenessProbe", "httpGet", "path")?.string,
-      path.hasPrefix(fencePath)
-    else { return false }
-    let id = path.dropFirst(fencePath.count)
-    let isID = id.utf8.count == 16 && id.utf8.allSatisfy { "0123456789abcdef".utf8.contains($0) }
-    return isID && !activeLockIDs.contains(String(id))
-  }
-
-  /// The public IDs of the tokens that other hooks' sidecars hold.
-  private static func lockIDs(
-    servedBy containers: [PodManifest.Container]
-  ) throws(JSONError) -> Set<String> {
-    var activeLockIDs: Set<String> = []
-    for container in containers {
-      let arguments = try container.node.strings("args")
-      if arguments.count > 2, arguments[0] == "sidecar" {
-        activeLockIDs.insert(Token(arguments[2]).publicID)
-      }
-    }
-    return activeLockIDs
   }
 }
 

@@ -6,7 +6,7 @@ import JSON
 struct SidecarResources {
   private var entries: [(name: String, request: String, limit: String?)]
 
-  /// - Parameter containers: The Pod's containers, excluding the hook's own sidecar.
+  /// - Parameter containers: The Pod's containers, excluding the hook's own.
   init(
     _ template: SidecarTemplate, pod: PodManifest, containers: [PodManifest.Container]
   ) throws(JSONError) {

@@ -1,59 +1,35 @@
 import JSON
 
-/// The volumes that a hook can add to a Pod, and their mounts. Most are the same in every Pod.
-struct SidecarVolumes: Sendable {
-  /// The name of the volume with the lease and the supervisor.
-  let leaseName: String
-  /// The name of the volume with the store's credentials.
-  let secretName: String
-  /// The names of the volumes that are removed from a Pod that no longer needs them.
-  let removableNames: [String]
-
-  let lease: JSONValue
-  /// The sidecar's own mount of ``lease``.
-  let writableLeaseMount: JSONValue
-  /// The mount of ``lease`` in other containers.
-  let readOnlyLeaseMount: JSONValue
-  /// Provides the sidecar's `/etc/resolv.conf` from an annotation.
-  let resolver: JSONValue
-  let resolverMount: JSONValue
-  let secretMount: JSONValue
-  let tokenMount: JSONValue
-
-  private let tokenName: String
+/// The volumes that a hook can add to a Pod, and their mounts.
+struct SidecarVolumes {
+  let identity: HookIdentity
 
   private static let resolverFileName = "resolv.conf"
 
-  /// - Parameter sidecar: The name of the sidecar container.
-  init(sidecar: String, resolverAnnotation: String) {
-    let resolverName = "\(sidecar)-dns"
-    leaseName = Self.leaseName(ofSidecar: sidecar)
-    secretName = "\(sidecar)-secret"
-    tokenName = "\(sidecar)-token"
-    removableNames = [leaseName, resolverName, tokenName]
+  var grantName: String { Self.grantName(ofSidecar: identity.containerName) }
+  var secretName: String { "\(identity.containerName)-secret" }
+  private var tokenName: String { "\(identity.containerName)-token" }
+  private var resolverName: String { "\(identity.containerName)-dns" }
 
+  /// The names of the volumes that are removed from a Pod that no longer needs them.
+  var removableNames: [String] { [resolverName, tokenName] }
+
+  // MARK: - Volumes
+
+  /// The volume with the grant file and the supervisor.
+  var grant: JSONValue {
     // A volume on disk can be mounted with `noexec`.
-    lease = ["name": .string(leaseName), "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"]]
-    writableLeaseMount = [
-      "name": .string(leaseName), "mountPath": .string(HookIdentity.leaseRoot + sidecar),
-    ]
-    readOnlyLeaseMount = Self.leaseMount(ofSidecar: sidecar)
+    ["name": .string(grantName), "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"]]
+  }
 
-    let field = "metadata.annotations['\(resolverAnnotation)']"
+  /// The volume that provides the sidecar's `/etc/resolv.conf` from an annotation.
+  var resolver: JSONValue {
+    let field = "metadata.annotations['\(identity.resolverAnnotation)']"
     let item: JSONValue = [
       "path": .string(Self.resolverFileName),
       "fieldRef": ["apiVersion": "v1", "fieldPath": .string(field)],
     ]
-    resolver = [
-      "name": .string(resolverName), "downwardAPI": ["defaultMode": 0o644, "items": [item]],
-    ]
-    resolverMount = [
-      "name": .string(resolverName), "mountPath": .string(SidecarTemplate.resolverPath),
-      "subPath": .string(Self.resolverFileName), "readOnly": true,
-    ]
-
-    secretMount = Self.readOnlyMount(of: secretName, at: SidecarTemplate.secretPath)
-    tokenMount = Self.readOnlyMount(of: tokenName, at: StoreRoute.tokenDirectory)
+    return ["name": .string(resolverName), "downwardAPI": ["defaultMode": 0o644, "items": [item]]]
   }
 
   /// The volume with the store's credentials from the Secret `name`.
@@ -74,12 +50,31 @@ struct SidecarVolumes: Sendable {
     ]
   }
 
-  /// The read-only mount of any hook's lease volume in another container.
-  static func leaseMount(ofSidecar name: String) -> JSONValue {
-    readOnlyMount(of: leaseName(ofSidecar: name), at: HookIdentity.leaseRoot + name)
+  // MARK: - Mounts
+
+  var secretMount: JSONValue {
+    Self.readOnlyMount(of: secretName, at: SidecarSettings.secretDirectory)
+  }
+  var tokenMount: JSONValue { Self.readOnlyMount(of: tokenName, at: StoreRoute.tokenDirectory) }
+
+  var resolverMount: JSONValue {
+    [
+      "name": .string(resolverName), "mountPath": .string(SidecarTemplate.resolverPath),
+      "subPath": .string(Self.resolverFileName), "readOnly": true,
+    ]
   }
 
-  private static func leaseName(ofSidecar name: String) -> String { "\(name)-lease" }
+  /// The mount of ``grant`` in the sidecar and the installer.
+  var writableGrantMount: JSONValue {
+    ["name": .string(grantName), "mountPath": .string(identity.grantDirectory)]
+  }
+
+  /// The read-only mount of any hook's grant volume in another container.
+  static func grantMount(ofSidecar name: String) -> JSONValue {
+    readOnlyMount(of: grantName(ofSidecar: name), at: HookIdentity.grantRoot + name)
+  }
+
+  private static func grantName(ofSidecar name: String) -> String { "\(name)-grant" }
 
   private static func readOnlyMount(of volume: String, at path: String) -> JSONValue {
     ["name": .string(volume), "mountPath": .string(path), "readOnly": true]

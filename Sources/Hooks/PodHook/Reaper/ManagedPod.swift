@@ -25,18 +25,10 @@ struct ManagedPod: Sendable, Hashable {
   /// The public ID of the token that the webhook gave to the sidecar.
   let claimID: String
   let stage: Stage
-  /// Whether the application starts only after the sidecar holds the lock.
-  let usesNativeSidecar: Bool
-  /// Whether its containers run under supervisors. They are then running even while the Pod waits.
-  let isSupervised: Bool
   /// Whether it has `standby: ready`.
   let isStandbyReady: Bool
   let hasHolderLabel: Bool
   let isBeingDeleted: Bool
-  /// Whether an application container is running.
-  let runsApplication: Bool
-  /// Increases when the sidecar exits because it lost its lock or permit.
-  let losses: Int
   /// The container runs that a supervisor ended because the lock or permit was lost.
   let fencedRuns: [ContainerStatus.Termination]
 
@@ -48,26 +40,16 @@ struct ManagedPod: Sendable, Hashable {
     reference = pod.reference
     self.key = NamespacedKey(namespace: pod.reference.namespace, key: key)
     self.claimID = claimID
-    let arguments = try pod.initContainerArguments(identity.containerName)
-    usesNativeSidecar = arguments != nil
-    isSupervised = arguments.map(Self.selectsSupervisor) ?? false
     isStandbyReady = try pod.annotation(identity.standbyAnnotation) == "ready"
     hasHolderLabel = try pod.label(identity.holderLabel) == "true"
     isBeingDeleted = pod.isBeingDeleted
     let sidecar = pod.containers.first { $0.name == identity.containerName }
-    let isHolding =
-      if isStandbyReady {
-        hasHolderLabel
-      } else if isSupervised {
-        sidecar?.isReady == true
-      } else {
-        // Only a native sidecar has the startup probe that makes `isStarted` meaningful.
-        sidecar?.isInit == true && sidecar?.isStarted == true
-      }
+    // The containers run even while the Pod waits, so their state says nothing.
+    let isHolding = isStandbyReady ? hasHolderLabel : sidecar?.isReady == true
     stage =
       if pod.hasStopped {
         .stopped
-      } else if usesNativeSidecar, pod.wasRejectedByKubelet {
+      } else if pod.wasRejectedByKubelet {
         .rejected
       } else if pod.node == nil {
         .unscheduled
@@ -76,26 +58,11 @@ struct ManagedPod: Sendable, Hashable {
       } else {
         .starting
       }
-    // Exclude the sidecar by name, because it may be an ordinary container.
-    runsApplication = pod.containers.contains {
-      !$0.isInit && !$0.isEphemeral && $0.name != identity.containerName && $0.state == .running
-    }
-    let code = Int(Fence.exitCode)
-    let hasLost = sidecar?.state == .terminated(exitCode: code)
-    losses = (sidecar?.lastExitCode == code ? sidecar?.restarts ?? 0 : 0) + (hasLost ? 1 : 0)
-    let directory = SupervisorDirectory(path: identity.leaseDirectory)
+    let directory = SupervisorDirectory(path: identity.grantDirectory)
     fencedRuns = pod.containers.compactMap(\.latestTermination).filter {
       $0.exitCode == SupervisorDirectory.fencedExitCode && directory.isFencedMessage($0.message)
     }
   }
-
-  private static func selectsSupervisor(_ arguments: [String]) -> Bool {
-    zip(arguments, arguments.dropFirst()).contains { $0 == ("--fence", Fence.supervisor.rawValue) }
-  }
-
-  /// Whether the Pod must hold its lock now. That follows from a running container only if a
-  /// startup probe held the container back.
-  var needsLock: Bool { usesNativeSidecar && !isSupervised && runsApplication }
 
   /// Whether a lock or permit in the store belongs to this Pod.
   func holds(_ token: Token, _ holder: Holder?) -> Bool {

@@ -12,14 +12,12 @@ import Synchronization
 ///
 /// Sidecars normally release on their own. The reaper covers those that were killed or never
 /// started. A forced deletion, a lost node or Pod garbage collection does not prove that a Pod has
-/// stopped, so those leases are left to expire.
+/// stopped, so those grants are left to expire.
 struct PodReaper: Service {
   let client: KubernetesClient
   let identity: HookIdentity
   let store: HookStore
   let releaser: any ResourceReleaser
-  /// Whether to delete *usurped* Pods, which run while another Pod holds their lock.
-  let deletesUsurped: Bool
   let election: LeaderElection
   let events: PodEventRecorder
   let metrics: ReaperMetrics
@@ -57,7 +55,6 @@ struct PodReaper: Service {
           term.reportWaiting()
         }
       }
-      if deletesUsurped { group.addTask { try await term.deleteUsurped() } }
       defer { group.cancelAll() }
       try await group.next()
     }
@@ -156,38 +153,6 @@ private final class LeaderTerm: Sendable {
     let now = reaper.time.now
     for pod in tracker.withLock({ $0.waiting(now: now) }) {
       reaper.report(.waiting, pod)
-    }
-  }
-
-  func deleteUsurped() async throws {
-    let time = reaper.time
-    let deleter = UsurpedPodDeleter(
-      client: reaper.client, identity: reaper.identity, locks: reaper.store.lockStore, time: time)
-    var usurped = UsurpedPodDetector()
-    while true {
-      try await time.sleep(for: UsurpedPodDetector.interval)
-      let contenders = tracker.withLock { $0.contenders() }
-      let found = await usurped.find(contenders, now: time.now) { await deleter.owner(of: $0) }
-      for pod in found where await !delete(pod, deleter) { usurped.recheck(pod, now: time.now) }
-    }
-  }
-
-  /// - Returns: `false` if the Pod should be checked again.
-  private func delete(_ pod: ManagedPod, _ deleter: UsurpedPodDeleter) async -> Bool {
-    let metadata: Logger.Metadata = ["key": "\(pod.key)", "pod": "\(pod.reference.name)"]
-    do throws(KubernetesError) {
-      guard try await deleter.delete(pod) else { return false }
-      reaper.metrics.usurped.increment()
-      reaper.report(.lost, pod)
-      reaper.logger.warning(
-        "deleted a Pod that ran while another held its lock", metadata: metadata)
-      return true
-    } catch {
-      reaper.logger.error(
-        "a Pod runs while another holds its lock, and cannot be deleted",
-        metadata: metadata.merging(["reason": "\(error)"]) { $1 })
-      // A missing RBAC permission will not change on retry, so log it only once.
-      return error.kind == .forbidden
     }
   }
 }

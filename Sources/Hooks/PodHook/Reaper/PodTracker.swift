@@ -36,12 +36,15 @@ struct PodTracker: Sendable {
     mutating func update(_ next: ManagedPod, now: Duration) -> Bool {
       defer { pod = next }
       if next != pod { changedAt = now }
-      if next.stage != pod.stage { (since, isReported) = (now, false) }
+      if next.stage != pod.stage {
+        since = now
+        isReported = false
+      }
       // One loss stops several containers, which the kubelet may report one by one. Only a run that
       // started after the previous loss shows a new one.
       let runs = next.fencedRuns.filter { $0.startedAt >= fencedAt && $0.finishedAt > fencedAt }
       fencedAt = runs.map(\.finishedAt).max() ?? fencedAt
-      return !runs.isEmpty || next.losses > pod.losses
+      return !runs.isEmpty
     }
   }
 
@@ -67,7 +70,7 @@ struct PodTracker: Sendable {
       return []
     case .listFinished:
       // Their deletion was not observed, so they may have been scheduled and still be running. Let
-      // their leases expire.
+      // their grants expire.
       for uid in missing ?? [] { podsByUID[uid] = nil }
       missing = nil
       return []
@@ -105,7 +108,7 @@ struct PodTracker: Sendable {
   mutating func waiting(now: Duration) -> [ManagedPod] {
     var pods: [ManagedPod] = []
     for (uid, tracked) in podsByUID
-    where tracked.pod.usesNativeSidecar && tracked.pod.stage == .starting && !tracked.isReported
+    where tracked.pod.stage == .starting && !tracked.isReported
       && !tracked.pod.isBeingDeleted && now - tracked.since >= Self.waitingThreshold
     {
       podsByUID[uid]?.isReported = true
@@ -126,17 +129,5 @@ struct PodTracker: Sendable {
       }
     }
     return byKey
-  }
-
-  /// The Pods that must hold their lock, for each key that has more than one started Pod.
-  func contenders() -> [NamespacedKey: [ManagedPod]] {
-    var byKey: [NamespacedKey: [ManagedPod]] = [:]
-    for tracked in podsByUID.values
-    where tracked.pod.stage == .started || tracked.pod.runsApplication {
-      byKey[tracked.pod.key, default: []].append(tracked.pod)
-    }
-    return byKey.filter { $0.value.count > 1 }
-      .mapValues { $0.filter(\.needsLock) }
-      .filter { !$0.value.isEmpty }
   }
 }

@@ -26,7 +26,6 @@ struct ReaperMetrics: Sendable {
   let pods = Gauge(label: "reaper_pods")
   let watchFailures = Counter(label: "reaper_watch_failures_total")
   let labelFailures = Counter(label: "reaper_label_failures_total")
-  let usurped = Counter(label: "reaper_usurped_pods_total")
   private let released = Dictionary(
     uniqueKeysWithValues: Cause.allCases.map {
       ($0, Counter(label: "reaper_released_total", dimensions: [("cause", $0.rawValue)]))
@@ -39,8 +38,6 @@ struct ReaperMetrics: Sendable {
     "reaper_pods": "Pods with the sidecar that this replica tracks.",
     "reaper_watch_failures_total": "Failed Pod list and watch requests.",
     "reaper_label_failures_total": "Failed requests to add or remove a Pod's holder label.",
-    "reaper_usurped_pods_total":
-      "Pods deleted because they kept running while another Pod held their lock.",
     "reaper_released_total": "Locks and permits that the reaper released before expiry, by cause.",
   ]
 }

@@ -12,9 +12,9 @@ final class ReleaseQueue: Sendable {
     var since: Duration
   }
 
-  /// The maximum number of pending keys. Further leases are left to expire.
+  /// The maximum number of pending keys. Further grants are left to expire.
   private static let capacity = 10_000
-  /// How long to retry before leaving a lease to expire.
+  /// How long to retry before leaving a grant to expire.
   private static let retryTimeout = Duration.seconds(600)
   /// How long to collect Pods that stop at about the same time.
   private static let batchDelay = Duration.milliseconds(250)

@@ -30,7 +30,7 @@ package struct LockOptions: ParsableArguments {
   ) -> LockTiming {
     let expiration = reader.integer(
       "expiration-seconds", flag: expirationSeconds, default: 60,
-      in: LockClaimProvider.expirationRange)
+      in: LockTerms.expirationRange)
     let margin = reader.integer(
       "fence-margin-seconds", flag: fenceMarginSeconds,
       default: min(3, expiration / Self.marginDivisor), in: 0...31_536_000)

@@ -20,10 +20,10 @@ package struct PermitOptions: ParsableArguments {
   ) -> PermitSettings {
     PermitSettings(
       length: reader.integer(
-        "length", flag: length, default: 1, in: PermitClaimProvider.lengthRange),
+        "length", flag: length, default: 1, in: PermitTerms.lengthRange),
       lockTTL: .seconds(
         reader.integer(
-          "lock-seconds", flag: lockSeconds, default: 60, in: PermitClaimProvider.expirationRange)),
+          "lock-seconds", flag: lockSeconds, default: 60, in: PermitTerms.expirationRange)),
       heartbeatInterval: heartbeats.resolve(&reader, queue: queue))
   }
 }

@@ -18,23 +18,24 @@ package final class HookIdentity: Sendable {
   package let variant: String?
 
   package let containerName: String
-  /// Where the sidecar and the supervised containers mount the lease volume.
-  let leaseDirectory: String
-  let supervisorPath: String
-  let volumes: SidecarVolumes
+  /// The init container that installs the supervisor if the sidecar is an ordinary container.
+  package let installerName: String
+  /// Where the sidecar and the supervised containers mount the grant volume.
+  package let grantDirectory: String
+  /// The supervisor's path in a supervised container.
+  package let supervisorPath: String
 
   package let guardAnnotation: String
   package let keyAnnotation: String
   package let lengthAnnotation: String
   package let expirationAnnotation: String
   package let policyAnnotation: String
-  let fenceAnnotation: String
-  let unguardedContainersAnnotation: String
-  let imageCommandsAnnotation: String
+  package let unguardedContainersAnnotation: String
+  package let imageCommandsAnnotation: String
   /// Records the commands that the webhook took from an image or from `image-commands`.
-  let resolvedCommandsAnnotation: String
+  package let resolvedCommandsAnnotation: String
   /// Contains the sidecar's `/etc/resolv.conf` in a Pod that does not use cluster DNS.
-  let resolverAnnotation: String
+  package let resolverAnnotation: String
   package let fencingTokenAnnotation: String
   /// Whether a Pod that waits reports Ready: `ready` or `unready`.
   package let standbyAnnotation: String
@@ -60,7 +61,6 @@ package final class HookIdentity: Sendable {
     lengthAnnotation = prefix + "length"
     expirationAnnotation = prefix + "expiration"
     policyAnnotation = prefix + "policy"
-    fenceAnnotation = prefix + "fence"
     unguardedContainersAnnotation = prefix + "unguarded-containers"
     imageCommandsAnnotation = prefix + "image-commands"
     resolvedCommandsAnnotation = prefix + "resolved-commands"
@@ -71,9 +71,9 @@ package final class HookIdentity: Sendable {
     managedLabel = prefix + "managed"
     lockIDLabel = prefix + "lock-id"
     containerName = variant.map { "\(sidecarName)-\($0)" } ?? sidecarName
-    leaseDirectory = Self.leaseRoot + containerName
+    installerName = "\(guardName)-install" + (variant.map { "-\($0)" } ?? "")
+    grantDirectory = Self.grantRoot + containerName
     supervisorPath = Self.supervisorPath(ofSidecar: containerName)
-    volumes = SidecarVolumes(sidecar: containerName, resolverAnnotation: resolverAnnotation)
   }
 
   package static func exactlyOne(variant: String?) -> HookIdentity {
@@ -91,11 +91,11 @@ package final class HookIdentity: Sendable {
   }
 
   /// Every annotation that this hook reads or writes.
-  var annotations: Set<String> {
+  package var annotations: Set<String> {
     let isLock = guardName == Self.exactlyOne(variant: nil).guardName
     return [
       guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
-      fenceAnnotation, unguardedContainersAnnotation, imageCommandsAnnotation,
+      unguardedContainersAnnotation, imageCommandsAnnotation,
       resolvedCommandsAnnotation, resolverAnnotation,
       isLock ? fencingTokenAnnotation : lengthAnnotation,
     ]
@@ -109,14 +109,23 @@ package final class HookIdentity: Sendable {
   /// The default name of the webhook's Service.
   package var serviceName: String { variant.map { "\(hookName)-\($0)" } ?? hookName }
 
-  /// The directory under which every hook mounts its lease volume.
-  static let leaseRoot = "/.hippocampus/"
+  /// The directory under which every hook mounts its grant volume.
+  package static let grantRoot = "/.hippocampus/"
 
-  static func supervisorPath(ofSidecar name: String) -> String {
-    SupervisorDirectory(path: leaseRoot + name).programPath
+  /// The path of the supervisor that belongs to any hook's sidecar container.
+  package static func supervisorPath(ofSidecar name: String) -> String {
+    SupervisorDirectory(path: grantRoot + name).programPath
   }
 
-  /// The names of both hooks' sidecars, without a variant.
-  static let sidecarNames = [exactlyOne(variant: nil), atLeastSemaphore(variant: nil)]
-    .map(\.sidecarName)
+  private static let hooks = [exactlyOne(variant: nil), atLeastSemaphore(variant: nil)]
+
+  /// Whether a container has the name of either hook's sidecar, in any variant.
+  package static func isSidecarName(_ name: String) -> Bool {
+    hooks.contains { name == $0.containerName || name.hasPrefix($0.containerName + "-") }
+  }
+
+  /// Whether a container has the name of either hook's installer, in any variant.
+  package static func isInstallerName(_ name: String) -> Bool {
+    hooks.contains { name == $0.installerName || name.hasPrefix($0.installerName + "-") }
+  }
 }

@@ -5,15 +5,6 @@ package import ServiceKit
 /// The `webhook` options for the injected sidecar, which holds a Pod's lock or permit in the store,
 /// and for the fence, which stops the application if that is lost.
 package struct InjectionOptions: ParsableArguments {
-  @Option(
-    help: """
-      How to stop a Pod that has lost its lock or permit: auto, supervisor, restart-all, liveness \
-      or none. auto uses the supervisor, and falls back to restart-all for Pods that cannot use \
-      it (default: auto).
-      """,
-    completion: .choices(of: FenceChoice.self))
-  package var fence: String?
-
   @Option(help: "The image of the sidecar.")
   package var sidecarImage: String?
 
@@ -73,23 +64,6 @@ package struct InjectionOptions: ParsableArguments {
 
   package init() {}
 
-  private enum FenceChoice: String, CaseIterable {
-    case auto
-    case supervisor
-    case restartAll = "restart-all"
-    case liveness
-    case none
-
-    var fence: Fence {
-      switch self {
-      case .auto, .supervisor: .supervisor
-      case .restartAll: .restartAll
-      case .liveness: .liveness
-      case .none: .none
-      }
-    }
-  }
-
   private static let pullPolicies = ["Always", "IfNotPresent", "Never"]
 
   /// - Parameters:
@@ -105,9 +79,6 @@ package struct InjectionOptions: ParsableArguments {
       ) { $0.isEmpty || $0.contains(where: \.isWhitespace) ? nil : $0 },
       probePort: reader.integer(
         "sidecar-probe-port", flag: sidecarProbePort, default: probePort, in: 1...65535))
-    let choice = reader.choice("fence", flag: fence, default: FenceChoice.auto)
-    template.fence = choice.fence
-    template.isFenceAutomatic = choice == .auto
     template.imagePullPolicy = reader.value(
       "sidecar-image-pull-policy", flag: sidecarImagePullPolicy,
       allowed: Self.pullPolicies.joined(separator: ", ")

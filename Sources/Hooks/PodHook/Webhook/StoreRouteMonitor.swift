@@ -4,27 +4,6 @@ import Logging
 import ServiceKit
 import ServiceLifecycle
 
-/// How an injected sidecar reaches the store API.
-struct StoreRoute: Sendable {
-  /// The Service's ClusterIP and port, unless `--store-address` overrides them.
-  let address: ListenAddress
-  /// The name in the serving certificate, which is also the audience of the sidecar's token.
-  let serverName: String
-  /// The PEM of the CAs that the sidecar trusts for its whole life.
-  let trustBundle: String
-
-  /// Where the projected service account token is mounted in the sidecar.
-  static let tokenDirectory = "/var/run/secrets/hippocampus-store"
-  static let tokenFileName = "token"
-
-  var arguments: [String] {
-    [
-      "--store-address", address.description, "--store-server-name", serverName,
-      "--store-token-file", "\(Self.tokenDirectory)/\(Self.tokenFileName)",
-    ]
-  }
-}
-
 /// Checks at startup that the webhook can serve sidecars from Leases, and then keeps the address of
 /// the store API current.
 ///

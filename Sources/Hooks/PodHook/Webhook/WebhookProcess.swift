@@ -15,7 +15,7 @@ package struct WebhookProcess: Sendable {
   private let lameDuck: Duration
   private let logger: Logger
 
-  /// Reads the API server's version, loads the certificates, and binds the ports.
+  /// Loads the certificates, and binds the ports.
   ///
   /// - Parameters:
   ///   - claimTTL: How long a lock or permit acquired at admission lasts if no sidecar takes it
@@ -43,13 +43,10 @@ package struct WebhookProcess: Sendable {
       try RegistryImageLookup($0, cluster: cluster, logger: logger)
     }
     let cluster = ClusterServices(
-      cluster, identity: identity, template: template, claims: claims, claimTTL: claimTTL,
+      cluster, identity: identity, claims: claims, claimTTL: claimTTL,
       store: store, replica: replica, time: time, logger: logger)
-    // The first admission already needs to know how this cluster can stop a Pod that loses its
-    // lock.
-    await cluster.fenceDetector?.refresh()
     let admission = PodAdmission(
-      identity: identity, template: template, claims: claims, fenceDetector: cluster.fenceDetector,
+      identity: identity, template: template, claims: claims,
       claimCollector: cluster.claimCollector, images: images,
       canLabelHolders: cluster.labelsHolders, storeRoutes: api?.monitor)
 

@@ -12,7 +12,7 @@ struct KubernetesPodTests {
           {"phase":"Running","reason":"Evicted",
            "conditions":[{"type":"Ready","reason":"x"},{"type":"ContainersReady","reason":"PodFailed"}],
            "initContainerStatuses":[
-             {"name":"side","started":true,"restartCount":2,"state":{"running":{"startedAt":""}},
+             {"name":"side","ready":true,"restartCount":2,"state":{"running":{"startedAt":""}},
               "lastState":{"terminated":{"exitCode":42}}}],
            "containerStatuses":[
              {"name":"app","state":{"terminated":{"exitCode":1}}},
@@ -32,9 +32,8 @@ struct KubernetesPodTests {
         .waiting(hasRun: false),
       ])
     let sidecar = try #require(pod.containers.first)
-    #expect(sidecar.isInit && sidecar.isStarted)
-    #expect(sidecar.restarts == 2)
-    #expect(sidecar.lastExitCode == 42)
+    #expect(sidecar.isReady && sidecar.latestTermination?.exitCode == 42)
+    #expect(!pod.isBeingDeleted)
   }
 
   @Test func anUnscheduledPodHasNoNode() throws {

@@ -1,4 +1,3 @@
-import JSON
 import Synchronization
 import Testing
 
@@ -7,17 +6,6 @@ import Testing
 @Suite("Kubernetes: requests")
 struct RequestTests {
   private let pod = PodReference(namespace: "shop", name: "a", uid: "uid-a")
-
-  @Test("The version is parsed, even with a provider's suffix")
-  func version() async throws {
-    let responses = [#"{"major":"1","minor":"36+"}"#, #"{"major":"1","minor":"29"}"#, "{}"]
-    try await StubAPIServer.with(responses.map { .json($0) }) { client, _ in
-      let versions = [try await client.version(), try await client.version()]
-      #expect(versions[0] == KubernetesVersion(major: 1, minor: 36))
-      #expect(versions[1] < versions[0])
-      await #expect(throws: KubernetesError.self) { try await client.version() }
-    }
-  }
 
   @Test("A token is read again for each request")
   func token() async throws {
@@ -39,24 +27,13 @@ struct RequestTests {
     }
   }
 
-  @Test("A deletion has the Pod's UID as a precondition")
-  func delete() async throws {
-    try await StubAPIServer.with(
-      [.json(Pods.pod("a")), .json(404, "{}"), .json(409, "{}"), .json(403, #"{"message":"no"}"#)]
-    ) { client, api in
-      var deleted: [Bool] = []
-      for version in [nil, "7", nil] {
-        deleted.append(try await client.delete(pod, version: version))
-      }
-      #expect(deleted == [true, false, false])
-      let error = await #expect(throws: KubernetesError.self) { try await client.delete(pod) }
+  @Test("A refusal has the API server's message")
+  func forbidden() async throws {
+    try await StubAPIServer.with([.json(403, #"{"message":"no"}"#)]) { client, api in
+      let error = await #expect(throws: KubernetesError.self) { try await client.hasPod(pod) }
       #expect(error?.kind == .forbidden)
       #expect(error?.message.hasSuffix("returned 403: no") == true)
-      #expect(api.requests[0].line == "DELETE /api/v1/namespaces/shop/pods/a")
-      let conditions = try api.requests.prefix(2).map {
-        try JSONValue(parsing: $0.body)["preconditions"]
-      }
-      #expect(conditions == [["uid": "uid-a"], ["uid": "uid-a", "resourceVersion": "7"]])
+      #expect(api.requests[0].line == "GET /api/v1/namespaces/shop/pods/a")
     }
   }
 
@@ -71,22 +48,6 @@ struct RequestTests {
       for _ in 0..<3 { found.append(try await client.hasPod(pod)) }
       #expect(found == [true, false, false])
       await #expect(throws: KubernetesError.self) { try await client.hasPod(pod) }
-    }
-  }
-
-  @Test("A Pod is read consistently")
-  func readsAPod() async throws {
-    let terminating =
-      #"{"metadata":{"uid":"uid-a","name":"a","deletionTimestamp":"2026-11-21T09Z"}}"#
-    let other = #"{"metadata":{"uid":"uid-b","name":"a"}}"#
-    try await StubAPIServer.with(
-      [.json(Pods.pod("a", version: 7)), .json(terminating), .json(other), .json(404, "{}")]
-    ) { client, _ in
-      let found = try #require(try await client.pod(pod))
-      #expect(found.resourceVersion == "7")
-      #expect(!found.isBeingDeleted)
-      #expect(try await client.pod(pod)?.isBeingDeleted == true)
-      for _ in 0..<2 { #expect(try await client.pod(pod) == nil) }
     }
   }
 

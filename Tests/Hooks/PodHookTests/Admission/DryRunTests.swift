@@ -21,7 +21,7 @@ import Testing
   @Test func patchMatchesTheRealRequestExceptForTheToken() async throws {
     let dryReview = try Reviews.recorded("dry-run-pod")
     let review = try Reviews.recorded("generate-name-pod")
-    let webhookFixture = AdmissionFixture()
+    let webhookFixture = AdmissionFixture(images: StubImages(["nginx": (["/ep"], [])]))
     let dryRunResult = try await webhookFixture.review(dryReview)
     #expect(dryRunResult.outcome == .dryRun && dryRunResult.claim == nil)
     #expect(webhookFixture.store.calls == [.inspect])

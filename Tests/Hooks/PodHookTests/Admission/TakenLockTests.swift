@@ -78,8 +78,9 @@ import Testing
     #expect(admitted.pod.annotation(Pods.domain + "/fencing-token") == "2")
   }
 
-  @Test func lockClaimExpiresAfterTheClaimTime() async throws {
-    let webhookFixture = AdmissionFixture()
+  @Test(arguments: [true, false])
+  func lockClaimExpiresAfterTheClaimTime(usesNativeSidecar: Bool) async throws {
+    let webhookFixture = AdmissionFixture { $0.usesNativeSidecar = usesNativeSidecar }
     let admitted = try await webhookFixture.admit(Pods.pod())
     #expect(admitted.verdict.claim == admitted.token)
     let owner = try await webhookFixture.store.owner(AdmissionFixture.key)
@@ -88,14 +89,6 @@ import Testing
     #expect(owner?.record.holder?.since == AdmissionFixture.today)
     webhookFixture.time.advance(by: .seconds(120))
     _ = try await webhookFixture.admit(Pods.pod(name: "app-1"))
-  }
-
-  @Test func anUngatedSidecarGetsTheWholeExpirationAtOnce() async throws {
-    var template = AdmissionFixture.template
-    template.usesNativeSidecar = false
-    let webhookFixture = AdmissionFixture(template)
-    _ = try await webhookFixture.admit(Pods.pod(expiration: "300"))
-    #expect(try await webhookFixture.store.owner(AdmissionFixture.key)?.timeLeft == .seconds(300))
   }
 
   @Test func denyIsTheDefaultPolicy() async throws {

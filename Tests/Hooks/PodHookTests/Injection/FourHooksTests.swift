@@ -19,8 +19,9 @@ import Testing
 
     init(_ change: (inout SidecarTemplate) -> Void) {
       func template(port: Int) -> SidecarTemplate {
-        var template = SidecarTemplate(
-          image: "hook:1", fence: .restartAll, probePort: port, secret: "store", storePorts: [6379])
+        var template = SidecarTemplate(image: "hook:1", probePort: port)
+        template.secret = "store"
+        template.storePorts = [6379]
         change(&template)
         return template
       }
@@ -95,7 +96,8 @@ import Testing
       let verdict = try await installed.create(hook, pod)
       #expect(verdict.outcome == .granted)
       let admitted = try Admitted(verdict, pod, installed.identity(hook))
-      (pod, tokens[hook]) = (admitted.pod, admitted.token)
+      pod = admitted.pod
+      tokens[hook] = admitted.token
     }
     for hook in hooks {
       let again = try await installed.create(hook, pod)
@@ -123,7 +125,7 @@ import Testing
     #expect(pod.names(of: "containers") == ["app", "log"])
     var ports: Set<Int> = []
     for (hook, sidecar) in try sidecars(pod, installed) {
-      let port = try #require(sidecar["startupProbe"]?["httpGet"]?["port"]?.integer)
+      let port = try #require(sidecar["readinessProbe"]?["httpGet"]?["port"]?.integer)
       #expect(sidecar.argument("--probe-address") == ":\(port)")
       ports.insert(port)
       let identity = installed.identity(hook)
@@ -131,12 +133,12 @@ import Testing
       #expect(pod.label(identity.lockIDLabel) == tokens[hook]?.publicID)
       let fencingToken = pod.annotation(identity.fencingTokenAnnotation)
       #expect(fencingToken == (hook.rawValue < 2 ? "1" : nil))
-      #expect(sidecar["volumeMounts"]?[0]?["name"] == .string(identity.volumes.secretName))
+      #expect(sidecar["volumeMounts"]?[0]?["name"] == .string(identity.containerName + "-secret"))
     }
     #expect(ports.count == 4)
     #expect(pod["metadata"]?["labels"]?.object?.members.count == 9)
     let volumes = (pod["spec"]?["volumes"]?.array ?? []).compactMap { $0["name"]?.string }
-    #expect(volumes.count == 4 && Set(volumes).count == 4)
+    #expect(volumes.count == 8 && Set(volumes).count == 8)
     let excluded = pod.annotation("traffic.sidecar.istio.io/excludeInboundPorts") ?? ""
     let inbound = excluded.split(separator: ",").compactMap { Int($0) }
     #expect(inbound.count == 4 && Set(inbound) == ports)
@@ -154,24 +156,21 @@ import Testing
     #expect(pod.annotation("traffic.sidecar.istio.io/excludeInboundPorts") == nil)
   }
 
-  /// A container has one liveness probe: the first hook's, which stays as it is.
   @Test(arguments: orders)
-  func firstHooksLivenessProbeIsKept(_ order: [Int]) async throws {
-    let (installed, pod, tokens) = try await admit(order) { $0.fence = .liveness }
-    let first = try #require(Hook(rawValue: order[0]))
-    let sidecar = try #require(pod.container(installed.identity(first).containerName))
-    for place in 0..<2 {
-      let probe = pod["spec"]?["containers"]?[place]?["livenessProbe"]?["httpGet"]
-      #expect(probe?["path"]?.string == tokens[first].map { "/held/\($0.publicID)" })
-      #expect(probe?["port"] == sidecar["startupProbe"]?["httpGet"]?["port"])
+  func ordinarySidecarsAcquireInTheOrderOfTheirWebhooks(_ order: [Int]) async throws {
+    let (installed, pod, _) = try await admit(order) {
+      $0.usesNativeSidecar = false
+      $0.position = .last
     }
-  }
-
-  @Test(arguments: orders)
-  func nonNativeSidecarsAreOrdinaryContainers(_ order: [Int]) async throws {
-    let (_, pod, _) = try await admit(order) { $0.usesNativeSidecar = false }
-    let names = pod.names(of: "containers")
-    #expect(names.count == 6 && Set(names).count == 6 && names.prefix(2) == ["app", "log"])
-    #expect(pod.names(of: "initContainers") == ["migrate"])
+    let identities = order.compactMap { Hook(rawValue: $0) }.map(installed.identity)
+    #expect(pod.names(of: "containers") == ["app", "log"] + identities.map(\.containerName))
+    #expect(pod.names(of: "initContainers") == ["migrate"] + identities.map(\.installerName))
+    for (index, identity) in identities.enumerated() {
+      let arguments = pod.container(identity.containerName)?["args"]?.words ?? []
+      let prerequisites = SidecarSettings(containerArguments: arguments)?.prerequisiteDirectories
+      #expect(prerequisites == identities.prefix(index).map(\.grantDirectory))
+      #expect(pod.command(of: identity.installerName)?.first == "/pod-supervisor")
+      #expect(pod.command()?.contains(identity.supervisorPath) == true)
+    }
   }
 }

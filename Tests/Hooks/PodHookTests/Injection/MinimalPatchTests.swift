@@ -5,6 +5,9 @@ import Testing
 
 @testable import PodHook
 
+/// The fields of a container that can be supervised.
+private let app = #""name":"app","command":["/app"]"#
+
 /// The patch must leave unknown fields untouched.
 @Suite struct MinimalPatchTests {
   private static let annotations = """
@@ -39,15 +42,16 @@ import Testing
     "/metadata/labels",
     "/metadata/labels/exactly-one-pod-hook.kaidotio.github.io~1managed",
     "/metadata/labels/exactly-one-pod-hook.kaidotio.github.io~1lock-id",
+    "/spec/containers/0/command", "/spec/containers/0/volumeMounts", "/spec/volumes",
     "/spec/initContainers",
   ]
 
   @Test(arguments: [
-    #""containers":[{"name":"app"}],"futureField":{"deep":[1,{"x":null}]}"#,
-    #""containers":[{"name":"app","huge":123456789012345678901234567890.12e+400}]"#,
-    #""containers":[{"name":"app","odd":"\ud800 \u0000 \/"}],"negative":-0.0"#,
-    #""containers":[{"name":"app"}],"unread":{"a":1,"a":2}"#,
-    #""containers":[{"name":"app","unread":[{"a":1,"a":2}]}],"":{"":""}"#,
+    #""containers":[{\#(app)}],"futureField":{"deep":[1,{"x":null}]}"#,
+    #""containers":[{\#(app),"huge":123456789012345678901234567890.12e+400}]"#,
+    #""containers":[{\#(app),"odd":"\ud800 \u0000 \/"}],"negative":-0.0"#,
+    #""containers":[{\#(app)}],"unread":{"a":1,"a":2}"#,
+    #""containers":[{\#(app),"unread":[{"a":1,"a":2}]}],"":{"":""}"#,
   ])
   func thePatchNamesOnlyWhatItAdds(spec: String) async throws {
     let (verdict, _) = await review(try review(spec: spec))
@@ -57,7 +61,8 @@ import Testing
 
   @Test func hugeNumbersAndUnknownFieldsAreInThePatchedPodAsSent() async throws {
     let request = try review(
-      spec: #""containers":[{"name":"app"}],"n":[1.0,1e400,100000000000000000001,-0],"x":{"y":[]}"#)
+      spec: #""containers":[{\#(app)}],"#
+        + #""n":[1.0,1e400,100000000000000000001,-0],"x":{"y":[]}"#)
     let (verdict, webhookFixture) = await review(request)
     let before = try JSONValue(try #require(request.object))
     let admitted = try Admitted(verdict, before, webhookFixture.identity)
@@ -70,14 +75,14 @@ import Testing
 
   /// JSON parsers disagree about duplicate keys, so the webhook must not act on either value.
   @Test(arguments: [
-    (#","annotations":{}"#, #""containers":[{"name":"app"}]"#, "annotations"),
-    (#","labels":{},"labels":{}"#, #""containers":[{"name":"app"}]"#, "labels"),
-    ("", #""containers":[{"name":"app"}],"containers":[]"#, "containers"),
-    ("", #""containers":[{"name":"app","name":"exactly-one-pod-sidecar"}]"#, "name"),
-    ("", #""containers":[{"name":"app"}],"hostNetwork":true,"hostNetwork":false"#, "hostNetwork"),
-    ("", #""containers":[{"name":"app"}],"os":{"name":"linux","n\u0061me":"windows"}"#, "name"),
+    (#","annotations":{}"#, #""containers":[{\#(app)}]"#, "annotations"),
+    (#","labels":{},"labels":{}"#, #""containers":[{\#(app)}]"#, "labels"),
+    ("", #""containers":[{\#(app)}],"containers":[]"#, "containers"),
+    ("", #""containers":[{\#(app),"name":"exactly-one-pod-sidecar"}]"#, "name"),
+    ("", #""containers":[{\#(app)}],"hostNetwork":true,"hostNetwork":false"#, "hostNetwork"),
+    ("", #""containers":[{\#(app)}],"os":{"name":"linux","n\u0061me":"windows"}"#, "name"),
     (
-      "", #""containers":[{"name":"app","resources":{"limits":{},"limits":{}}}]"#, "limits"
+      "", #""containers":[{\#(app),"resources":{"limits":{},"limits":{}}}]"#, "limits"
     ),
   ])
   func duplicateFieldsAreRejected(

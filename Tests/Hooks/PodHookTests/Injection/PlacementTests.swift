@@ -9,9 +9,7 @@ import Testing
     _ spec: [String: JSONValue] = [:], variant: String? = nil,
     _ change: (inout SidecarTemplate) -> Void = { _ in }
   ) async throws -> Admitted {
-    var template = AdmissionFixture.template
-    change(&template)
-    return try await AdmissionFixture(template, variant: variant).admit(
+    try await AdmissionFixture(variant: variant, change: change).admit(
       Pods.pod(spec: spec, variant: variant))
   }
 
@@ -40,26 +38,6 @@ import Testing
     }
   }
 
-  /// An ordinary container has neither gate nor fence.
-  @Test func nonNativeSidecarIsAnOrdinaryContainer() async throws {
-    let admitted = try await admit(Self.inits) { $0.usesNativeSidecar = false }
-    #expect(admitted.pod.names(of: "initContainers") == ["a", "b"])
-    #expect(admitted.pod.names(of: "containers") == ["app", "exactly-one-pod-sidecar"])
-    let sidecar = admitted.sidecar
-    for field in ["restartPolicy", "restartPolicyRules", "startupProbe"] {
-      #expect(sidecar[field] == nil)
-    }
-    #expect(sidecar["args"]?.array?.contains("--ungated") == true)
-  }
-
-  @Test func copyWithAnOrdinarySidecarGetsANativeOne() async throws {
-    let ungated = try await admit { $0.usesNativeSidecar = false }
-    let gated = try await AdmissionFixture().admit(ungated.pod)
-    #expect(gated.pod.names(of: "containers") == ["app"])
-    #expect(gated.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
-    #expect(gated.sidecar["args"]?.array?.contains("--ungated") == false)
-  }
-
   @Test func aVariantIsInEveryName() async throws {
     let admitted = try await admit(variant: "blue") { $0.secret = "store" }
     let pod = admitted.pod
@@ -69,7 +47,7 @@ import Testing
     #expect(pod.annotation("blue.\(Pods.domain)/fencing-token") == "1")
     #expect(pod.label("\(Pods.domain)/managed") == nil)
     #expect(pod["spec"]?["volumes"]?[0]?["name"] == "exactly-one-pod-sidecar-blue-secret")
-    #expect(admitted.sidecar.argument("--variant") == "blue")
+    #expect(pod.command() == Pods.wrapper(variant: "blue") + ["/app"])
   }
 
   @Test func theTemplateIsFollowed() async throws {
@@ -81,9 +59,8 @@ import Testing
     #expect(sidecar.argument("--lock-mode") == "redlock")
     #expect(sidecar["args"]?.array?.contains("--key-prefix=$$x") == true)
     let plain = try await admit().sidecar
-    #expect(plain["imagePullPolicy"] == nil && plain["volumeMounts"] == nil)
+    #expect(plain["imagePullPolicy"] == nil && plain["volumeMounts"]?.array?.count == 1)
     #expect(plain.argument("--release-delay-seconds") == nil)
-    #expect(plain.argument("--variant") == nil)
   }
 
   @Test(
@@ -103,6 +80,7 @@ import Testing
   ]
   private static let data: JSONValue = ["name": "data", "emptyDir": [:]]
 
+  /// The admitted Pod's volumes, without the grant volume.
   private func volumes(_ present: JSONValue?) async throws -> [JSONValue]? {
     var template = AdmissionFixture.template
     template.secret = "store"
@@ -110,19 +88,19 @@ import Testing
     let admitted = try await AdmissionFixture(template).admit(
       Pods.pod(spec: present.map { ["volumes": $0] } ?? [:]))
     #expect(
-      admitted.sidecar["volumeMounts"] == [
-        [
-          "name": "exactly-one-pod-sidecar-secret", "readOnly": true,
-          "mountPath": "/var/run/secrets/hippocampus",
-        ]
+      admitted.sidecar["volumeMounts"]?[0] == [
+        "name": "exactly-one-pod-sidecar-secret", "readOnly": true,
+        "mountPath": "/var/run/secrets/hippocampus",
       ])
     #expect(
       admitted.sidecar.argument("--redis-credentials-directory") == "/var/run/secrets/hippocampus")
-    return admitted.pod["spec"]?["volumes"]?.array
+    let volumes = admitted.pod["spec"]?["volumes"]?.array ?? []
+    #expect(volumes.last == Pods.grantVolume)
+    return Array(volumes.dropLast())
   }
 
   @Test(arguments: [nil, [], .null] as [JSONValue?])
-  func isTheOnlyVolume(present: JSONValue?) async throws {
+  func startsTheList(present: JSONValue?) async throws {
     #expect(try await volumes(present) == [Self.ours])
   }
 

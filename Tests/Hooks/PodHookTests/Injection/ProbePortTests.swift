@@ -9,7 +9,7 @@ import Testing
 @Suite struct ProbePortTests {
   private func port(_ spec: [String: JSONValue]) async throws -> Int? {
     let sidecar = try await AdmissionFixture().admit(Pods.pod(spec: spec)).sidecar
-    let port = sidecar["startupProbe"]?["httpGet"]?["port"]?.integer
+    let port = sidecar["readinessProbe"]?["httpGet"]?["port"]?.integer
     #expect(sidecar.argument("--probe-address") == port.map { ":\($0)" })
     #expect(sidecar["ports"] == nil)
     return port
@@ -58,11 +58,6 @@ import Testing
     #expect(try await port(["initContainers": [stale]]) == 65531)
   }
 
-  private static let atLeast = HookIdentity(
-    domain: "at-least-semaphore-pod-hook.kaidotio.github.io", guardName: "at-least-semaphore-pod",
-    sidecarName: "at-least-semaphore-pod-sidecar", executable: "/at-least-semaphore-pod-hook",
-    variant: nil)
-
   /// Two hooks are each called twice, alternately and in both orders.
   @Test(arguments: [true, false], ["blue", "at-least"])
   func twoHooksShareAPod(isReversed: Bool, other: String) async throws {
@@ -70,7 +65,7 @@ import Testing
     let second =
       other == "blue"
       ? AdmissionFixture(variant: "blue")
-      : AdmissionFixture(AdmissionFixture.template, Self.atLeast)
+      : AdmissionFixture(identity: .atLeastSemaphore(variant: nil))
     var pod = Pods.pod(spec: ["initContainers": [Pods.container("init")]])
     for name in ["guard", "key", "expiration"] {
       let value: JSONValue = name == "guard" ? "true" : name == "key" ? "k2" : "60"
@@ -88,7 +83,7 @@ import Testing
     let names = order.map(\.identity.containerName)
     #expect(settled.names(of: "initContainers") == names.reversed() + ["init"])
     let ports = names.map {
-      settled.container($0)?["startupProbe"]?["httpGet"]?["port"]?.integer
+      settled.container($0)?["readinessProbe"]?["httpGet"]?["port"]?.integer
     }
     #expect(ports == [65531, 65530])
   }

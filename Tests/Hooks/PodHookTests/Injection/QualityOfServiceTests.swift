@@ -12,9 +12,7 @@ import Testing
   private func resources(
     _ spec: [String: JSONValue], _ change: (inout SidecarTemplate) -> Void = { _ in }
   ) async throws -> JSONValue? {
-    var template = AdmissionFixture.template
-    change(&template)
-    return try await AdmissionFixture(template).admit(Pods.pod(spec: spec)).sidecar["resources"]
+    try await AdmissionFixture(change: change).admit(Pods.pod(spec: spec)).sidecar["resources"]
   }
 
   private func spec(_ resources: JSONValue?...) -> [String: JSONValue] {
@@ -88,6 +86,15 @@ import Testing
     }
     #expect(found?["requests"] == ["cpu": "5m", "memory": "16Mi"])
     #expect(found?["limits"] == ["cpu": "50m", "memory": "64Mi"])
+  }
+
+  @Test func installerKeepsTheClassToo() async throws {
+    let fixture = AdmissionFixture { $0.usesNativeSidecar = false }
+    var pod = Pods.pod(spec: spec(Self.guaranteed))
+    pod.insertContainer(Pods.container(fixture.identity.installerName), in: "initContainers")
+    let admitted = try await fixture.admit(pod)
+    #expect(admitted.sidecar["resources"] == Self.limited)
+    #expect(admitted.pod.container(fixture.identity.installerName)?["resources"] == Self.limited)
   }
 
   /// A stale sidecar in a copied manifest does not affect the QoS class.

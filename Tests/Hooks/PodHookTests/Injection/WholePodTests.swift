@@ -7,17 +7,17 @@ import Testing
 
 /// Compares the whole admitted Pod with the original plus the expected additions.
 @Suite struct WholePodTests {
-  /// The sidecar of a gated Pod with the fence `restart-all`, as Kubernetes sees it.
+  static let storeArguments = ["--redis-addresses", "r:1"]
+
+  /// A native sidecar as Kubernetes sees it.
   static func sidecar(
-    _ token: Token, key: String, expiration: Int, margin: Int, grace: Int
+    _ token: Token, of identity: HookIdentity = .exactlyOne(variant: nil), port: Int = 65531,
+    key: String = "demo/k", terms: [String] = ["--expiration-seconds", "60"], grace: Int = 30
   ) throws -> JSONValue {
-    try JSONValue(
+    let directory = "/.hippocampus/\(identity.containerName)"
+    var sidecar = try JSONValue(
       parsing: """
-        {"name": "exactly-one-pod-sidecar", "image": "hook:1",
-        "args": ["sidecar", "\(key)", "\(token.text)", "--expiration-seconds", "\(expiration)",
-          "--fence-margin-seconds", "\(margin)", "--fence", "restart-all",
-          "--termination-grace-period-seconds", "\(grace)",
-          "--probe-address", ":65531", "--redis-addresses", "r:1"],
+        {"name": "\(identity.containerName)", "image": "hook:1",
         "env": [
           {"name": "POD_UID", "valueFrom": {"fieldRef": {"fieldPath": "metadata.uid"}}},
           {"name": "POD_NAME", "valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}},
@@ -26,29 +26,74 @@ import Testing
           {"name": "NODE_NAME", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}],
         "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"memory": "32Mi"}},
         "restartPolicy": "Always",
-        "restartPolicyRules": [{"action": "RestartAllContainers",
-          "exitCodes": {"operator": "In", "values": [42]}}],
-        "startupProbe": {"httpGet": {"path": "/startupz/\(token.publicID)", "port": 65531},
-          "periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": 2147483647},
+        "lifecycle": {"postStart": {"exec": {
+          "command": ["/pod-supervisor", "install", "\(directory)"]}}},
+        "readinessProbe": {"httpGet": {"path": "/held/\(token.publicID)", "port": \(port)},
+          "periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": 3},
+        "volumeMounts": [{"name": "\(identity.containerName)-grant", "mountPath": "\(directory)"}],
         "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]},
           "privileged": false, "readOnlyRootFilesystem": true, "runAsGroup": 65532,
           "runAsNonRoot": true, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}}}
         """)
+    let options = [
+      "--termination-grace-period-seconds", "\(grace)", "--probe-address", ":\(port)",
+      "--shared-directory", directory,
+    ]
+    sidecar["args"] = .words(["sidecar", key, token.text] + terms + options + storeArguments)
+    return sidecar
+  }
+
+  /// Adds the supervisor and its volume to a Pod without volumes. A container without a command
+  /// gets the one that its image has in these tests.
+  static func supervise(
+    _ name: String, in pod: inout JSONValue, by identity: HookIdentity = .exactlyOne(variant: nil)
+  ) {
+    let directory = "/.hippocampus/\(identity.containerName)"
+    let volume = JSONValue.string("\(identity.containerName)-grant")
+    let wrapper = [
+      "\(directory)/pod-supervisor", "run", "--directory", directory, "--container", name, "--",
+    ]
+    pod.editContainer(name) { container in
+      let command = container["command"]?.words
+      if command == nil, let image = container["image"]?.string {
+        container["image"] = .string(image + StubImages.digest)
+      }
+      container["command"] = .words(wrapper + (command ?? ["/ep"]))
+      container["volumeMounts"] = [
+        ["name": volume, "mountPath": .string(directory), "readOnly": true]
+      ]
+    }
+    pod["spec"]?["volumes"] = [
+      ["name": volume, "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"]]
+    ]
   }
 
   private func admit(_ name: String) async throws -> (before: JSONValue, after: Admitted) {
-    var template = AdmissionFixture.template
-    template.storeArguments = ["--redis-addresses", "r:1"]
-    let webhookFixture = AdmissionFixture(template)
+    let images = StubImages([
+      "nginx": (["/ep"], []), "nginx:1.27": (["/ep"], []), "example.test/mesh:1": (["/ep"], []),
+    ])
+    let webhookFixture = AdmissionFixture(images: images) {
+      $0.storeArguments = Self.storeArguments
+    }
     let review = try Reviews.recorded(name)
     let before = try #require(review["request"]?["object"])
     let verdict = try await webhookFixture.review(review)
     #expect(verdict.outcome == .granted)
-    #expect(verdict.response.warnings == [template.fenceWarning])
+    #expect(verdict.response.warnings == [])
     return (before, try Admitted(verdict, before, webhookFixture.identity))
   }
 
-  private func addMetadata(_ pod: inout JSONValue, _ token: Token) {
+  /// - Parameter resolved: The containers whose command was looked up, with their images.
+  private func addMetadata(
+    _ pod: inout JSONValue, _ token: Token, resolved: KeyValuePairs<String, String> = [:]
+  ) {
+    let records = resolved.map { name, image in
+      #""\#(name)":{"entrypoint":["/ep"],"cmd":[],"image":"\#(image)\#(StubImages.digest)"}"#
+    }
+    if !records.isEmpty {
+      pod["metadata"]?["annotations"]?[Pods.domain + "/resolved-commands"] =
+        .string("{\(records.joined(separator: ","))}")
+    }
     pod["metadata"]?["annotations"]?[Pods.domain + "/fencing-token"] = "1"
     if pod["metadata"]?["labels"] == nil { pod["metadata"]?["labels"] = [:] }
     pod["metadata"]?["labels"]?[Pods.domain + "/managed"] = "true"
@@ -58,12 +103,12 @@ import Testing
   @Test func aDeploymentsPodWithInitContainers() async throws {
     let (before, after) = try await admit("deployment-pod-with-init-and-native-sidecar")
     var expected = before
-    addMetadata(&expected, after.token)
-    // Three other containers: 3 s, and 2 s for each.
-    let sidecar = try Self.sidecar(
-      after.token, key: "demo/singleton-web", expiration: 60, margin: 9, grace: 45)
-    let others = try #require(before["spec"]?["initContainers"]?.array)
-    expected["spec"]?["initContainers"] = .array([sidecar] + others)
+    addMetadata(
+      &expected, after.token, resolved: ["mesh": "example.test/mesh:1", "web": "nginx:1.27"])
+    for name in ["migrate", "mesh", "web"] { Self.supervise(name, in: &expected) }
+    expected.insertContainer(
+      try Self.sidecar(after.token, key: "demo/singleton-web", grace: 45), in: "initContainers",
+      first: true)
     #expect(after.pod.differences(from: expected) == [])
     #expect(after.verdict.pod == "singleton-web-56bd5d6bd6-…")
   }
@@ -72,9 +117,10 @@ import Testing
     let (before, after) = try await admit("job-pod")
     var expected = before
     addMetadata(&expected, after.token)
+    Self.supervise("batch", in: &expected)
     expected["spec"]?["initContainers"] = [
       try Self.sidecar(
-        after.token, key: "demo/nightly-batch", expiration: 86400, margin: 5, grace: 30)
+        after.token, key: "demo/nightly-batch", terms: ["--expiration-seconds", "86400"])
     ]
     #expect(after.pod.differences(from: expected) == [])
   }
@@ -83,9 +129,10 @@ import Testing
     let (before, after) = try await admit("generate-name-pod")
     #expect(before["metadata"]?["labels"] == nil)
     var expected = before
-    addMetadata(&expected, after.token)
+    addMetadata(&expected, after.token, resolved: ["app": "nginx"])
+    Self.supervise("app", in: &expected)
     expected["spec"]?["initContainers"] = [
-      try Self.sidecar(after.token, key: "demo/dry", expiration: 60, margin: 5, grace: 30)
+      try Self.sidecar(after.token, key: "demo/dry")
     ]
     #expect(after.pod.differences(from: expected) == [])
   }
@@ -93,20 +140,23 @@ import Testing
   @Test func hostNetworkPod() async throws {
     let (before, after) = try await admit("bare-pod-host-network-odd-key")
     var expected = before
-    addMetadata(&expected, after.token)
+    addMetadata(&expected, after.token, resolved: ["app": "nginx"])
+    Self.supervise("app", in: &expected)
     var sidecar = try Self.sidecar(
-      after.token, key: "demo/team a/b~c", expiration: 3600, margin: 5, grace: 30)
+      after.token, key: "demo/team a/b~c", terms: ["--expiration-seconds", "3600"])
     let address = "unix:@exactly-one-pod-sidecar-\(after.token.publicID)"
     var arguments = try #require(sidecar["args"]?.array)
-    arguments[12] = .string(address)
+    arguments[8] = .string(address)
     sidecar["args"] = .array(arguments)
-    sidecar["startupProbe"]?["httpGet"] = nil
-    sidecar["startupProbe"]?["exec"] = [
+    sidecar["readinessProbe"]?["httpGet"] = nil
+    sidecar["readinessProbe"]?["exec"] = [
       "command": [
         "/exactly-one-pod-hook", "sidecar", "check", "--probe-address", .string(address),
-        "--path", .string("/startupz/\(after.token.publicID)"),
+        "--path", .string("/held/\(after.token.publicID)"),
       ]
     ]
+    sidecar["readinessProbe"]?["periodSeconds"] = 2
+    sidecar["readinessProbe"]?["timeoutSeconds"] = 2
     expected["spec"]?["initContainers"] = [sidecar]
     #expect(after.pod.differences(from: expected) == [])
   }

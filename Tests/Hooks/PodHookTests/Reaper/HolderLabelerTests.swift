@@ -30,7 +30,7 @@ struct HolderLabelerTests {
   }
 
   private func standby(_ name: String, isLabeled: Bool = false) throws -> ManagedPod {
-    try WatchedPods.managed(WatchedPods.supervised(name, standby: "ready", isLabeled: isLabeled))
+    try WatchedPods.managed(WatchedPods.pod(name, standby: "ready", isLabeled: isLabeled))
   }
 
   /// Lets the current lock expire, and gives the lock to this Pod.
@@ -94,7 +94,7 @@ struct HolderLabelerTests {
     await labeler.reconcile(key, [try standby("a")])
     try await handOver(to: "a")
     await labeler.reconcile(
-      key, [try WatchedPods.managed(WatchedPods.supervised("a", isLabeled: true))])
+      key, [try WatchedPods.managed(WatchedPods.pod("a", isLabeled: true))])
     #expect(requests.current == ["-a"])
   }
 

@@ -1,6 +1,5 @@
 import Coordination
 import Core
-import Kubernetes
 import Logging
 import ServiceLifecycle
 import TestSupport
@@ -72,21 +71,5 @@ struct LeaderElectionTests {
       // Its lock lives for 15 s.
       #expect(time.now - start < .seconds(15))
     }
-  }
-
-  @Test("restart-all counts as supported only once the API server's version says so")
-  func fences() async throws {
-    let versions = Observed<[Int?]>([nil, 35, 36, nil])
-    let fence = FenceDetector(time: time, logger: logger) {
-      let minor = versions.update { $0.removeFirst() }
-      guard let minor else { throw CancellationError() }
-      return KubernetesVersion(major: 1, minor: minor)
-    }
-    var seen = [fence.supportsRestartAll]
-    for _ in 0..<4 {
-      await fence.refresh()
-      seen.append(fence.supportsRestartAll)
-    }
-    #expect(seen == [false, false, false, true, true])
   }
 }

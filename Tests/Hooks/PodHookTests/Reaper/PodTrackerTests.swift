@@ -1,4 +1,5 @@
 import Coordination
+import JSON
 import Kubernetes
 import Testing
 
@@ -13,11 +14,37 @@ struct PodTrackerTests {
     try changes.flatMap { try tracker.apply($0, now: now) }
   }
 
-  private var tracker: PodTracker { PodTracker(WatchedPods.identity) }
+  /// The Events that a new leader reports for these states of a Pod.
+  private func events(_ pods: KubernetesPod...) throws -> [PodTracker.EventKind] {
+    var tracker = PodTracker(WatchedPods.identity)
+    return try pods.flatMap { try tracker.apply(.upserted($0), now: .zero) }.compactMap {
+      if case .report(_, let kind) = $0 { kind } else { nil }
+    }
+  }
+
+  private func tracker(_ pods: KubernetesPod...) throws -> PodTracker {
+    var tracker = PodTracker(WatchedPods.identity)
+    for pod in pods { _ = try tracker.apply(.upserted(pod), now: .zero) }
+    return tracker
+  }
+
+  /// The status of a container whose previous run lasted for these seconds, from 10 to 59.
+  private func restarted(
+    _ name: String, ran seconds: ClosedRange<Int>, message: String = WatchedPods.fencedMessage
+  ) -> JSONValue {
+    var status = WatchedPods.Report.running.status(name)
+    let run: JSONValue = [
+      "exitCode": 42, "message": .string(message),
+      "startedAt": .string("2026-11-21T09:00:\(seconds.lowerBound)Z"),
+      "finishedAt": .string("2026-11-21T09:00:\(seconds.upperBound)Z"),
+    ]
+    status["lastState"] = ["terminated": run]
+    return status
+  }
 
   @Test("A Pod that the kubelet terminated is released once")
   func stopped() throws {
-    var tracker = tracker
+    var tracker = try tracker()
     let (running, stopped) = (try WatchedPods.pod(), try WatchedPods.stopped())
     let release = PodTracker.Action.release(try WatchedPods.managed(stopped))
     #expect(try follow(&tracker, .upserted(running)) == [])
@@ -31,7 +58,7 @@ struct PodTrackerTests {
 
   @Test("A Pod that is deleted before scheduling is released")
   func unscheduled() throws {
-    var tracker = tracker
+    var tracker = try tracker()
     let pod = try WatchedPods.unscheduled()
     let release = PodTracker.Action.release(try WatchedPods.managed(pod))
     #expect(try follow(&tracker, .upserted(pod), .deleted(pod)) == [release])
@@ -39,7 +66,7 @@ struct PodTrackerTests {
 
   @Test("A Pod that the kubelet rejected is released")
   func refused() throws {
-    var tracker = tracker
+    var tracker = try tracker()
     let (refused, stopped) = (try WatchedPods.refused(), try WatchedPods.stopped())
     #expect(
       try follow(&tracker, .upserted(refused), .upserted(refused), .deleted(refused))
@@ -54,7 +81,7 @@ struct PodTrackerTests {
   func unprovenStopReleasesNothing() throws {
     let lost = try WatchedPods.pod(phase: "Failed", readiness: "ContainersNotReady")
     for last in [try WatchedPods.pod(), lost, try WatchedPods.pod(sidecar: nil, application: nil)] {
-      var tracker = tracker
+      var tracker = try tracker()
       let steps = try follow(
         &tracker, .upserted(try WatchedPods.pod()), .upserted(last), .deleted(last))
       #expect(steps == [])
@@ -64,83 +91,88 @@ struct PodTrackerTests {
 
   @Test("A Pod whose deletion was not observed is not released")
   func unobservedDeletionReleasesNothing() throws {
-    var tracker = tracker
+    var tracker = try tracker()
     let (kept, gone) = (try WatchedPods.pod("a"), try WatchedPods.unscheduled("b"))
     #expect(try follow(&tracker, .upserted(kept), .upserted(gone)) == [])
     #expect(try follow(&tracker, .listStarted, .upserted(kept), .listFinished) == [])
     #expect(tracker.count == 1)
   }
 
-  @Test("Events are reported only for observed changes")
-  func occurrences() throws {
-    var tracker = tracker
-    let closed = try WatchedPods.pod(sidecar: .running(started: false), application: .unstarted)
-    let open = try WatchedPods.pod()
-    let fenced = try WatchedPods.pod(
-      sidecar: .running(started: false), application: .unstarted, restarts: 1)
-    #expect(try follow(&tracker, .upserted(closed)) == [])
-    #expect(
-      try follow(&tracker, .upserted(open), .upserted(open))
-        == [.report(try WatchedPods.managed(open), .acquired)])
-    #expect(
-      try follow(&tracker, .upserted(fenced), .upserted(fenced))
-        == [.report(try WatchedPods.managed(fenced), .lost)])
-    var other = self.tracker
-    #expect(try follow(&other, .listStarted, .upserted(open), .listFinished) == [])
-  }
-
   @Test("A waiting Pod is reported once")
   func waiting() throws {
-    var tracker = tracker
-    let closed = try WatchedPods.pod(sidecar: .running(started: false), application: .unstarted)
-    let ungated = try WatchedPods.pod("b", usesNativeSidecar: false)
-    _ = try follow(&tracker, .upserted(closed), .upserted(ungated))
+    let pod = try WatchedPods.pod()
+    var tracker = try tracker(pod)
     #expect(tracker.waiting(now: .seconds(4)) == [])
-    #expect(tracker.waiting(now: .seconds(5)) == [try WatchedPods.managed(closed)])
-    _ = try follow(&tracker, .upserted(closed), at: .seconds(6))
+    #expect(tracker.waiting(now: .seconds(5)) == [try WatchedPods.managed(pod)])
+    _ = try follow(&tracker, .upserted(pod), at: .seconds(6))
     #expect(tracker.waiting(now: .seconds(20)) == [])
   }
 
-  @Test("Only applications that run beside another started Pod are contenders")
-  func contenders() throws {
-    var tracker = tracker
-    let standby = try WatchedPods.pod(
-      "b", sidecar: .running(started: false), application: .unstarted)
-    _ = try follow(&tracker, .upserted(try WatchedPods.pod("a")), .upserted(standby))
-    #expect(tracker.contenders().isEmpty)
-    _ = try follow(&tracker, .upserted(try WatchedPods.pod("b", application: .unstarted)))
-    let names = tracker.contenders().mapValues { $0.map(\.reference.name) }
-    #expect(names == [AdmissionFixture.key: ["a"]])
-    // Without a gate an application may run before its Pod has the lock.
-    _ = try follow(&tracker, .upserted(try WatchedPods.pod("a", usesNativeSidecar: false)))
-    #expect(tracker.contenders().isEmpty)
+  @Test(
+    "The sidecar's readiness, or else the holder label, shows an acquisition",
+    arguments: [true, false])
+  func acquired(usesNativeSidecar: Bool) throws {
+    let waiting = try WatchedPods.pod(usesNativeSidecar: usesNativeSidecar)
+    let ready = try WatchedPods.pod(isReady: true, usesNativeSidecar: usesNativeSidecar)
+    #expect(try events(waiting, waiting) == [])
+    #expect(try events(waiting, ready, ready) == [.acquired])
+    // The previous leader has reported it.
+    #expect(try events(ready) == [])
+    let standby = try WatchedPods.pod(standby: "ready", isReady: true)
+    let holder = try WatchedPods.pod(standby: "ready", isReady: true, isLabeled: true)
+    #expect(try events(WatchedPods.pod(standby: "ready"), standby) == [])
+    #expect(try events(standby, holder, holder) == [.acquired])
   }
 
-  @Test("A Pod that runs without its lock for too long is found once")
-  func usurped() async throws {
-    let pods = try ["a", "b"].map { try WatchedPods.managed(try WatchedPods.pod($0)) }
-    var usurped = UsurpedPodDetector()
-    var found: [[String]] = []
-    for second in [0, 5, 10, 15, 20, 40] {
-      let pods = await usurped.find([AdmissionFixture.key: pods], now: .seconds(second)) { _ in
-        "uid-b"
-      }
-      found.append(pods.map(\.reference.name))
-    }
-    #expect(found == [[], [], [], ["a"], [], []])
-    // Unless a recheck was requested.
-    usurped.recheck(pods[0], now: .seconds(40))
-    let again = await usurped.find([AdmissionFixture.key: pods], now: .seconds(45)) { _ in "uid-b" }
-    #expect(again == [pods[0]])
-    // The grace period restarts when the holder is unknown.
-    usurped = UsurpedPodDetector()
-    found = []
-    for (second, owner) in [(0, "uid-b"), (10, nil), (20, "uid-b"), (30, "uid-b"), (35, "uid-b")] {
-      let pods = await usurped.find([AdmissionFixture.key: pods], now: .seconds(second)) { _ in
-        owner
-      }
-      found.append(pods.map(\.reference.name))
-    }
-    #expect(found == [[], [], [], [], ["a"]])
+  @Test("Standbys are reported as waiting, but a terminating Pod is not")
+  func standbys() throws {
+    var tracker = try tracker(
+      WatchedPods.pod("unready"), WatchedPods.pod("holder", isReady: true),
+      WatchedPods.pod("ready", standby: "ready", isReady: true),
+      WatchedPods.pod("terminating", isBeingDeleted: true))
+    #expect(
+      tracker.waiting(now: .seconds(5)).map(\.reference.name).sorted() == ["ready", "unready"])
+  }
+
+  @Test("Each loss is reported once, however many containers it stops")
+  func lost() throws {
+    let running = try WatchedPods.pod()
+    let first = try WatchedPods.pod(others: [restarted("a", ran: 10...20)])
+    let both = try WatchedPods.pod(others: [
+      restarted("a", ran: 10...20), restarted("b", ran: 11...22),
+    ])
+    let again = try WatchedPods.pod(others: [
+      restarted("a", ran: 20...40), restarted("b", ran: 23...40),
+    ])
+    #expect(try events(running, first, both, both) == [.lost])
+    #expect(try events(running, first, both, again, again) == [.lost, .lost])
+    // The previous leader has reported the first loss.
+    #expect(try events(both, both, again) == [.lost])
+  }
+
+  @Test(
+    "Neither an application's own exit code 42 nor another hook's loss is reported",
+    arguments: ["", "fenced: revoked (\(HookIdentity.exactlyOne(variant: "b").grantDirectory))"])
+  func notLost(message: String) throws {
+    let pod = try WatchedPods.pod(others: [
+      restarted("a", ran: 10...20, message: message)
+    ])
+    #expect(try events(WatchedPods.pod(), pod) == [])
+  }
+
+  @Test("Labels are maintained only when all Pods are known, and sooner for those that change")
+  func labelCandidates() throws {
+    let key = AdmissionFixture.key
+    var tracker = try tracker(
+      WatchedPods.pod("a", standby: "ready"), WatchedPods.pod("b", isLabeled: true),
+      WatchedPods.pod("c"))
+    let candidates = try #require(tracker.labelCandidates(now: .zero)[key])
+    #expect(candidates.pods.map(\.reference.name).sorted() == ["a", "b"] && candidates.isChanging)
+    #expect(tracker.labelCandidates(now: .seconds(60))[key]?.isChanging == false)
+    let terminating = try WatchedPods.pod("a", standby: "ready", isBeingDeleted: true)
+    _ = try tracker.apply(.upserted(terminating), now: .seconds(60))
+    #expect(tracker.labelCandidates(now: .seconds(600))[key]?.isChanging == true)
+    _ = try tracker.apply(.listStarted, now: .seconds(600))
+    #expect(tracker.labelCandidates(now: .seconds(600)).isEmpty)
   }
 }

@@ -27,7 +27,7 @@ struct StoppingTests {
 
   @Test("A phase that the Pod garbage collector sets is no proof")
   func garbageCollection() throws {
-    for application in [Report.running(started: true), .terminated(1), .crashing, .unstarted] {
+    for application in [Report.running, .terminated(1), .crashing, .unstarted] {
       let pod = try WatchedPods.pod(
         phase: "Failed", readiness: "ContainersNotReady", sidecar: .terminated(0),
         application: application)
@@ -37,7 +37,7 @@ struct StoppingTests {
 
   @Test("A remaining container means that the Pod has not stopped")
   func leftovers() throws {
-    for left in [Report.running(started: false), .crashing] {
+    for left in [Report.running, .crashing] {
       let pod = try WatchedPods.pod(phase: "Failed", sidecar: .terminated(0), application: left)
       #expect(!pod.hasStopped, "\(left)")
     }
@@ -57,8 +57,6 @@ struct StoppingTests {
       try WatchedPods.pod(phase: "Failed", reason: "Evicted", sidecar: .terminated(0)),
     ]
     for pod in others { #expect(!pod.wasRejectedByKubelet) }
-    // Without a gate the application may run before any sidecar.
-    #expect(
-      try WatchedPods.managed(try WatchedPods.refused(usesNativeSidecar: false)).stage == .starting)
+    #expect(try WatchedPods.managed(refused).stage == .rejected)
   }
 }

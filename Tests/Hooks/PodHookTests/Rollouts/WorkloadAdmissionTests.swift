@@ -9,7 +9,7 @@ import Testing
 
 @Suite("Rollouts: workload admission")
 struct WorkloadAdmissionTests {
-  private let fixture = AdmissionFixture.supervising()
+  private let fixture = AdmissionFixture()
 
   private static func rolling(_ surge: JSONValue, _ unavailable: JSONValue) -> JSONValue {
     ["type": "RollingUpdate", "rollingUpdate": ["maxSurge": surge, "maxUnavailable": unavailable]]
@@ -19,8 +19,7 @@ struct WorkloadAdmissionTests {
     replicas: Int = 1, strategy: JSONValue = rolling("25%", "25%"),
     annotations: [String: JSONValue?] = [:]
   ) -> JSONValue {
-    let container = Pods.container("app", ["command": ["/app"]])
-    let template = Pods.pod(annotations: annotations, spec: ["containers": [container]])
+    let template = Pods.pod(annotations: annotations)
     return ["replicas": .number(String(replicas)), "strategy": strategy, "template": template]
   }
 
@@ -126,8 +125,8 @@ struct WorkloadAdmissionTests {
       try await review(.job, spec).warnings == [
         "unguarded-containers names container agent, which is not in the Pod"
       ])
-    let weak = try await AdmissionFixture().warnings(forTemplate: Pods.app())
-    #expect(weak.map { $0.hasPrefix("--fence restart-all can let") } == [true])
+    let short = try await review(.job, Self.spec(annotations: ["expiration": "5"])).warnings
+    #expect(short.map { $0.hasPrefix("expiration 5 is below 10") } == [true])
   }
 
   @Test("A template must not set the holder label")

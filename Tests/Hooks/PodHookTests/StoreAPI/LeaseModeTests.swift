@@ -31,7 +31,7 @@ import Testing
     #expect(sidecar.argument("--store-server-name") == "hook.ns.svc")
     #expect(sidecar["env"]?.array?.last == ["name": "STORE_CA", "value": "PEM"])
     #expect(sidecar["volumeMounts"]?[0]?["name"]?.string == Self.volume)
-    #expect(pod.container("app")?["volumeMounts"] == nil)
+    #expect(pod.container("app")?["volumeMounts"] == [Pods.grantMount])
     let token = pod["spec"]?["volumes"]?[0]?["projected"]?["sources"]?[0]?["serviceAccountToken"]
     #expect(token == ["audience": "hook.ns.svc", "expirationSeconds": 86_400, "path": "token"])
     #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundPorts") == "9444")
@@ -43,8 +43,9 @@ import Testing
     let original = try await fixture().admit(Pods.pod()).pod
     let copy = try await fixture("10.0.0.9:443").admit(original)
     #expect(copy.sidecar.argument("--store-address") == "10.0.0.9:443")
-    #expect(copy.pod.names(of: "volumes") == [Self.volume])
-    #expect(try await AdmissionFixture().admit(original).pod.names(of: "volumes") == [])
+    let grant = "exactly-one-pod-sidecar-grant"
+    #expect(copy.pod.names(of: "volumes") == [Self.volume, grant])
+    #expect(try await AdmissionFixture().admit(original).pod.names(of: "volumes") == [grant])
   }
 
   @Test func admitsNothingBeforeTheFirstCheckAndStaysReadyAfterIt() async throws {
@@ -83,11 +84,14 @@ import Testing
       let pod = Pods.pod(
         expiration: expiration, annotations: ["length": length.map(JSONValue.string)])
       let root = try JSONDocument(parsing: pod.encoded).root
-      let rules = PodAnnotations.Rules(
-        expiration: 1...3600, length: length == nil ? nil : 1...1000, usesLeases: true)
+      let locks = LockClaimProvider(
+        store: AdmissionFixture().store, claimTTL: .seconds(120), usesLeases: true)
+      let permits = PermitAdmissionFixture(usesLeases: true).hook.claims
+      let claims: any ClaimProvider = length == nil ? locks : permits
       let annotations = try #require(try root.field("metadata", "annotations"))
-      return rules.warnings(
-        for: try PodAnnotations(reading: annotations, of: .exactlyOne(variant: nil), by: rules))
+      return claims.warnings(
+        for: try PodAnnotations(
+          reading: annotations, of: .exactlyOne(variant: nil), by: claims.annotationRules))
     }
     #expect(try read("59").first?.hasPrefix("expiration 59 is short for Leases") == true)
     #expect(try read("60") + read("10", length: "200") == [])

@@ -18,28 +18,28 @@ struct AdmissionFixture {
   /// 2026-11-21T09:00:00Z
   static let today = 1_795_251_600
   static let key = NamespacedKey(namespace: "demo", key: "k")
-  static let template = SidecarTemplate(image: "hook:1", fence: .restartAll, probePort: 65531)
+  static let template = SidecarTemplate(image: "hook:1", probePort: 65531)
 
+  /// - Parameters:
+  ///   - images: The registry; `nil` turns look-ups off.
+  ///   - identity: Replaces the lock hook's identity and `variant`.
+  ///   - change: Changes `template`.
   init(
-    _ template: SidecarTemplate = Self.template, variant: String? = nil,
-    sharing other: AdmissionFixture? = nil, releaseDelay: Duration = .zero
+    _ template: SidecarTemplate = Self.template, images: StubImages? = nil, variant: String? = nil,
+    identity: HookIdentity? = nil, releaseDelay: Duration = .zero,
+    change: (inout SidecarTemplate) -> Void = { _ in }
   ) {
-    self.init(
-      template, .exactlyOne(variant: variant), sharing: other, releaseDelay: releaseDelay)
-  }
-
-  init(
-    _ template: SidecarTemplate, _ identity: HookIdentity, sharing other: AdmissionFixture? = nil,
-    releaseDelay: Duration = .zero
-  ) {
-    self.identity = identity
-    store = other?.store ?? ScriptedStore(time: time)
+    var template = template
+    change(&template)
+    self.identity = identity ?? .exactlyOne(variant: variant)
+    store = ScriptedStore(time: time)
     let claims = LockClaimProvider(
-      store: store, claimTTL: template.usesNativeSidecar ? .seconds(120) : nil,
+      store: store, claimTTL: .seconds(120),
       releaseDelay: releaseDelay,
       wallClock: { Self.today })
     hook = PodAdmission(
-      identity: identity, template: template, claims: claims, time: time, wallClock: { Self.today })
+      identity: self.identity, template: template, claims: claims, images: images,
+      canLabelHolders: true, time: time, wallClock: { Self.today })
   }
 
   func review(_ review: JSONValue) async throws -> PodAdmission.Verdict {
@@ -59,6 +59,27 @@ struct AdmissionFixture {
     return try Admitted(verdict, pod, identity)
   }
 
+  /// Expects that the Pod, and a template of it, are refused without a call to the store.
+  func expectRefusal(
+    of pod: JSONValue, _ outcome: AdmissionOutcome, mentioning parts: String...,
+    sourceLocation: SourceLocation = #_sourceLocation
+  ) async throws {
+    let verdict = try await create(pod)
+    let message = try #require(verdict.response.denial?.message, sourceLocation: sourceLocation)
+    #expect(verdict.outcome == outcome && store.calls == [], sourceLocation: sourceLocation)
+    for part in parts { #expect(message.contains(part), sourceLocation: sourceLocation) }
+    let predicted = try await warnings(forTemplate: pod)
+    #expect(
+      predicted.map { $0.hasSuffix(" refuse the Pods: \(message)") } == [true],
+      sourceLocation: sourceLocation)
+  }
+
+  func warnings(forTemplate pod: JSONValue) async throws -> [String] {
+    await hook.warnings(
+      forTemplate: try JSONDocument(parsing: pod.encoded).root, namespace: "demo",
+      deadline: time.now + .seconds(9))
+  }
+
   /// Makes another Pod hold the lock.
   @discardableResult
   func occupy(
@@ -67,8 +88,8 @@ struct AdmissionFixture {
     let holder = Holder(
       pod: "other-1", podUID: "other-uid", node: "node-7", owner: owner, since: Self.today - 90)
     let result = try await store.memory.acquire(key, as: holder, ttl: ttl, deadline: .zero)
-    guard case .granted(let lease) = result else { throw Occupied() }
-    return lease.token
+    guard case .granted(let grant) = result else { throw Occupied() }
+    return grant.token
   }
 
   struct Occupied: Error {}

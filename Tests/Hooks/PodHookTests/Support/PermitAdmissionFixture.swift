@@ -17,14 +17,14 @@ struct PermitAdmissionFixture {
   let hook: PodAdmission
   let identity: HookIdentity
 
-  static let template = SidecarTemplate(image: "hook:1", fence: .restartAll, probePort: 65530)
+  static let template = SidecarTemplate(image: "hook:1", probePort: 65530)
 
   /// - Parameter locks: A shared lock store; `nil` creates one.
   init(
     _ template: SidecarTemplate = Self.template, variant: String? = nil,
     claimTTL: Duration = .seconds(120), heartbeatInterval: Duration = .seconds(30),
     staleAfter: Duration = .seconds(120), time: ManualTime = ManualTime(),
-    locks: ScriptedStore? = nil
+    locks: ScriptedStore? = nil, usesLeases: Bool = false
   ) {
     self.time = time
     self.locks = locks ?? ScriptedStore(time: time)
@@ -35,7 +35,7 @@ struct PermitAdmissionFixture {
     let claims = PermitClaimProvider(
       semaphore: Semaphore(store: queue, locks: self.locks, name: "at-least", time: time),
       locks: self.locks, claimTTL: claimTTL, heartbeatInterval: heartbeatInterval,
-      gauges: gauges)
+      gauges: gauges, usesLeases: usesLeases)
     hook = PodAdmission(
       identity: identity, template: template, claims: claims, wallClock: { AdmissionFixture.today })
   }

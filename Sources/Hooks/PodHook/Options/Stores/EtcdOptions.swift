@@ -101,7 +101,7 @@ struct EtcdSettings: Sendable {
   var sidecarAccess: SidecarStoreAccess {
     var access = SidecarStoreAccess(
       arguments: ["--etcd-addresses", text],
-      secretArguments: ["--etcd-credentials-directory", SidecarTemplate.secretPath],
+      secretArguments: ["--etcd-credentials-directory", SidecarSettings.secretDirectory],
       needsSecret: access.needsSecret(usesTLS: usesTLS),
       ports: Set(addresses.map(\.port)), hosts: Set(addresses.map(\.host)))
     if timeout != Self.defaultTimeout { access.arguments += ["--etcd-timeout", timeout.text] }

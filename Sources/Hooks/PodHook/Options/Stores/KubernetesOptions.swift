@@ -104,8 +104,6 @@ package struct ClusterConfiguration: Sendable {
   /// Why `access` is `nil` although it was requested.
   var accessError: String?
   var isReaperEnabled: Bool
-  /// Whether to delete Pods that keep running while another Pod holds their lock.
-  var deletesUsurped = false
   /// The namespace of the webhook's Service, Secret and Leases.
   var namespace = ""
   /// The name of the webhook's Service.
@@ -126,28 +124,6 @@ package struct ClusterConfiguration: Sendable {
       return try SmallFile.read(path, limit: 4 << 20)
     } catch {
       throw Unreadable(description: error.reason)
-    }
-  }
-}
-
-/// The option that deletes usurped Pods: those that keep running while another Pod holds their
-/// lock.
-package struct UsurpationOptions: ParsableArguments {
-  @Flag(
-    inversion: .prefixedNo,
-    help: """
-      Delete a Pod that keeps running while another Pod holds its lock. Needs --enable-reaper \
-      (default: no).
-      """)
-  package var reaperDeletesUsurped: Bool?
-
-  package init() {}
-
-  package func resolve(_ reader: inout OptionReader, _ cluster: inout ClusterConfiguration) {
-    cluster.deletesUsurped = reader.bool(
-      "reaper-deletes-usurped", flag: reaperDeletesUsurped, default: false)
-    if cluster.deletesUsurped, !cluster.isReaperEnabled {
-      reader.reject("reaper-deletes-usurped", value: "true", allowed: "true with --enable-reaper")
     }
   }
 }

@@ -134,7 +134,7 @@ struct RedisSettings: Sendable {
   func sidecarAccess(_ option: String, _ addresses: [RedisAddress]) -> SidecarStoreAccess {
     SidecarStoreAccess(
       arguments: [option, Self.text(addresses)],
-      secretArguments: ["--redis-credentials-directory", SidecarTemplate.secretPath],
+      secretArguments: ["--redis-credentials-directory", SidecarSettings.secretDirectory],
       needsSecret: access.needsSecret(usesTLS: addresses.contains(where: \.usesTLS)),
       ports: Set(addresses.map(\.port)), hosts: Set(addresses.map(\.host)))
   }

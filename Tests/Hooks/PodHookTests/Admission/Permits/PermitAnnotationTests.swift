@@ -89,7 +89,7 @@ import Testing
       Pods.permitPod(length: length, expiration: expiration))
     #expect(admitted.sidecar.argument("--length") == "\(permits)")
     #expect(admitted.sidecar.argument("--lock-seconds") == "\(seconds)")
-    #expect(admitted.verdict.response.warnings == [PermitAdmissionFixture.template.fenceWarning])
+    #expect(admitted.verdict.response.warnings == [])
     #expect(try await webhookFixture.queue.numbers().length == permits)
   }
 

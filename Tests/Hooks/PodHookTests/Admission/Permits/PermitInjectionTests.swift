@@ -14,27 +14,21 @@ import Testing
   private func sidecar(
     _ token: Token, length: Int = 2, lockSeconds: Int = 10, interval: Int = 30, stale: Int = 120
   ) throws -> JSONValue {
-    var sidecar = try WholePodTests.sidecar(
-      token, key: "demo/k", expiration: 1, margin: 1, grace: 30)
-    sidecar["name"] = "at-least-semaphore-pod-sidecar"
-    sidecar["startupProbe"]?["httpGet"]?["port"] = 65530
-    sidecar["args"] = .array(
-      [
-        "sidecar", "demo/k", token.text, "--length", "\(length)", "--lock-seconds",
-        "\(lockSeconds)", "--heartbeat-interval-seconds", "\(interval)",
-        "--stale-threshold-seconds", "\(stale)", "--fence", "restart-all",
-        "--termination-grace-period-seconds", "30", "--probe-address", ":65530", "--queue", "q:1",
-      ].map { .string($0) })
-    return sidecar
+    try WholePodTests.sidecar(
+      token, of: .atLeastSemaphore(variant: nil), port: 65530,
+      terms: [
+        "--length", "\(length)", "--lock-seconds", "\(lockSeconds)",
+        "--heartbeat-interval-seconds", "\(interval)", "--stale-threshold-seconds", "\(stale)",
+      ])
   }
 
   private var template: SidecarTemplate {
     var template = PermitAdmissionFixture.template
-    template.storeArguments = ["--queue", "q:1"]
+    template.storeArguments = WholePodTests.storeArguments
     return template
   }
 
-  @Test func aGrantedPodGetsItsSidecarAndTwoLabels() async throws {
+  @Test func aGrantedPodGetsItsSidecarSupervisorsAndTwoLabels() async throws {
     let webhookFixture = PermitAdmissionFixture(template)
     let before = Pods.permitPod(spec: ["initContainers": [Pods.container("migrate")]])
     let admitted = try await webhookFixture.admit(before)
@@ -44,9 +38,10 @@ import Testing
     expected["metadata"]?["labels"] = [:]
     expected["metadata"]?["labels"]?["\(Self.domain)/managed"] = "true"
     expected["metadata"]?["labels"]?["\(Self.domain)/lock-id"] = .string(admitted.token.publicID)
-    expected["spec"]?["initContainers"] = [
-      try sidecar(admitted.token), Pods.container("migrate"),
-    ]
+    for name in ["migrate", "app"] {
+      WholePodTests.supervise(name, in: &expected, by: webhookFixture.identity)
+    }
+    expected.insertContainer(try sidecar(admitted.token), in: "initContainers", first: true)
     #expect(admitted.pod.differences(from: expected) == [])
     try await webhookFixture.expectNoLock()
   }
@@ -103,13 +98,13 @@ import Testing
     let id = admitted.token.publicID
     let address = "unix:@at-least-semaphore-pod-sidecar-\(id)"
     #expect(admitted.sidecar.argument("--probe-address") == address)
-    let probe = admitted.sidecar["startupProbe"]
+    let probe = admitted.sidecar["readinessProbe"]
     #expect(probe?["httpGet"] == nil)
     #expect(
       probe?["exec"]?["command"]
         == [
           "/at-least-semaphore-pod-hook", "sidecar", "check", "--probe-address", .string(address),
-          "--path", .string("/startupz/\(id)"),
+          "--path", .string("/held/\(id)"),
         ])
   }
 
@@ -117,7 +112,7 @@ import Testing
     let webhookFixture = PermitAdmissionFixture(template, variant: "blue")
     let admitted = try await webhookFixture.admit(Pods.permitPod(variant: "blue"))
     #expect(admitted.sidecar["name"] == "at-least-semaphore-pod-sidecar-blue")
-    #expect(admitted.sidecar.argument("--variant") == "blue")
+    #expect(admitted.pod.names(of: "volumes") == ["at-least-semaphore-pod-sidecar-blue-grant"])
     #expect(admitted.pod.label("blue.\(Self.domain)/managed") == "true")
     #expect(admitted.pod.label("\(Self.domain)/managed") == nil)
     #expect(try await webhookFixture.create(Pods.permitPod()).outcome == .notGuarded)

@@ -7,14 +7,6 @@ import Testing
 
 /// Where a container's command comes from, and what happens if it is unknown.
 @Suite struct CommandResolutionTests {
-  private static func pod(
-    _ fields: [String: JSONValue] = [:], annotations: [String: JSONValue?] = [:]
-  ) -> JSONValue {
-    var pod = Pods.pod(annotations: annotations)
-    pod.editContainer { for (name, value) in fields { $0[name] = value } }
-    return pod
-  }
-
   /// The image's ENTRYPOINT and CMD, the container's fields, and the wrapped part of `command`.
   private static let combinations: [([String], [String], [String: JSONValue], [String])] = [
     (["/ep"], ["cmd"], [:], ["/ep", "cmd"]),
@@ -33,8 +25,8 @@ import Testing
     entrypoint: [String], cmd: [String], fields: [String: JSONValue], expected: [String]
   ) async throws {
     let images = StubImages(["nginx": (entrypoint, cmd)])
-    let fixture = AdmissionFixture.supervising(images)
-    let admitted = try await fixture.admit(Self.pod(fields))
+    let fixture = AdmissionFixture(images: images)
+    let admitted = try await fixture.admit(Pods.withoutCommand(fields))
     let isLookedUp = fields["command"]?[0] == nil
     #expect(admitted.pod.command() == Pods.wrapper() + expected)
     #expect(admitted.pod.container("app")?["args"] == fields["args"])
@@ -50,8 +42,8 @@ import Testing
   @Test func annotationReplacesTheLookUp() async throws {
     let images = StubImages([:])
     let text = #"{"app": {"entrypoint": null, "cmd": ["a", "$(B)"], "stopSignal": "SIGINT"}}"#
-    let admitted = try await AdmissionFixture.supervising(images).admit(
-      Self.pod(annotations: ["image-commands": .string(text)]))
+    let admitted = try await AdmissionFixture(images: images).admit(
+      Pods.withoutCommand(annotations: ["image-commands": .string(text)]))
     #expect(admitted.pod.command() == Pods.wrapper(["--stop-signal", "SIGINT"]) + ["a", "$$(B)"])
     #expect(admitted.pod.container("app")?["image"] == "nginx" && images.calls == [])
   }
@@ -62,15 +54,15 @@ import Testing
     #"{"app": {"cmd": ["\u0000"]}}"#,
   ])
   func malformedAnnotationIsRefused(text: String) async throws {
-    try await AdmissionFixture.supervising().expectRefusal(
+    try await AdmissionFixture().expectRefusal(
       of: Pods.app(annotations: ["image-commands": .string(text)]), .invalidAnnotation,
       mentioning: "image-commands must be")
   }
 
   @Test func eachImageIsLookedUpOnceAndTheStoreKeepsItsTime() async throws {
     let images = StubImages(["nginx": (["/ep"], [])])
-    let containers = ["a", "b"].map { Pods.container($0, ["image": "nginx"]) }
-    _ = try await AdmissionFixture.supervising(images).admit(
+    let containers = ["a", "b"].map { Pods.container($0, ["image": "nginx", "command": []]) }
+    _ = try await AdmissionFixture(images: images).admit(
       Pods.pod(spec: ["containers": .array(containers), "imagePullSecrets": [["name": "pull"]]]))
     let call = StubImages.Call(
       image: "nginx", pullSecrets: ["pull"], namespace: "demo", timeout: .milliseconds(7500))
@@ -87,84 +79,64 @@ import Testing
       ),
     ]
     for (fields, options) in cases {
-      let admitted = try await AdmissionFixture.supervising(images).admit(Self.pod(fields))
+      let admitted = try await AdmissionFixture(images: images).admit(Pods.withoutCommand(fields))
       #expect(admitted.pod.command() == Pods.wrapper(options) + ["/ep"])
     }
   }
 
   @Test func emptyCommandIsRefused() async throws {
-    try await AdmissionFixture.supervising(StubImages(["nginx": ([], [])])).onKubernetes(minor: 36)
-      .expectRefusal(of: Self.pod(), .cannotFence, mentioning: "container app has nothing to run")
+    try await AdmissionFixture(images: StubImages(["nginx": ([], [])]))
+      .expectRefusal(
+        of: Pods.withoutCommand(), .cannotFence, mentioning: "container app has nothing to run")
   }
 
-  @Test func timeoutIsRefusedInsteadOfFallingBack() async throws {
-    let (fixture, pod) = (await fixture().onKubernetes(minor: 36), Self.pod(["image": "slow"]))
+  @Test func timeoutIsATemporaryRefusal() async throws {
+    let fixture = fixture()
+    let pod = Pods.withoutCommand(["image": "slow"])
     try await fixture.expectRefusal(of: pod, .cannotFence, mentioning: "container app", "retry")
     #expect(try await fixture.warnings(forTemplate: pod).first?.contains("may refuse") == true)
   }
 
   @Test func staleDigestWarnsUnlessTheImageIsAlwaysPulled() async throws {
-    let fixture = await AdmissionFixture.supervising(
-      StubImages(["nginx": (["/ep"], [])], staleReason: "status 503")
-    ).onKubernetes(minor: 36)
+    let fixture = AdmissionFixture(
+      images:
+        StubImages(["nginx": (["/ep"], [])], staleReason: "status 503")
+    )
     try await fixture.expectRefusal(
-      of: Self.pod(["imagePullPolicy": "Always"]), .cannotFence, mentioning: "Always", "status 503")
-    let warnings = try await fixture.admit(Self.pod()).verdict.response.warnings
+      of: Pods.withoutCommand(["imagePullPolicy": "Always"]), .cannotFence, mentioning: "Always",
+      "status 503")
+    let warnings = try await fixture.admit(Pods.withoutCommand()).verdict.response.warnings
     #expect(warnings.map { $0.contains("last known digest") && $0.hasSuffix("503") } == [true])
   }
 
-  // MARK: - Fallback
+  // MARK: - Pods that cannot be supervised
 
   private static let obstacles: [(JSONValue, String)] = [
-    (pod(["image": "missing"]), "app: no such image"),
-    (pod(["imagePullPolicy": "Never"]), "imagePullPolicy is Never"),
-    (pod(["image": "s6"]), "container app runs /init"),
-    (pod(["command": ["/sbin/init"]]), "must be PID 1"),
-    (pod(["command": ["/init"]]), "/./init if that is not an init system"),
-    (pod(annotations: ["fence": "restart-all"]), "requests fence restart-all"),
+    (Pods.withoutCommand(["image": "missing"]), "app: no such image"),
+    (Pods.withoutCommand(["imagePullPolicy": "Never"]), "imagePullPolicy is Never"),
+    (Pods.withoutCommand(["image": "s6"]), "container app runs /init"),
+    (Pods.withoutCommand(["command": ["/sbin/init"]]), "must be PID 1"),
+    (Pods.withoutCommand(["command": ["/init"]]), "/./init if that is not an init system"),
   ]
 
-  private func fixture(isAutomatic: Bool = true) -> AdmissionFixture {
-    .supervising(StubImages(["nginx": (["/ep"], []), "s6": (["/init"], [])])) {
-      $0.isFenceAutomatic = isAutomatic
-    }
+  private func fixture() -> AdmissionFixture {
+    AdmissionFixture(images: StubImages(["nginx": (["/ep"], []), "s6": (["/init"], [])]))
   }
 
   @Test(arguments: obstacles)
-  func newClustersFallBackWithAWarning(pod: JSONValue, reason: String) async throws {
-    let admitted = try await fixture().onKubernetes(minor: 36).admit(pod)
-    #expect(admitted.sidecar.argument("--fence") == "restart-all")
-    #expect(admitted.sidecar["args"]?.words?.contains("--cover-grace-period") == true)
-    #expect(admitted.sidecar["restartPolicyRules"] != nil && admitted.sidecar["lifecycle"] == nil)
-    #expect(admitted.pod.container("app") == pod.container("app"))
-    #expect(admitted.pod["spec"]?["volumes"] == nil)
-    let warnings = admitted.verdict.response.warnings
-    #expect(warnings.first?.hasPrefix("using fence restart-all") == true)
-    #expect(warnings.last?.contains(reason) == true)
-  }
-
-  @Test(arguments: obstacles)
-  func otherwiseThePodIsRefused(pod: JSONValue, reason: String) async throws {
-    try await fixture().expectRefusal(of: pod, .cannotFence, mentioning: reason, "1.36")
-    try await fixture().onKubernetes(minor: 35).expectRefusal(
-      of: pod, .cannotFence, mentioning: reason, "1.36")
-    try await fixture(isAutomatic: false).onKubernetes(minor: 36).expectRefusal(
-      of: pod, .cannotFence, mentioning: reason, "no fallback")
+  func podIsRefusedWithWhatToChange(pod: JSONValue, reason: String) async throws {
+    try await fixture().expectRefusal(of: pod, .cannotFence, mentioning: reason, "set command")
   }
 
   @Test func withoutLookUpsTheRefusalSaysWhatToSet() async throws {
-    try await AdmissionFixture.supervising().expectRefusal(
-      of: Self.pod(), .cannotFence, mentioning: "container app", "set command", "/image-commands")
+    try await AdmissionFixture().expectRefusal(
+      of: Pods.withoutCommand(), .cannotFence, mentioning: "container app", "set command",
+      "/image-commands")
   }
 
   @Test func initSystemIsSupervisedWhereItIsNotPID1Anyway() async throws {
     let admitted = try await fixture().admit(
       Pods.app(["command": ["/init"]], spec: ["shareProcessNamespace": true]))
     #expect(admitted.pod.command() == Pods.wrapper() + ["/init"])
-  }
-
-  @Test func unknownFenceIsRefused() async throws {
-    try await fixture().expectRefusal(
-      of: Pods.app(annotations: ["fence": "none"]), .invalidAnnotation, mentioning: "restart-all")
   }
 }

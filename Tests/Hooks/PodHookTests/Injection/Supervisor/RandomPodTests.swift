@@ -33,6 +33,7 @@ import Testing
 
     mutating func container(_ name: String) -> JSONValue {
       var container = Pods.container(name, ["image": pick(["both", "cmd", "entrypoint"])])
+      container["command"] = nil
       for field in ["command", "args"] where pick([true, false]) { container[field] = words() }
       for probe in ["startupProbe", "livenessProbe", "readinessProbe"] {
         container[probe] = handler()
@@ -73,23 +74,39 @@ import Testing
     return escaped(image.entrypoint) + (arguments ?? escaped(image.cmd))
   }
 
-  @Test(arguments: 0..<8 as Range<UInt64>)
-  func wrappingIsIdempotentAndReversible(seed: UInt64) async throws {
+  @Test(arguments: 0..<8 as Range<UInt64>, [true, false])
+  func wrappingIsIdempotentAndReversible(seed: UInt64, usesNativeSidecar: Bool) async throws {
     var generator = Generator(random: SeededRandom(seed: seed))
     for _ in 0..<25 {
       let pod = generator.pod()
-      let fixture = AdmissionFixture.supervising(StubImages(Self.images)) {
+      let fixture = AdmissionFixture(images: StubImages(Self.images)) {
+        $0.usesNativeSidecar = usesNativeSidecar
         $0.resolverConfiguration = "nameserver 10.96.0.10\n"
+      }
+      let unguarded = pod.annotation(Pods.domain + "/unguarded-containers") ?? ""
+      let initNames = pod.names(of: "initContainers")
+      let names = initNames + pod.names(of: "containers")
+      let needsNativeSidecar =
+        pod["spec"]?["restartPolicy"] == "Never" || initNames.contains { !unguarded.contains($0) }
+      if needsNativeSidecar, !usesNativeSidecar {
+        try await fixture.expectRefusal(
+          of: pod, .cannotFence, mentioning: "without native sidecars")
+        continue
       }
       let admitted = try await fixture.admit(pod).pod
       let again = try await fixture.create(admitted)
       #expect(again.outcome == .reinvoked && again.response.patch == nil)
-      // A copy under another fence loses the supervisor.
-      let restored = try await AdmissionFixture().admit(admitted).pod
-      #expect(restored["spec"]?["volumes"] == pod["spec"]?["volumes"])
+      // In a copy that guards only a new container, the others lose their supervisors.
+      var copy = admitted
+      copy["metadata"]?["annotations"]?[Pods.domain + "/unguarded-containers"] =
+        .string(names.joined(separator: ","))
+      copy.insertContainer(Pods.container("new"), in: "containers")
+      let restored = try await AdmissionFixture().admit(copy).pod
+      let volumes = pod["spec"]?["volumes"]?.array ?? []
+      #expect(restored["spec"]?["volumes"]?.array == volumes + [Pods.grantVolume])
+      #expect(restored.names(of: "initContainers") == ["exactly-one-pod-sidecar"] + initNames)
 
-      let unguarded = pod.annotation(Pods.domain + "/unguarded-containers") ?? ""
-      for name in pod.names(of: "initContainers") + pod.names(of: "containers") {
+      for name in names {
         let before = try #require(pod.container(name))
         let after = try #require(admitted.container(name))
         if unguarded.contains(name) {

@@ -5,73 +5,17 @@ import Testing
 
 @testable import PodHook
 
-/// The sidecar, the volumes and the choice of containers in a supervised Pod.
+/// Which containers are supervised, which Pods can be standbys, and the sidecar's DNS settings.
 @Suite struct SupervisedPodTests {
-  @Test func wholePod() async throws {
-    let before = Pods.app(["args": ["$(MODE)"]])
-    let admitted = try await AdmissionFixture.supervising().admit(before)
-    let (id, directory) = (admitted.token.publicID, JSONValue.string(Pods.leaseDirectory))
-    var sidecar = try WholePodTests.sidecar(
-      admitted.token, key: "demo/k", expiration: 60, margin: 3, grace: 30)
-    sidecar["args"] = .words([
-      "sidecar", "demo/k", admitted.token.text, "--expiration-seconds", "60",
-      "--fence-margin-seconds", "3", "--fence", "supervisor", "--termination-grace-period-seconds",
-      "30", "--probe-address", ":65531", "--shared-directory", Pods.leaseDirectory,
-    ])
-    sidecar["restartPolicyRules"] = nil
-    sidecar["startupProbe"] = nil
-    sidecar["lifecycle"] = [
-      "postStart": ["exec": ["command": ["/pod-supervisor", "install", directory]]]
-    ]
-    sidecar["readinessProbe"] = [
-      "httpGet": ["path": .string("/held/\(id)"), "port": 65531], "periodSeconds": 1,
-      "timeoutSeconds": 1, "failureThreshold": 3,
-    ]
-    sidecar["volumeMounts"] = [["name": "exactly-one-pod-sidecar-lease", "mountPath": directory]]
-    var expected = before
-    expected["metadata"] = admitted.pod["metadata"]
-    expected["spec"]?["initContainers"] = [sidecar]
-    expected["spec"]?["volumes"] = [
-      [
-        "name": "exactly-one-pod-sidecar-lease",
-        "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"],
-      ]
-    ]
-    expected.editContainer {
-      $0["command"] = .words(Pods.wrapper() + ["/app"])
-      $0["volumeMounts"] = [Pods.leaseMount]
-    }
-    #expect(admitted.pod.differences(from: expected) == [])
-    #expect(admitted.verdict.response.warnings == [])
-  }
-
-  @Test func semaphoreUsesTheSameSupervisor() async throws {
-    let fixture = PermitAdmissionFixture(SidecarTemplate(image: "hook:1", probePort: 65530))
-    let admitted = try await fixture.admit(
-      Pods.permitPod(spec: ["containers": [Pods.runnable("app")]]))
-    let directory = "/.hippocampus/at-least-semaphore-pod-sidecar"
-    #expect(admitted.pod.command()?.first == directory + "/pod-supervisor")
-    #expect(admitted.sidecar.argument("--shared-directory") == directory)
-  }
-
-  @Test(arguments: [(60, "3"), (9, "3"), (8, "2"), (2, "0")])
-  func marginDoesNotDependOnTheContainers(expiration: Int, margin: String) async throws {
-    let containers = JSONValue.array((0..<5).map { Pods.runnable("c\($0)") })
-    let admitted = try await AdmissionFixture.supervising().admit(
-      Pods.pod(expiration: "\(expiration)", spec: ["containers": containers]))
-    #expect(admitted.sidecar.argument("--fence-margin-seconds") == margin)
-    #expect(!admitted.verdict.response.warnings.contains { $0.contains("is short for") })
-  }
-
   @Test(arguments: [SidecarTemplate.Position.first, .last])
   func containersAfterTheSidecarAreWrapped(position: SidecarTemplate.Position) async throws {
     let inits: JSONValue = [
-      Pods.container("istio-init"), Pods.container("setup"), Pods.runnable("migrate"),
-      Pods.runnable("log", ["restartPolicy": "Always"]),
+      Pods.container("istio-init"), Pods.container("setup"), Pods.container("migrate"),
+      Pods.container("log", ["restartPolicy": "Always"]),
     ]
     let pod = Pods.app(
       annotations: ["unguarded-containers": " setup, "], spec: ["initContainers": inits])
-    let admitted = try await AdmissionFixture.supervising { $0.position = position }.admit(pod)
+    let admitted = try await AdmissionFixture { $0.position = position }.admit(pod)
     for name in ["istio-init", "setup"] {
       #expect(admitted.pod.container(name) == pod.container(name))
     }
@@ -87,7 +31,7 @@ import Testing
     let pod = Pods.app(annotations: [
       "unguarded-containers": "agent", "image-commands": #"{"other": {}}"#,
     ])
-    let admitted = try await AdmissionFixture.supervising().admit(pod)
+    let admitted = try await AdmissionFixture().admit(pod)
     #expect(
       admitted.verdict.response.warnings == [
         "unguarded-containers names container agent, which is not in the Pod",
@@ -96,11 +40,11 @@ import Testing
   }
 
   @Test func podWithoutGuardedContainersIsRefused() async throws {
-    try await AdmissionFixture.supervising().expectRefusal(
+    try await AdmissionFixture().expectRefusal(
       of: Pods.app(annotations: ["unguarded-containers": "app"]), .cannotFence,
       mentioning: "no container is guarded", "/unguarded-containers")
-    try await AdmissionFixture.supervising().expectRefusal(
-      of: Pods.pod(spec: ["containers": [Pods.runnable("istio-proxy")]]), .cannotFence,
+    try await AdmissionFixture().expectRefusal(
+      of: Pods.pod(spec: ["containers": [Pods.container("istio-proxy")]]), .cannotFence,
       mentioning: "add an application container")
   }
 
@@ -115,18 +59,18 @@ import Testing
     let context: JSONValue = [
       "allowPrivilegeEscalation": .bool(escalates), "capabilities": ["add": ["NET_BIND_SERVICE"]],
     ]
-    let admitted = try await AdmissionFixture.supervising().admit(
+    let admitted = try await AdmissionFixture().admit(
       Pods.app(["securityContext": context], spec: ["securityContext": podContext]))
     let warnings = admitted.verdict.response.warnings
-    #expect(warnings.map { $0.hasSuffix("fence: restart-all") } == (warns ? [true] : []))
+    #expect(warnings.map { $0.contains("setcap") } == (warns ? [true] : []))
   }
 
   @Test(arguments: ["Always", "OnFailure", "Never"], ["containers", "initContainers"])
   func unguardedContainerThatOutlivesAJobWarns(restartPolicy: String, list: String) async throws {
     var pod = Pods.app(
       annotations: ["unguarded-containers": "log"], spec: ["restartPolicy": .string(restartPolicy)])
-    pod.insertContainer(Pods.runnable("log"), in: list)
-    let warnings = try await AdmissionFixture.supervising().admit(pod).verdict.response.warnings
+    pod.insertContainer(Pods.container("log"), in: list)
+    let warnings = try await AdmissionFixture().admit(pod).verdict.response.warnings
     let warns = restartPolicy != "Always" && list == "containers"
     #expect(warnings.map { $0.contains("unguarded container log") } == (warns ? [true] : []))
   }
@@ -136,7 +80,7 @@ import Testing
   private static let ready: [String: JSONValue?] = ["standby": "ready"]
 
   @Test func readyStandbyWaitsWithoutSidecarProbes() async throws {
-    let fixture = AdmissionFixture.supervising()
+    let fixture = AdmissionFixture()
     try await fixture.occupy()
     let admitted = try await fixture.admit(
       Pods.app(["startupProbe": ["tcpSocket": ["port": 80]]], annotations: Self.ready))
@@ -148,10 +92,10 @@ import Testing
   private static let unreadyStandbys: [(JSONValue, String)] = [
     (Pods.app(annotations: ["standby": "yes"]), "standby must be"),
     (Pods.app(annotations: ["standby": "ready", "policy": "deny"]), "policy: wait"),
-    (Pods.app(annotations: ["standby": "ready", "fence": "restart-all"]), "needs the supervisor"),
-    (Pods.pod(annotations: ready), "container app is unknown"),
     (Pods.app(annotations: ready, spec: ["restartPolicy": "Never"]), "restartPolicy"),
-    (Pods.app(annotations: ready, spec: ["initContainers": [Pods.runnable("db")]]), "container db"),
+    (
+      Pods.app(annotations: ready, spec: ["initContainers": [Pods.container("db")]]), "container db"
+    ),
     (Pods.app(["readinessProbe": https], annotations: ready), "uses HTTPS"),
     (Pods.app(["lifecycle": ["postStart": http]], annotations: ready), "postStart"),
     (Pods.app(["livenessProbe": http], annotations: ready, spec: ["hostNetwork": true]), "ports"),
@@ -161,15 +105,13 @@ import Testing
 
   @Test(arguments: unreadyStandbys)
   func standbyThatCannotBeReadyIsRefused(pod: JSONValue, advice: String) async throws {
-    try await AdmissionFixture.supervising().onKubernetes(minor: 36).expectRefusal(
+    try await AdmissionFixture().expectRefusal(
       of: pod, .invalidStandby, mentioning: advice)
   }
 
-  @Test func readyStandbyNeedsTheSupervisorAndTheReaper() async throws {
+  @Test func readyStandbyNeedsTheReaper() async throws {
     let pod = Pods.app(annotations: Self.ready)
-    try await AdmissionFixture.supervising { $0.fence = .liveness }.expectRefusal(
-      of: pod, .invalidStandby, mentioning: "fence is liveness")
-    var fixture = AdmissionFixture.supervising()
+    var fixture = AdmissionFixture()
     fixture.hook.canLabelHolders = false
     try await fixture.expectRefusal(of: pod, .invalidStandby, mentioning: "--enable-reaper")
   }
@@ -184,12 +126,12 @@ import Testing
     (["hostNetwork": true, "dnsPolicy": "ClusterFirstWithHostNet"], false),
   ]
 
-  @Test(arguments: policies, [Fence.supervisor, .restartAll])
+  @Test(arguments: policies, [true, false])
   func onlyTheSidecarGetsClusterDNS(
-    policy: (spec: [String: JSONValue], isMounted: Bool), fence: Fence
+    policy: (spec: [String: JSONValue], isMounted: Bool), usesNativeSidecar: Bool
   ) async throws {
-    let fixture = AdmissionFixture.supervising {
-      $0.fence = fence
+    let fixture = AdmissionFixture {
+      $0.usesNativeSidecar = usesNativeSidecar
       $0.resolverConfiguration = Self.resolver
     }
     let annotation = Pods.domain + "/resolv-conf"
@@ -210,7 +152,7 @@ import Testing
 
   @Test(arguments: [true, false])
   func unknownDNSSettingsWarnIfTheStoreHasNames(hasNames: Bool) async throws {
-    let admitted = try await AdmissionFixture.supervising { $0.storeHasHostNames = hasNames }
+    let admitted = try await AdmissionFixture { $0.storeHasHostNames = hasNames }
       .admit(Pods.app(spec: ["hostNetwork": true]))
     let warnings = admitted.verdict.response.warnings
     #expect(warnings.contains { $0.hasSuffix("dnsPolicy: ClusterFirstWithHostNet") } == hasNames)

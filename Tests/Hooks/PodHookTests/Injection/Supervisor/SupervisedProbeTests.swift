@@ -35,8 +35,8 @@ import Testing
   ) async throws {
     var pod = Pods.app(fields, annotations: ["standby": "ready"])
     pod.insertContainer(
-      Pods.runnable("other", ["ports": [["containerPort": 9000]]]), in: "containers")
-    let admitted = try await AdmissionFixture.supervising().admit(pod)
+      Pods.container("other", ["ports": [["containerPort": 9000]]]), in: "containers")
+    let admitted = try await AdmissionFixture().admit(pod)
     #expect(
       admitted.pod.command() == Pods.wrapper(listeners.flatMap { ["--probe", $0] }) + ["/app"])
     for (name, value) in fields { #expect(admitted.pod.container("app")?[name] == value) }
@@ -46,7 +46,7 @@ import Testing
     let headers: JSONValue = [
       ["name": "Accept", "value": "*/*"], ["name": "user-Agent", "value": "check $(A)"],
     ]
-    let admitted = try await AdmissionFixture.supervising().admit(
+    let admitted = try await AdmissionFixture().admit(
       Pods.app(["livenessProbe": ["httpGet": ["port": 80, "httpHeaders": headers]]]))
     let options = ["--probe", "http:80", "--probe-user-agent", "check $$(A)"]
     #expect(admitted.pod.command() == Pods.wrapper(options) + ["/app"])
@@ -57,7 +57,7 @@ import Testing
   func hostPortsAreBoundOnlyIfDeclared(isDeclared: Bool) async throws {
     let probe: JSONValue = ["httpGet": ["host": "127.0.0.1", "port": 80]]
     let ports: JSONValue = isDeclared ? [["containerPort": 80]] : []
-    let admitted = try await AdmissionFixture.supervising().admit(
+    let admitted = try await AdmissionFixture().admit(
       Pods.app(["livenessProbe": probe, "ports": ports], spec: ["hostNetwork": true]))
     #expect(admitted.pod.command()?.contains("http:80") == isDeclared)
     let readiness = admitted.sidecar["readinessProbe"]
@@ -66,7 +66,7 @@ import Testing
   }
 
   @Test func probeThatIstioRedirectedKeepsItsPort() async throws {
-    let fixture = AdmissionFixture.supervising()
+    let fixture = AdmissionFixture()
     var pod = try await fixture.admit(Pods.app(["livenessProbe": Self.http])).pod
     let path = "/app-health/app/livez"
     pod.editContainer { $0["livenessProbe"] = ["httpGet": ["path": .string(path), "port": 15020]] }
@@ -86,7 +86,7 @@ import Testing
     let probes = ["startupProbe", "livenessProbe", "readinessProbe"]
     var fields = Dictionary(uniqueKeysWithValues: probes.map { ($0, Self.exec) })
     fields["lifecycle"] = ["postStart": Self.exec, "preStop": Self.exec]
-    let admitted = try await AdmissionFixture.supervising().admit(
+    let admitted = try await AdmissionFixture().admit(
       Pods.app(fields, annotations: ["standby": .string(standby)]))
     let app = try #require(admitted.pod.container("app"))
     for name in probes + ["postStart", "preStop"] {
@@ -100,20 +100,20 @@ import Testing
 
   @Test(arguments: [http, ["sleep": ["seconds": 5]]] as [JSONValue])
   func sidecarAnnouncesATerminationThatAPreStopHookHides(action: JSONValue) async throws {
-    let fixture = AdmissionFixture.supervising()
+    let fixture = AdmissionFixture()
     var pod = try await fixture.admit(Pods.app()).pod
     pod.editContainer { $0["lifecycle"] = ["preStop": action] }
     let second = try await fixture.admit(pod)
     #expect(second.verdict.outcome == .reinvoked)
     #expect(
       second.sidecar["lifecycle"]?["preStop"]?["exec"]?["command"]?.words == [
-        "/pod-supervisor", "terminating", Pods.leaseDirectory,
+        "/pod-supervisor", "terminating", Pods.grantDirectory,
       ])
     #expect(try await fixture.create(second.pod).response.patch == nil)
   }
 
   @Test func unreadyStandbyDoesNotAnswerReadinessProbes() async throws {
-    let admitted = try await AdmissionFixture.supervising().admit(
+    let admitted = try await AdmissionFixture().admit(
       Pods.app(["readinessProbe": Self.http, "livenessProbe": ["tcpSocket": ["port": 1]]]))
     #expect(admitted.pod.command() == Pods.wrapper(["--probe", "tcp:1"]) + ["/app"])
   }
@@ -124,7 +124,7 @@ import Testing
     annotations: [String: JSONValue?] = [:]
   ) -> JSONValue {
     var pod = Pods.app(fields, annotations: annotations)
-    var sibling = Pods.runnable("web", web)
+    var sibling = Pods.container("web", web)
     sibling["ports"] = [["containerPort": 80], ["containerPort": 443]]
     pod.insertContainer(sibling, in: "containers")
     return pod
@@ -134,20 +134,20 @@ import Testing
   func siblingsPortIsAnsweredByItsOwner(unguarded: String) async throws {
     let pod = Self.podWithSibling(
       ["livenessProbe": Self.http], annotations: ["unguarded-containers": .string(unguarded)])
-    let admitted = try await AdmissionFixture.supervising().admit(pod).pod
+    let admitted = try await AdmissionFixture().admit(pod).pod
     #expect(admitted.command()?.contains("--probe") == false)
     #expect(admitted.command(of: "web")?.contains("http:80") == (unguarded != "web"))
   }
 
   @Test func siblingsHTTPSPortCannotBeServed() async throws {
-    try await AdmissionFixture.supervising().expectRefusal(
+    try await AdmissionFixture().expectRefusal(
       of: Self.podWithSibling(["livenessProbe": Self.https], annotations: ["standby": "ready"]),
       .invalidStandby, mentioning: "livenessProbe of container app")
   }
 
   @Test func readinessProbeOnASiblingsAnsweredPortNeedsARestart() async throws {
     let pod = Self.podWithSibling(["readinessProbe": Self.http], web: ["livenessProbe": Self.http])
-    let admitted = try await AdmissionFixture.supervising().admit(pod).pod
+    let admitted = try await AdmissionFixture().admit(pod).pod
     #expect(admitted.command() == Pods.wrapper(["--after-wait", "restart"]) + ["/app"])
     #expect(admitted.command(of: "web")?.contains("--after-wait") == false)
   }
@@ -170,7 +170,7 @@ import Testing
     fields: [String: JSONValue], restarts: Bool, needsGate: Bool
   ) async throws {
     for (isTaken, restartPolicy) in [(false, "Always"), (true, "Always"), (false, "Never")] {
-      let fixture = AdmissionFixture.supervising()
+      let fixture = AdmissionFixture()
       if isTaken { try await fixture.occupy() }
       let pod = Pods.app(
         fields, annotations: ["policy": "wait"], spec: ["restartPolicy": .string(restartPolicy)])

@@ -1,0 +1,30 @@
+import JSON
+
+/// A Pod that opts in to the hook with its annotation.
+struct GuardedPod {
+  /// Longer than any valid `Kind/name`. The API server validates names only after admission.
+  private static let maximumNameBytes = 320
+
+  let manifest: PodManifest
+  let annotations: JSONNode
+  let name: String
+  let isGeneratedName: Bool
+  let owner: String?
+  /// The fencing token that an earlier admission recorded.
+  let fencingToken: UInt64?
+
+  init(_ manifest: PodManifest, annotations: JSONNode, of identity: HookIdentity) throws(JSONError)
+  {
+    self.manifest = manifest
+    self.annotations = annotations
+    let (name, isGenerated) = try manifest.name()
+    self.name = name.truncated(toBytes: Self.maximumNameBytes)
+    isGeneratedName = isGenerated
+    owner = try manifest.owner().map { $0.truncated(toBytes: Self.maximumNameBytes) }
+    fencingToken = try annotations.field(identity.fencingTokenAnnotation)?.string.flatMap {
+      UInt64($0)
+    }
+  }
+
+  var displayName: String { isGeneratedName ? name + "…" : name }
+}

@@ -1,0 +1,41 @@
+import Coordination
+import Synchronization
+
+/// Finds out what an image runs, for containers that have no `command`.
+protocol ImageLookup: Sendable {
+  /// Reads an image's configuration from its registry.
+  ///
+  /// - Parameters:
+  ///   - image: The container's `image`.
+  ///   - pullSecrets: The names in the Pod's `imagePullSecrets`.
+  ///   - namespace: The Pod's namespace.
+  ///   - timeout: The time limit for the whole look-up.
+  func command(
+    ofImage image: String, pullSecrets: [String], namespace: String, timeout: Duration
+  ) async throws(ImageLookupError) -> ImageCommand
+}
+
+extension ImageLookup {
+  /// Looks up several images concurrently, and returns each one's result.
+  ///
+  /// - Parameter deadline: When all look-ups must have ended, on `time`.
+  func commands(
+    ofImages images: Set<String>, pullSecrets: [String], namespace: String,
+    time: any MonotonicTime, deadline: Duration
+  ) async -> PodPlanner.ImageResults {
+    let results = Mutex<PodPlanner.ImageResults>([:])
+    await concurrentForEach(Array(images)) { image in
+      let result: Result<ImageCommand, ImageLookupError>
+      do throws(ImageLookupError) {
+        result = .success(
+          try await command(
+            ofImage: image, pullSecrets: pullSecrets, namespace: namespace,
+            timeout: max(deadline - time.now, .zero)))
+      } catch {
+        result = .failure(error)
+      }
+      results.withLock { $0[image] = result }
+    }
+    return results.withLock { $0 }
+  }
+}

@@ -1,0 +1,26 @@
+/// The part of an image's configuration that says how to run it.
+///
+/// See https://github.com/opencontainers/image-spec/blob/main/config.md.
+package struct ImageCommand: Sendable, Hashable {
+  /// `ENTRYPOINT`; may be empty.
+  package var entrypoint: [String]
+  /// `CMD`; may be empty.
+  package var arguments: [String]
+  /// `STOPSIGNAL`, as a name such as `SIGQUIT` or a number.
+  package var stopSignal: String?
+  /// The image reference as it was given, with the digest that was read.
+  package var pinnedImage: String
+  /// Why the registry could not confirm the digest, if it is that of an earlier look-up.
+  package var staleReason: String?
+
+  package init(
+    entrypoint: [String], arguments: [String], stopSignal: String?, pinnedImage: String,
+    staleReason: String? = nil
+  ) {
+    self.entrypoint = entrypoint
+    self.arguments = arguments
+    self.stopSignal = stopSignal
+    self.pinnedImage = pinnedImage
+    self.staleReason = staleReason
+  }
+}

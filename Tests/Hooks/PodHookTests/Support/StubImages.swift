@@ -1,0 +1,44 @@
+import Synchronization
+
+@testable import PodHook
+
+/// A registry with fixed images. It records the look-ups. Those of the image `slow` time out.
+final class StubImages: ImageLookup {
+  struct Call: Equatable {
+    let image: String
+    let pullSecrets: [String]
+    let namespace: String
+    let timeout: Duration
+  }
+
+  static let digest = "@sha256:" + String(repeating: "a", count: 64)
+
+  private let images: [String: ImageCommand]
+  private let recorded = Mutex<[Call]>([])
+
+  init(
+    _ images: [String: (entrypoint: [String], cmd: [String])], stopSignal: String? = nil,
+    staleReason: String? = nil
+  ) {
+    var commands: [String: ImageCommand] = [:]
+    for (name, image) in images {
+      commands[name] = ImageCommand(
+        entrypoint: image.entrypoint, arguments: image.cmd, stopSignal: stopSignal,
+        pinnedImage: name + Self.digest, staleReason: staleReason)
+    }
+    self.images = commands
+  }
+
+  var calls: [Call] { recorded.withLock { $0 } }
+
+  func command(
+    ofImage image: String, pullSecrets: [String], namespace: String, timeout: Duration
+  ) async throws(ImageLookupError) -> ImageCommand {
+    let call = Call(image: image, pullSecrets: pullSecrets, namespace: namespace, timeout: timeout)
+    recorded.withLock { $0.append(call) }
+    guard let command = images[image] else {
+      throw ImageLookupError(description: "no such image", isTimeout: image == "slow")
+    }
+    return command
+  }
+}
