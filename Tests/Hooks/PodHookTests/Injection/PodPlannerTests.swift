@@ -6,7 +6,7 @@ import Testing
 @testable import PodHook
 
 /// Which containers are supervised, which Pods can be standbys, and the sidecar's DNS settings.
-@Suite struct SupervisedPodTests {
+@Suite struct PodPlannerTests {
   @Test(arguments: [SidecarTemplate.Position.first, .last])
   func containersAfterTheSidecarAreWrapped(position: SidecarTemplate.Position) async throws {
     let inits: JSONValue = [

@@ -6,7 +6,7 @@ import Testing
 @testable import PodHook
 
 /// Probes and lifecycle hooks of containers whose supervisor may have to wait.
-@Suite struct SupervisedProbeTests {
+@Suite struct ProbeTests {
   private static let http: JSONValue = ["httpGet": ["path": "/", "port": 80]]
   private static let https: JSONValue = ["httpGet": ["port": 443, "scheme": "HTTPS"]]
   private static let exec: JSONValue = ["exec": ["command": ["check", "$(A)"]]]
