@@ -1,4 +1,4 @@
-import Coordination
+import Core
 import Synchronization
 
 /// Finds out what an image runs, for containers that have no `command`.
@@ -21,7 +21,7 @@ extension ImageLookup {
   /// - Parameter deadline: When all look-ups must have ended, on `time`.
   func commands(
     ofImages images: Set<String>, pullSecrets: [String], namespace: String,
-    time: any MonotonicTime, deadline: Duration
+    time: any TimeSource, deadline: Duration
   ) async -> PodPlanner.ImageResults {
     let results = Mutex<PodPlanner.ImageResults>([:])
     await concurrentForEach(Array(images)) { image in
