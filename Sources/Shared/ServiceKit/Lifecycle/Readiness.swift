@@ -6,27 +6,19 @@ import Synchronization
 ///
 /// It is ready while all its checks are healthy and it is not stopping. Stopping is permanent.
 package final class Readiness: Sendable {
-  private struct State {
-    var isStopping = false
-    var checks: [HealthCheck] = []
-  }
+  private let checks: [HealthCheck]
+  private let isStopped = Atomic(false)
 
-  private let state: Mutex<State>
-
-  package init(checks: [HealthCheck] = []) { state = Mutex(State(checks: checks)) }
-
-  /// Adds a check that must be healthy.
-  package func require(_ check: HealthCheck) { state.withLock { $0.checks.append(check) } }
+  package init(checks: [HealthCheck] = []) { self.checks = checks }
 
   /// Makes the process permanently unready.
-  package func stop() { state.withLock { $0.isStopping = true } }
+  package func stop() { isStopped.store(true, ordering: .relaxed) }
 
   /// Whether ``stop()`` was called.
-  package var isStopping: Bool { state.withLock { $0.isStopping } }
+  package var isStopping: Bool { isStopped.load(ordering: .relaxed) }
 
   /// Runs the checks in order until one fails.
   package func health() async -> Health {
-    let (isStopping, checks) = state.withLock { ($0.isStopping, $0.checks) }
     if isStopping { return .unhealthy("shutting down") }
     return await HealthCheck.all(checks)
   }

@@ -42,10 +42,12 @@ import Testing
   }
 
   @Test func readinessNamesTheFirstCheckThatFails() async {
-    let readiness = Readiness(checks: [HealthCheck("a") { .healthy }])
-    #expect(await readiness.health() == .healthy)
-    readiness.require(HealthCheck("b") { .unhealthy("no quorum") })
-    readiness.require(HealthCheck("c") { .unhealthy("other") })
+    let healthy = HealthCheck("a") { .healthy }
+    #expect(await Readiness(checks: [healthy]).health() == .healthy)
+    let readiness = Readiness(checks: [
+      healthy, HealthCheck("b") { .unhealthy("no quorum") },
+      HealthCheck("c") { .unhealthy("other") },
+    ])
     #expect(await readiness.health() == .unhealthy("b: no quorum"))
     readiness.stop()
     #expect(readiness.isStopping)
