@@ -35,7 +35,7 @@ package struct LockInspection: Sendable {
   private func report(
     _ key: NamespacedKey, _ deadline: Duration
   ) async throws(StoreError) -> LockReport {
-    LockReport(key: key, snapshot: try await store.inspect(key, podUID: nil, deadline: deadline))
+    LockReport(key: key, snapshot: try await store.inspect(key, deadline: deadline))
   }
 
   /// The result of a manual release.

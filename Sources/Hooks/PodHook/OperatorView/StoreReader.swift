@@ -22,7 +22,7 @@ extension StoreReader<LockReport> {
       ) {
         key throws(StoreError) in
         LockReport(
-          key: key, snapshot: try await store.inspect(key, podUID: nil, deadline: deadline))
+          key: key, snapshot: try await store.inspect(key, deadline: deadline))
       }
       result.reports.sort(by: LockReport.isBefore)
       return (result, keys.count)

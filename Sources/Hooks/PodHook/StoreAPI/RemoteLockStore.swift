@@ -1,4 +1,5 @@
 package import Coordination
+import Core
 
 /// The lock store of a sidecar with `--lock-mode kubernetes`, which is the webhook's store API.
 ///

@@ -8,7 +8,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 package import ServiceKit
-package import ServiceLifecycle
+import ServiceLifecycle
 
 /// The webhook's HTTPS server for the store API, through which sidecars use the Lease stores
 /// without any rights of their own.

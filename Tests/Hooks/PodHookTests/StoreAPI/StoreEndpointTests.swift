@@ -67,7 +67,9 @@ import Testing
     let fields: [(String, JSONValue?)] = [
       ("key", nil), ("key", "demo"), ("key", .string("demo/" + long)), ("key", "demo/\0"),
       ("ttl", nil), ("ttl", 0), ("ttl", 70_000_000_001), ("length", 201), ("ahead", -1),
-      ("waiter", ["id": "w", "arrival": .number("18446744073709551615")]), ("token", "a b"),
+      ("waiter", ["id": "w", "arrival": .number("\(Int.max)")]),
+      ("ttl", .number("15000.0")),
+      ("token", "a b"),
       ("waiter", ["id": .string(long)]), ("timeout", "1"), ("timeout", -1),
       ("holder", ["pod": .string(long), "podUID": "uid-0", "since": 1]),
       ("later", [[[[[[[[[1]]]]]]]]]), ("later", .string(String(repeating: "x", count: 32 << 10))),
@@ -75,6 +77,8 @@ import Testing
     for (name, value) in fields {
       #expect(try await refusal(.acquire, body([name: value])) == .invalid, "\(name)")
     }
+    let hidden = #"{"key":"demo/k","ttl":15000.0,"ttl":0}"#
+    #expect(try await refusal(.acquire, Array(hidden.utf8)) == .invalid)
     let nested = [UInt8](repeating: UInt8(ascii: "["), count: 30_000)
     #expect(try await refusal(.acquire, nested) == .invalid)
   }
