@@ -55,7 +55,8 @@ struct Webhook: AsyncParsableCommand {
     let claims = PermitClaimProvider(
       semaphore: Semaphore(
         store: permits, locks: locks, name: AtLeastSemaphorePodHook.name, time: SystemTime()),
-      locks: locks, claimTTL: configuration.claimTTL, heartbeatInterval: heartbeatInterval,
+      stores: [locks, permits], claimTTL: configuration.claimTTL,
+      heartbeatInterval: heartbeatInterval,
       gauges: gauges, usesLeases: stores.locks.usesLeases)
     let process = try await WebhookProcess(
       configuration: configuration, cluster: clusterConfiguration, registries: registries,

@@ -10,6 +10,7 @@ struct GuardedPodAdmission {
   let pod: GuardedPod
   let annotations: PodAnnotations
   let key: NamespacedKey
+  /// The admission warnings if the Pod is admitted.
   let warnings: [String]
   let isDryRun: Bool
   let deadline: Duration

@@ -5,7 +5,7 @@ package import Coordination
 /// `length` is the number of permits.
 package struct PermitClaimProvider: ClaimProvider {
   private let semaphore: Semaphore
-  private let locks: any LockStore
+  package let stores: [any CoordinationStore]
   /// How long a claim lasts if no sidecar takes it over.
   private let claimTTL: Duration
   private let heartbeatInterval: Duration
@@ -13,21 +13,21 @@ package struct PermitClaimProvider: ClaimProvider {
   private let usesLeases: Bool
 
   /// - Parameters:
-  ///   - locks: The lock store that `semaphore` uses.
+  ///   - stores: The lock store and the permit store, which the webhook runs and checks.
   ///   - gauges: Notified of each semaphore for which a permit is requested.
   package init(
-    semaphore: Semaphore, locks: any LockStore, claimTTL: Duration, heartbeatInterval: Duration,
+    semaphore: Semaphore, stores: [any CoordinationStore], claimTTL: Duration,
+    heartbeatInterval: Duration,
     gauges: SemaphoreGauges, usesLeases: Bool = false
   ) {
     self.semaphore = semaphore
-    self.locks = locks
+    self.stores = stores
     self.claimTTL = claimTTL
     self.heartbeatInterval = heartbeatInterval
     self.gauges = gauges
     self.usesLeases = usesLeases
   }
 
-  package var stores: [any CoordinationStore] { [locks, semaphore.store] }
   package var annotationRules: PodAnnotations.Rules {
     .init(
       expiration: PermitTerms.expirationRange, length: PermitTerms.lengthRange,

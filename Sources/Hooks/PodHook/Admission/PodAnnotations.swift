@@ -1,3 +1,4 @@
+import Coordination
 package import JSON
 
 /// The parsed and validated annotations with which a Pod requests a lock or semaphore permit.

@@ -41,9 +41,9 @@ struct LeaderElection: Sendable {
   /// until the task is cancelled.
   func run(_ lead: @escaping @Sendable () async throws -> Void) async throws {
     while true {
-      if let lease = await acquire() {
+      if let grant = await acquire() {
         logger.notice("elected as the reaper's leader")
-        let token = lease.token
+        let token = grant.token
         defer { store.releaseInBackground(key, token: token, podUID: holder.podUID) }
         await withTaskGroup(of: Void.self) { group in
           group.addTask {
@@ -55,7 +55,7 @@ struct LeaderElection: Sendable {
               }
             }
           }
-          group.addTask { await renewUntilLost(lease) }
+          group.addTask { await renewUntilLost(grant) }
           await group.next()
           group.cancelAll()
         }
@@ -69,7 +69,7 @@ struct LeaderElection: Sendable {
     do throws(StoreError) {
       let result = try await store.acquire(
         key, as: holder, ttl: Self.ttl, deadline: time.now + Self.storeTimeout)
-      if case .granted(let lease) = result { return lease }
+      if case .granted(let grant) = result { return grant }
     } catch {
       logger.debug("no leader could be elected", metadata: ["reason": "\(error)"])
     }
@@ -78,16 +78,16 @@ struct LeaderElection: Sendable {
 
   /// Returns when the lock is lost or could expire before the next renewal.
   private func renewUntilLost(_ first: LockGrant) async {
-    var lease = first
+    var grant = first
     while (try? await time.sleep(for: Self.interval)) != nil {
       do throws(StoreError) {
         let result = try await store.extend(
-          key, .init(token: lease.token, fencingToken: lease.fencingToken), as: holder,
-          ttl: Self.ttl, deadline: min(time.now + Self.storeTimeout, lease.validUntil))
+          key, .init(token: grant.token, fencingToken: grant.fencingToken), as: holder,
+          ttl: Self.ttl, deadline: min(time.now + Self.storeTimeout, grant.validUntil))
         guard case .extended(let next) = result else { return }
-        lease = next
+        grant = next
       } catch {
-        if time.now + Self.interval >= lease.validUntil { return }
+        if time.now + Self.interval >= grant.validUntil { return }
       }
     }
   }

@@ -140,7 +140,9 @@ private final class LeaderTerm: Sendable {
   }
 
   func labelHolders() async throws {
-    let (client, label, time) = (reaper.client, reaper.identity.holderLabel, reaper.time)
+    let client = reaper.client
+    let label = reaper.identity.holderLabel
+    let time = reaper.time
     let labeler = HolderLabeler(
       reaper.store, metrics: reaper.metrics, time: time, logger: reaper.logger
     ) { pod, isHolder in

@@ -90,7 +90,8 @@ import Testing
 
   /// The claim of the first hook ran out before it was called again: only its own sidecar changes.
   @Test func aReplacedSidecarLeavesTheOtherHooksAlone() async throws {
-    let (plain, blue) = (AdmissionFixture(), AdmissionFixture(variant: "blue"))
+    let plain = AdmissionFixture()
+    let blue = AdmissionFixture(variant: "blue")
     var pod = Pods.pod()
     for (name, value) in ["exactly-one-pod": "true", "key": "k2", "expiration": "60"] {
       pod["metadata"]?["annotations"]?["blue.\(Pods.domain)/\(name)"] = .string(value)

@@ -10,7 +10,8 @@ struct ClusterTests {
   @Test("A label is set and removed only on the Pod with the given UID")
   func labels() async throws {
     try await ReaperCluster.with { cluster in
-      let (client, label) = (cluster.client, WatchedPods.identity.holderLabel)
+      let client = cluster.client
+      let label = WatchedPods.identity.holderLabel
       let pod = try await cluster.create("app")
       try await client.setLabel(label, to: "true", of: pod)
       let namesake = PodReference(namespace: pod.namespace, name: pod.name, uid: "earlier")

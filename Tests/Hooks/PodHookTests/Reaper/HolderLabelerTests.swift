@@ -54,7 +54,8 @@ struct HolderLabelerTests {
 
   @Test("A label that the watch does not show yet is removed too", arguments: [false, true])
   func laggingWatch(isResponseLost: Bool) async throws {
-    let (labeler, pods) = (makeLabeler(), [try standby("a"), try standby("b")])
+    let labeler = makeLabeler()
+    let pods = [try standby("a"), try standby("b")]
     if isResponseLost { failing.update { $0 = ["+a"] } }
     for name in ["a", "b"] {
       try await handOver(to: name)
@@ -65,7 +66,8 @@ struct HolderLabelerTests {
 
   @Test("No label is added while the old one cannot be removed, and the retry is delayed")
   func failedRemoval() async throws {
-    let (labeler, pods) = (makeLabeler(), [try standby("a", isLabeled: true), try standby("b")])
+    let labeler = makeLabeler()
+    let pods = [try standby("a", isLabeled: true), try standby("b")]
     failing.update { $0 = ["-a"] }
     try await handOver(to: "b")
     await labeler.reconcile(key, pods)
@@ -78,7 +80,8 @@ struct HolderLabelerTests {
 
   @Test("Nothing changes while the store is unavailable, but a free lock has no holder")
   func unavailableStore() async throws {
-    let (labeler, pods) = (makeLabeler(), [try standby("a", isLabeled: true)])
+    let labeler = makeLabeler()
+    let pods = [try standby("a", isLabeled: true)]
     store.script.fail([.inspect])
     await labeler.reconcile(key, pods)
     #expect(requests.current == [])

@@ -19,7 +19,8 @@ struct LeaderElectionTests {
   private func run(_ name: String) async throws {
     let election = LeaderElection(
       store, of: "hook", candidate: name, now: 0, time: time, logger: logger)
-    let (leading, time) = (leading, time)
+    let leading = leading
+    let time = time
     try await election.run {
       leading.update { $0.append(name) }
       defer { leading.update { $0.removeAll { $0 == name } } }

@@ -45,7 +45,8 @@ struct PodTrackerTests {
   @Test("A Pod that the kubelet terminated is released once")
   func stopped() throws {
     var tracker = try tracker()
-    let (running, stopped) = (try WatchedPods.pod(), try WatchedPods.stopped())
+    let running = try WatchedPods.pod()
+    let stopped = try WatchedPods.stopped()
     let release = PodTracker.Action.release(try WatchedPods.managed(stopped))
     #expect(try follow(&tracker, .upserted(running)) == [])
     #expect(
@@ -67,7 +68,8 @@ struct PodTrackerTests {
   @Test("A Pod that the kubelet rejected is released")
   func refused() throws {
     var tracker = try tracker()
-    let (refused, stopped) = (try WatchedPods.refused(), try WatchedPods.stopped())
+    let refused = try WatchedPods.refused()
+    let stopped = try WatchedPods.stopped()
     #expect(
       try follow(&tracker, .upserted(refused), .upserted(refused), .deleted(refused))
         == [.release(try WatchedPods.managed(refused))])
@@ -92,7 +94,8 @@ struct PodTrackerTests {
   @Test("A Pod whose deletion was not observed is not released")
   func unobservedDeletionReleasesNothing() throws {
     var tracker = try tracker()
-    let (kept, gone) = (try WatchedPods.pod("a"), try WatchedPods.unscheduled("b"))
+    let kept = try WatchedPods.pod("a")
+    let gone = try WatchedPods.unscheduled("b")
     #expect(try follow(&tracker, .upserted(kept), .upserted(gone)) == [])
     #expect(try follow(&tracker, .listStarted, .upserted(kept), .listFinished) == [])
     #expect(tracker.count == 1)

@@ -43,8 +43,8 @@ struct ReleaseQueueTests {
     let result = try await store.memory.acquire(
       AdmissionFixture.key, as: Holder(pod: pod, since: 0), ttl: .seconds(3600),
       deadline: time.now + .seconds(1))
-    guard case .granted(let lease) = result else { throw CancellationError() }
-    return lease.token
+    guard case .granted(let grant) = result else { throw CancellationError() }
+    return grant.token
   }
 
   @Test("A lock is free within a second after its Pod's end")

@@ -22,10 +22,10 @@ struct ResourceReleaserTests {
       let store = MemoryLockStore(time: time)
       let result = try await store.acquire(
         key, as: holder("a", isBound: isBound), ttl: .seconds(60), deadline: deadline)
-      guard case .granted(let lease) = result else { throw NotGranted() }
-      let mine = try WatchedPods.managed(try WatchedPods.stopped("a", claim: lease.token))
+      guard case .granted(let grant) = result else { throw NotGranted() }
+      let mine = try WatchedPods.managed(try WatchedPods.stopped("a", claim: grant.token))
       // A copy of the Pod has the same claim, but a bound lock belongs only to its UID.
-      let copy = try WatchedPods.managed(try WatchedPods.stopped("b", claim: lease.token))
+      let copy = try WatchedPods.managed(try WatchedPods.stopped("b", claim: grant.token))
       let other = try WatchedPods.managed(try WatchedPods.stopped("c"))
       let releaser = LockReleaser(store: store)
       let otherPods = isBound ? [copy, other] : [other]
@@ -44,8 +44,8 @@ struct ResourceReleaserTests {
       let holder = holder("a", isBound: isBound)
       let locks = MemoryLockStore(time: time)
       let result = try await locks.acquire(key, as: holder, ttl: .seconds(60), deadline: deadline)
-      guard case .granted(let lease) = result else { throw NotGranted() }
-      var pod = try WatchedPods.managed(try WatchedPods.refused("a", claim: lease.token))
+      guard case .granted(let grant) = result else { throw NotGranted() }
+      var pod = try WatchedPods.managed(try WatchedPods.refused("a", claim: grant.token))
       var released = try await LockReleaser(store: locks)
         .release(key, heldBy: [pod], deadline: deadline)
       #expect(released == (isBound ? [] : [pod]))

@@ -34,7 +34,7 @@ struct PermitAdmissionFixture {
       store: queue, time: time, logger: Logger(label: "gauges") { _ in SwiftLogNoOpLogHandler() })
     let claims = PermitClaimProvider(
       semaphore: Semaphore(store: queue, locks: self.locks, name: "at-least", time: time),
-      locks: self.locks, claimTTL: claimTTL, heartbeatInterval: heartbeatInterval,
+      stores: [self.locks, queue], claimTTL: claimTTL, heartbeatInterval: heartbeatInterval,
       gauges: gauges, usesLeases: usesLeases)
     hook = PodAdmission(
       identity: identity, template: template, claims: claims, wallClock: { AdmissionFixture.today })

@@ -91,11 +91,11 @@ import Testing
     let replica = Holder(pod: "", owner: "at-least", since: 1)
     let result = try await webhookFixture.locks.memory.acquire(
       AdmissionFixture.key, as: replica, ttl: .seconds(60), deadline: .zero)
-    guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
+    guard case .granted(let grant) = result else { throw AdmissionFixture.Occupied() }
     async let verdict = webhookFixture.create(Pods.permitPod())
     await webhookFixture.time.settle()
     webhookFixture.locks.memory.releaseInBackground(
-      AdmissionFixture.key, token: lease.token, podUID: nil)
+      AdmissionFixture.key, token: grant.token, podUID: nil)
     if let alarm = webhookFixture.time.nextAlarm { webhookFixture.time.advance(to: alarm) }
     #expect(try await verdict.outcome == .granted)
     try await webhookFixture.expectNoLock()
