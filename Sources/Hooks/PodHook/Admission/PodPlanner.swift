@@ -90,10 +90,10 @@ package struct PodPlanner {
     let unknown = try await CommandResolver(annotated: annotations.imageCommands, pod: pod)
       .resolve(&plan.containers, lookUp: lookUp)
     if let first = unknown.first(where: { !$0.isTimeout }) ?? unknown.first {
-      let state = first.isTimeout ? "unknown for now: retry, or" : "unknown:"
+      let retry = first.isTimeout ? " for now: retry, or" : ":"
       throw PodRefusal(
         .cannotFence,
-        "the command of \(Self.list(unknown.map(\.name))) is \(state) set command, or the "
+        "the command of \(Self.list(unknown.map(\.name))) is unknown\(retry) set command, or the "
           + "annotation \(identity.imageCommandsAnnotation) "
           + "(container \(first.name): \(first.reason))", isTemporary: first.isTimeout)
     }
