@@ -1,4 +1,4 @@
-package import ServiceLifecycle
+import ServiceLifecycle
 
 /// Runs a store's connections as a `Service`.
 package struct StoreService: Service {

@@ -28,7 +28,8 @@ import Testing
       }
       #expect(results.compactMap(\.error).isEmpty, "\(results.compactMap(\.error))")
       #expect(Set(results.compactMap(\.token)).count == count)
-      #expect(try await replicas[0].take(key, count).counts?.numbers == [count, 0, count])
+      let next = try await replicas[0].take(key, count)
+      #expect(next.counts?.numbers == [count, 0, count])
       #expect(try await stores[1].counts(key).numbers == [count, 0, count])
     }
   }
