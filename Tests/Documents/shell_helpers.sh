@@ -73,8 +73,8 @@ cluster() {
 
 # Starts a webhook for its Service, given its probe port and extra options.
 hook() {
-  "$PROGRAMS/$1" webhook --certDir "$SCRATCH" --health-probe-bind-address "127.0.0.1:$2" \
-    --metrics-bind-address "127.0.0.1:$(($2 + 1000))" "${@:3}" >"$SCRATCH/$1.log" 2>&1 &
+  "$PROGRAMS/$1" webhook --certDir "$SCRATCH" --probe-address "127.0.0.1:$2" \
+    --monitor-address "127.0.0.1:$(($2 + 1000))" "${@:3}" >"$SCRATCH/$1.log" 2>&1 &
   await curl -f "http://127.0.0.1:$2/readyz"
 }
 

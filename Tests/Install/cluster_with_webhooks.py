@@ -87,8 +87,8 @@ class ClusterWithWebhooks(contextlib.ExitStack):
         variables = {entry["name"]: entry.get("value", hook) for entry in container["env"]}
         self._processes[hook] = process = Process(
             PROGRAMS / hook, *container["args"], "--kubeconfig", self.kubeconfig(hook, hook), "--host", "127.0.0.1",
-            "--port", self._ports[hook], "--store-port", free_port(), "--health-probe-bind-address", probes,
-            "--metrics-bind-address", f"127.0.0.1:{free_port()}", environment=variables)
+            "--port", self._ports[hook], "--store-port", free_port(), "--probe-address", probes,
+            "--monitor-address", f"127.0.0.1:{free_port()}", environment=variables)
         process.wait_until(lambda: urllib.request.urlopen(f"http://{probes}/readyz"), f"{hook} is ready")
 
     def _forward(self, client, *_):

@@ -7,7 +7,7 @@ struct Program {
   static func main() async { await CommandLineProgram.main(AtLeastSemaphorePodHook.self) }
 }
 
-/// The root command and the defaults that its subcommands share.
+/// The root command.
 struct AtLeastSemaphorePodHook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "at-least-semaphore-pod-hook",
@@ -15,7 +15,5 @@ struct AtLeastSemaphorePodHook: AsyncParsableCommand {
     version: CommandLineProgram.version,
     subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self, Resize.self])
 
-  static let name = "at-least-semaphore-pod-hook"
-  static let image = "localhost/hippocampus/at-least-semaphore-pod-hook:dev"
-  static let probePort = 65530
+  static let identity = HookIdentity.atLeastSemaphore(variant: nil)
 }

@@ -13,8 +13,8 @@ struct Release: AsyncParsableCommand {
       extra Pod can run.
       """)
 
-  @Argument(help: "The semaphore: <namespace>/<key>.")
-  var key: String
+  @Argument(help: "The semaphore: <namespace>/<key>.", transform: NamespacedKey.argument)
+  var key: NamespacedKey
 
   @Option(help: "The permit's token, which is the second argument of the Pod's sidecar.")
   var value: String?
@@ -22,10 +22,7 @@ struct Release: AsyncParsableCommand {
   @Option(help: "The Pod, as `status` shows it.")
   var pod: String?
 
-  @OptionGroup(title: "Queue") var queue: QueueOptions
-  @OptionGroup(title: "Store") var store: StoreOptions
-  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
-  @OptionGroup var logging: LoggingOptions
+  @OptionGroup var semaphores: SemaphoreCommandOptions
 
   func validate() throws {
     if (value == nil) == (pod == nil) {
@@ -34,24 +31,19 @@ struct Release: AsyncParsableCommand {
   }
 
   func run() async throws {
-    var reader = OptionReader()
-    let semaphoreKey = NamespacedKey.read(key, &reader)
-    let runner = InspectionRunner(store, queue, kubernetes, logging, &reader)
-    try reader.finish()
-    guard let semaphoreKey else { return }
-    let releases = try await runner.run { [value, pod] inspection in
-      if let value { return [try await inspection.release(semaphoreKey, token: Token(value))] }
-      return try await inspection.release(semaphoreKey, pod: pod ?? "")
+    let releases = try await semaphores.withInspection { [key, value, pod] inspection in
+      if let value { return [try await inspection.release(key, token: Token(value))] }
+      return try await inspection.release(key, pod: pod ?? "")
     }
     var count = 0
     for case .released(let permit) in releases {
       count += 1
-      let holder = permit.holder.map { "Pod \($0.displayName)" } ?? "an unknown holder";
+      let holder = permit.holder.map { "Pod \($0.displayName)" } ?? "an unknown holder"
       print("released the permit of \(holder)")
     }
     if count == 0 {
       let problem = pod.map { "Pod \($0) holds no permit" } ?? "no Pod holds that permit"
-      throw FatalError("not released: \(problem) of \(semaphoreKey)")
+      throw FatalError("not released: \(problem) of \(key)")
     }
   }
 }

@@ -12,40 +12,32 @@ struct Resize: AsyncParsableCommand {
       a permit resets the number to the value of its annotation.
       """)
 
-  @Argument(help: "The semaphore: <namespace>/<key>.")
-  var key: String
+  @Argument(help: "The semaphore: <namespace>/<key>.", transform: NamespacedKey.argument)
+  var key: NamespacedKey
 
-  @Argument(help: "The number of permits.")
-  var length: String
+  @Argument(help: "The number of permits.", transform: Self.length)
+  var length: Int
 
-  @OptionGroup(title: "Queue") var queue: QueueOptions
-  @OptionGroup(title: "Store") var store: StoreOptions
-  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
-  @OptionGroup var logging: LoggingOptions
+  @OptionGroup var semaphores: SemaphoreCommandOptions
+
+  private static func length(_ text: String) throws -> Int {
+    let format = OptionFormat.integer(in: PermitTerms.lengthRange)
+    if let length = try format.parse(text) { return length }
+    OptionContext.reject(UsageError(argument: "LENGTH", value: text, allowed: format.allowed))
+    return 1
+  }
 
   func run() async throws {
-    var reader = OptionReader()
-    let semaphoreKey = NamespacedKey.read(key, &reader)
-    let permitCount = Int(length).flatMap {
-      PermitTerms.lengthRange.contains($0) ? $0 : nil
-    }
-    if permitCount == nil {
-      reader.rejectArgument(
-        "LENGTH", value: length,
-        allowed: "a whole number from \(PermitTerms.lengthRange.lowerBound) to "
-          + "\(PermitTerms.lengthRange.upperBound)")
-    }
-    let runner = InspectionRunner(store, queue, kubernetes, logging, &reader)
-    if runner.usesLeases, let permitCount, permitCount > LeaseStoreConfiguration.maximumPermits {
-      reader.rejectArgument(
-        "LENGTH", value: length,
+    if semaphores.queue.locks.usesLeases, length > LeaseStoreConfiguration.maximumPermits {
+      throw UsageError(
+        argument: "LENGTH", value: String(length),
         allowed: "at most \(LeaseStoreConfiguration.maximumPermits) with Leases; for more "
           + "permits, run the hook with Redis or etcd")
     }
-    try reader.finish()
-    guard let semaphoreKey, let permitCount else { return }
-    let counts = try await runner.run { try await $0.resize(semaphoreKey, to: permitCount) }
-    let permits = "\(permitCount) \(permitCount == 1 ? "permit" : "permits")"
-    print("\(semaphoreKey): \(permits), \(counts.inFlight) in use, \(counts.free) free")
+    let counts = try await semaphores.withInspection { [key, length] inspection in
+      try await inspection.resize(key, to: length)
+    }
+    let permits = "\(length) \(length == 1 ? "permit" : "permits")"
+    print("\(key): \(permits), \(counts.inFlight) in use, \(counts.free) free")
   }
 }

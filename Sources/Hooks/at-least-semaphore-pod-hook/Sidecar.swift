@@ -18,7 +18,7 @@ struct Sidecar: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
       commandName: "keep", abstract: "Holds this Pod's permit and sends heartbeats.",
       usage: """
-        at-least-semaphore-pod-hook sidecar <queue-name> <queue-value> [<options>]
+        at-least-semaphore-pod-hook sidecar <key> <token> [<options>]
         at-least-semaphore-pod-hook sidecar check --probe-address <probe-address> --path <path>
         """,
       discussion: """
@@ -27,50 +27,35 @@ struct Sidecar: AsyncParsableCommand {
         """,
       helpNames: [.short, .long])
 
-    @Argument(help: "The semaphore: <namespace>/<key>.")
-    var queueName: String
-
-    @Argument(help: "The token of the permit that the webhook acquired for this Pod.")
-    var queueValue: String
-
-    @OptionGroup var permit: PermitOptions
-    @OptionGroup var sidecar: SidecarOptions
-    @OptionGroup(title: "Queue") var queue: QueueOptions
-    @OptionGroup(title: "Store") var store: StoreOptions
-    @OptionGroup(title: "Store API") var remote: RemoteStoreOptions
-    @OptionGroup var hook: HookOptions
-    @OptionGroup var logging: LoggingOptions
+    @OptionGroup var options: PermitSidecarOptions
 
     func run() async throws {
-      var reader = OptionReader()
-      let (configuration, address) = sidecar.resolve(
-        &reader, key: ("QUEUE_NAME", queueName), token: ("QUEUE_VALUE", queueValue),
-        defaultPort: AtLeastSemaphorePodHook.probePort, environment: ProcessEnvironment.current,
-        now: SystemTime().unixSeconds)
-      let stores = StorePair(locks: store.resolve(&reader, remote: remote), queue: queue, &reader)
-      let settings = permit.resolve(&reader, queue: stores.queue)
-      _ = hook.resolve(&reader)
-      let level = logging.resolve(&reader)
-      try reader.finish()
-
+      let identity = AtLeastSemaphorePodHook.identity
       let telemetry = Telemetry(
-        bootstrap: level, component: "at-least-semaphore-pod-sidecar", label: "sidecar",
+        bootstrap: options.sidecar.logging.level, component: identity.sidecarName, label: "sidecar",
         metrics: .hooks)
       // One thread is enough for occasional heartbeats and one probe per second.
       let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-      let (locks, permits) = stores.make(
-        clientName: "at-least-semaphore-pod-sidecar", eventLoopGroup: group,
-        logger: telemetry.logger)
-      // The lock store is needed only to acquire a new permit, so it connects on demand.
-      let onDemand = OnDemandLockStore(locks)
-      let semaphore = Semaphore(
-        store: permits, locks: onDemand, name: AtLeastSemaphorePodHook.name, time: SystemTime())
+      let stores = StoreFactory(
+        clientName: identity.sidecarName, eventLoopGroup: group, logger: telemetry.logger)
+      let queue = options.permit.queue
+      let permits: any PermitHolderStore =
+        if queue.locks.usesLeases {
+          RemoteSemaphoreStore(
+            client: try options.sidecar.remote.makeClient(eventLoopGroup: group),
+            staleAfter: queue.staleAfter)
+        } else {
+          try stores.makePermitStore(queue)
+        }
+      let semaphore = try stores.makeSemaphore(over: permits, queue, name: identity.hookName)
+      let configuration = options.sidecar.configuration(now: SystemTime().unixSeconds)
       let process = try SidecarProcess(
-        configuration: configuration, probeAddress: address, stores: [permits, onDemand],
-        registry: telemetry.registry, eventLoopGroup: group, logger: telemetry.logger
+        configuration: configuration, probeAddress: options.sidecar.probeAddress(for: identity),
+        stores: [semaphore], registry: telemetry.registry, eventLoopGroup: group,
+        logger: telemetry.logger
       ) { effects in
         PermitSidecar(
-          configuration: configuration, settings: settings, semaphore: semaphore,
+          configuration: configuration, settings: options.settings, semaphore: semaphore,
           effects: effects, logger: telemetry.logger)
       }
       try await process.run()

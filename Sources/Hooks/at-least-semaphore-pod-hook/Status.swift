@@ -1,7 +1,5 @@
 import ArgumentParser
-import Coordination
 import PodHook
-import ServiceKit
 
 /// The `status` command, which prints the holders and waiters of semaphores.
 struct Status: AsyncParsableCommand {
@@ -13,25 +11,12 @@ struct Status: AsyncParsableCommand {
       and IN USE is `inFlight`.
       """)
 
-  @Argument(
-    help: "The semaphore as <namespace>/<key>, or a pattern such as '<namespace>/*' (default: all)."
-  )
-  var key: String?
-
-  @OptionGroup var printing: StatusOptions
-  @OptionGroup(title: "Queue") var queue: QueueOptions
-  @OptionGroup(title: "Store") var store: StoreOptions
-  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
-  @OptionGroup var logging: LoggingOptions
+  @OptionGroup var status: StatusOptions
+  @OptionGroup var semaphores: SemaphoreCommandOptions
 
   func run() async throws {
-    var reader = OptionReader()
-    let printer = printing.resolve(&reader)
-    let selector = KeySelector.read(key, &reader)
-    let runner = InspectionRunner(store, queue, kubernetes, logging, &reader)
-    try reader.finish()
-    try await runner.run { inspection in
-      try await printer.run { try await inspection.status(selector) }
+    try await semaphores.withInspection { [status] inspection in
+      try await status.printer.run { try await inspection.status(status.selector) }
     }
   }
 }

@@ -15,55 +15,34 @@ struct Webhook: AsyncParsableCommand {
     discussion: "Options can also be set in the environment: --lock-mode is LOCK_MODE.")
 
   @OptionGroup var webhook: WebhookOptions
-  @OptionGroup(title: "Sidecar") var injection: InjectionOptions
-  @OptionGroup(title: "Sidecar") var heartbeats: HeartbeatOptions
-  @OptionGroup(title: "Images") var registry: RegistryOptions
-  @OptionGroup(title: "Cluster") var cluster: ClusterOptions
-  @OptionGroup(title: "Queue") var queue: QueueOptions
-  @OptionGroup(title: "Store") var store: StoreOptions
-  @OptionGroup(title: "Store API") var storeAPI: StoreAPIOptions
-  @OptionGroup var hook: HookOptions
-  @OptionGroup var logging: LoggingOptions
+  @OptionGroup var permit: PermitOptions
 
   func run() async throws {
-    var reader = OptionReader()
-    let identity = HookIdentity.atLeastSemaphore(variant: hook.resolve(&reader))
-    let configuration = webhook.resolve(&reader)
-    let clusterConfiguration = cluster.resolve(
-      &reader, environment: ProcessEnvironment.current, identity: identity)
-    let stores = StorePair(
-      locks: store.resolve(&reader, cluster: clusterConfiguration), queue: queue, &reader)
-    let api = storeAPI.resolve(&reader, store: stores.locks, cluster: clusterConfiguration)
-    let heartbeatInterval = heartbeats.resolve(&reader, queue: stores.queue)
-    let template = injection.resolve(
-      &reader, image: AtLeastSemaphorePodHook.image,
-      probePort: AtLeastSemaphorePodHook.probePort, access: stores.sidecarAccess)
-    let registries = registry.resolve(&reader, cluster: clusterConfiguration)
-    let level = logging.resolve(&reader)
-    let traces = OTLPConfiguration(reader: &reader, serviceName: AtLeastSemaphorePodHook.name)
-    try reader.finish()
-
+    let identity = HookIdentity.atLeastSemaphore(variant: webhook.variant)
+    let cluster = try webhook.kubernetes.access(for: identity)
     let telemetry = TracedTelemetry(
-      bootstrap: level, component: "at-least-semaphore-pod-hook", label: "webhook", metrics: .hooks,
-      traces: traces)
-    stores.warn(telemetry.logger)
-    template.warn(telemetry.logger)
-    let (locks, permits) = stores.make(
-      clientName: "at-least-semaphore-pod-webhook",
+      bootstrap: webhook.logging.level, component: identity.hookName, label: "webhook",
+      metrics: .hooks, traces: try OTLPConfiguration(serviceName: identity.hookName))
+    let stores = StoreFactory(
+      clientName: "at-least-semaphore-pod-webhook", cluster: cluster,
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)
+    let queue = permit.queue
+    // The reaper's leader election needs a lock store even if the queue does not.
+    let locks = try stores.makeLockStore(queue.locks)
+    let permits = try stores.makePermitStore(queue)
+    queue.warn(telemetry.logger)
     let gauges = SemaphoreGauges(store: permits, logger: telemetry.logger)
     let claims = PermitClaimProvider(
       semaphore: Semaphore(
-        store: permits, locks: locks, name: AtLeastSemaphorePodHook.name, time: SystemTime()),
-      stores: [locks, permits], claimTTL: configuration.claimTTL,
-      heartbeatInterval: heartbeatInterval,
-      gauges: gauges, usesLeases: stores.locks.usesLeases)
-    let process = try await WebhookProcess(
-      configuration: configuration, cluster: clusterConfiguration, registries: registries,
-      identity: identity, template: template, claims: claims,
-      claimTTL: min(configuration.claimTTL, permits.staleAfter),
-      store: .semaphores(permits, locks: locks, history: gauges.history), storeAPI: api,
-      services: [gauges], telemetry: telemetry)
-    try await process.run()
+        store: permits, locks: queue.needsLock ? locks : nil, name: identity.hookName),
+      stores: [locks, permits], claimTTL: webhook.claimTTL,
+      heartbeatInterval: permit.heartbeatInterval,
+      gauges: gauges, usesLeases: queue.locks.usesLeases)
+    try await WebhookProcess(
+      webhook, identity: identity, cluster: cluster, storeAccess: queue.sidecarAccess,
+      claims: claims, claimTTL: min(webhook.claimTTL, queue.staleAfter),
+      store: .semaphores(permits, locks: locks, history: gauges.history), services: [gauges],
+      telemetry: telemetry
+    ).run()
   }
 }

@@ -7,7 +7,7 @@ struct Program {
   static func main() async { await CommandLineProgram.main(ExactlyOnePodHook.self) }
 }
 
-/// The root command and the defaults that its subcommands share.
+/// The root command.
 struct ExactlyOnePodHook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "exactly-one-pod-hook",
@@ -15,6 +15,5 @@ struct ExactlyOnePodHook: AsyncParsableCommand {
     version: CommandLineProgram.version,
     subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self])
 
-  static let image = "localhost/hippocampus/exactly-one-pod-hook:dev"
-  static let probePort = 65531
+  static let identity = HookIdentity.exactlyOne(variant: nil)
 }

@@ -17,8 +17,8 @@ struct Release: AsyncParsableCommand {
       The exit code is 0 if the lock was released or already free, and 1 if another token holds it.
       """)
 
-  @Argument(help: "The lock: <namespace>/<key>.")
-  var key: String
+  @Argument(help: "The lock: <namespace>/<key>.", transform: NamespacedKey.argument)
+  var key: NamespacedKey
 
   @Option(help: "Release the lock only if it has this token.")
   var value: String?
@@ -26,9 +26,7 @@ struct Release: AsyncParsableCommand {
   @Flag(help: "Release the lock regardless of its holder.")
   var force = false
 
-  @OptionGroup(title: "Store") var store: StoreOptions
-  @OptionGroup(title: "Cluster") var kubernetes: KubernetesOptions
-  @OptionGroup var logging: LoggingOptions
+  @OptionGroup var locks: LockCommandOptions
 
   func validate() throws {
     if value == nil, !force {
@@ -41,16 +39,9 @@ struct Release: AsyncParsableCommand {
   }
 
   func run() async throws {
-    var reader = OptionReader()
-    let lockKey = NamespacedKey.read(key, &reader)
-    let makeStore = store.commandStoreFactory(&reader, kubernetes, logging)
-    try reader.finish()
-    guard let lockKey else { return }
     let token = value.map { Token($0) }
-    let locks = makeStore()
-    let result = try await withRunningStores([locks]) {
-      let inspection = LockInspection(store: locks)
-      let report = try await inspection.report(lockKey)
+    let result = try await locks.withInspection { [key] inspection in
+      let report = try await inspection.report(key)
       print(LockReport.table([report], now: SystemTime().unixSeconds), terminator: "")
       fflush(nil)
       return try await inspection.release(report, token: token)
@@ -59,10 +50,10 @@ struct Release: AsyncParsableCommand {
     case .released: print("released")
     case .free: print("already free")
     case .tokenMismatch:
-      throw FatalError("not released: another token holds \(lockKey)")
+      throw FatalError("not released: another token holds \(key)")
     case .taken(let record):
       let pod = record.holder.map { "Pod \($0.displayName)" } ?? "another holder"
-      throw FatalError("not released: \(pod) took \(lockKey) in the meantime")
+      throw FatalError("not released: \(pod) took \(key) in the meantime")
     }
   }
 }

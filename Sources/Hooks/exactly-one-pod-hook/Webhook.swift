@@ -13,47 +13,25 @@ struct Webhook: AsyncParsableCommand {
     discussion: "Options can also be set in the environment: --lock-mode is LOCK_MODE.")
 
   @OptionGroup var webhook: WebhookOptions
-  @OptionGroup(title: "Sidecar") var injection: InjectionOptions
-  @OptionGroup(title: "Sidecar") var release: ReleaseOptions
-  @OptionGroup(title: "Images") var registry: RegistryOptions
-  @OptionGroup(title: "Cluster") var cluster: ClusterOptions
-  @OptionGroup(title: "Store") var store: StoreOptions
-  @OptionGroup(title: "Store API") var storeAPI: StoreAPIOptions
-  @OptionGroup var hook: HookOptions
-  @OptionGroup var logging: LoggingOptions
+  @OptionGroup var lock: LockOptions
 
   func run() async throws {
-    var reader = OptionReader()
-    let identity = HookIdentity.exactlyOne(variant: hook.resolve(&reader))
-    let configuration = webhook.resolve(&reader)
-    let clusterConfiguration = cluster.resolve(
-      &reader, environment: ProcessEnvironment.current, identity: identity)
-    let storeConfiguration = store.resolve(&reader, cluster: clusterConfiguration)
-    let api = storeAPI.resolve(&reader, store: storeConfiguration, cluster: clusterConfiguration)
-    let template = injection.resolve(
-      &reader, image: ExactlyOnePodHook.image, probePort: ExactlyOnePodHook.probePort,
-      access: storeConfiguration.sidecarAccess)
-    let releaseDelay = release.resolve(&reader)
-    let registries = registry.resolve(&reader, cluster: clusterConfiguration)
-    let level = logging.resolve(&reader)
-    let traces = OTLPConfiguration(reader: &reader, serviceName: "exactly-one-pod-hook")
-    try reader.finish()
-
+    let identity = HookIdentity.exactlyOne(variant: webhook.variant)
+    let cluster = try webhook.kubernetes.access(for: identity)
     let telemetry = TracedTelemetry(
-      bootstrap: level, component: "exactly-one-pod-hook", label: "webhook", metrics: .hooks,
-      traces: traces)
-    storeConfiguration.warn(telemetry.logger)
-    template.warn(telemetry.logger)
-    let lockStore = storeConfiguration.makeStore(
-      clientName: "exactly-one-pod-webhook", eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-      logger: telemetry.logger)
+      bootstrap: webhook.logging.level, component: identity.hookName, label: "webhook",
+      metrics: .hooks, traces: try OTLPConfiguration(serviceName: identity.hookName))
+    let stores = StoreFactory(
+      clientName: "exactly-one-pod-webhook", cluster: cluster,
+      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)
+    let locks = try stores.makeLockStore(lock.store)
+    lock.store.warn(telemetry.logger)
     let claims = LockClaimProvider(
-      store: lockStore, claimTTL: configuration.claimTTL,
-      releaseDelay: releaseDelay, usesLeases: storeConfiguration.usesLeases)
-    let process = try await WebhookProcess(
-      configuration: configuration, cluster: clusterConfiguration, registries: registries,
-      identity: identity, template: template, claims: claims, claimTTL: configuration.claimTTL,
-      store: .locks(lockStore), storeAPI: api, telemetry: telemetry)
-    try await process.run()
+      store: locks, claimTTL: webhook.claimTTL, releaseDelay: lock.releaseDelay,
+      usesLeases: lock.store.usesLeases)
+    try await WebhookProcess(
+      webhook, identity: identity, cluster: cluster, storeAccess: lock.store.sidecarAccess,
+      claims: claims, claimTTL: webhook.claimTTL, store: .locks(locks), telemetry: telemetry
+    ).run()
   }
 }

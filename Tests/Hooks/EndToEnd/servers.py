@@ -19,8 +19,8 @@ class Hook(Process):
     def __init__(self, name, arguments, environment, waits=True):
         self.probes, self.metrics = free_port(), free_port()
         super().__init__(
-            PROGRAMS / name, *arguments, "--metrics-bind-address", f"127.0.0.1:{self.metrics}",
-            "--health-probe-bind-address", f"127.0.0.1:{self.probes}", environment={**os.environ, **environment})
+            PROGRAMS / name, *arguments, "--monitor-address", f"127.0.0.1:{self.metrics}",
+            "--probe-address", f"127.0.0.1:{self.probes}", environment={**os.environ, **environment})
         if waits:
             self.wait_until(self.is_ready, f"{name} is ready")
 

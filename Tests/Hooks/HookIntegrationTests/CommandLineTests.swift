@@ -30,7 +30,7 @@ import Testing
   @Test func sidecarHelpShowsTheDefaultSubcommand() async throws {
     let help = try await run(["sidecar", "--help"])
     for text in [
-      "sidecar <unlock-key> <unlock-value>", "--expiration-seconds", "--redis-addresses",
+      "sidecar <key> <token>", "--expiration-seconds", "--redis-addresses",
       "sidecar check --probe-address",
     ] { #expect(help.text.contains(text), "\(text): \(help.text)") }
     #expect(try await run(["sidecar", "-h"]).text == help.text)
@@ -69,7 +69,7 @@ import Testing
       environment: ["PORT": "x"]),
     InvalidOptionCase(arguments: ["webhook", "--no-such-option"], mentions: ["--no-such-option"]),
     InvalidOptionCase(arguments: ["no-such-command"], mentions: ["no-such-command"]),
-    InvalidOptionCase(arguments: ["sidecar"], mentions: ["unlock-key"]),
+    InvalidOptionCase(arguments: ["sidecar"], mentions: ["<key>"]),
   ])
   func invalidOptionExitsWith64AndOneLine(_ wrong: InvalidOptionCase) async throws {
     let result = try await run(wrong.arguments, environment: wrong.environment)
@@ -81,13 +81,15 @@ import Testing
   @Test func allErrorsAreReportedTogetherWithoutSecrets() async throws {
     let result = try await run(
       [
-        "webhook", "--port", "x", "--lameduck", "y", "--fence", "z", "--redis-timeout", "0s",
+        "webhook", "--port", "x", "--lameduck", "y", "--operator-view", "z", "--redis-timeout",
+        "0s",
         "--redis-addresses", "redis://user:hunter2@host:1", "--log-level", "loud",
       ], environment: ["VARIANT": "Not A Label"])
     #expect(result.status == .exited(64))
     #expect(result.lines.count == 7, "\(result.text)")
     for option in [
-      "--port", "--lameduck", "--fence", "--redis-timeout", "--redis-addresses", "--log-level",
+      "--port", "--lameduck", "--operator-view", "--redis-timeout", "--redis-addresses",
+      "--log-level",
       "VARIANT",
     ] { #expect(result.lines.count { $0.contains(option) } == 1, "\(option): \(result.text)") }
     #expect(!result.text.contains("hunter2"))
@@ -96,19 +98,19 @@ import Testing
   @Test func missingCertificateDirectorySuggestsAFix() async throws {
     let result = try await run([
       "webhook", "--certDir", "/no/such/directory", "--port", "0", "--lock-mode", "memory",
-      "--metrics-bind-address", "127.0.0.1:0", "--health-probe-bind-address", "127.0.0.1:0",
+      "--monitor-address", "127.0.0.1:0", "--probe-address", "127.0.0.1:0",
     ])
     expectPlainFailure(result, mentions: ["/no/such/directory/tls.crt", "mount a Secret"])
   }
 
-  @Test(arguments: ["--port", "--metrics-bind-address", "--health-probe-bind-address"])
+  @Test(arguments: ["--port", "--monitor-address", "--probe-address"])
   func portInUseSuggestsAFix(_ option: String) async throws {
     try await withLocalProcesses { processes in
       let redis = try await RedisServer.start(in: processes)
       let certificates = try TestCertificates(directory: processes.newDirectory("certificates"))
       var options = [
-        "--host": "127.0.0.1", "--port": "0", "--metrics-bind-address": "127.0.0.1:0",
-        "--health-probe-bind-address": "127.0.0.1:0", "--certDir": certificates.directory,
+        "--host": "127.0.0.1", "--port": "0", "--monitor-address": "127.0.0.1:0",
+        "--probe-address": "127.0.0.1:0", "--certDir": certificates.directory,
         "--lock-mode": "memory",
       ]
       options[option] = option == "--port" ? "\(redis.port)" : redis.address

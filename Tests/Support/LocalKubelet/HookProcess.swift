@@ -131,8 +131,8 @@ package final class HookProcess: Sendable {
         arguments: [
           "webhook", "--host", "127.0.0.1", "--port", "\(ports[0])",
           "--certDir", settings.certificates.directory,
-          "--metrics-bind-address", "127.0.0.1:\(ports[1])",
-          "--health-probe-bind-address", "127.0.0.1:\(ports[2])",
+          "--monitor-address", "127.0.0.1:\(ports[1])",
+          "--probe-address", "127.0.0.1:\(ports[2])",
         ]
           + (settings.redisAddresses.isEmpty
             ? [] : ["--redis-addresses", settings.redisAddresses.joined(separator: ",")])

@@ -49,8 +49,8 @@ class Hook:
             self.process = subprocess.Popen(
                 [PROGRAMS / f"{name}-hook", "webhook", "--host", "127.0.0.1",
                  "--port", str(self.port), "--certDir", folder,
-                 "--metrics-bind-address", f"127.0.0.1:{metrics}",
-                 "--health-probe-bind-address", f"127.0.0.1:{probes}", "--lameduck", "0s",
+                 "--monitor-address", f"127.0.0.1:{metrics}",
+                 "--probe-address", f"127.0.0.1:{probes}", "--lameduck", "0s",
                  *options], stdout=log, stderr=log, env=os.environ | variables)
         try:
             if ready:

@@ -20,25 +20,22 @@ struct RegistryImageLookup: ImageLookup {
       ($0, Counter(label: "image_lookups_total", dimensions: [("outcome", $0)]))
     })
 
-  /// - Throws: `FatalError` if the file in `--registry-config` cannot be used.
-  init(_ configuration: RegistryConfiguration, cluster: ClusterConfiguration, logger: Logger) throws
-  {
-    let group = MultiThreadedEventLoopGroup.singleton
-    resolver = ImageResolver(configuration.settings, eventLoop: group.next())
-    keyringFile = try configuration.keyringFile.map { path in
+  /// - Throws: `FatalError` if the file in `--registry-config` cannot be used, or `UsageError` if
+  ///   pull secrets are to be read without access to the API server.
+  init(_ options: RegistryOptions, cluster: ClusterAccess, logger: Logger) throws {
+    secrets = options.readsPullSecrets ? cluster.makeClient() : nil
+    if options.readsPullSecrets, secrets == nil {
+      throw cluster.missingAccess(for: "read-pull-secrets", value: "true")
+    }
+    resolver = ImageResolver(
+      options.settings(environment: ProcessEnvironment.current, logger: logger),
+      eventLoop: MultiThreadedEventLoopGroup.singleton.next())
+    keyringFile = try options.keyringFile.map { path in
       try ReloadingFile("registry configuration", path: path, limit: 1 << 20, logger: logger) {
         try RegistryKeyring(parsing: $0)
       }
     }
-    secrets = (configuration.readsPullSecrets ? cluster.access : nil).map {
-      KubernetesClient($0, eventLoopGroup: group, readFile: ClusterConfiguration.readFile)
-    }
     self.logger = logger
-    if configuration.hasInvalidProxy {
-      logger.warning(
-        "HTTPS_PROXY is ignored: image lookups connect directly",
-        metadata: ["allowed": "http://[user:password@]host:port"])
-    }
   }
 
   func command(

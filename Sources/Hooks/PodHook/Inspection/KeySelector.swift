@@ -1,5 +1,5 @@
 package import Coordination
-package import ServiceKit
+import ServiceKit
 
 /// Selects the locks or semaphores, by key, that `status` shows.
 package enum KeySelector: Sendable {
@@ -9,13 +9,14 @@ package enum KeySelector: Sendable {
   /// The keys that match a glob pattern, in which `*` matches any text.
   case pattern(String)
 
-  /// Parses the key argument of `status`. Errors are recorded in `reader`.
-  package static func read(_ text: String?, _ reader: inout OptionReader) -> KeySelector {
-    guard let text else { return .all }
+  /// Parses the key argument of `status` while the command line is parsed.
+  static func argument(_ text: String) -> KeySelector {
     if text.utf8.contains(UInt8(ascii: "*")) { return .pattern(text) }
     if let key = NamespacedKey(parsing: text) { return .one(key) }
-    reader.rejectArgument(
-      "KEY", value: text, allowed: "<namespace>/<key>, or a pattern such as '<namespace>/*'")
+    OptionContext.reject(
+      UsageError(
+        argument: "KEY", value: text,
+        allowed: "<namespace>/<key>, or a pattern such as '<namespace>/*'"))
     return .all
   }
 
@@ -48,15 +49,5 @@ package enum KeySelector: Sendable {
       }
     }
     return pattern[patternIndex...].allSatisfy { $0 == UInt8(ascii: "*") }
-  }
-}
-
-extension NamespacedKey {
-  /// Parses a command's `<namespace>/<key>` argument. Errors are recorded in `reader`.
-  package static func read(_ text: String?, _ reader: inout OptionReader) -> NamespacedKey? {
-    guard let text else { return nil }
-    let key = NamespacedKey(parsing: text)
-    if key == nil { reader.rejectArgument("KEY", value: text, allowed: "<namespace>/<key>") }
-    return key
   }
 }

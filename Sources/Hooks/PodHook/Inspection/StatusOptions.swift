@@ -1,22 +1,34 @@
-package import ArgumentParser
-import Coordination
-package import ServiceKit
+import ArgumentParser
+import ServiceKit
 
-/// The output options of the `status` command.
-package struct StatusOptions: ParsableArguments {
+/// The arguments of the `status` command that say what it prints, and how.
+package struct StatusOptions: ParsableArguments, Sendable {
+  @Argument(
+    help: ArgumentHelp(
+      "A key as <namespace>/<key>, or a pattern such as '<namespace>/*' (default: all).",
+      valueName: "key"),
+    transform: KeySelector.argument)
+  private var key: KeySelector?
+
   @Option(
     name: .shortAndLong, help: "The format: table, wide, json, yaml or name (default: table).",
-    completion: .choices(of: OutputFormat.self))
-  package var output: String?
+    completion: .list(OutputFormat.allCases.map(\.rawValue)), transform: Self.format)
+  private var output = OutputFormat.table
 
   @Flag(name: .shortAndLong, help: "Keep running and print changes until interrupted.")
-  package var watch = false
+  private var watch = false
 
   package init() {}
 
-  package func resolve(_ reader: inout OptionReader) -> StatusPrinter {
-    StatusPrinter(
-      format: reader.choice("output", flag: output, default: OutputFormat.table),
-      isWatching: watch)
+  /// The locks or semaphores to print.
+  package var selector: KeySelector { key ?? .all }
+  /// Prints to standard output in the chosen format.
+  package var printer: StatusPrinter { StatusPrinter(format: output, isWatching: watch) }
+
+  private static func format(_ text: String) -> OutputFormat {
+    if let format = OutputFormat(rawValue: text) { return format }
+    let names = OutputFormat.allCases.map(\.rawValue)
+    OptionContext.reject("output", value: text, allowed: names.joined(separator: ", "))
+    return .table
   }
 }

@@ -1,29 +1,25 @@
 package import ArgumentParser
-package import ServiceKit
+import ServiceKit
 
-/// The options of the sidecar that holds a Pod's semaphore permit. The permit queue is the list of
-/// free permits. The webhook sets them from the Pod's annotations.
-package struct PermitOptions: ParsableArguments {
-  @Option(help: "The number of permits of the semaphore (default: 1).")
-  package var length: String?
+/// All arguments of the sidecar that holds a Pod's semaphore permit.
+package struct PermitSidecarOptions: ParsableArguments, Sendable {
+  @Option(
+    "length", .integer(in: PermitTerms.lengthRange),
+    help: "The number of permits of the semaphore.")
+  private var length = PermitTerms().length
 
   @Option(
-    help: "The TTL of the lock that protects the permit queue, in seconds (default: 60).")
-  package var lockSeconds: String?
+    "lock-seconds", .seconds(in: PermitTerms.expirationRange),
+    help: "The TTL of the lock that protects the permit queue in Redis, in seconds.")
+  private var lockTTL = Duration.seconds(PermitTerms().lockSeconds)
 
-  @OptionGroup package var heartbeats: HeartbeatOptions
+  @OptionGroup package var sidecar: SidecarOptions
+  @OptionGroup package var permit: PermitOptions
 
   package init() {}
 
-  package func resolve(
-    _ reader: inout OptionReader, queue: QueueConfiguration
-  ) -> PermitSettings {
-    PermitSettings(
-      length: reader.integer(
-        "length", flag: length, default: 1, in: PermitTerms.lengthRange),
-      lockTTL: .seconds(
-        reader.integer(
-          "lock-seconds", flag: lockSeconds, default: 60, in: PermitTerms.expirationRange)),
-      heartbeatInterval: heartbeats.resolve(&reader, queue: queue))
+  /// The size of the semaphore, and how often the sidecar sends heartbeats.
+  package var settings: PermitSettings {
+    PermitSettings(length: length, lockTTL: lockTTL, heartbeatInterval: permit.heartbeatInterval)
   }
 }

@@ -17,10 +17,9 @@ package struct SidecarCheckCommand: AsyncParsableCommand {
   package init() {}
 
   package func run() async throws {
-    var reader = OptionReader()
-    let address = reader.address(
-      "probe-address", flag: probeAddress, default: .tcp(host: "127.0.0.1", port: 0))
-    try reader.finish()
+    guard let address = ListenAddress(probeAddress) else {
+      throw UsageError("probe-address", value: probeAddress, allowed: ListenAddress.syntax)
+    }
     let timeout = .seconds(1) + (path.hasSuffix("?wait") ? SidecarRuntime.gateWait : .zero)
     let (status, body) = try await ProbeClient(address: address, path: path, timeout: timeout)
       .fetch()

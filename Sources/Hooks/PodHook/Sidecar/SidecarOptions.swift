@@ -2,75 +2,74 @@ package import ArgumentParser
 import Coordination
 package import ServiceKit
 
-/// The options of the sidecar that holds a Pod's lock or semaphore permit. The fence is how the
-/// application is stopped if that is lost.
-package struct SidecarOptions: ParsableArguments {
-  @Option(help: "Seconds from SIGTERM until the kubelet sends SIGKILL (default: 10).")
-  package var terminationGracePeriodSeconds: String?
+/// The arguments that the sidecars of both hooks have. `SidecarSettings` writes them.
+package struct SidecarOptions: ParsableArguments, Sendable {
+  @Argument(help: "The lock or semaphore: <namespace>/<key>.", transform: NamespacedKey.argument)
+  private var key: NamespacedKey
 
-  @Option(help: "Where to serve probes: host:port or unix:@name (default: the hook's port).")
-  package var probeAddress: String?
-
-  @Option(
-    help: """
-      A Pod directory for state that survives sidecar restarts, and that the supervisors read \
-      (default: /dev/shm).
-      """,
-    completion: .directory)
-  package var sharedDirectory: String?
+  @Argument(help: "The token of the lock or permit that the webhook acquired for this Pod.")
+  private var token: String
 
   @Option(
+    "termination-grace-period-seconds", .seconds(in: SidecarSettings.gracePeriodRange),
+    help: "Seconds from SIGTERM until the kubelet sends SIGKILL.")
+  private var gracePeriod = Duration.seconds(SidecarSettings.defaultGracePeriodSeconds)
+
+  @Option(
+    "probe-address", .address,
+    help: "Where to serve probes: host:port or unix:@name (default: the hook's port).")
+  private var explicitProbeAddress: ListenAddress?
+
+  @Option(
+    "shared-directory", .directory,
+    help: "The Pod's directory for the grant file, which the supervisors read.")
+  private var sharedDirectory = SidecarSettings.defaultSharedDirectory
+
+  @Option(
+    name: .customLong("prerequisite-directory"),
     help: """
       The shared directory of another hook's sidecar, whose lock or permit the Pod must hold \
       first. Repeatable.
       """,
     completion: .directory)
-  package var prerequisiteDirectory: [String] = []
+  private var prerequisiteDirectories: [String] = []
+
+  @OptionGroup(title: "Store API") package var remote: RemoteStoreOptions
+  @OptionGroup package var logging: LoggingOptions
 
   package init() {}
 
-  /// The maximum of `--termination-grace-period-seconds`.
-  static let maximumGracePeriod = 31_536_000
+  /// Whitespace would break the stores' record format.
+  package func validate() {
+    if token.isEmpty || token.contains(where: \.isWhitespace) {
+      OptionContext.reject(
+        UsageError(argument: "TOKEN", value: nil, allowed: "a token without white space"))
+    }
+    if OptionContext.variable("POD_UID")?.contains(where: \.isWhitespace) != false {
+      OptionContext.reject(
+        UsageError(
+          variable: "POD_UID", value: nil, allowed: "the UID of the Pod, without white space"))
+    }
+  }
 
-  /// Resolves the configuration and the probe address. Errors are recorded in `reader`.
+  /// Where to serve probes. The default is the port of `identity` on all interfaces.
+  package func probeAddress(for identity: HookIdentity) -> ListenAddress {
+    explicitProbeAddress ?? .tcp(host: "", port: identity.probePort)
+  }
+
+  /// Combines the arguments with the Pod's identity.
   ///
   /// - Parameters:
-  ///   - keyArgument: The first positional argument, with its name for error messages.
-  ///   - token: The second positional argument, likewise.
   ///   - environment: Provides `POD_UID`, `POD_NAME` and `NODE_NAME` from the downward API.
   ///   - now: Unix time in seconds.
-  package func resolve(
-    _ reader: inout OptionReader, key keyArgument: (name: String, value: String),
-    token: (name: String, value: String), defaultPort: Int,
-    environment: [String: String], now: Int
-  ) -> (SidecarConfiguration, ListenAddress) {
-    let key = NamespacedKey(parsing: keyArgument.value)
-    if key == nil {
-      reader.rejectArgument(
-        keyArgument.name, value: keyArgument.value, allowed: "<namespace>/<key>")
-    }
-    if token.value.isEmpty || token.value.contains(where: \.isWhitespace) {
-      reader.rejectArgument(token.name, value: nil, allowed: "a token without white space")
-    }
-    let podUID = environment["POD_UID"] ?? ""
-    if podUID.isEmpty || podUID.contains(where: \.isWhitespace) {
-      reader.rejectVariable(
-        "POD_UID", value: nil, allowed: "the UID of the Pod, without white space")
-    }
-    let configuration = SidecarConfiguration(
-      key: key ?? NamespacedKey(namespace: "", key: ""), token: Token(token.value),
-      gracePeriod: .seconds(
-        reader.integer(
-          "termination-grace-period-seconds", flag: terminationGracePeriodSeconds, default: 10,
-          in: 0...Self.maximumGracePeriod)),
-      sharedDirectory: reader.string(
-        "shared-directory", flag: sharedDirectory, default: "/dev/shm"),
-      prerequisiteDirectories: prerequisiteDirectory,
+  package func configuration(
+    environment: [String: String] = ProcessEnvironment.current, now: Int
+  ) -> SidecarConfiguration {
+    SidecarConfiguration(
+      key: key, token: Token(token), gracePeriod: gracePeriod, sharedDirectory: sharedDirectory,
+      prerequisiteDirectories: prerequisiteDirectories,
       holder: Holder(
-        pod: environment["POD_NAME"] ?? "", podUID: podUID, node: environment["NODE_NAME"],
-        since: now))
-    let address = reader.address(
-      "probe-address", flag: probeAddress, default: .tcp(host: "", port: defaultPort))
-    return (configuration, address)
+        pod: environment["POD_NAME"] ?? "", podUID: environment["POD_UID"],
+        node: environment["NODE_NAME"], since: now))
   }
 }

@@ -14,6 +14,8 @@ package final class HookIdentity: Sendable {
   package let sidecarName: String
   /// The path of the executable in the image.
   package let executable: String
+  /// The first port that a sidecar tries for its probes.
+  package let probePort: Int
   /// A DNS label that identifies the installation; `nil` for the default one.
   package let variant: String?
 
@@ -48,12 +50,14 @@ package final class HookIdentity: Sendable {
   private let prefix: String
 
   init(
-    domain: String, guardName: String, sidecarName: String, executable: String, variant: String?
+    domain: String, guardName: String, sidecarName: String, executable: String, probePort: Int,
+    variant: String?
   ) {
     self.domain = domain
     self.guardName = guardName
     self.sidecarName = sidecarName
     self.executable = executable
+    self.probePort = probePort
     self.variant = variant
     prefix = variant.map { "\($0).\(domain)/" } ?? "\(domain)/"
     guardAnnotation = prefix + guardName
@@ -79,7 +83,7 @@ package final class HookIdentity: Sendable {
   package static func exactlyOne(variant: String?) -> HookIdentity {
     HookIdentity(
       domain: "exactly-one-pod-hook.kaidotio.github.io", guardName: "exactly-one-pod",
-      sidecarName: "exactly-one-pod-sidecar", executable: "/exactly-one-pod-hook",
+      sidecarName: "exactly-one-pod-sidecar", executable: "/exactly-one-pod-hook", probePort: 65531,
       variant: variant)
   }
 
@@ -87,7 +91,7 @@ package final class HookIdentity: Sendable {
     HookIdentity(
       domain: "at-least-semaphore-pod-hook.kaidotio.github.io",
       guardName: "at-least-semaphore-pod", sidecarName: "at-least-semaphore-pod-sidecar",
-      executable: "/at-least-semaphore-pod-hook", variant: variant)
+      executable: "/at-least-semaphore-pod-hook", probePort: 65530, variant: variant)
   }
 
   /// Every annotation that this hook reads or writes.

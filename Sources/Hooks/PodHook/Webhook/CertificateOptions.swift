@@ -1,99 +1,61 @@
 import ArgumentParser
 import Kubernetes
 import Logging
-import NIOPosix
 import OTLP
 import ServiceKit
 import ServiceLifecycle
 import TLS
 
 /// The `webhook` options for its serving certificate.
-struct CertificateOptions: ParsableArguments {
-  private enum Mode: String, CaseIterable {
+struct CertificateOptions: ParsableArguments, Sendable {
+  enum Mode: String, CaseIterable, Sendable {
     case files
     case selfManaged = "self-managed"
   }
 
+  /// The lifetimes of self-managed certificates, in seconds: 90 days, and ten years for the CA.
+  private static let leafLifetime = 90.0 * 86_400
+  private static let authorityLifetime = 3650.0 * 86_400
+
   @Option(
+    "certificate-mode", .choice,
     help: """
       Where the serving certificate comes from: files (in --certDir) or self-managed (issued by \
-      the webhook and stored in a Secret) (default: files).
+      the webhook and stored in a Secret).
       """)
-  var certificateMode: String?
+  var mode = Mode.files
 
   @Option(
-    name: .customLong("certDir"),
-    help: """
-      The directory with tls.crt and tls.key, which are reloaded when they change (default: \
-      /var/k8s-webhook-server/serving-certs).
-      """,
-    completion: .directory)
-  var certDir: String?
-
-  @Option(help: "The lifetime of a self-managed serving certificate (default: 2160h).")
-  var certificateLifetime: String?
-
-  @Option(help: "The lifetime of a self-managed CA (default: 87600h).")
-  var caLifetime: String?
-
-  func resolve(_ reader: inout OptionReader) -> CertificateSource {
-    let day = Duration.seconds(86_400)
-    let mode = reader.choice("certificate-mode", flag: certificateMode, default: Mode.files)
-    let directory = reader.string(
-      "certDir", flag: certDir, default: "/var/k8s-webhook-server/serving-certs")
-    let leaf = reader.duration(
-      "certificate-lifetime", flag: certificateLifetime, default: day * 90,
-      in: .seconds(15)...(day * 365))
-    let authority = reader.duration(
-      "ca-lifetime", flag: caLifetime, default: day * 3650, in: .seconds(150)...(day * 36_500))
-    if authority < leaf * 10 {
-      reader.reject(
-        "ca-lifetime", value: "\(authority.components.seconds)s",
-        allowed: "at least ten times --certificate-lifetime")
-    }
-    return mode == .files
-      ? .files(directory: directory)
-      : .selfManaged(authorityLifetime: authority, leafLifetime: leaf)
-  }
-}
-
-/// The resolved `CertificateOptions`.
-enum CertificateSource: Sendable, Equatable {
-  case files(directory: String)
-  case selfManaged(authorityLifetime: Duration, leafLifetime: Duration)
+    "certDir", .directory,
+    help: "The directory with tls.crt and tls.key, which are reloaded when they change.")
+  var directory = "/var/k8s-webhook-server/serving-certs"
 
   /// Returns the certificates and the service that keeps them up to date.
+  ///
+  /// - Parameter service: The name of the webhook's Service.
   func makeCertificates(
-    cluster: ClusterConfiguration, identity: HookIdentity, telemetry: TracedTelemetry
+    service: String, cluster: ClusterAccess, identity: HookIdentity, telemetry: TracedTelemetry
   ) throws(FatalError) -> (ServingCertificates, any Service) {
-    let (metrics, logger) = (telemetry.registry, telemetry.logger)
-    switch self {
-    case .files(let directory):
+    let logger = telemetry.logger
+    if mode == .files {
       let certificates = try ServingCertificates(
-        directory: directory, metrics: metrics, logger: logger)
+        directory: directory, metrics: telemetry.registry, logger: logger)
       return (certificates, certificates)
-    case .selfManaged(let authorityLifetime, let leafLifetime):
-      guard let access = cluster.access else {
-        throw FatalError(
-          "--certificate-mode self-managed needs the API server: "
-            + (cluster.accessError ?? "mount a service account's token or set --kubeconfig"),
-          code: .certificates)
-      }
-      let client = KubernetesClient(
-        access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-        readFile: ClusterConfiguration.readFile)
-      let (service, namespace) = (cluster.serviceName, cluster.namespace)
-      let certificates = ServingCertificates(metrics: metrics, logger: logger)
-      let controller = CertificateController(
-        resources: CertificateResources(
-          client: client, namespace: namespace, secret: "\(service)-certificates",
-          configuration: service),
-        policy: CertificatePolicy(
-          service: service, namespace: namespace,
-          authorityLifetime: authorityLifetime / .seconds(1),
-          leafLifetime: leafLifetime / .seconds(1)),
-        annotation: "\(identity.domain)/rotate", certificates: certificates, logger: logger)
-      return (certificates, controller)
     }
+    guard let client = cluster.makeClient() else {
+      throw FatalError(
+        "--certificate-mode self-managed needs the API server: \(cluster.unavailableReason)",
+        code: .certificates)
+    }
+    let certificates = ServingCertificates(metrics: telemetry.registry, logger: logger)
+    let controller = CertificateController(
+      resources: CertificateResources(
+        client: client, namespace: cluster.namespace, secret: "\(service)-certificates",
+        configuration: service),
+      policy: CertificatePolicy(
+        service: service, namespace: cluster.namespace, authorityLifetime: Self.authorityLifetime,
+        leafLifetime: Self.leafLifetime),
+      annotation: "\(identity.domain)/rotate", certificates: certificates, logger: logger)
+    return (certificates, controller)
   }
 }

@@ -1,87 +1,76 @@
-package import ArgumentParser
+import ArgumentParser
 import HTTPClient
 import ImageRegistry
-package import ServiceKit
+import Logging
+import NIOSSL
+import ServiceKit
 
 /// The `webhook` options for reading the commands of images from their registries.
-package struct RegistryOptions: ParsableArguments {
+struct RegistryOptions: ParsableArguments, Sendable {
   @Flag(
-    inversion: .prefixedNo,
+    "image-lookup",
     help: """
       Read the image's command from its registry if a container has none. Uses HTTPS_PROXY and \
-      NO_PROXY (default: yes).
+      NO_PROXY.
       """)
-  package var imageLookup: Bool?
+  var isEnabled = true
 
   @Option(
+    "registry-mirrors",
+    .list(of: "entries such as docker.io=https://mirror.example or *=http://10.0.0.1:5000") {
+      RegistrySettings.Mirror($0)
+    },
     help: """
       Mirrors to try before a registry, such as docker.io=https://mirror.example or \
-      *=http://10.0.0.1:5000, separated by commas (default: none).
+      *=http://10.0.0.1:5000, separated by commas.
       """)
-  package var registryMirrors: String?
+  private var mirrors: [RegistrySettings.Mirror] = []
 
   @Option(
+    "private-registries",
+    .list(of: "host[:port] or http://host[:port] addresses", parse: RegistrySettings.origin),
     help: """
       Registry hosts that may have private addresses, as comma-separated host[:port] or \
-      http://host[:port]. Include their token and storage servers (default: none).
+      http://host[:port]. Include their token and storage servers.
       """)
-  package var privateRegistries: String?
+  private var privateOrigins: [HTTPOrigin] = []
 
   @Option(
-    name: .customLong("registry-ca-file"),
-    help: "A PEM file of CAs to trust for registries, in addition to the system's.",
-    completion: .file())
-  package var registryCAFile: String?
+    "registry-ca-file",
+    OptionFormat(
+      allowed: "a PEM file with certificates", completion: .file(), parse: RegistrySettings.tls),
+    help: "A PEM file of CAs to trust for registries, in addition to the system's.")
+  private var tls: NIOSSLContext?
 
   @Option(
-    help: "A Docker config.json with registry passwords for all Pods. It is reloaded on change.",
-    completion: .file())
-  package var registryConfig: String?
+    "registry-config", .file,
+    help: "A Docker config.json with registry passwords for all Pods. It is reloaded on change.")
+  var keyringFile: String?
 
   @Flag(
-    inversion: .prefixedNo,
-    help: "Log in to registries with a Pod's imagePullSecrets; needs RBAC access (default: no).")
-  package var readPullSecrets: Bool?
+    "read-pull-secrets",
+    help: "Log in to registries with a Pod's imagePullSecrets; needs RBAC access.")
+  var readsPullSecrets = false
 
-  package init() {}
-
-  /// Returns `nil` if look-ups are turned off.
-  package func resolve(
-    _ reader: inout OptionReader, cluster: ClusterConfiguration
-  ) -> RegistryConfiguration? {
-    var settings = RegistrySettings()
-    settings.mirrors = reader.list(
-      "registry-mirrors", flag: registryMirrors, default: [],
-      of: "entries such as docker.io=https://mirror.example or *=http://10.0.0.1:5000"
-    ) { RegistrySettings.Mirror($0) }
-    settings.privateOrigins = reader.list(
-      "private-registries", flag: privateRegistries, default: [],
-      of: "host[:port] or http://host[:port] addresses", parse: RegistrySettings.origin)
-    settings.tls = reader.value(
-      "registry-ca-file", flag: registryCAFile, allowed: "a PEM file with certificates",
-      parse: RegistrySettings.tls)
-    let proxy = reader.variable("HTTPS_PROXY") ?? reader.variable("https_proxy")
-    let exceptions = reader.variable("NO_PROXY") ?? reader.variable("no_proxy") ?? ""
-    settings.proxies = proxy.flatMap { HTTPProxy($0) }.map { ProxyRules($0, except: exceptions) }
-
-    let configuration = RegistryConfiguration(
-      settings: settings, keyringFile: reader.string("registry-config", flag: registryConfig),
-      readsPullSecrets: reader.bool("read-pull-secrets", flag: readPullSecrets, default: false),
-      hasInvalidProxy: proxy != nil && settings.proxies == nil)
-    if configuration.readsPullSecrets, cluster.access == nil {
-      reader.reject(
-        "read-pull-secrets", value: "true",
-        allowed: "true with a service account's token or --kubeconfig")
+  /// Combines the options with the proxy variables of `environment`.
+  ///
+  /// An invalid proxy is only logged, because clusters often set one in every Pod for other
+  /// programs.
+  func settings(environment: [String: String], logger: Logger) -> RegistrySettings {
+    func variable(_ name: String) -> String? {
+      [environment[name], environment[name.lowercased()]].compactMap { $0 }.first { !$0.isEmpty }
     }
-    return reader.bool("image-lookup", flag: imageLookup, default: true) ? configuration : nil
+    var settings = RegistrySettings()
+    settings.mirrors = mirrors
+    settings.privateOrigins = privateOrigins
+    settings.tls = tls
+    guard let proxy = variable("HTTPS_PROXY") else { return settings }
+    settings.proxies = HTTPProxy(proxy).map { ProxyRules($0, except: variable("NO_PROXY") ?? "") }
+    if settings.proxies == nil {
+      logger.warning(
+        "HTTPS_PROXY is ignored: image lookups connect directly",
+        metadata: ["allowed": "http://[user:password@]host:port"])
+    }
+    return settings
   }
-}
-
-/// The resolved `RegistryOptions`.
-package struct RegistryConfiguration: Sendable {
-  var settings: RegistrySettings
-  var keyringFile: String?
-  var readsPullSecrets: Bool
-  /// Not an error, because clusters often set `HTTPS_PROXY` in every Pod for other programs.
-  var hasInvalidProxy: Bool
 }

@@ -2,7 +2,6 @@ import Coordination
 import Core
 import Kubernetes
 import Logging
-import NIOPosix
 import ServiceKit
 import TLS
 
@@ -15,22 +14,25 @@ struct StoreAPIServices: Sendable {
   private static let portName = "https-store"
 
   /// Binds the port.
+  ///
+  /// - Parameter name: The name of the webhook's Service.
   init(
-    _ configuration: StoreAPIConfiguration, webhook: WebhookConfiguration, store: HookStore,
+    _ options: WebhookOptions, service name: String, cluster: ClusterAccess, store: HookStore,
     checking stores: [any CoordinationStore], certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
-  ) throws(FatalError) {
-    if case .files(let directory) = webhook.certificates, certificates.trustBundle == nil {
+  ) throws {
+    if options.certificates.mode == .files, certificates.trustBundle == nil {
+      let directory = options.certificates.directory
       throw FatalError(
         "--lock-mode kubernetes needs \(directory)/ca.crt, the CA that sidecars trust: add it, or "
           + "use --certificate-mode self-managed", code: .certificates)
     }
-    let serverName = "\(configuration.serviceName).\(configuration.namespace).svc"
+    let namespace = cluster.namespace
+    let serverName = "\(name).\(namespace).svc"
     // A client of its own, so that reviews of invalid tokens cannot delay renewals.
-    let client = KubernetesClient(
-      configuration.access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-      maximumConnections: StoreAPIServer.maximumReviews,
-      readFile: ClusterConfiguration.readFile)
+    guard let client = cluster.makeClient(maximumConnections: StoreAPIServer.maximumReviews) else {
+      throw cluster.missingAccess(for: "lock-mode", value: "kubernetes")
+    }
     let endpoint: StoreEndpoint =
       switch store {
       case .locks(let locks): .locks(locks)
@@ -38,7 +40,7 @@ struct StoreAPIServices: Sendable {
       }
     server = StoreAPIServer(
       socket: try ListenSocket(
-        .tcp(host: webhook.host, port: configuration.port), option: "store-port"),
+        .tcp(host: options.host, port: options.storePort), option: "store-port"),
       tls: try certificates.handlerFactory(server: "store API"),
       endpoint: endpoint, time: time, logger: logger,
       review: { try await client.review(token: $0, audience: serverName) })
@@ -49,17 +51,15 @@ struct StoreAPIServices: Sendable {
         _ = try await client.review(token: "startup-check", audience: serverName)
       },
       findAddress: {
-        if let address = configuration.address { return address }
-        let name = configuration.serviceName
-        let namespace = configuration.namespace
+        if let address = options.storeAddress { return address }
         let service = try await client.serviceAddress(name, in: namespace, portName: Self.portName)
         guard let port = service.port else {
           throw StoreRouteMonitor.NotReady(
             description: "Service \(namespace)/\(name) needs a port named \(Self.portName) with "
-              + "targetPort \(configuration.port)")
+              + "targetPort \(options.storePort)")
         }
         guard let clusterIP = service.clusterIP else {
-          return .tcp(host: serverName, port: configuration.port)
+          return .tcp(host: serverName, port: options.storePort)
         }
         return .tcp(host: clusterIP, port: port)
       }, trustBundle: { certificates.trustBundle }, time: time, logger: logger)

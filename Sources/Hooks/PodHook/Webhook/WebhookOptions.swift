@@ -1,86 +1,84 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The `webhook` options for its listeners, TLS and shutdown. The operator view is a status web
-/// page.
-package struct WebhookOptions: ParsableArguments {
-  @Option(help: "The listen address for admission requests (default: 0.0.0.0).")
-  package var host: String?
+/// The options that the `webhook` commands of both hooks have.
+package struct WebhookOptions: ParsableArguments, Sendable {
+  @Option("host", .string, help: "The listen address for admission requests.")
+  var host = "0.0.0.0"
 
-  @Option(help: "The port for admission requests (default: 9443).")
-  package var port: String?
+  @Option("port", .integer(in: 0...65535), help: "The port for admission requests.")
+  var port = 9443
 
   @OptionGroup var certificates: CertificateOptions
 
-  @Option(help: "The address for /metrics (default: 0.0.0.0:8080).")
-  package var metricsBindAddress: String?
+  @Option(
+    "client-ca-file", .file, help: "Require a client certificate signed by a CA in this PEM file.")
+  var clientCAFile: String?
 
-  @Flag(inversion: .prefixedNo, help: "Serve /metrics over TLS too (default: no).")
-  package var metricsSecure: Bool?
+  @Option("monitor-address", .address, help: "The address for /metrics.")
+  var monitorAddress = ListenAddress.tcp(host: "0.0.0.0", port: 8080)
 
-  @Option(help: "The address for /healthz and /readyz (default: 0.0.0.0:8081).")
-  package var healthProbeBindAddress: String?
+  @Flag("metrics-secure", help: "Serve /metrics over TLS too.")
+  var isMetricsSecure = false
+
+  @Option("probe-address", .address, help: "The address for /healthz and /readyz.")
+  var probeAddress = ListenAddress.tcp(host: "0.0.0.0", port: 8081)
 
   @Option(
+    "operator-view", .choice,
     help: """
       Which clients can open the operator's page on the probe port: local (kubectl \
       port-forward), all or off. Unless it is off, the webhook reads the store in the background \
-      for the page's timeline (default: local).
+      for the page's timeline.
       """)
-  package var operatorView: String?
+  var viewAccess = ViewAccess.local
 
   @Option(
-    name: .customLong("client-ca-file"),
-    help: "Require a client certificate signed by a CA in this PEM file.",
-    completion: .file())
-  package var clientCAFile: String?
-
-  @Option(
+    "claim-seconds", .seconds(in: 1...3600),
     help: """
       Seconds for which a lock or permit is reserved for an admitted Pod, until its sidecar \
-      starts (1 to 3600). A permit expires after --stale-threshold-seconds at the \
-      latest (default: 120).
+      starts. A permit expires after --stale-threshold-seconds at the latest.
       """)
-  package var claimSeconds: String?
+  package var claimTTL = Duration.seconds(120)
 
-  @Option(help: "How long to keep serving after SIGTERM while traffic drains (default: 3s).")
-  package var lameduck: String?
+  @Option(
+    "lameduck", .duration(in: .zero...(.seconds(300))),
+    help: "How long to keep serving after SIGTERM while traffic drains.")
+  var lameDuck = Duration.seconds(3)
+
+  // Container and label names are built from it.
+  @Option(
+    "variant", .dnsLabel(maximumLength: 20),
+    help: "Distinguishes several installations of the hook in one cluster (default: none).")
+  package var variant: String?
+
+  @Flag(
+    "enable-reaper",
+    help: """
+      Watch Pods. This releases the locks and permits of stopped Pods early, records Events and \
+      labels holders.
+      """)
+  var isReaperEnabled = false
+
+  @Option(
+    "service-name", .dnsLabel(),
+    help: "The webhook's Service (default: the hook's name, followed by -<variant> if any).")
+  var serviceName: String?
+
+  @Option(
+    "store-port", .integer(in: 1...65535),
+    help: "With Leases, the port on which sidecars reach the webhook.")
+  var storePort = 9444
+
+  @Option(
+    "store-address", .hostAndPort,
+    help: "With Leases, the host:port that sidecars connect to (default: the Service's ClusterIP).")
+  var storeAddress: ListenAddress?
+
+  @OptionGroup package var kubernetes: KubernetesOptions
+  @OptionGroup package var logging: LoggingOptions
+  @OptionGroup(title: "Sidecar") var injection: InjectionOptions
+  @OptionGroup(title: "Images") var registry: RegistryOptions
 
   package init() {}
-
-  package func resolve(_ reader: inout OptionReader) -> WebhookConfiguration {
-    WebhookConfiguration(
-      host: reader.string("host", flag: host, default: "0.0.0.0"),
-      port: reader.integer("port", flag: port, default: 9443, in: 0...65535),
-      certificates: certificates.resolve(&reader),
-      metricsAddress: reader.address(
-        "metrics-bind-address", flag: metricsBindAddress,
-        default: .tcp(host: "0.0.0.0", port: 8080)),
-      isMetricsSecure: reader.bool("metrics-secure", flag: metricsSecure, default: false),
-      probeAddress: reader.address(
-        "health-probe-bind-address", flag: healthProbeBindAddress,
-        default: .tcp(host: "0.0.0.0", port: 8081)),
-      viewAccess: reader.choice("operator-view", flag: operatorView, default: .local),
-      clientCAFile: reader.string("client-ca-file", flag: clientCAFile),
-      claimTTL: .seconds(
-        reader.integer("claim-seconds", flag: claimSeconds, default: 120, in: 1...3600)),
-      lameDuck: reader.duration(
-        "lameduck", flag: lameduck, default: .seconds(3), in: .zero...(.seconds(300))))
-  }
-}
-
-/// The resolved `WebhookOptions`.
-package struct WebhookConfiguration: Sendable {
-  var host: String
-  var port: Int
-  var certificates: CertificateSource
-  var metricsAddress: ListenAddress
-  var isMetricsSecure: Bool
-  var probeAddress: ListenAddress
-  var viewAccess: ViewAccess
-  var clientCAFile: String?
-  /// How long a lock or permit acquired at admission lasts if no sidecar takes it over.
-  package var claimTTL: Duration
-  /// How long to keep serving after SIGTERM.
-  var lameDuck: Duration
 }

@@ -15,40 +15,51 @@ package struct WebhookProcess: Sendable {
   private let lameDuck: Duration
   private let logger: Logger
 
-  /// Loads the certificates, and binds the ports.
+  /// Loads the certificates and binds the ports.
   ///
   /// - Parameters:
-  ///   - claimTTL: How long a lock or permit acquired at admission lasts if no sidecar takes it
-  ///     over.
-  ///   - storeAPI: Set if the store is Leases, which sidecars use through the webhook.
+  ///   - options: The command's options.
+  ///   - identity: The names of this installation.
+  ///   - cluster: The way to the API server, for the features that need it.
+  ///   - storeAccess: How the sidecars reach the stores.
+  ///   - claims: Acquires locks or permits at admission.
+  ///   - claimTTL: How long those last if no sidecar takes them over.
+  ///   - store: The stores that `claims` uses.
   ///   - services: Additional services that run while the stores do.
-  /// - Throws: `FatalError` if a port or the certificates cannot be used.
+  ///   - telemetry: The process's logger, metrics and tracer.
+  /// - Throws: `FatalError` if a port or the certificates cannot be used, or `UsageError` if an
+  ///   option needs the API server and there is none.
   package init(
-    configuration: WebhookConfiguration, cluster: ClusterConfiguration,
-    registries: RegistryConfiguration?, identity: HookIdentity,
-    template: SidecarTemplate, claims: any ClaimProvider, claimTTL: Duration, store: HookStore,
-    storeAPI: StoreAPIConfiguration?, services: [any Service] = [], telemetry: TracedTelemetry
-  ) async throws {
-    let (time, logger) = (SystemTime(), telemetry.logger)
+    _ options: WebhookOptions, identity: HookIdentity, cluster: ClusterAccess,
+    storeAccess: SidecarStoreAccess, claims: any ClaimProvider, claimTTL: Duration,
+    store: HookStore, services: [any Service] = [], telemetry: TracedTelemetry
+  ) throws {
+    let time = SystemTime()
+    let logger = telemetry.logger
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
-    let (certificates, certificateService) = try configuration.certificates.makeCertificates(
-      cluster: cluster, identity: identity, telemetry: telemetry)
+    let serviceName = options.serviceName ?? identity.serviceName
+    let images =
+      options.registry.isEnabled
+      ? try RegistryImageLookup(options.registry, cluster: cluster, logger: logger) : nil
+    let template = options.injection.template(for: identity, access: storeAccess)
+    template.warn(logger)
+    let (certificates, certificateService) = try options.certificates.makeCertificates(
+      service: serviceName, cluster: cluster, identity: identity, telemetry: telemetry)
     let stores = claims.stores
-    let api = try storeAPI.map {
-      try StoreAPIServices(
-        $0, webhook: configuration, store: store, checking: stores, certificates: certificates,
-        time: time, logger: logger)
-    }
-    let images = try registries.map {
-      try RegistryImageLookup($0, cluster: cluster, logger: logger)
-    }
-    let cluster = ClusterServices(
-      cluster, identity: identity, claims: claims, claimTTL: claimTTL,
-      store: store, replica: replica, time: time, logger: logger)
+    let api =
+      storeAccess.usesStoreAPI
+      ? try StoreAPIServices(
+        options, service: serviceName, cluster: cluster, store: store, checking: stores,
+        certificates: certificates, time: time, logger: logger) : nil
+    let reaper =
+      options.isReaperEnabled
+      ? ClusterServices(
+        cluster, identity: identity, claims: claims, claimTTL: claimTTL, store: store,
+        replica: replica, time: time, logger: logger) : nil
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,
-      claimCollector: cluster.claimCollector, images: images,
-      canLabelHolders: cluster.labelsHolders, storeRoutes: api?.monitor)
+      claimCollector: reaper?.claimCollector, images: images, canLabelHolders: reaper != nil,
+      storeRoutes: api?.monitor)
 
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { Self.storeCheck($0, time).healthCheck }
@@ -56,30 +67,30 @@ package struct WebhookProcess: Sendable {
     var metricsRoutes = MonitorRoutes()
     metricsRoutes.addMetrics(telemetry.registry, readiness: readiness)
     let metricsTLS =
-      configuration.isMetricsSecure ? try certificates.handlerFactory(server: "metrics") : nil
+      options.isMetricsSecure ? try certificates.handlerFactory(server: "metrics") : nil
     let metrics = try MonitorServer(
-      name: "metrics", address: configuration.metricsAddress, option: "metrics-bind-address",
+      name: "metrics", address: options.monitorAddress, option: "monitor-address",
       tls: metricsTLS, logger: logger, respond: metricsRoutes.respond)
     var probeRoutes = MonitorRoutes()
     probeRoutes.addHealth()
     probeRoutes.addReadiness(readiness)
     let view =
-      configuration.viewAccess == .off
+      options.viewAccess == .off
       ? nil : store.operatorView(identity: identity, replica: replica, time: time)
-    view?.addRoutes(to: &probeRoutes, for: configuration.viewAccess)
+    view?.addRoutes(to: &probeRoutes, for: options.viewAccess)
     let probes = try MonitorServer(
-      name: "probes", address: configuration.probeAddress, option: "health-probe-bind-address",
+      name: "probes", address: options.probeAddress, option: "probe-address",
       logger: logger, respond: probeRoutes.respond)
     let endpoint = WebhookEndpoint(
       admission: admission, time: time, telemetry: telemetry, events: view?.events)
     let server = AdmissionServer(
       socket: try ListenSocket(
-        .tcp(host: configuration.host, port: configuration.port), option: "port"),
+        .tcp(host: options.host, port: options.port), option: "port"),
       tls: try certificates.handlerFactory(
-        server: "admission", clientCAFile: configuration.clientCAFile),
+        server: "admission", clientCAFile: options.clientCAFile),
       endpoint: endpoint, logger: logger)
     let exporter = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
-    let background = services + cluster.services
+    let background = services + (reaper?.services ?? [])
     let storeServices: [ServiceRunner.Entry] =
       if let api {
         [.init(api.monitor, name: "store monitor"), .init(api.server, name: "store API")]
@@ -99,7 +110,7 @@ package struct WebhookProcess: Sendable {
         .init(server, name: "admission"),
       ]
     self.readiness = readiness
-    lameDuck = configuration.lameDuck
+    lameDuck = options.lameDuck
     self.logger = logger
   }
 

@@ -30,8 +30,18 @@ package final class OptionContext: Sendable {
   ///   - value: The option's value, or `nil` if it is missing or secret.
   ///   - allowed: A noun phrase that describes valid values.
   package static func reject(_ name: String, value: String?, allowed: String) {
+    reject(UsageError(name, value: value, allowed: allowed))
+  }
+
+  /// Reports an invalid positional argument or variable from `validate()` or from a `transform`.
+  package static func reject(_ usage: UsageError) {
     guard let current else { preconditionFailure("Use parse(_:environment:) to parse options") }
-    current.record(OptionError(option: "--" + name, variable: nil, value: value, allowed: allowed))
+    usage.errors.forEach(current.record)
+  }
+
+  /// Whether the command line or the environment sets the option `name`, even to its default.
+  package static func isSet(_ name: String) -> Bool {
+    current?.isOnCommandLine(name) == true || current?.variable(for: name) != nil
   }
 
   /// Returns a variable that is set and not empty, as the initial value of a plain ArgumentParser
@@ -106,7 +116,7 @@ package final class OptionContext: Sendable {
     } catch {
       allowed += " (\(error))"
     }
-    Self.reject(name, value: format.isSensitive ? nil : text, allowed: allowed)
+    Self.reject(name, value: format.isSensitive(text) ? nil : text, allowed: allowed)
     return nil
   }
 

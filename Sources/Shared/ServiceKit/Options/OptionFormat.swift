@@ -2,11 +2,13 @@ package import ArgumentParser
 
 /// How the text of an option becomes a value, and how the help and errors describe it.
 package struct OptionFormat<Value: Sendable>: Sendable {
-  let allowed: String
-  let isSensitive: Bool
+  /// A noun phrase that describes valid values.
+  package let allowed: String
+  private(set) var isSensitive: @Sendable (_ text: String) -> Bool
   let completion: CompletionKind?
   let describe: @Sendable (Value) -> String
-  let parse: @Sendable (String) throws -> Value?
+  /// Returns `nil` or throws if the text is invalid.
+  package let parse: @Sendable (String) throws -> Value?
 
   /// - Parameters:
   ///   - allowed: A noun phrase that describes valid values, for the error message.
@@ -21,10 +23,17 @@ package struct OptionFormat<Value: Sendable>: Sendable {
     parse: @escaping @Sendable (String) throws -> Value?
   ) {
     self.allowed = allowed
-    self.isSensitive = isSensitive
+    self.isSensitive = { _ in isSensitive }
     self.completion = completion
     self.describe = describe
     self.parse = parse
+  }
+
+  /// The same format, with errors that omit a text for which `mayContainPassword` returns `true`.
+  package func hidingText(where mayContainPassword: @escaping @Sendable (String) -> Bool) -> Self {
+    var format = self
+    format.isSensitive = mayContainPassword
+    return format
   }
 
   /// A comma-separated list. Whitespace around the entries is ignored.
@@ -103,7 +112,7 @@ extension OptionFormat<Double> {
 
 extension OptionFormat<Bool> {
   /// `true`, `false`, `t`, `f`, `1`, `0`, `yes`, `no`, `on` or `off`, in any case.
-  static var boolean: Self {
+  package static var boolean: Self {
     Self(allowed: "true or false") { text in
       switch text.lowercased() {
       case "true", "t", "1", "yes", "on": true

@@ -1,3 +1,5 @@
+import ArgumentParser
+
 /// A string that prints as `<secret>`, also when it is nested in another value.
 package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible,
   CustomReflectable
@@ -21,17 +23,24 @@ package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugS
   package var customMirror: Mirror { Mirror(self, children: [:]) }
 }
 
+extension Secret {
+  /// Reads a file of at most 64 KiB, and removes one trailing newline.
+  ///
+  /// - Throws: If the file is unreadable, empty or not UTF-8.
+  package init(contentsOf path: String) throws(SmallFile.Failure) {
+    let bytes = try SmallFile.read(path, limit: 64 << 10)
+    guard var text = String(validating: bytes, as: UTF8.self) else {
+      throw SmallFile.Failure(reason: "it is not UTF-8 text")
+    }
+    if text.last?.isNewline == true { text.removeLast() }
+    guard !text.isEmpty else { throw SmallFile.Failure(reason: "it is empty") }
+    self.init(text, file: path)
+  }
+}
+
 extension OptionFormat<Secret> {
   /// The path of a file that contains a secret.
-  static var secretFile: Self {
-    Self(allowed: "a file that can be read") { path in
-      let bytes = try SmallFile.read(path, limit: 64 << 10)
-      guard var text = String(validating: bytes, as: UTF8.self) else {
-        throw SmallFile.Failure(reason: "it is not UTF-8 text")
-      }
-      if text.last?.isNewline == true { text.removeLast() }
-      guard !text.isEmpty else { throw SmallFile.Failure(reason: "it is empty") }
-      return Secret(text, file: path)
-    }
+  package static var secretFile: Self {
+    Self(allowed: "a file that can be read", completion: .file()) { try Secret(contentsOf: $0) }
   }
 }

@@ -29,16 +29,16 @@ import Testing
     Help(
       command: ["webhook"],
       lists: stores + [
-        "--heartbeat-interval-seconds", "--claim-seconds", "--port", "--certDir", "--fence",
-        "--sidecar-image", "--sidecar-probe-port", "--variant", "--log-level",
-        "--metrics-bind-address", "--health-probe-bind-address", "--lameduck",
+        "--heartbeat-interval-seconds", "--claim-seconds", "--port", "--certDir",
+        "--sidecar-image", "--enable-sidecar-containers", "--variant", "--log-level",
+        "--monitor-address", "--probe-address", "--lameduck",
       ]),
     Help(
       command: ["sidecar"],
       lists: stores + [
-        "sidecar <queue-name> <queue-value>", "sidecar check --probe-address", "--length",
+        "sidecar <key> <token>", "sidecar check --probe-address", "--length",
         "--lock-seconds", "--heartbeat-interval-seconds", "--probe-address",
-        "--termination-grace-period-seconds", "--fence",
+        "--termination-grace-period-seconds",
       ]),
     Help(command: ["sidecar", "check"], lists: ["--probe-address", "--path"]),
     Help(command: ["status"], lists: stores + ["--output"]),
@@ -103,7 +103,7 @@ import Testing
     InvalidOptionCase(
       arguments: ["sidecar", "ns/key", "token"], mentions: ["POD_UID"], environment: ["POD_UID": ""]
     ),
-    InvalidOptionCase(arguments: ["sidecar"], mentions: ["queue-name"]),
+    InvalidOptionCase(arguments: ["sidecar"], mentions: ["<key>"]),
     InvalidOptionCase(arguments: ["webhook", "--no-such-option"], mentions: ["--no-such-option"]),
     InvalidOptionCase(arguments: ["no-such-command"], mentions: ["no-such-command"]),
   ])

@@ -34,11 +34,10 @@ import Testing
     func lookup(
       _ arguments: [String], access: KubernetesConfiguration? = nil
     ) throws -> RegistryImageLookup {
-      let cluster = ClusterConfiguration(access: access, isReaperEnabled: false)
-      var reader = OptionReader(environment: ["PRIVATE_REGISTRIES": "http://\(registry.address)"])
-      let configuration = try RegistryOptions.parse(arguments).resolve(&reader, cluster: cluster)
-      return try RegistryImageLookup(
-        try #require(configuration), cluster: cluster, logger: Logger(label: "test"))
+      try RegistryImageLookup(
+        .read(arguments, ["PRIVATE_REGISTRIES": "http://\(registry.address)"]),
+        cluster: ClusterAccess(namespace: "hook", configuration: access),
+        logger: Logger(label: "test"))
     }
   }
 
@@ -75,10 +74,10 @@ import Testing
       let fixture = try await Fixture(processes)
       let access = try KubernetesConfiguration(
         kubeconfig: await processes.startKubernetesServer().kubeconfig,
-        readFile: ClusterConfiguration.readFile)
+        readFile: ClusterAccess.readFile)
       let client = KubernetesClient(
         access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-        readFile: ClusterConfiguration.readFile)
+        readFile: ClusterAccess.readFile)
       let logins = fixture.logins("secret")
       let files: [(name: String, type: String, key: String, content: JSONValue)] = [
         ("new", "kubernetes.io/dockerconfigjson", ".dockerconfigjson", ["auths": logins]),

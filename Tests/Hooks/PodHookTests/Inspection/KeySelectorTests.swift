@@ -12,25 +12,20 @@ import Testing
     ("*webx", false),
   ])
   func asteriskMatchesAnyText(pattern: String, isWanted: Bool) throws {
-    var reader = OptionReader(environment: [:])
-    let wanted = KeySelector.read(pattern, &reader)
-    try reader.finish()
+    let wanted = KeySelector.argument(pattern)
     #expect(wanted.contains(NamespacedKey(namespace: "team-a", key: "web")) == isWanted)
   }
 
   @Test func keyWithoutAnAsteriskIsExact() throws {
-    var reader = OptionReader(environment: [:])
     let key = NamespacedKey(namespace: "team-a", key: "web/1")
-    guard case .one(key) = KeySelector.read("team-a/web/1", &reader) else {
+    guard case .one(key) = try StatusOptions.read(["team-a/web/1"]).selector else {
       Issue.record("not one key")
       return
     }
-    guard case .all = KeySelector.read(nil, &reader) else {
+    guard case .all = try StatusOptions.read([]).selector else {
       Issue.record("not all keys")
       return
     }
-    try reader.finish()
-    _ = KeySelector.read("web", &reader)
-    #expect(throws: UsageError.self) { try reader.finish() }
+    #expect(try StatusOptions.faults(["web"]).map(\.option) == ["KEY"])
   }
 }

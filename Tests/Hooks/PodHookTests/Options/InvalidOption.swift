@@ -8,7 +8,9 @@ struct InvalidOption: Sendable, CustomStringConvertible {
   let allowed: String
 
   init(_ option: String, _ value: String, _ allowed: String) {
-    (self.option, self.value, self.allowed) = (option, value, allowed)
+    self.option = option
+    self.value = value
+    self.allowed = allowed
   }
 
   /// As a flag.
@@ -45,10 +47,7 @@ struct InvalidOption: Sendable, CustomStringConvertible {
         fault?.allowed.contains(invalid.allowed) == true, "\(invalid): \(fault?.allowed ?? "")",
         sourceLocation: location)
       #expect(fault?.description.contains("\n") == false, sourceLocation: location)
-      // Errors found after parsing, such as invalid addresses, name only the option.
-      if let variable = fault?.variable {
-        #expect(areVariables && variable == invalid.variable, sourceLocation: location)
-      }
+      #expect(fault?.variable == (areVariables ? invalid.variable : nil), sourceLocation: location)
     }
   }
 }

@@ -1,39 +1,37 @@
-import ArgumentParser
 import HTTPClient
 import ImageRegistry
+import Logging
 import ServiceKit
 import Testing
 
 @testable import PodHook
 
 @Suite struct RegistryOptionsTests {
-  private func read(
-    _ arguments: [String], _ environment: [String: String] = [:]
-  ) throws -> (configuration: RegistryConfiguration?, faults: [OptionError]) {
-    var reader = OptionReader(environment: environment)
-    let configuration = try RegistryOptions.parse(arguments)
-      .resolve(&reader, cluster: ClusterConfiguration(isReaperEnabled: false))
-    return (configuration, reader.faults)
-  }
-
   @Test func lookUpsAreOnAndSecretsAreNotReadByDefault() throws {
-    #expect(try read([]).configuration?.readsPullSecrets == false)
-    #expect(try read(["--no-image-lookup"]).configuration == nil)
+    let options = try RegistryOptions.read([])
+    #expect(options.isEnabled && !options.readsPullSecrets)
+    #expect(try !RegistryOptions.read(["--no-image-lookup"]).isEnabled)
   }
 
   @Test func listsAndTheProxyComeFromTheEnvironment() throws {
-    let (configuration, faults) = try read(
-      [],
-      [
-        "REGISTRY_MIRRORS": "docker.io=https://a.example, *=http://10.0.0.1:5000",
-        "PRIVATE_REGISTRIES": "B.example,http://c:5000", "https_proxy": "http://proxy:3128",
-      ])
-    let settings = try #require(configuration?.settings)
-    #expect(faults == [] && settings.mirrors.count == 2)
+    let environment = [
+      "REGISTRY_MIRRORS": "docker.io=https://a.example, *=http://10.0.0.1:5000",
+      "PRIVATE_REGISTRIES": "B.example,http://c:5000", "https_proxy": "http://proxy:3128",
+    ]
+    let settings = try RegistryOptions.read([], environment)
+      .settings(environment: environment, logger: Logger(label: "test"))
+    #expect(settings.mirrors.count == 2)
     #expect(settings.privateOrigins.map(\.description) == ["https://b.example", "http://c:5000"])
     #expect(settings.proxies?.proxy.port == 3128)
-    #expect(
-      try read([], ["HTTPS_PROXY": "socks5://proxy:1"]).configuration?.hasInvalidProxy == true)
+  }
+
+  @Test func anInvalidProxyCausesAWarning() throws {
+    let logs = LogCapture()
+    let settings = try RegistryOptions.read([]).settings(
+      environment: ["HTTPS_PROXY": "socks5://proxy:1"],
+      logger: Logger(label: "test") { _ in logs.handler })
+    #expect(settings.proxies == nil)
+    #expect(logs.lines.count == 1 && logs.lines[0].contains("HTTPS_PROXY is ignored"))
   }
 
   @Test func invalidValuesAreExplained() throws {
@@ -42,7 +40,15 @@ import Testing
       InvalidOption("private-registries", "a.example/team", "host[:port]"),
       InvalidOption("registry-ca-file", "/nowhere", "PEM"),
     ]
-    InvalidOption.expect(try read(invalid.map(\.description)).faults, invalid)
-    #expect(try read(["--read-pull-secrets"]).faults.map(\.option) == ["--read-pull-secrets"])
+    InvalidOption.expect(try RegistryOptions.faults(invalid.map(\.description)), invalid)
+  }
+
+  @Test func pullSecretsNeedTheAPIServer() throws {
+    let options = try RegistryOptions.read(["--read-pull-secrets"])
+    let usage = #expect(throws: UsageError.self) {
+      try RegistryImageLookup(
+        options, cluster: ClusterAccess(namespace: "hook"), logger: Logger(label: "test"))
+    }
+    #expect(usage?.errors.map(\.option) == ["--read-pull-secrets"])
   }
 }

@@ -1,7 +1,5 @@
 import Coordination
-import JSON
-import Kubernetes
-import Redis
+import NIOPosix
 import ServiceKit
 import Testing
 
@@ -9,17 +7,17 @@ import Testing
 
 @Suite struct SidecarOptionsTests {
   @Test func theDefaults() throws {
-    let read = try SidecarCommand.read(["demo/a/b", "token"])
-    #expect(read.faults == [])
-    let configuration = read.configuration
+    let options = try LockSidecarOptions.read(["demo/a/b", "token"])
+    let configuration = options.sidecar.configuration(environment: podEnvironment, now: 5)
     #expect(configuration.key == NamespacedKey(namespace: "demo", key: "a/b"))
-    #expect(configuration.token == Token("token"))
-    #expect(read.terms.expiration == .seconds(60) && read.terms.fenceMargin == .seconds(3))
-    #expect(configuration.fence == .restartAll && configuration.usesNativeSidecar)
-    #expect(configuration.gracePeriod == .seconds(10) && read.terms.releaseDelay == .zero)
+    #expect(configuration.token == Token("token") && configuration.gracePeriod == .seconds(10))
     #expect(
       configuration.holder == Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 5))
-    #expect(read.address == .tcp(host: "", port: 65531))
+    let timing = options.timing
+    #expect(timing.expiration == .seconds(60) && timing.fenceMargin == .seconds(3))
+    #expect(timing.releaseDelay == .zero && !timing.outlastsOutages)
+    #expect(
+      options.sidecar.probeAddress(for: .exactlyOne(variant: nil)) == .tcp(host: "", port: 65531))
   }
 
   @Test(arguments: [
@@ -28,93 +26,61 @@ import Testing
     (["--fence-margin-seconds", "0"], 0),
   ])
   func theMarginIsAThirdOfTheExpirationAtMost(arguments: [String], margin: Int) throws {
-    let read = try SidecarCommand.read(["demo/k", "token"] + arguments)
-    #expect(read.faults == [] && read.terms.fenceMargin == .seconds(margin))
+    let options = try LockSidecarOptions.read(["demo/k", "token"] + arguments)
+    #expect(options.timing.fenceMargin == .seconds(margin))
   }
 
-  @Test(arguments: [
-    ("expiration-seconds", "0", "1 to 31536000"), ("expiration-seconds", "31536001", "31536000"),
-    ("fence-margin-seconds", "-1", "0 to 31536000"), ("fence", "auto", "restart-all, liveness"),
-    ("termination-grace-period-seconds", "x", "0 to 31536000"),
-    ("release-delay-seconds", "3601", "0 to 3600"), ("probe-address", "65531", "unix:@name"),
-  ])
-  func aWrongOptionIsNamed(option: String, value: String, allowed: String) throws {
-    let faults = try SidecarCommand.read(["demo/k", "token", "--\(option)=\(value)"]).faults
-    #expect(faults.map(\.option) == ["--" + option])
-    #expect(faults.first?.value == value && faults.first?.allowed.contains(allowed) == true)
-    let variable = String(option.uppercased().map { $0 == "-" ? "_" : $0 })
-    let again = try SidecarCommand.read(
-      ["demo/k", "token"], SidecarCommand.pod.merging([variable: value]) { $1 }
-    ).faults
-    #expect(again.map(\.option) == ["--" + option] && again.first?.variable == variable)
+  @Test(
+    arguments: InvalidOption.batches([
+      InvalidOption("expiration-seconds", "0", "1 to 31536000"),
+      InvalidOption("expiration-seconds", "31536001", "1 to 31536000"),
+      InvalidOption("fence-margin-seconds", "-1", "0 to 31536000"),
+      InvalidOption("termination-grace-period-seconds", "x", "0 to 31536000"),
+      InvalidOption("release-delay-seconds", "3601", "0 to 3600"),
+      InvalidOption("probe-address", "65531", "unix:@name"),
+      InvalidOption("store-address", ":9444", "host:port"),
+    ]))
+  func aWrongOptionIsNamed(_ batch: [InvalidOption]) throws {
+    let words = ["demo/k", "token"]
+    InvalidOption.expect(try LockSidecarOptions.faults(words + batch.map(\.description)), batch)
+    InvalidOption.expect(
+      try LockSidecarOptions.faults(words, InvalidOption.variables(batch)), batch,
+      areVariables: true)
   }
 
   @Test(arguments: ["demo", "/k", "demo/", "", "/"])
   func aKeyNeedsANamespace(key: String) throws {
-    let faults = try SidecarCommand.read([key, "token"]).faults
-    #expect(faults.count == 1 && faults.first?.option?.contains("UNLOCK_KEY") == true)
-    #expect(faults.first?.allowed == "<namespace>/<key>")
+    let faults = try SidecarOptions.faults([key, "token"])
+    #expect(faults.map(\.option) == ["KEY"] && faults.first?.allowed == "<namespace>/<key>")
   }
 
   /// Whitespace would break the store's record format. The token is secret, so it is not echoed.
   @Test(arguments: ["", "to ken", "token\n"])
   func aTokenIsOneWord(token: String) throws {
-    let faults = try SidecarCommand.read(["demo/k", token]).faults
-    #expect(faults.count == 1 && faults.first?.option?.contains("UNLOCK_VALUE") == true)
-    #expect(faults.first?.value == nil)
+    let faults = try SidecarOptions.faults(["demo/k", token])
+    #expect(faults.map(\.option) == ["TOKEN"] && faults.first?.value == nil)
   }
 
   @Test(arguments: [[:], ["POD_UID": ""], ["POD_UID": "a b"]])
   func podUIDIsRequired(environment: [String: String]) throws {
-    let faults = try SidecarCommand.read(["demo/k", "token"], environment).faults
-    #expect(faults.count == 1 && faults.first?.variable == "POD_UID")
+    let usage = #expect(throws: UsageError.self) {
+      try SidecarOptions.parse(["demo/k", "token"], environment: environment)
+    }
+    #expect(usage?.errors.map(\.variable) == ["POD_UID"])
   }
 
   @Test func allErrorsAreReportedTogether() throws {
-    let faults = try SidecarCommand.read(
-      ["k", "", "--expiration-seconds", "0", "--lock-mode", "x"], [:]
-    ).faults
+    let faults = try LockSidecarOptions.faults(
+      ["k", "", "--expiration-seconds", "0", "--lock-mode", "x"], ["POD_UID": ""])
     #expect(faults.count == 5)
   }
 
-  /// The sidecar parses the arguments that the webhook writes.
-  @Test(arguments: [
-    ("team a/b~c", true, Fence.restartAll, false), ("k$(POD_NAME)", true, .liveness, true),
-    ("k", false, .none, false), ("-x", true, .none, true),
-  ])
-  func readsWhatTheWebhookWrites(
-    key: String, usesNativeSidecar: Bool, fence: Fence, isHostNetwork: Bool
-  ) async throws {
-    var template = AdmissionFixture.template
-    template.usesNativeSidecar = usesNativeSidecar
-    template.fence = fence
-    template.storeArguments = ["--lock-mode", "redlock", "--redis-addresses", "a:1,b:2"]
-    let pod = Pods.pod(
-      key: key, expiration: "90",
-      spec: ["hostNetwork": .bool(isHostNetwork), "terminationGracePeriodSeconds": 77],
-      variant: "blue")
-    let admitted = try await AdmissionFixture(
-      template, variant: "blue", releaseDelay: .seconds(2)
-    ).admit(pod)
-    let arguments = (admitted.sidecar["args"]?.array ?? []).compactMap {
-      $0.string?.replacing("$$", with: "$")
+  @Test func leasesNeedTheStoreAPI() throws {
+    let options = try LockSidecarOptions.read(["demo/k", "token", "--lock-mode", "kubernetes"])
+    #expect(options.timing.outlastsOutages)
+    let usage = #expect(throws: UsageError.self) {
+      try options.sidecar.remote.makeClient(eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
     }
-    #expect(arguments.first == "sidecar")
-    let read = try SidecarCommand.read(Array(arguments.dropFirst()))
-    #expect(read.faults == [])
-    let configuration = read.configuration
-    #expect(configuration.key == NamespacedKey(namespace: "demo", key: key))
-    #expect(
-      configuration.token == admitted.token && configuration.usesNativeSidecar == usesNativeSidecar)
-    #expect(read.terms.expiration == .seconds(90) && read.terms.fenceMargin == .seconds(5))
-    #expect(configuration.fence == fence && configuration.gracePeriod == .seconds(77))
-    #expect(read.terms.releaseDelay == .seconds(2))
-    let id = admitted.token.publicID
-    #expect(
-      read.address
-        == (isHostNetwork
-          ? .abstract(name: "exactly-one-pod-sidecar-blue-\(id)")
-          : .tcp(host: "", port: 65531)))
-    #expect(read.store.redis.addresses.map(\.port) == [1, 2])
+    #expect(usage?.errors.map { $0.allowed.contains("--store-ca") } == [true])
   }
 }

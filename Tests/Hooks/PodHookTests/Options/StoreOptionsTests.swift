@@ -15,17 +15,17 @@ import Testing
     ["--lock-mode", "memory"],
   ])
   func theSidecarsArgumentsReadBackAsTheSameStore(arguments: [String]) throws {
-    let webhook = try WebhookCommand.read(arguments)
-    #expect(webhook.faults == [])
-    let sidecar = try SidecarCommand.read(
-      ["demo/k", "token"] + webhook.template.storeArguments)
-    #expect(sidecar.faults == [])
-    #expect(sidecar.store.mode == webhook.store.mode)
-    #expect(sidecar.store.keyPrefix == webhook.store.keyPrefix)
-    #expect(sidecar.store.redis.timeout == webhook.store.redis.timeout)
-    if webhook.store.mode == .redlock {
-      #expect(sidecar.store.redis.addresses == webhook.store.redis.addresses)
-    }
+    let webhook = try StoreOptions.read(arguments)
+    let sidecar = try StoreOptions.read(webhook.sidecarAccess.arguments)
+    #expect(sidecar.mode == webhook.mode && sidecar.keyPrefix == webhook.keyPrefix)
+    #expect(sidecar.redis.timeout == webhook.redis.timeout)
+    #expect(sidecar.redis.addresses == webhook.redis.addresses)
+  }
+
+  @Test func theLoopbackDefaultIsRefusedInACluster() throws {
+    let cluster = ["KUBERNETES_SERVICE_HOST": "10.0.0.1"]
+    #expect(try StoreOptions.faults([], cluster).map(\.option) == ["--redis-addresses"])
+    #expect(try StoreOptions.faults(["--redis-addresses", "127.0.0.1"], cluster) == [])
   }
 
   @Test(arguments: [
@@ -36,7 +36,7 @@ import Testing
     for (arguments, environment) in [
       (["--redis-addresses", addresses], [:]), ([], ["REDIS_ADDRESSES": addresses]),
     ] as [([String], [String: String])] {
-      let faults = try WebhookCommand.read(arguments, environment).faults
+      let faults = try StoreOptions.faults(arguments, environment)
       #expect(faults.count == 1 && faults.first?.option == "--redis-addresses")
       for fault in faults {
         #expect(!fault.description.contains("hunter2"))
@@ -46,17 +46,16 @@ import Testing
   }
 
   @Test func secretsComeFromVariablesAndFilesAndStayOutOfArguments() throws {
-    let read = try WebhookCommand.read(
+    let read = try LockWebhookCommand.read(
       ["--redis-addresses", "a:1"], ["REDIS_USERNAME": "me", "REDIS_PASSWORD": "hunter2"])
-    #expect(read.faults == [])
     #expect(
-      read.store.redis.access.username?.reveal == "me"
-        && read.store.redis.access.password?.reveal == "hunter2")
-    #expect(!"\(read.template) \(read.store)".contains("hunter2"))
+      read.lock.store.redis.credentials.username == "me"
+        && read.lock.store.redis.credentials.password?.reveal == "hunter2")
+    #expect(!"\(read.template) \(read.lock.store)".contains("hunter2"))
   }
 
   @Test func aMissingPasswordFileIsNamed() throws {
-    let faults = try WebhookCommand.read(["--redis-password-file", "/nowhere/p"]).faults
+    let faults = try StoreOptions.faults(["--redis-password-file", "/nowhere/p"])
     #expect(faults.map(\.option) == ["--redis-password-file"])
     #expect(faults.first?.value == "/nowhere/p")
   }
@@ -66,14 +65,14 @@ import Testing
     try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: folder) }
     let arguments = ["--redis-credentials-directory", folder.path()]
-    let empty = try WebhookCommand.read(arguments)
-    #expect(empty.faults == [] && empty.store.redis.access.password == nil)
-    #expect(empty.store.redis.access.authorityFile == nil)
+    let empty = try StoreOptions.read(arguments).redis.credentials
+    #expect(empty.password == nil)
+    #expect(empty.authorityFile == nil)
     for name in ["username", "password", "ca.crt"] {
       try Data("\(name) text\n".utf8).write(to: folder.appending(path: name))
     }
-    let full = try WebhookCommand.read(arguments).store.redis.access
-    #expect(full.username?.reveal == "username text" && full.password?.reveal == "password text")
+    let full = try StoreOptions.read(arguments).redis.credentials
+    #expect(full.username == "username text" && full.password?.reveal == "password text")
     #expect(full.authorityFile?.hasSuffix("/ca.crt") == true)
     #expect(full.keyFile == nil)
   }
@@ -84,21 +83,21 @@ import Testing
   ])
   func loopbackAddressesCauseAWarning(addresses: String, isWarned: Bool) throws {
     let logs = LogCapture()
-    let store = try WebhookCommand.read(["--redis-addresses", addresses]).store
+    let store = try StoreOptions.read(["--redis-addresses", addresses])
     store.warn(Logger(label: "test") { _ in logs.handler })
     #expect(logs.lines.contains { $0.hasPrefix("warning: store addresses") } == isWarned)
   }
 
   @Test func memoryStoreCausesAWarning() throws {
     let logs = LogCapture()
-    let store = try WebhookCommand.read(["--lock-mode", "memory"]).store
+    let store = try StoreOptions.read(["--lock-mode", "memory"])
     store.warn(Logger(label: "test") { _ in logs.handler })
     #expect(logs.lines.count == 1 && logs.lines[0].contains("this process only"))
     #expect(store.sidecarAccess.ports == [])
   }
 
   @Test func memberPortsAreDeduplicated() throws {
-    let read = try WebhookCommand.read(["--redis-addresses", "a:7,b:6,c:7,d"])
+    let read = try LockWebhookCommand.read(["--redis-addresses", "a:7,b:6,c:7,d"])
     #expect(read.template.storePorts == [6, 7, 6379])
   }
 }

@@ -1,4 +1,3 @@
-import ArgumentParser
 import Coordination
 import Core
 import JSON
@@ -11,7 +10,7 @@ import Testing
 
 @testable import PodHook
 
-/// The options, the admission and the injection with `--lock-mode kubernetes`.
+/// The admission and the injection with `--lock-mode kubernetes`.
 @Suite(.timeLimit(.minutes(2))) struct LeaseModeTests {
   private static let volume = "exactly-one-pod-sidecar-token"
 
@@ -97,36 +96,5 @@ import Testing
     #expect(try read("60") + read("10", length: "200") == [])
     let refusal = #expect(throws: PodRefusal.self) { try read("60", length: "201") }
     #expect(refusal?.message.contains("Redis or etcd") == true)
-  }
-
-  private struct Command: ParsableArguments {
-    @OptionGroup var store: StoreOptions
-    @OptionGroup var queue: QueueOptions
-    @OptionGroup var kubernetes: KubernetesOptions
-    @OptionGroup var remote: RemoteStoreOptions
-  }
-
-  @Test(arguments: [
-    ("kubernetes", "", true), ("kubernetes", "redis", false), ("redlock", "kubernetes", false),
-  ])
-  func leasesStoreBothOrNeither(lockMode: String, queueMode: String, isValid: Bool) throws {
-    let command = try Command.parse([])
-    var reader = OptionReader(environment: ["LOCK_MODE": lockMode, "QUEUE_MODE": queueMode])
-    let queue = command.queue.resolve(&reader, store: command.store.resolve(&reader))
-    #expect(reader.faults.map(\.option) == (isValid ? [] : ["--queue-mode"]))
-    #expect(!isValid || queue.mode == .kubernetes)
-  }
-
-  @Test func missingAccessIsOneError() throws {
-    let command = try Command.parse(["--lock-mode", "kubernetes"])
-    var readers = [OptionReader](repeating: OptionReader(environment: [:]), count: 3)
-    _ = command.store.resolve(&readers[0], cluster: ClusterConfiguration(isReaperEnabled: false))
-    _ = command.store.resolve(&readers[1], remote: command.remote)
-    _ = command.store.resolve(
-      &readers[2], command: command.kubernetes, identity: .exactlyOne(variant: nil),
-      environment: ["HOME": "/nowhere"])
-    for (reader, advice) in zip(readers, ["--kubeconfig", "--store-ca", "/nowhere/.kube/config"]) {
-      #expect(reader.faults.map { $0.allowed.contains(advice) } == [true])
-    }
   }
 }

@@ -21,9 +21,9 @@ struct ReaperCluster {
       let cluster = ReaperCluster(
         client: KubernetesClient(
           try KubernetesConfiguration(
-            kubeconfig: server.kubeconfig, readFile: ClusterConfiguration.readFile),
+            kubeconfig: server.kubeconfig, readFile: ClusterAccess.readFile),
           eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-          readFile: ClusterConfiguration.readFile))
+          readFile: ClusterAccess.readFile))
       try await body(cluster)
     }
   }

@@ -1,80 +1,84 @@
 package import ArgumentParser
+package import Logging
 import Redis
-package import ServiceKit
+import ServiceKit
 
-/// The options for the store that holds each semaphore's queue of free permits.
-package struct QueueOptions: ParsableArguments {
+/// The options for the two stores of semaphores: one for each queue of free permits, and one for
+/// locks. Both use the same credentials and key prefix.
+package struct QueueOptions: ParsableArguments, Sendable {
+  enum Mode: String, CaseIterable, Sendable {
+    case redis
+    case etcd
+    case kubernetes
+    case memory
+  }
+
   @Option(
+    "queue-mode", .choice,
     help: """
       The permit store: redis, etcd, kubernetes for Leases, or memory for tests. --lock-mode \
       kubernetes implies kubernetes (default: redis).
-      """,
-    completion: .choices(of: QueueConfiguration.Mode.self))
-  package var queueMode: String?
+      """)
+  private var explicitMode: Mode?
 
   @Option(
+    "queue-redis-address", .redisAddresses,
     help: """
       The Redis server that stores the permits: host:port, redis://host:port/database, or a \
-      rediss:// URL for TLS (default: 127.0.0.1:6379).
+      rediss:// URL for TLS.
       """)
-  package var queueRedisAddress: String?
+  private var addresses = [RedisAddress(host: "127.0.0.1")]
 
   @Option(
+    "stale-threshold-seconds", .seconds(in: 1...86_400),
     help: """
       Seconds without a heartbeat until a permit is reclaimed. Must be more than twice the \
-      heartbeat interval (default: 120).
+      heartbeat interval.
       """)
-  package var staleThresholdSeconds: String?
+  package var staleAfter = Duration.seconds(PermitTerms().staleThresholdSeconds)
+
+  @OptionGroup package var locks: StoreOptions
 
   package init() {}
 
-  /// - Parameter store: The lock store's configuration, whose credentials and key prefix also
-  ///   apply.
-  package func resolve(
-    _ reader: inout OptionReader, store: StoreConfiguration
-  ) -> QueueConfiguration {
-    let mode: QueueConfiguration.Mode = reader.choice(
-      "queue-mode", flag: queueMode, default: store.usesLeases ? .kubernetes : .redis)
-    if (mode == .kubernetes) != store.usesLeases {
-      reader.reject(
+  package func validate() {
+    if (mode == .kubernetes) != locks.usesLeases {
+      OptionContext.reject(
         "queue-mode", value: mode.rawValue,
-        allowed: store.usesLeases
+        allowed: locks.usesLeases
           ? "kubernetes, because --lock-mode is kubernetes"
           : "kubernetes only together with --lock-mode kubernetes")
     }
-    let addresses = reader.redisAddresses(
-      "queue-redis-address", flag: queueRedisAddress, default: [RedisAddress(host: "127.0.0.1")])
-    if mode == .redis { reader.requireInCluster("queue-redis-address", flag: queueRedisAddress) }
+    if mode == .redis { StoreOptions.requireInCluster("queue-redis-address") }
     if addresses.count != 1 {
-      reader.reject(
-        "queue-redis-address", value: RedisSettings.text(addresses), allowed: "one server")
+      OptionContext.reject("queue-redis-address", value: addresses.text, allowed: "one server")
     }
-    let staleAfter = reader.integer(
-      "stale-threshold-seconds", flag: staleThresholdSeconds, default: 120, in: 1...86_400)
-    return QueueConfiguration(
-      mode: mode, address: addresses[0], staleAfter: .seconds(staleAfter), store: store)
   }
-}
 
-/// The heartbeat interval option, which the webhook passes on to its sidecars.
-package struct HeartbeatOptions: ParsableArguments {
-  @Option(help: "Seconds between a sidecar's heartbeats, from 1 to 3600 (default: 30).")
-  package var heartbeatIntervalSeconds: String?
+  var mode: Mode { explicitMode ?? (locks.usesLeases ? .kubernetes : .redis) }
+  var address: RedisAddress { addresses[0] }
 
-  package init() {}
+  /// Whether a lock in the lock store has to guard changes to a queue.
+  package var needsLock: Bool { mode == .redis }
 
-  /// Returns the interval. The stale threshold of `queue` must allow for one lost heartbeat.
-  package func resolve(
-    _ reader: inout OptionReader, queue: QueueConfiguration
-  ) -> Duration {
-    let seconds = reader.integer(
-      "heartbeat-interval-seconds", flag: heartbeatIntervalSeconds, default: 30, in: 1...3600)
-    let staleAfter = queue.staleAfter.components.seconds
-    if staleAfter <= 2 * Int64(seconds) {
-      reader.reject(
-        "stale-threshold-seconds", value: String(staleAfter),
-        allowed: "more than twice --heartbeat-interval-seconds, which is \(seconds)")
+  /// The settings that a sidecar needs to reach the same stores.
+  package var sidecarAccess: SidecarStoreAccess {
+    var access = locks.sidecarAccess
+    access.arguments += ["--queue-mode", mode.rawValue]
+    if mode == .redis { locks.redis.add([address], as: "--queue-redis-address", to: &access) }
+    if mode == .etcd, locks.mode != .etcd { locks.etcd.add(to: &access) }
+    return access
+  }
+
+  /// Logs warnings about settings of either store that will not work.
+  package func warn(_ logger: Logger) {
+    locks.warn(logger)
+    switch mode {
+    case .redis: locks.redis.warn(of: [address], logger)
+    case .etcd: if locks.mode != .etcd { locks.etcd.warn(logger) }
+    case .kubernetes: break
+    case .memory:
+      logger.warning("permits are stored in this process only: sidecars do not share them")
     }
-    return .seconds(seconds)
   }
 }

@@ -1,27 +1,29 @@
 /// The settings that an injected sidecar needs to reach the webhook's stores.
 package struct SidecarStoreAccess: Sendable {
   /// Command-line arguments. They contain no secrets.
-  var arguments: [String] = []
+  package var arguments: [String]
   /// The arguments to add when a Secret is mounted.
-  var secretArguments: [String] = []
+  package var secretArguments: [String] = []
   /// Whether the stores require credentials or certificates, and therefore a Secret.
-  var needsSecret = false
+  package var needsSecret = false
   /// The stores' ports, which bypass Istio's proxy.
-  var ports: Set<Int> = []
+  package var ports: Set<Int> = []
   /// The stores' host names or IP addresses.
-  var hosts: Set<String> = []
+  package var hosts: Set<String> = []
+  /// Whether the sidecar goes through the webhook's store API, whose route is added at admission.
+  package var usesStoreAPI = false
 
-  package static func + (left: SidecarStoreAccess, right: SidecarStoreAccess) -> SidecarStoreAccess
-  {
-    var sum = left
-    sum.arguments += right.arguments
-    // Stores of the same kind have identical secret arguments, so add them only once.
-    if left.secretArguments != right.secretArguments {
-      sum.secretArguments += right.secretArguments
+  /// Adds an option, unless the other store of a semaphore has added it already.
+  mutating func add(_ flag: String, _ value: String) {
+    if !arguments.contains(flag) { arguments += [flag, value] }
+  }
+
+  /// Adds the option `flag`, with which a sidecar reads a store's credentials from its Secret.
+  mutating func addCredentials(_ credentials: StoreCredentials, as flag: String, usesTLS: Bool) {
+    if !secretArguments.contains(flag) {
+      secretArguments += [flag, SidecarSettings.secretDirectory]
     }
-    sum.needsSecret = left.needsSecret || right.needsSecret
-    sum.ports.formUnion(right.ports)
-    sum.hosts.formUnion(right.hosts)
-    return sum
+    if credentials.password != nil || credentials.certificateFile != nil { needsSecret = true }
+    if credentials.authorityFile != nil, usesTLS { needsSecret = true }
   }
 }

@@ -1,60 +1,23 @@
+import ArgumentParser
 import FoundationEssentials
 import Logging
 import ServiceKit
 
-/// The user name, password and TLS files for a store, from flags, the environment or a mounted
-/// Secret.
+/// The user name, password and TLS files for a store.
 struct StoreCredentials: Sendable {
   var authorityFile: String?
   var certificateFile: String?
   var keyFile: String?
-  var username: Secret?
+  var username: String?
   var password: Secret?
 
-  /// The raw flag values.
-  struct Flags {
-    let authorityFile: String?
-    let certificateFile: String?
-    let keyFile: String?
-    let passwordFile: String?
-    let directory: String?
-  }
-
-  init() {}
-
-  /// - Parameter store: The prefix of the flags and environment variables, such as `redis`.
-  init(_ store: String, _ flags: Flags, _ reader: inout OptionReader) {
-    authorityFile = reader.string("\(store)-ca-file", flag: flags.authorityFile)
-    certificateFile = reader.string("\(store)-certificate-file", flag: flags.certificateFile)
-    keyFile = reader.string("\(store)-key-file", flag: flags.keyFile)
-    username = reader.secret("\(store)-username", file: nil)
-    password = reader.secret("\(store)-password", file: flags.passwordFile)
-    let name = "\(store)-credentials-directory"
-    if let directory = reader.string(name, flag: flags.directory) {
-      if FileManager.default.fileExists(atPath: directory) {
-        read(directory: directory, store, &reader)
-      } else {
-        reader.reject(name, value: directory, allowed: "a directory that exists")
-      }
-    }
-    if username != nil, password == nil {
-      let variable = "\(store.uppercased())_PASSWORD"
-      reader.reject(
-        "\(store)-username", value: nil, allowed: "a user together with a password (\(variable))")
-    }
-  }
-
-  /// Reads a mounted Secret. Each file is optional and overrides the corresponding flag.
-  private mutating func read(directory: String, _ store: String, _ reader: inout OptionReader) {
-    func path(_ name: String) -> String? {
-      let path = "\(directory)/\(name)"
-      return FileManager.default.fileExists(atPath: path) ? path : nil
-    }
-    if let file = path("username") { username = reader.secret("\(store)-username", file: file) }
-    if let file = path("password") { password = reader.secret("\(store)-password", file: file) }
-    authorityFile = path("ca.crt") ?? authorityFile
-    certificateFile = path("tls.crt") ?? certificateFile
-    keyFile = path("tls.key") ?? keyFile
+  /// These credentials, with each part that `other` has taken from there.
+  func overridden(by other: StoreCredentials?) -> StoreCredentials {
+    StoreCredentials(
+      authorityFile: other?.authorityFile ?? authorityFile,
+      certificateFile: other?.certificateFile ?? certificateFile,
+      keyFile: other?.keyFile ?? keyFile, username: other?.username ?? username,
+      password: other?.password ?? password)
   }
 
   /// Logs warnings about store addresses that will not work as intended.
@@ -72,9 +35,22 @@ struct StoreCredentials: Sendable {
         metadata: ["addresses": "\(addresses)", "allowed": "\(tlsScheme)://host:port"])
     }
   }
+}
 
-  /// Whether a sidecar needs a Secret to connect.
-  func needsSecret(usesTLS: Bool) -> Bool {
-    password != nil || certificateFile != nil || (authorityFile != nil && usesTLS)
+extension OptionFormat<StoreCredentials> {
+  /// A mounted Secret, in which each file is optional.
+  static var credentialsDirectory: Self {
+    Self(allowed: "a directory that exists, with files that can be read", completion: .directory) {
+      directory in
+      func path(_ name: String) -> String? {
+        let path = "\(directory)/\(name)"
+        return FileManager.default.fileExists(atPath: path) ? path : nil
+      }
+      guard FileManager.default.fileExists(atPath: directory) else { return nil }
+      return StoreCredentials(
+        authorityFile: path("ca.crt"), certificateFile: path("tls.crt"), keyFile: path("tls.key"),
+        username: try path("username").map { try Secret(contentsOf: $0).reveal },
+        password: try path("password").map { try Secret(contentsOf: $0) })
+    }
   }
 }

@@ -1,68 +1,68 @@
-package import ArgumentParser
-package import ServiceKit
+import ArgumentParser
+package import Logging
+import ServiceKit
 
-/// The options for the lock store (Redis, etcd or Kubernetes Leases), shared by all commands.
-package struct StoreOptions: ParsableArguments {
+/// The options for the lock store: Redis with the Redlock algorithm, etcd, or Kubernetes Leases.
+package struct StoreOptions: ParsableArguments, Sendable {
+  enum Mode: String, CaseIterable, Sendable {
+    case redlock
+    case etcd
+    case kubernetes
+    case memory
+  }
+
   @Option(
-    help: """
-      The lock store: redlock (Redis), etcd, kubernetes (Leases) or memory (tests only) \
-      (default: redlock).
-      """, completion: .choices(of: StoreConfiguration.Mode.self))
-  package var lockMode: String?
+    "lock-mode", .choice,
+    help: "The lock store: redlock (Redis), etcd, kubernetes (Leases) or memory (tests only).")
+  var mode = Mode.redlock
 
-  @Option(help: "A prefix for every key in the store (default: none).")
-  package var keyPrefix: String?
+  @Option("key-prefix", .string, help: "A prefix for every key in the store (default: none).")
+  var keyPrefix: String?
 
-  @OptionGroup package var redis: RedisOptions
-  @OptionGroup package var etcd: EtcdOptions
+  @OptionGroup var redis: RedisOptions
+  @OptionGroup var etcd: EtcdOptions
 
   package init() {}
 
-  /// Resolves the options of `webhook`. Errors are recorded in `reader`, and the result is valid
-  /// only if there are none.
-  package func resolve(
-    _ reader: inout OptionReader, cluster: ClusterConfiguration
-  ) -> StoreConfiguration {
-    var store = resolve(&reader)
-    guard store.mode == .kubernetes else { return store }
-    store.leases = .direct(cluster, keyPrefix: store.keyPrefix, isOneShot: false, &reader)
-    return store
+  package func validate() {
+    if mode == .redlock { Self.requireInCluster("redis-addresses") }
+    if mode == .etcd { Self.requireInCluster("etcd-addresses") }
   }
 
-  /// Resolves the options of `sidecar`.
-  package func resolve(
-    _ reader: inout OptionReader, remote: RemoteStoreOptions
-  ) -> StoreConfiguration {
-    var store = resolve(&reader)
-    guard store.mode == .kubernetes else { return store }
-    store.leases = remote.resolve(&reader).map { .webhook($0) }
-    return store
+  /// Rejects a missing store address in a Pod, where the loopback default reaches no shared store.
+  static func requireInCluster(_ option: String) {
+    guard OptionContext.variable("KUBERNETES_SERVICE_HOST") != nil, !OptionContext.isSet(option)
+    else { return }
+    OptionContext.reject(
+      option, value: nil,
+      allowed: "host:port, which has no default in a cluster: set "
+        + "\(EnvironmentName.variable(for: option)) in an overlay, as overlays/dev does")
   }
 
-  /// Resolves the options of a one-shot command such as `status`. Outside a cluster, it falls back
-  /// to `~/.kube/config` as kubectl does.
-  package func resolve(
-    _ reader: inout OptionReader, command kubernetes: KubernetesOptions, identity: HookIdentity,
-    environment: [String: String] = ProcessEnvironment.current
-  ) -> StoreConfiguration {
-    var store = resolve(&reader)
-    guard store.mode == .kubernetes else { return store }
-    let cluster = kubernetes.resolve(
-      &reader, environment: environment, identity: identity,
-      fallback: environment["HOME"].map { "\($0)/.kube/config" })
-    store.leases = .direct(cluster, keyPrefix: store.keyPrefix, isOneShot: true, &reader)
-    return store
+  /// Whether locks and permits are stored in Kubernetes Leases.
+  package var usesLeases: Bool { mode == .kubernetes }
+
+  /// The settings that a sidecar needs to reach the same store.
+  package var sidecarAccess: SidecarStoreAccess {
+    var access = SidecarStoreAccess(arguments: ["--lock-mode", mode.rawValue])
+    switch mode {
+    case .redlock: redis.add(redis.addresses, as: "--redis-addresses", to: &access)
+    case .etcd: etcd.add(to: &access)
+    case .kubernetes: access.usesStoreAPI = true
+    case .memory: break
+    }
+    if let keyPrefix, !usesLeases { access.arguments.append("--key-prefix=\(keyPrefix)") }
+    return access
   }
 
-  /// Resolves everything except the access to Leases.
-  func resolve(_ reader: inout OptionReader) -> StoreConfiguration {
-    let mode: StoreConfiguration.Mode = reader.choice(
-      "lock-mode", flag: lockMode, default: .redlock)
-    if mode == .redlock { reader.requireInCluster("redis-addresses", flag: redis.redisAddresses) }
-    if mode == .etcd { reader.requireInCluster("etcd-addresses", flag: etcd.etcdAddresses) }
-    return StoreConfiguration(
-      mode: mode,
-      keyPrefix: reader.string("key-prefix", flag: keyPrefix, default: ""),
-      redis: redis.resolve(&reader), etcd: etcd.resolve(&reader))
+  /// Logs warnings about settings that will not work.
+  package func warn(_ logger: Logger) {
+    switch mode {
+    case .redlock: redis.warn(of: redis.addresses, logger)
+    case .etcd: etcd.warn(logger)
+    case .kubernetes: break
+    case .memory:
+      logger.warning("locks are stored in this process only: sidecars do not share them")
+    }
   }
 }

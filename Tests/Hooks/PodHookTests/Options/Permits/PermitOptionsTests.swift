@@ -1,4 +1,3 @@
-import Coordination
 import Redis
 import ServiceKit
 import Testing
@@ -8,12 +7,13 @@ import Testing
 @Suite struct PermitOptionsTests {
   @Test func theWebhooksDefaults() throws {
     let read = try PermitWebhookCommand.read([])
-    #expect(read.faults == [])
     #expect(read.webhook.claimTTL == .seconds(120) && read.webhook.port == 9443)
-    #expect(read.heartbeatInterval == .seconds(30) && read.queue.staleAfter == .seconds(120))
-    #expect(read.template.probePort == 65530 && read.template.fence == .supervisor)
-    #expect(read.queue.mode == .redis && read.store.mode == .redlock)
-    #expect(read.queue.address.host == "127.0.0.1" && read.queue.address.port == 6379)
+    #expect(
+      read.permit.heartbeatInterval == .seconds(30) && read.permit.queue.staleAfter == .seconds(120)
+    )
+    #expect(read.template.probePort == 65530)
+    #expect(read.permit.queue.mode == .redis && read.permit.queue.locks.mode == .redlock)
+    #expect(read.permit.queue.address.host == "127.0.0.1" && read.permit.queue.address.port == 6379)
     #expect(
       read.template.storeArguments
         == [
@@ -24,21 +24,15 @@ import Testing
   }
 
   @Test func theSidecarsDefaults() throws {
-    let read = try PermitSidecarCommand.read(["demo/a/b", "token"])
-    #expect(read.faults == [])
-    #expect(read.configuration.key == NamespacedKey(namespace: "demo", key: "a/b"))
-    #expect(read.configuration.token == Token("token"))
+    let read = try PermitSidecarOptions.read(["demo/a/b", "token"])
     #expect(
-      read.terms
+      read.settings
         == PermitSettings(
           length: 1, lockTTL: .seconds(60), heartbeatInterval: .seconds(30)))
-    #expect(read.queue.staleAfter == .seconds(120))
-    #expect(read.configuration.fence == .restartAll && read.configuration.usesNativeSidecar)
-    #expect(read.configuration.gracePeriod == .seconds(10))
+    #expect(read.permit.queue.staleAfter == .seconds(120))
     #expect(
-      read.configuration.holder
-        == Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 5))
-    #expect(read.address == .tcp(host: "", port: 65530))
+      read.sidecar.probeAddress(for: .atLeastSemaphore(variant: nil)) == .tcp(host: "", port: 65530)
+    )
   }
 
   static let wrongForBoth = [
@@ -58,18 +52,17 @@ import Testing
   @Test(arguments: InvalidOption.batches(wrongForBoth))
   func wrongFlagsAreNamed(_ batch: [InvalidOption]) throws {
     let flags = batch.map(\.description)
-    InvalidOption.expect(try PermitWebhookCommand.read(flags).faults, batch)
-    InvalidOption.expect(try PermitSidecarCommand.read(["demo/k", "t"] + flags).faults, batch)
+    InvalidOption.expect(try PermitWebhookCommand.faults(flags), batch)
+    InvalidOption.expect(try PermitSidecarOptions.faults(["demo/k", "t"] + flags), batch)
   }
 
   @Test(arguments: InvalidOption.batches(wrongForBoth))
   func invalidVariablesAreReported(_ batch: [InvalidOption]) throws {
     let variables = InvalidOption.variables(batch)
     InvalidOption.expect(
-      try PermitWebhookCommand.read([], variables).faults, batch, areVariables: true)
-    let pod = SidecarCommand.pod.merging(variables) { $1 }
+      try PermitWebhookCommand.faults([], variables), batch, areVariables: true)
     InvalidOption.expect(
-      try PermitSidecarCommand.read(["demo/k", "t"], pod).faults, batch, areVariables: true)
+      try PermitSidecarOptions.faults(["demo/k", "t"], variables), batch, areVariables: true)
   }
 
   @Test(
@@ -77,11 +70,10 @@ import Testing
       InvalidOption("length", "0", "1 to 100000"), InvalidOption("length", "100001", "1 to 100000"),
       InvalidOption("lock-seconds", "0", "1 to 3600"),
       InvalidOption("lock-seconds", "3601", "1 to 3600"),
-      InvalidOption("fence", "auto", "restart-all, liveness"),
     ]))
   func sidecarOnlyOptionsAreValidated(_ batch: [InvalidOption]) throws {
     let flags = batch.map(\.description)
-    InvalidOption.expect(try PermitSidecarCommand.read(["demo/k", "t"] + flags).faults, batch)
+    InvalidOption.expect(try PermitSidecarOptions.faults(["demo/k", "t"] + flags), batch)
   }
 
   @Test(arguments: [("30", "61", true), ("30", "60", false), ("1", "3", true), ("1", "2", false)])
@@ -90,8 +82,8 @@ import Testing
       "--heartbeat-interval-seconds", interval, "--stale-threshold-seconds", stale,
     ]
     for faults in [
-      try PermitWebhookCommand.read(arguments).faults,
-      try PermitSidecarCommand.read(["demo/k", "t"] + arguments).faults,
+      try PermitWebhookCommand.faults(arguments),
+      try PermitSidecarOptions.faults(["demo/k", "t"] + arguments),
     ] {
       #expect(faults.isEmpty == isRight)
       guard let fault = faults.first else { continue }
@@ -104,38 +96,20 @@ import Testing
 
   /// The default threshold counts as if it had been written.
   @Test func aLongIntervalNeedsALongerThreshold() throws {
-    let faults = try PermitWebhookCommand.read(["--heartbeat-interval-seconds", "60"]).faults
+    let faults = try PermitWebhookCommand.faults(["--heartbeat-interval-seconds", "60"])
     #expect(faults.map(\.option) == ["--stale-threshold-seconds"])
     #expect(faults.first?.value == "120")
   }
 
-  @Test(arguments: ["demo", "/k", "demo/", ""])
-  func aKeyNeedsANamespace(key: String) throws {
-    let faults = try PermitSidecarCommand.read([key, "token"]).faults
-    #expect(faults.count == 1 && faults.first?.option == "QUEUE_NAME")
-    #expect(faults.first?.allowed == "<namespace>/<key>")
-    let inspection = try PermitInspectionCommand.read([key])
-    #expect(inspection.faults.map(\.option) == ["KEY"] && inspection.key == nil)
-  }
-
-  @Test(arguments: ["", "to ken"])
-  func tokenWithWhitespaceIsRejectedAndNotEchoed(token: String) throws {
-    let faults = try PermitSidecarCommand.read(["demo/k", token]).faults
-    #expect(faults.count == 1 && faults.first?.option == "QUEUE_VALUE")
-    #expect(faults.first?.value == nil)
-  }
-
   @Test func allErrorsAreReportedTogether() throws {
-    let faults = try PermitSidecarCommand.read(
-      ["k", "", "--length", "0", "--queue-mode", "x", "--lock-mode", "y"], [:]
-    ).faults
+    let faults = try PermitSidecarOptions.faults(
+      ["k", "", "--length", "0", "--queue-mode", "x", "--lock-mode", "y"], ["POD_UID": ""]
+    )
     #expect(faults.count == 6)
   }
 
-  @Test func inspectionTakesAKeyOrNone() throws {
-    #expect(try PermitInspectionCommand.read([]).key == nil)
-    let one = try PermitInspectionCommand.read(["demo/a/b", "--stale-threshold-seconds", "7"])
-    #expect(one.key == NamespacedKey(namespace: "demo", key: "a/b") && one.faults == [])
-    #expect(one.queue.staleAfter == .seconds(7))
+  /// Only a process that sends heartbeats has to allow for their interval.
+  @Test func commandsAcceptAnyThreshold() throws {
+    #expect(try QueueOptions.read(["--stale-threshold-seconds", "7"]).staleAfter == .seconds(7))
   }
 }

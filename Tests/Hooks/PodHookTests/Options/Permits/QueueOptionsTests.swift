@@ -1,6 +1,3 @@
-import Coordination
-import JSON
-import Kubernetes
 import Logging
 import Redis
 import ServiceKit
@@ -22,25 +19,25 @@ import Testing
     ["--queue-mode", "etcd", "--etcd-addresses", "e:1", "--etcd-timeout", "2s"],
   ])
   func theSidecarsArgumentsReadBackAsTheSameStores(arguments: [String]) throws {
-    let webhook = try PermitWebhookCommand.read(arguments)
-    #expect(webhook.faults == [])
-    let sidecar = try PermitSidecarCommand.read(
-      ["demo/k", "token"] + webhook.template.storeArguments)
-    #expect(sidecar.faults == [])
-    #expect(sidecar.store.mode == webhook.store.mode && sidecar.queue.mode == webhook.queue.mode)
-    #expect(sidecar.store.keyPrefix == webhook.store.keyPrefix)
-    #expect(sidecar.queue.store.keyPrefix == webhook.store.keyPrefix)
-    if webhook.queue.mode == .redis {
-      #expect(sidecar.queue.address == webhook.queue.address)
-      #expect(sidecar.queue.store.redis.timeout == webhook.store.redis.timeout)
-    }
-    if webhook.store.mode == .redlock {
-      #expect(sidecar.store.redis.addresses == webhook.store.redis.addresses)
-    }
-    if webhook.store.mode == .etcd || webhook.queue.mode == .etcd {
-      #expect(sidecar.store.etcd.addresses == webhook.store.etcd.addresses)
-      #expect(sidecar.store.etcd.timeout == webhook.store.etcd.timeout)
-    }
+    let webhook = try QueueOptions.read(arguments)
+    let sidecar = try QueueOptions.read(webhook.sidecarAccess.arguments)
+    #expect(sidecar.mode == webhook.mode && sidecar.locks.mode == webhook.locks.mode)
+    #expect(sidecar.locks.keyPrefix == webhook.locks.keyPrefix)
+    #expect(sidecar.address == webhook.address)
+    #expect(sidecar.locks.redis.addresses == webhook.locks.redis.addresses)
+    #expect(sidecar.locks.redis.timeout == webhook.locks.redis.timeout)
+    #expect(sidecar.locks.etcd.addresses == webhook.locks.etcd.addresses)
+    #expect(sidecar.locks.etcd.timeout == webhook.locks.etcd.timeout)
+  }
+
+  @Test(arguments: [
+    ("kubernetes", "", true), ("kubernetes", "redis", false), ("redlock", "kubernetes", false),
+  ])
+  func leasesStoreBothOrNeither(lockMode: String, queueMode: String, isValid: Bool) throws {
+    let variables = ["LOCK_MODE": lockMode, "QUEUE_MODE": queueMode]
+    #expect(
+      try QueueOptions.faults([], variables).map(\.option) == (isValid ? [] : ["--queue-mode"]))
+    if isValid { #expect(try QueueOptions.read([], variables).mode == .kubernetes) }
   }
 
   @Test(arguments: [
@@ -49,8 +46,8 @@ import Testing
   ])
   func credentialsInTheAddressAreRefusedAndNotRepeated(address: String) throws {
     for faults in [
-      try PermitInspectionCommand.read(["--queue-redis-address", address]).faults,
-      try PermitInspectionCommand.read([], ["QUEUE_REDIS_ADDRESS": address]).faults,
+      try QueueOptions.faults(["--queue-redis-address", address]),
+      try QueueOptions.faults([], ["QUEUE_REDIS_ADDRESS": address]),
     ] {
       #expect(faults.count == 1 && faults.first?.option == "--queue-redis-address")
       for fault in faults {
@@ -64,15 +61,14 @@ import Testing
       "QUEUE_REDIS_ADDRESS": "env:1", "QUEUE_MODE": "memory", "STALE_THRESHOLD_SECONDS": "300",
       "HEARTBEAT_INTERVAL_SECONDS": "100",
     ]
-    let read = try PermitWebhookCommand.read(["--queue-mode", "redis"], variables)
-    #expect(read.faults == [])
+    let read = try PermitOptions.read(["--queue-mode", "redis"], variables)
     #expect(read.queue.mode == .redis && read.queue.address.host == "env")
     #expect(read.queue.staleAfter == .seconds(300) && read.heartbeatInterval == .seconds(100))
-    let sidecar = try PermitSidecarCommand.read(
+    let sidecar = try PermitSidecarOptions.read(
       ["demo/k", "t", "--queue-redis-address", "flag:2"],
-      SidecarCommand.pod.merging(variables) { $1 })
-    #expect(sidecar.queue.address.host == "flag" && sidecar.queue.mode == .memory)
-    #expect(sidecar.terms.heartbeatInterval == .seconds(100))
+      variables)
+    #expect(sidecar.permit.queue.address.host == "flag" && sidecar.permit.queue.mode == .memory)
+    #expect(sidecar.settings.heartbeatInterval == .seconds(100))
   }
 
   /// One Secret with the credentials of both, mounted once.
@@ -80,19 +76,19 @@ import Testing
     let read = try PermitWebhookCommand.read(
       ["--redis-addresses", "a:1", "--queue-redis-address", "q:2"],
       ["REDIS_USERNAME": "me", "REDIS_PASSWORD": "hunter2"])
-    #expect(read.faults == [] && read.template.needsSecret)
+    #expect(read.template.needsSecret)
     #expect(
       read.template.secretArguments
         == ["--redis-credentials-directory", "/var/run/secrets/hippocampus"])
     #expect(read.template.storePorts == [1, 2])
-    #expect(read.queue.store.redis.access.password?.reveal == "hunter2")
-    #expect(!"\(read.template) \(read.queue)".contains("hunter2"))
+    #expect(read.permit.queue.locks.redis.credentials.password?.reveal == "hunter2")
+    #expect(!"\(read.template) \(read.permit.queue)".contains("hunter2"))
   }
 
   @Test func withLocksInEtcdTheSecretServesBoth() throws {
     let read = try PermitWebhookCommand.read(
       ["--lock-mode", "etcd", "--etcd-addresses", "e:3"], ["REDIS_PASSWORD": "hunter2"])
-    #expect(read.faults == [] && read.template.needsSecret)
+    #expect(read.template.needsSecret)
     let directory = "/var/run/secrets/hippocampus"
     #expect(
       read.template.secretArguments
@@ -105,16 +101,16 @@ import Testing
   @Test(arguments: [("127.0.0.1:1", true), ("localhost", true), ("q:1", false)])
   func loopbackAddressCausesAWarning(address: String, isWarned: Bool) throws {
     let logs = LogCapture()
-    let read = try PermitWebhookCommand.read(["--queue-redis-address", address])
-    read.queue.warn(Logger(label: "test") { _ in logs.handler })
+    let read = try QueueOptions.read(["--queue-redis-address", address, "--redis-addresses", "a:1"])
+    read.warn(Logger(label: "test") { _ in logs.handler })
     #expect(logs.lines.contains { $0.hasPrefix("warning: store addresses") } == isWarned)
   }
 
   @Test func memoryQueueCausesAWarningAndHasNoPort() throws {
     let logs = LogCapture()
-    let read = try PermitWebhookCommand.read(["--queue-mode", "memory", "--lock-mode", "memory"])
-    read.queue.warn(Logger(label: "test") { _ in logs.handler })
-    #expect(logs.lines.count == 1 && logs.lines[0].contains("this process only"))
-    #expect(read.template.storePorts == [])
+    let read = try QueueOptions.read(["--queue-mode", "memory", "--lock-mode", "memory"])
+    read.warn(Logger(label: "test") { _ in logs.handler })
+    #expect(logs.lines.count == 2 && logs.lines.allSatisfy { $0.contains("this process only") })
+    #expect(read.sidecarAccess.ports == [])
   }
 }

@@ -1,0 +1,47 @@
+package import Kubernetes
+package import NIOCore
+import NIOPosix
+package import ServiceKit
+
+/// How a process reaches the Kubernetes API server, or why it cannot.
+package struct ClusterAccess: Sendable {
+  /// The namespace of the webhook's Service, Secret and Leases.
+  package let namespace: String
+  /// `nil` if the process runs without the API server.
+  var configuration: KubernetesConfiguration?
+  /// Why there is no client, if there is none.
+  package var unavailableReason =
+    "this process has neither a service account's token nor --kubeconfig"
+
+  private struct Unreadable: Error, CustomStringConvertible {
+    let description: String
+  }
+
+  static let readFile: FileReader = { path in
+    do throws(SmallFile.Failure) {
+      return try SmallFile.read(path, limit: 4 << 20)
+    } catch {
+      throw Unreadable(description: error.reason)
+    }
+  }
+
+  /// Creates a client with connections of its own; `nil` without access to the API server.
+  ///
+  /// - Parameter eventLoopGroup: `nil` uses NIO's singleton.
+  package func makeClient(
+    maximumConnections: Int = 8, eventLoopGroup: (any EventLoopGroup)? = nil
+  ) -> KubernetesClient? {
+    configuration.map {
+      KubernetesClient(
+        $0, eventLoopGroup: eventLoopGroup ?? MultiThreadedEventLoopGroup.singleton,
+        maximumConnections: maximumConnections, readFile: Self.readFile)
+    }
+  }
+
+  /// The error for an option whose `value` needs the API server when there is no client.
+  package func missingAccess(for option: String, value: String) -> UsageError {
+    UsageError(
+      option, value: value,
+      allowed: "\(value) only with access to the API server (\(unavailableReason))")
+  }
+}

@@ -1,0 +1,148 @@
+package import Coordination
+import Core
+import EtcdClient
+import Kubernetes
+package import Logging
+package import NIOCore
+import Redis
+package import ServiceKit
+
+/// Creates the stores that options select. A store serves requests only while its `run()` is
+/// running.
+package struct StoreFactory: Sendable {
+  /// Enough for a few hundred renewals of Leases per second on a slow API server.
+  private static let maximumLeaseConnections = 64
+
+  private let clientName: String
+  private let cluster: ClusterAccess
+  private let isOneShot: Bool
+  private let eventLoopGroup: any EventLoopGroup
+  private let logger: Logger
+  private let time = SystemTime()
+
+  /// Creates a factory.
+  ///
+  /// - Parameters:
+  ///   - clientName: The name of this process's connections in Redis.
+  ///   - cluster: The way to the Leases. A sidecar has none, and uses the webhook's store API.
+  ///   - isOneShot: Whether the process is a command such as `status`. It then reclaims no stale
+  ///     permits in Redis, because its stale threshold may differ from the sidecars'.
+  ///   - eventLoopGroup: Runs the connections. Redis gets one for each server and event loop.
+  ///   - logger: Receives the stores' logs.
+  package init(
+    clientName: String, cluster: ClusterAccess? = nil, isOneShot: Bool = false,
+    eventLoopGroup: any EventLoopGroup, logger: Logger
+  ) {
+    self.clientName = clientName
+    self.cluster = cluster ?? ClusterAccess(namespace: "")
+    self.isOneShot = isOneShot
+    self.eventLoopGroup = eventLoopGroup
+    self.logger = logger
+  }
+
+  /// Creates the store of locks.
+  ///
+  /// - Throws: If the options select Leases, but there is no access to the API server.
+  package func makeLockStore(_ options: StoreOptions) throws(UsageError) -> any LockStore {
+    switch options.mode {
+    case .memory: return MemoryLockStore(time: time)
+    case .kubernetes:
+      return LeaseLockStore(
+        client: try leaseClient(), configuration: leaseConfiguration(options), time: time,
+        logger: logger)
+    case .etcd:
+      var configuration = EtcdLockStore.Configuration()
+      configuration.keyPrefix = options.keyPrefix ?? ""
+      return EtcdLockStore(
+        client: etcdClient(options.etcd), configuration: configuration, time: time, logger: logger)
+    case .redlock:
+      let clients = eventLoopGroup.makeIterator().map { eventLoop in
+        RedlockStore.EventLoopClients(
+          eventLoop: eventLoop,
+          clients: options.redis.addresses.map { redisClient(of: $0, options.redis, on: eventLoop) }
+        )
+      }
+      var configuration = RedlockStore.Configuration()
+      configuration.keyPrefix = options.keyPrefix ?? ""
+      configuration.nodeTimeout = options.redis.timeout
+      return RedlockStore(
+        clients: Array(clients), configuration: configuration, time: time, logger: logger)
+    }
+  }
+
+  /// Creates the store of permits.
+  ///
+  /// - Throws: If the options select Leases, but there is no access to the API server.
+  package func makePermitStore(_ queue: QueueOptions) throws(UsageError) -> any SemaphoreStore {
+    let options = queue.locks
+    switch queue.mode {
+    case .memory: return MemorySemaphoreStore(staleAfter: queue.staleAfter, time: time)
+    case .kubernetes:
+      return LeaseSemaphoreStore(
+        client: try leaseClient(), configuration: leaseConfiguration(options),
+        staleAfter: queue.staleAfter, time: time, logger: logger)
+    case .etcd:
+      var configuration = EtcdSemaphoreStore.Configuration()
+      configuration.keyPrefix = options.keyPrefix ?? ""
+      configuration.staleAfter = queue.staleAfter
+      return EtcdSemaphoreStore(
+        client: etcdClient(options.etcd), configuration: configuration, time: time, logger: logger)
+    case .redis:
+      let clients = eventLoopGroup.makeIterator().map { eventLoop in
+        RedisSemaphoreStore.EventLoopClient(
+          eventLoop: eventLoop, client: redisClient(of: queue.address, options.redis, on: eventLoop)
+        )
+      }
+      var configuration = RedisSemaphoreStore.Configuration()
+      configuration.staleAfter = queue.staleAfter
+      configuration.isReclaiming = !isOneShot
+      configuration.keyPrefix = options.keyPrefix ?? ""
+      configuration.commandTimeout = options.redis.timeout
+      return RedisSemaphoreStore(
+        clients: Array(clients), configuration: configuration, time: time, logger: logger)
+    }
+  }
+
+  /// Creates a semaphore over `permits`, with a lock store if its queue needs one.
+  ///
+  /// - Parameters:
+  ///   - permits: The store that `queue` selects.
+  ///   - queue: Selects the lock store.
+  ///   - name: The owner that others see while this process holds a queue's lock.
+  /// - Returns: A semaphore whose `run()` runs both stores.
+  package func makeSemaphore(
+    over permits: any PermitHolderStore, _ queue: QueueOptions, name: String
+  ) throws(UsageError) -> Semaphore {
+    Semaphore(
+      store: permits, locks: queue.needsLock ? try makeLockStore(queue.locks) : nil,
+      name: name, time: time)
+  }
+
+  private func leaseClient() throws(UsageError) -> KubernetesClient {
+    guard
+      let client = cluster.makeClient(
+        maximumConnections: Self.maximumLeaseConnections, eventLoopGroup: eventLoopGroup)
+    else { throw cluster.missingAccess(for: "lock-mode", value: "kubernetes") }
+    return client
+  }
+
+  private func leaseConfiguration(_ options: StoreOptions) -> LeaseStoreConfiguration {
+    var configuration = LeaseStoreConfiguration(namespace: cluster.namespace)
+    configuration.keyPrefix = options.keyPrefix ?? ""
+    configuration.isOneShot = isOneShot
+    return configuration
+  }
+
+  private func etcdClient(_ options: EtcdOptions) -> EtcdClient {
+    .withMetrics(
+      configuration: options.configuration, eventLoopGroup: eventLoopGroup, logger: logger)
+  }
+
+  private func redisClient(
+    of address: RedisAddress, _ options: RedisOptions, on eventLoop: any EventLoop
+  ) -> RedisClient {
+    RedisClient(
+      configuration: options.configuration(of: address, clientName: clientName),
+      eventLoopGroup: eventLoop, logger: logger)
+  }
+}
