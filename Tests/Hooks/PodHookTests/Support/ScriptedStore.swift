@@ -4,7 +4,7 @@ import Core
 /// An in-memory lock store with scripted failures.
 final class ScriptedStore: LockStore, Scripted {
   enum Operation: Hashable, Sendable {
-    case acquire, extend, writeStartRecord, deleteStartRecord, release, releaseInBackground,
+    case acquire, extend, release, releaseInBackground,
       inspect, keys, check, run
   }
 
@@ -60,20 +60,6 @@ final class ScriptedStore: LockStore, Scripted {
     return result
   }
 
-  func writeStartRecord(
-    _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
-  ) async throws(StoreError) -> Bool {
-    try script.enter(.writeStartRecord)
-    return try await memory.writeStartRecord(key, token: token, podUID: podUID, deadline: deadline)
-  }
-
-  func deleteStartRecord(
-    _ key: NamespacedKey, podUID: String, deadline: Duration
-  ) async throws(StoreError) {
-    try script.enter(.deleteStartRecord)
-    try await memory.deleteStartRecord(key, podUID: podUID, deadline: deadline)
-  }
-
   func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
@@ -87,10 +73,10 @@ final class ScriptedStore: LockStore, Scripted {
   }
 
   func inspect(
-    _ key: NamespacedKey, podUID: String?, deadline: Duration
+    _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
     try script.enter(.inspect)
-    return try await memory.inspect(key, podUID: podUID, deadline: deadline)
+    return try await memory.inspect(key, deadline: deadline)
   }
 
   func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
@@ -107,10 +93,6 @@ final class ScriptedStore: LockStore, Scripted {
   // MARK: - Unscripted access
 
   func owner(_ key: NamespacedKey) async throws -> LockOwnership? {
-    try await memory.inspect(key, podUID: nil, deadline: .zero).owner
-  }
-
-  func hasStartRecord(_ key: NamespacedKey, _ podUID: String) async throws -> Bool {
-    try await memory.inspect(key, podUID: podUID, deadline: .zero).hasStartRecord
+    try await memory.inspect(key, deadline: .zero).owner
   }
 }
