@@ -27,7 +27,7 @@ class ProgramTests(unittest.TestCase):
                          "no option --claim-seconds")
 
     def test_secrets_and_variables_without_a_flag_are_known(self):
-        for image, variable in (("exactly-one-pod-hook", "REDIS_USERNAME_FILE"), ("http-kvs", "AWS_REGION"),
+        for image, variable in (("exactly-one-pod-hook", "REDIS_PASSWORD_FILE"), ("http-kvs", "AWS_REGION"),
                                 ("cortex-api", "OPENAI_API_KEY"), ("exporter-merger", "MERGER_URLS"),
                                 ("cortex-api", "OTEL_EXPORTER_OTLP_ENDPOINT")):
             with self.subTest(variable):
