@@ -11,12 +11,7 @@ extension LeaseTests {
         let replicas = try await [cluster.addReplica(), cluster.addReplica(), cluster.addReplica()]
         let semaphores = replicas.map { Semaphore(store: $0.permits, time: $0.clock) }
         for length in [1, 2, 7] {
-          let results = await withTaskGroup { group in
-            for pod in 0..<30 {
-              group.addTask { await semaphores[pod % 3].result(key, length, as: .pod("p\(pod)")) }
-            }
-            return await group.reduce(into: []) { $0.append($1) }
-          }
+          let results = await semaphores.burst(of: 30, key, length: length)
           #expect(results.compactMap(\.error).isEmpty, "\(results.compactMap(\.error))")
           let tokens = results.compactMap(\.token)
           #expect(tokens.count == length)

@@ -3,7 +3,7 @@ import Core
 import LocalServers
 
 /// An in-memory store that reconciles only while its gate is open, and records the requests.
-final class GatedStore: SemaphoreStore {
+final class GatedStore: PermitHolderStore {
   struct State: Sendable {
     var isOpen = true
     /// The length of each reconciliation request, recorded on arrival.
@@ -57,10 +57,6 @@ final class GatedStore: SemaphoreStore {
     await memory.watchWaitQueue(key, waiter, onWakeup: onWakeup)
   }
 
-  func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
-    try await memory.waiters(key, deadline: deadline)
-  }
-
   func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> HeartbeatResult {
@@ -95,10 +91,5 @@ final class GatedStore: SemaphoreStore {
     try await memory.permits(key, deadline: deadline)
   }
 
-  func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
-    try await memory.keys(deadline: deadline)
-  }
-
-  func check(deadline: Duration) async throws(StoreError) {}
   func run() async throws { try await memory.run() }
 }

@@ -21,6 +21,21 @@ extension Semaphore {
   }
 }
 
+extension Array where Element == Semaphore {
+  /// Lets `callers` Pods ask for a permit at once, spread over these replicas.
+  func burst(
+    of callers: Int, _ key: NamespacedKey, length: Int
+  ) async -> [Result<Semaphore.Acquisition, SemaphoreError>] {
+    await withTaskGroup { group in
+      for pod in 0..<callers {
+        let replica = self[pod % count]
+        group.addTask { await replica.result(key, length, as: .pod("p\(pod)")) }
+      }
+      return await group.reduce(into: []) { $0.append($1) }
+    }
+  }
+}
+
 /// Expects `body` to throw a `SemaphoreError`, and returns it.
 func semaphoreError(
   _ body: () async throws -> some Any, sourceLocation: SourceLocation = #_sourceLocation

@@ -1,7 +1,7 @@
 import Coordination
 import Testing
 
-extension SemaphoreStore {
+extension PermitHolderStore {
   func reconcile(_ key: NamespacedKey, _ length: Int) async throws -> SemaphoreCounts {
     try await reconcile(key, length: length, deadline: later)
   }

@@ -19,13 +19,7 @@ import Testing
   @Test func concurrentCallersWithinTheLengthAllSucceed() async throws {
     let count = Soak.size(24, soaking: 100)
     try await withReplicas(members: Soak.size(1, soaking: 3)) { replicas, stores in
-      let key = key
-      let results = await withTaskGroup { group in
-        for pod in 0..<count {
-          group.addTask { await replicas[pod % 2].result(key, count, as: .pod("p\(pod)")) }
-        }
-        return await group.reduce(into: []) { $0.append($1) }
-      }
+      let results = await replicas.burst(of: count, key, length: count)
       #expect(results.compactMap(\.error).isEmpty, "\(results.compactMap(\.error))")
       #expect(Set(results.compactMap(\.token)).count == count)
       let next = try await replicas[0].take(key, count)
@@ -36,14 +30,8 @@ import Testing
 
   @Test func exactlyLengthCallersAreGranted() async throws {
     try await withReplicas(members: 1) { replicas, stores in
-      let key = key
       for length in [1, 2, 7] {
-        let results = await withTaskGroup { group in
-          for pod in 0..<Soak.size(14, soaking: 60) {
-            group.addTask { await replicas[pod % 2].result(key, length, as: .pod("p\(pod)")) }
-          }
-          return await group.reduce(into: []) { $0.append($1) }
-        }
+        let results = await replicas.burst(of: Soak.size(14, soaking: 60), key, length: length)
         #expect(results.compactMap(\.error).isEmpty, "\(results.compactMap(\.error))")
         let tokens = results.compactMap(\.token)
         #expect(tokens.count == length)

@@ -28,13 +28,7 @@ import Testing
   @Test(arguments: [1, 3])
   func aHundredConcurrentCallersGetAHundredPermits(lockServers: Int) async throws {
     try await withReplicas(2, lockServers: lockServers) { replicas, queue, cluster in
-      let key = key
-      let results = await withTaskGroup { group in
-        for pod in 0..<100 {
-          group.addTask { await replicas[pod % 2].result(key, 100, as: .pod("p\(pod)")) }
-        }
-        return await group.reduce(into: []) { $0.append($1) }
-      }
+      let results = await replicas.burst(of: 100, key, length: 100)
       #expect(results.compactMap(\.error).isEmpty, "\(results.compactMap(\.error))")
       #expect(Set(results.compactMap(\.token)).count == 100)
       let next = try await replicas[0].take(key, 100)
@@ -48,14 +42,8 @@ import Testing
 
   @Test func exactlyLengthCallersAreGranted() async throws {
     try await withReplicas(3) { replicas, queue, _ in
-      let key = key
       for length in [1, 2, 7] {
-        let results = await withTaskGroup { group in
-          for pod in 0..<60 {
-            group.addTask { await replicas[pod % 3].result(key, length, as: .pod("p\(pod)")) }
-          }
-          return await group.reduce(into: []) { $0.append($1) }
-        }
+        let results = await replicas.burst(of: 60, key, length: length)
         #expect(results.compactMap(\.error).isEmpty)
         let tokens = results.compactMap(\.token)
         #expect(tokens.count == length)
@@ -133,11 +121,7 @@ import Testing
         token: .random(), holder: Holder(pod: "", owner: "at-least-semaphore-pod-hook", since: 1))
       let start = time.now
       try await cluster.direct[0].command("SET", "\(key)", crashed.text, "PX", "500")
-      let key = key
-      let results = await withTaskGroup { group in
-        for pod in 0..<10 { group.addTask { await replicas[pod % 2].result(key, 10) } }
-        return await group.reduce(into: []) { $0.append($1) }
-      }
+      let results = await replicas.burst(of: 10, key, length: 10)
       #expect(time.now >= start + .milliseconds(490))
       #expect(results.compactMap(\.token).count == 10)
     }
