@@ -64,51 +64,34 @@ package struct WebhookProcess: Sendable {
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { Self.storeCheck($0, time).healthCheck }
     let readiness = Readiness(checks: [certificates.healthCheck] + storeChecks)
-    var metricsRoutes = MonitorRoutes()
-    metricsRoutes.addMetrics(telemetry.registry, readiness: readiness)
-    let metricsTLS =
-      options.isMetricsSecure ? try certificates.handlerFactory(server: "metrics") : nil
-    let metrics = try MonitorServer(
-      name: "metrics", address: options.monitorAddress, option: "monitor-address",
-      tls: metricsTLS, logger: logger, respond: metricsRoutes.respond)
-    var probeRoutes = MonitorRoutes()
-    probeRoutes.addHealth()
-    probeRoutes.addReadiness(readiness)
     let view =
       options.viewAccess == .off
       ? nil : store.operatorView(identity: identity, replica: replica, time: time)
-    view?.addRoutes(to: &probeRoutes, for: options.viewAccess)
-    let probes = try MonitorServer(
-      name: "probes", address: options.probeAddress, option: "probe-address",
-      logger: logger, respond: probeRoutes.respond)
-    let endpoint = WebhookEndpoint(
-      admission: admission, time: time, telemetry: telemetry, events: view?.events)
-    let server = AdmissionServer(
-      socket: try ListenSocket(
-        .tcp(host: options.host, port: options.port), option: "port"),
-      tls: try certificates.handlerFactory(
-        server: "admission", clientCAFile: options.clientCAFile),
-      endpoint: endpoint, logger: logger)
-    let exporter = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
-    let background = services + (reaper?.services ?? [])
-    let storeServices: [ServiceRunner.Entry] =
-      if let api {
-        [.init(api.monitor, name: "store monitor"), .init(api.server, name: "store API")]
-      } else {
-        [
-          .init(
-            StoreMonitor(stores: stores, time: time, logger: logger), name: "store monitor",
-            whenFinished: .keepRunning)
-        ]
-      }
-    serviceEntries =
-      exporter + stores.map { .init(StoreService(store: $0), name: "store") }
-      + background.map { .init($0) } + (view.map { [.init($0, name: "view")] } ?? [])
-      + storeServices + [
-        .init(certificateService),
-        .init(metrics), .init(probes),
-        .init(server, name: "admission"),
-      ]
+    let admissionServer = AdmissionServer(
+      socket: try ListenSocket(.tcp(host: options.host, port: options.port), option: "port"),
+      tls: try certificates.handlerFactory(server: "admission", clientCAFile: options.clientCAFile),
+      endpoint: WebhookEndpoint(
+        admission: admission, time: time, telemetry: telemetry, events: view?.events),
+      logger: logger)
+
+    // Services stop in reverse order, so each one outlives those that use it.
+    var entries: [ServiceRunner.Entry] = []
+    if let exporter = telemetry.exporter { entries.append(.init(exporter)) }
+    for store in stores { entries.append(.init(StoreService(store: store), name: "store")) }
+    for service in services + (reaper?.services ?? []) { entries.append(.init(service)) }
+    if let view { entries.append(.init(view, name: "view")) }
+    if let api {
+      entries.append(.init(api.monitor, name: "store monitor"))
+      entries.append(.init(api.server, name: "store API"))
+    } else {
+      let monitor = StoreMonitor(stores: stores, time: time, logger: logger)
+      entries.append(.init(monitor, name: "store monitor", whenFinished: .keepRunning))
+    }
+    entries.append(.init(certificateService))
+    entries.append(.init(try Self.metricsServer(options, readiness, certificates, telemetry)))
+    entries.append(.init(try Self.probeServer(options, readiness, view, logger)))
+    entries.append(.init(admissionServer, name: "admission"))
+    serviceEntries = entries
     self.readiness = readiness
     lameDuck = options.lameDuck
     self.logger = logger
@@ -119,6 +102,31 @@ package struct WebhookProcess: Sendable {
     try await ServiceRunner(
       serviceEntries, readiness: readiness, lameDuck: lameDuck, logger: logger
     ).run()
+  }
+
+  private static func metricsServer(
+    _ options: WebhookOptions, _ readiness: Readiness, _ certificates: ServingCertificates,
+    _ telemetry: TracedTelemetry
+  ) throws -> MonitorServer {
+    var routes = MonitorRoutes()
+    routes.addMetrics(telemetry.registry, readiness: readiness)
+    let tls = options.isMetricsSecure ? try certificates.handlerFactory(server: "metrics") : nil
+    return try MonitorServer(
+      name: "metrics", address: options.monitorAddress, option: "monitor-address", tls: tls,
+      logger: telemetry.logger, respond: routes.respond)
+  }
+
+  private static func probeServer(
+    _ options: WebhookOptions, _ readiness: Readiness, _ view: (any OperatorViewService)?,
+    _ logger: Logger
+  ) throws -> MonitorServer {
+    var routes = MonitorRoutes()
+    routes.addHealth()
+    routes.addReadiness(readiness)
+    view?.addRoutes(to: &routes, for: options.viewAccess)
+    return try MonitorServer(
+      name: "probes", address: options.probeAddress, option: "probe-address", logger: logger,
+      respond: routes.respond)
   }
 
   private static func storeCheck(
