@@ -23,7 +23,8 @@ package struct PodManifest {
       self.list = list
       self.index = index
       self.node = node
-      name = try node.field("name")?.string ?? ""
+      let name = try node.field("name")?.string ?? ""
+      self.name = name
       settings = SidecarSettings(containerArguments: try node.strings("args"))
       isHookSidecar = settings != nil && HookIdentity.isSidecarName(name)
     }
