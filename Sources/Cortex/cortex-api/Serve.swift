@@ -19,7 +19,7 @@ struct Serve: AsyncParsableCommand {
     var reader = OptionReader()
     let configuration = options.resolve(&reader)
     let level = logging.resolve(&reader)
-    let traces = OTLPConfiguration(reader: &reader, serviceName: "cortex-api")
+    let traces = try OTLPConfiguration(serviceName: "cortex-api")
     try reader.finish()
     let process = try GatewayProcess(
       configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,

@@ -30,7 +30,7 @@ struct HTTPKVS: AsyncParsableCommand {
     var reader = OptionReader()
     let configuration = serving.resolve(&reader, store: store.resolve(&reader))
     let level = logging.resolve(&reader)
-    let traces = OTLPConfiguration(reader: &reader, serviceName: "http-kvs")
+    let traces = try OTLPConfiguration(serviceName: "http-kvs")
     try reader.finish()
 
     let telemetry = TracedTelemetry(

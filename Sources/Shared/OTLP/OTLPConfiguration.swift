@@ -46,13 +46,20 @@ package struct OTLPConfiguration: Sendable {
   /// Reads the environment. Returns `nil` if tracing is disabled or no endpoint is set.
   ///
   /// - Parameters:
-  ///   - reader: Collects invalid values.
   ///   - serviceName: The default for `service.name`.
-  package init?(reader: inout OptionReader, serviceName: String) {
+  ///   - environment: The variables to read.
+  /// - Throws: All invalid variables.
+  package init?(
+    serviceName: String, environment: [String: String] = ProcessEnvironment.current
+  ) throws(UsageError) {
+    var reader = VariableReader(environment: environment)
     guard reader.variable("OTEL_SDK_DISABLED")?.lowercased() != "true",
       reader.variable("OTEL_TRACES_EXPORTER") != "none",
       let endpoint = Self.endpoint(&reader)
-    else { return nil }
+    else {
+      try reader.finish()
+      return nil
+    }
     self.init(endpoint: endpoint, serviceName: serviceName)
     headers = reader.pairs("OTEL_EXPORTER_OTLP_TRACES_HEADERS", "OTEL_EXPORTER_OTLP_HEADERS")
       .map { ($0.name, Secret($0.value)) }
@@ -72,9 +79,10 @@ package struct OTLPConfiguration: Sendable {
         "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "OTEL_EXPORTER_OTLP_TIMEOUT",
         allowed: "milliseconds from 1 to 600000"
       ) { Int($0).flatMap { (1...600_000).contains($0) ? $0 : nil } } ?? 10_000)
+    try reader.finish()
   }
 
-  private static func endpoint(_ reader: inout OptionReader) -> String? {
+  private static func endpoint(_ reader: inout VariableReader) -> String? {
     if let full = reader.variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") {
       return url(full, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", &reader)
     }
@@ -85,7 +93,7 @@ package struct OTLPConfiguration: Sendable {
   }
 
   private static func url(
-    _ text: String, _ variable: String, _ reader: inout OptionReader
+    _ text: String, _ variable: String, _ reader: inout VariableReader
   ) -> String? {
     let lower = text.lowercased()
     for scheme in ["http://", "https://"] where lower.hasPrefix(scheme) {
@@ -98,12 +106,12 @@ package struct OTLPConfiguration: Sendable {
       }
     }
     // The value is omitted because it may contain credentials.
-    reader.rejectVariable(
+    reader.reject(
       variable, value: nil, allowed: "an http:// or https:// URL without user and password")
     return nil
   }
 
-  private static func sampler(_ reader: inout OptionReader) -> TraceSampler {
+  private static func sampler(_ reader: inout VariableReader) -> TraceSampler {
     let kind = reader.parse(
       "OTEL_TRACES_SAMPLER",
       allowed: TraceSampler.Kind.allCases.map(\.rawValue).joined(separator: ", ")

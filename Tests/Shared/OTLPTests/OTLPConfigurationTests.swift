@@ -4,10 +4,7 @@ import Testing
 
 @Suite struct OTLPConfigurationTests {
   private func read(_ environment: [String: String]) throws -> OTLPConfiguration? {
-    var reader = OptionReader(environment: environment)
-    let configuration = OTLPConfiguration(reader: &reader, serviceName: "hook")
-    try reader.finish()
-    return configuration
+    try OTLPConfiguration(serviceName: "hook", environment: environment)
   }
 
   @Test(arguments: [

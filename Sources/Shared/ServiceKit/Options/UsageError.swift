@@ -35,6 +35,12 @@ package struct UsageError: Error, Hashable, Sendable, CustomStringConvertible {
 }
 
 extension UsageError {
+  /// Joins several errors into one. Returns `nil` if there are none.
+  package init?(joining others: [UsageError]) {
+    guard !others.isEmpty else { return nil }
+    errors = others.flatMap(\.errors)
+  }
+
   /// An invalid option that is found after parsing.
   ///
   /// - Parameters:
