@@ -40,7 +40,7 @@ FROM image AS http-kvs
 ENV ADDRESS=0.0.0.0:8080
 
 FROM image AS cortex-api
-ENV HOST=0.0.0.0
+ENV ADDRESS=0.0.0.0:8080
 
 FROM image AS chrome-devtools-protocol-server
 ENV ADDRESS=0.0.0.0:59222

@@ -44,13 +44,13 @@ class Gateway(Subject):
     def __init__(self, binaries, provider, redis=None, log=None):
         port = free_port()
         environment = {
-            "HOST": "127.0.0.1", "PORT": str(port),
+            "ADDRESS": f"127.0.0.1:{port}",
             "MONITOR_ADDRESS": f"127.0.0.1:{free_port()}", "OPENAI_API_KEY": "sk-benchmark",
             "OPENAI_BASE_URL": f"http://127.0.0.1:{provider.port}/v1", "LAMEDUCK": "0s",
             # The budget is tracked but never exhausted.
             "RATE_LIMIT_PER_INTERVAL": "1000000000000",
         }
-        if redis: environment |= {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(redis.port)}
+        if redis: environment |= {"REDIS_ADDRESS": f"127.0.0.1:{redis.port}"}
         super().__init__(port, pathlib.Path(binaries) / "cortex-api", env=environment, log=log)
         self.check()
 

@@ -187,7 +187,7 @@ class Programs(unittest.TestCase):
         port, provider = free_port(), free_port()
         self.start(Process(PROGRAMS / "provider-constant", provider))
         make = self.start(Process("make", "-C", root / application, "dev", environment=os.environ | {
-            "PORT": str(port), "MONITOR_ADDRESS": "127.0.0.1:0", "LAMEDUCK": "0s",
+            "ADDRESS": f"127.0.0.1:{port}", "MONITOR_ADDRESS": "127.0.0.1:0", "LAMEDUCK": "0s",
             "OPENAI_BASE_URL": f"http://127.0.0.1:{provider}/v1"}))
         self.addCleanup(os.killpg, make.process.pid, signal.SIGKILL)
         question = json.dumps({"model": "gpt-4.1", "messages": [{"role": "user", "content": "Hello."}]}).encode()

@@ -29,28 +29,37 @@ package struct ChatOptions: ParsableArguments {
 
   package init() {}
 
-  /// Records errors in `reader`; the result is valid only if there are none. Generic variables such
-  /// as `URL` and `MODEL` are not read, because they may be meant for other programs.
-  package func resolve(_ reader: inout OptionReader) -> ChatConfiguration {
-    // Errors name the flag if it was given, and otherwise the environment variable.
-    let address =
-      reader.value(
-        url == nil ? "cortex-url" : "url", flag: url,
-        allowed: "http://host:port or https://…, without user, query and fragment"
-      ) { HTTPOrigin.parse($0) == nil ? nil : $0 } ?? "http://127.0.0.1:8080"
+  /// Generic variables such as `URL` and `MODEL` are not read, because they may be meant for other
+  /// programs.
+  package func resolve(environment: [String: String]) throws(UsageError) -> ChatConfiguration {
+    let variables = environment.filter { !$0.value.isEmpty }
+    let address = url ?? variables["CORTEX_URL"] ?? "http://127.0.0.1:8080"
+    guard HTTPOrigin.parse(address) != nil else {
+      let allowed = "http://host:port or https://…, without user, query and fragment"
+      throw url == nil
+        ? UsageError(variable: "CORTEX_URL", value: address, allowed: allowed)
+        : UsageError("url", value: address, allowed: allowed)
+    }
     var configuration = ChatConfiguration(url: address)
     configuration.question = question
     configuration.usesAgent = cortex
-    configuration.model = reader.string("cortex-model", flag: model)
+    configuration.model = model ?? variables["CORTEX_MODEL"]
     configuration.system = system
-    configuration.key = key(&reader)
-    configuration.authorityFile = reader.string("ssl-cert-file", flag: sslCertFile)
+    configuration.key = try key(variables)
+    configuration.authorityFile = sslCertFile ?? variables["SSL_CERT_FILE"]
     return configuration
   }
 
-  private func key(_ reader: inout OptionReader) -> Secret? {
-    if let apiKeyFile { return reader.secret("api-key", file: apiKeyFile) }
-    return reader.secret("cortex-api-key", file: nil) ?? reader.secret("openai-api-key", file: nil)
+  private func key(_ variables: [String: String]) throws(UsageError) -> Secret? {
+    guard let apiKeyFile else {
+      return (variables["CORTEX_API_KEY"] ?? variables["OPENAI_API_KEY"]).map { Secret($0) }
+    }
+    do {
+      return try Secret(contentsOf: apiKeyFile)
+    } catch {
+      throw UsageError(
+        "api-key-file", value: apiKeyFile, allowed: "a file that can be read (\(error))")
+    }
   }
 }
 

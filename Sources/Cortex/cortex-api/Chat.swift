@@ -18,9 +18,7 @@ struct Chat: AsyncParsableCommand {
   @OptionGroup var options: ChatOptions
 
   func run() async throws {
-    var reader = OptionReader()
-    let configuration = options.resolve(&reader)
-    try reader.finish()
+    let configuration = try options.resolve(environment: ProcessEnvironment.current)
     try await ChatProgram.run(
       configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
   }

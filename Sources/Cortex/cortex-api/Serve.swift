@@ -16,15 +16,11 @@ struct Serve: AsyncParsableCommand {
     // Prompts can be megabytes in size; do not let malloc keep that memory.
     LargeAllocations.returnToSystem()
     LargeAllocations.keepFreedHeap()
-    var reader = OptionReader()
-    let configuration = options.resolve(&reader)
-    let level = logging.resolve(&reader)
     let traces = try OTLPConfiguration(serviceName: "cortex-api")
-    try reader.finish()
     let process = try GatewayProcess(
-      configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+      options: options, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
       telemetry: TracedTelemetry(
-        bootstrap: level, component: "cortex-api", metrics: .gateway, traces: traces))
+        bootstrap: logging.level, component: "cortex-api", metrics: .gateway, traces: traces))
     try await process.run()
   }
 }

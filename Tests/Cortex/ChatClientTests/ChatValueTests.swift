@@ -62,10 +62,7 @@ import Testing
     func resolve(
       _ arguments: [String], _ environment: [String: String] = [:]
     ) throws -> ChatConfiguration {
-      var reader = OptionReader(environment: environment)
-      let configuration = try ChatOptions.parse(arguments).resolve(&reader)
-      try reader.finish()
-      return configuration
+      try ChatOptions.parse(arguments).resolve(environment: environment)
     }
     let plain = try resolve(["Why?"])
     #expect(plain.url == "http://127.0.0.1:8080")

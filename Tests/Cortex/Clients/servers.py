@@ -107,12 +107,12 @@ class Gateway(Process):
 
     def __init__(self, provider, *options, redis=None, **variables):
         environment = {
-            "PATH": os.environ["PATH"], "HOST": "127.0.0.1", "PORT": "0",
+            "PATH": os.environ["PATH"], "ADDRESS": "127.0.0.1:0",
             "MONITOR_ADDRESS": "127.0.0.1:0", "OPENAI_BASE_URL": provider.url,
-            "OPENAI_API_KEY": SERVER_KEY, "TERMINATION_GRACE_PERIOD_SECONDS": "600",
+            "OPENAI_API_KEY": SERVER_KEY, "TERMINATION_GRACE_PERIOD": "10m",
             "LAMEDUCK": "0s", **variables}
         if redis:
-            environment |= {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(redis.port)}
+            environment |= {"REDIS_ADDRESS": f"127.0.0.1:{redis.port}"}
         super().__init__(SERVER, *options, environment=environment)
         try:
             serving = eventually(self.serving, "the gateway is listening")

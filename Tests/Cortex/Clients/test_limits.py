@@ -380,9 +380,9 @@ class Keys(LimitCase):
 
     def test_public_address_needs_allow_anonymous(self):
         with self.assertRaises(AssertionError) as raised, contextlib.redirect_stdout(None):
-            Gateway(self.provider, HOST="0.0.0.0").stop()
+            Gateway(self.provider, ADDRESS="0.0.0.0:0").stop()
         self.assertIn("--allow-anonymous", str(raised.exception))
-        Gateway(self.provider, "--allow-anonymous", HOST="0.0.0.0").stop()
+        Gateway(self.provider, "--allow-anonymous", ADDRESS="0.0.0.0:0").stop()
 
 
 class Costs(LimitCase):

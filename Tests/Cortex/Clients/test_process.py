@@ -23,7 +23,7 @@ class ProcessCase(Case):
 class Shutdown(ProcessCase):
     def with_grace_period(self, **variables):
         """Starts a gateway with the shortest grace period that leaves it the full 3 s to exit."""
-        return self.start_gateway(TERMINATION_GRACE_PERIOD_SECONDS="9", **variables)
+        return self.start_gateway(TERMINATION_GRACE_PERIOD="9s", **variables)
 
     def end(self, gateway):
         gateway.process.send_signal(signal.SIGTERM)

@@ -226,7 +226,7 @@ class Realtime(Case):
         self.assertEqual(raised.exception.response.status_code, 429)
 
     def test_shutdown_closes_with_1001(self):
-        gateway = Gateway(self.provider, TERMINATION_GRACE_PERIOD_SECONDS="9")
+        gateway = Gateway(self.provider, TERMINATION_GRACE_PERIOD="9s")
         self.addCleanup(gateway.stop)
         socket = self.connect(gateway)
         socket.recv(TIMEOUT)

@@ -75,8 +75,8 @@ def main(model=DEFAULT_MODEL):
         ollama.create("local", modelfile)
         port = available_port(8080)
         url = f"http://127.0.0.1:{port}"
-        environment = {"OPENAI_BASE_URL": ollama.url, "UPSTREAM_PROFILE": "ollama", "HOST": "127.0.0.1",
-                       "PORT": str(port), "MONITOR_ADDRESS": f"127.0.0.1:{available_port(8081)}"}
+        environment = {"OPENAI_BASE_URL": ollama.url, "UPSTREAM_PROFILE": "ollama",
+                       "ADDRESS": f"127.0.0.1:{port}", "MONITOR_ADDRESS": f"127.0.0.1:{available_port(8081)}"}
         with serve([PROGRAMS / "cortex-api"], f"{url}/readyz", environment):
             print(f'cortex-api serves {model} as "local" at {url}/v1')
             messages = []

@@ -21,28 +21,28 @@ final class AgentFactory: Sendable {
   private let pageTools: @Sendable (AgentBrowser?) -> [any AgentTool]
   private let eventLoopGroup: any EventLoopGroup
 
-  /// - Parameter proxies: Applies to all of the agents' HTTPS requests.
+  /// - Parameter network: Its proxy and its CAs apply to all of the agents' HTTPS requests.
   /// - Throws: If the search URL or an MCP server is misconfigured.
   init(
-    _ configuration: AgentConfiguration, proxies: ProxyRules?, blobs: any BlobStore,
+    _ options: AgentOptions, network: ProviderOptions, blobs: any BlobStore,
     eventLoopGroup: any EventLoopGroup, logger: Logger
   ) throws(FatalError) {
     let metrics = AgentMetrics()
-    search = try Self.search(configuration, proxies, eventLoopGroup)
+    search = try Self.search(options, network, eventLoopGroup)
     agent = Agent(
       tools: ToolRegistry(search.map { [$0] } ?? []),
-      instructions: configuration.instructions, limits: configuration.limits,
+      instructions: options.instructions ?? "", limits: options.limits,
       store: EncryptedAgentStore(blobs: blobs), logger: logger, report: { metrics.count($0) })
-    browserEndpoint = configuration.browserURL.map {
-      BrowserEndpoint($0, token: configuration.browserToken?.reveal)
+    browserEndpoint = options.browserURL.map {
+      BrowserEndpoint($0, token: options.browserToken?.reveal)
     }
-    lookup = GuardedResolver(addressGuard: AddressGuard(allowed: configuration.allowedNetworks))
+    lookup = GuardedResolver(addressGuard: AddressGuard(allowed: options.allowedNetworks))
     var web = GuardedWebClient.Configuration()
     web.lookup = lookup
-    web.proxies = proxies
-    web.authorityFile = configuration.caFile
+    web.proxies = network.proxies
+    web.authorityFile = network.caFile
     let client = GuardedWebClient(web, eventLoopGroup: eventLoopGroup)
-    let connectors = configuration.accounts.connectors(client)
+    let connectors = options.accounts.connectors(client)
     let documents = DocumentLimiter()
     pageTools = { browser in
       let open = OpenURLTool(
@@ -50,7 +50,7 @@ final class AgentFactory: Sendable {
       return [open] + (browser.map { [BrowseTool($0)] } ?? [])
     }
     remoteTools = RemoteTools(
-      try Self.clients(configuration, proxies, eventLoopGroup), logger: logger)
+      try Self.clients(options, network, eventLoopGroup), logger: logger)
     self.eventLoopGroup = eventLoopGroup
   }
 
@@ -65,12 +65,12 @@ final class AgentFactory: Sendable {
   }
 
   private static func search(
-    _ configuration: AgentConfiguration, _ proxies: ProxyRules?, _ group: any EventLoopGroup
+    _ options: AgentOptions, _ network: ProviderOptions, _ group: any EventLoopGroup
   ) throws(FatalError) -> SearchTool? {
-    guard let (origin, path) = configuration.search else { return nil }
+    guard let (origin, path) = options.search else { return nil }
     var settings = HTTPUpstreamConfiguration(
-      origin: origin, caFile: configuration.caFile)
-    settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
+      origin: origin, caFile: network.caFile)
+    settings.proxy = network.proxies?.proxy(forHost: origin.host, port: origin.port)
     do throws(HTTPUpstreamError) {
       let upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: group)
       return SearchTool(upstream, path: path)
@@ -80,15 +80,15 @@ final class AgentFactory: Sendable {
   }
 
   private static func clients(
-    _ configuration: AgentConfiguration, _ proxies: ProxyRules?, _ group: any EventLoopGroup
+    _ options: AgentOptions, _ network: ProviderOptions, _ group: any EventLoopGroup
   ) throws(FatalError) -> [MCPClient] {
-    try configuration.mcpServers.map { server throws(FatalError) in
+    try (options.mcpServers ?? []).map { server throws(FatalError) in
       var server = server
-      server.authorityFile = configuration.caFile
+      server.authorityFile = network.caFile
       let origin = server.address.origin
       do throws(HTTPUpstreamError) {
         return try MCPClient(
-          server, proxy: proxies?.proxy(forHost: origin.host, port: origin.port),
+          server, proxy: network.proxies?.proxy(forHost: origin.host, port: origin.port),
           eventLoopGroup: group)
       } catch {
         throw FatalError("mcp-servers: \(server.name): \(error)", cause: error)

@@ -61,7 +61,7 @@ final class SpendLimiter: Sendable {
   ///   - store: Not the store of the token budgets.
   ///   - time: Its time of day decides the budget period.
   init(
-    _ configuration: GatewayConfiguration, prices: @escaping @Sendable () -> PriceTable?,
+    _ options: UserOptions, holdFor: Duration, prices: @escaping @Sendable () -> PriceTable?,
     upstreams: @escaping Upstreams, store: any TokenBudgetStore,
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
@@ -72,14 +72,14 @@ final class SpendLimiter: Sendable {
     self.store = store
     self.time = time
     self.logger = logger
-    defaultLimit = configuration.budget
-    defaultPeriod = configuration.budgetPeriod
+    defaultLimit = options.budget
+    defaultPeriod = options.budgetPeriod
     settlements = DeferredSettlements(
       store: store, capacity: 100_000, retryTimeout: .seconds(86_400), logger: logger)
     limiter = TokenLimiter(
       store: store, settlements: settlements,
       limit: TokenLimit(tokens: Tokens.maximum, interval: .seconds(1)),
-      holdFor: configuration.maximumResponseTime, logger: logger)
+      holdFor: holdFor, logger: logger)
   }
 
   /// `nil` if no prices are configured.

@@ -1,95 +1,84 @@
-package import ArgumentParser
+import ArgumentParser
 import ServiceKit
 import WebTools
 
-/// Flags for the accounts that agents use. Every caller's agent sees what these accounts can see.
-package struct AgentAccountOptions: ParsableArguments {
+/// The options for the accounts that agents use. Every caller's agent sees what they can see.
+struct AgentAccountOptions: ParsableArguments {
   @Option(
-    help: "A file with a GitHub token. Alternatively, set GITHUB_TOKEN.",
-    completion: .file())
-  package var githubTokenFile: String?
-
-  @Option(help: "The URL of a GitHub Enterprise server (default: https://github.com).")
-  package var githubURL: String?
+    secret: "github-token", help: "A file with a GitHub token. Alternatively, set GITHUB_TOKEN.")
+  private var github: Secret?
 
   @Option(
-    help: "A file with a Slack bot token. Alternatively, set SLACK_BOT_TOKEN.",
-    completion: .file())
-  package var slackBotTokenFile: String?
-
-  @Option(help: "A URL to use instead of https://slack.com, such as a proxy.")
-  package var slackURL: String?
-
-  @Option(help: "The key file of a service account for Google Drive.")
-  package var googleServiceAccountKey: String?
-
-  @Option(help: "An OAuth client ID for Google Drive, instead of a service account key.")
-  package var googleClientID: String?
+    "github-url", .origin,
+    help: "The URL of a GitHub Enterprise server (default: https://github.com).")
+  private var githubURL: WebAddress?
 
   @Option(
-    help: "A file with the OAuth client secret. Alternatively, set GOOGLE_CLIENT_SECRET.",
-    completion: .file())
-  package var googleClientSecretFile: String?
+    secret: "slack-bot-token",
+    help: "A file with a Slack bot token. Alternatively, set SLACK_BOT_TOKEN.")
+  private var slack: Secret?
+
+  @Option("slack-url", .origin, help: "A URL to use instead of https://slack.com, such as a proxy.")
+  private var slackURL: WebAddress?
 
   @Option(
-    help: "A file with the refresh token. Alternatively, set GOOGLE_PRE_ISSUED_REFRESH_TOKEN.",
-    completion: .file())
-  package var googlePreIssuedRefreshTokenFile: String?
+    "google-service-account-key",
+    OptionFormat<GoogleServiceAccount>(allowed: "a key file", completion: .file()) { path in
+      try GoogleServiceAccount(parsing: try SmallFile.read(path, limit: 64 << 10))
+    }, help: "The key file of a service account for Google Drive.")
+  private var serviceAccount: GoogleServiceAccount?
 
-  @Option(help: "A URL to use instead of https://www.googleapis.com, such as a proxy.")
-  package var googleURL: String?
+  @Option(
+    "google-client-id", .string,
+    help: "An OAuth client ID for Google Drive, instead of a service account key.")
+  private var clientID: String?
 
-  package init() {}
+  @Option(
+    secret: "google-client-secret",
+    help: "A file with the OAuth client secret. Alternatively, set GOOGLE_CLIENT_SECRET.")
+  private var clientSecret: Secret?
 
-  func resolve(_ reader: inout OptionReader, _ accounts: inout AgentAccounts) {
-    accounts.github = reader.secret("github-token", file: githubTokenFile)
-    accounts.githubURL = address("github-url", githubURL, &reader)
-    accounts.slack = reader.secret("slack-bot-token", file: slackBotTokenFile)
-    accounts.slackURL = address("slack-url", slackURL, &reader)
-    accounts.google = google(&reader)
-    accounts.googleURL = address("google-url", googleURL, &reader)
+  @Option(
+    secret: "google-pre-issued-refresh-token",
+    help: "A file with the refresh token. Alternatively, set GOOGLE_PRE_ISSUED_REFRESH_TOKEN.")
+  private var refreshToken: Secret?
+
+  @Option(
+    "google-url", .origin,
+    help: "A URL to use instead of https://www.googleapis.com, such as a proxy.")
+  private var googleURL: WebAddress?
+
+  var accounts: AgentAccounts {
+    AgentAccounts(
+      github: github, githubURL: githubURL, slack: slack, slackURL: slackURL, google: google,
+      googleURL: googleURL)
   }
 
-  private func address(
-    _ name: String, _ flag: String?, _ reader: inout OptionReader
-  ) -> WebAddress? {
-    reader.value(name, flag: flag, allowed: "https://host or http://host:port, without a path") {
-      WebAddress($0).flatMap { $0.target == "/" ? $0 : nil }
-    }
+  private var google: GoogleCredentials? {
+    if let serviceAccount { return .serviceAccount(serviceAccount) }
+    guard let clientID, let clientSecret, let refreshToken else { return nil }
+    return .refreshToken(refreshToken.reveal, clientID: clientID, clientSecret: clientSecret.reveal)
   }
 
-  private func google(_ reader: inout OptionReader) -> GoogleCredentials? {
-    let keyPath = reader.string("google-service-account-key", flag: googleServiceAccountKey)
-    let id = reader.string("google-client-id", flag: googleClientID)
-    let secret = reader.secret("google-client-secret", file: googleClientSecretFile)
-    let token = reader.secret(
-      "google-pre-issued-refresh-token", file: googlePreIssuedRefreshTokenFile)
-    if let keyPath {
-      if id != nil || secret != nil || token != nil {
-        reader.reject(
-          "google-service-account-key", value: keyPath,
-          allowed: "either this or a client with its refresh token, not both")
-      }
-      do {
-        let key = try SmallFile.read(keyPath, limit: 64 << 10)
-        return .serviceAccount(try GoogleServiceAccount(parsing: key))
-      } catch {
-        let reason = (error as? SmallFile.Failure)?.reason ?? "\(error)"
-        reader.reject(
-          "google-service-account-key", value: keyPath, allowed: "a key file (\(reason))")
-        return nil
-      }
-    }
-    switch (id, secret, token) {
-    case (nil, nil, nil): return nil
-    case (let id?, let secret?, let token?):
-      return .refreshToken(token.reveal, clientID: id, clientSecret: secret.reveal)
-    default:
-      reader.reject(
-        "google-client-id", value: id,
+  func validate() {
+    guard clientID != nil || clientSecret != nil || refreshToken != nil else { return }
+    if serviceAccount != nil {
+      OptionContext.reject(
+        "google-service-account-key", value: nil,
+        allowed: "either this or a client with its refresh token, not both")
+    } else if google == nil {
+      OptionContext.reject(
+        "google-client-id", value: clientID,
         allowed: "all three: GOOGLE_CLIENT_ID, GOOGLE_CLIENT_SECRET and "
           + "GOOGLE_PRE_ISSUED_REFRESH_TOKEN")
-      return nil
+    }
+  }
+}
+
+extension OptionFormat<WebAddress> {
+  fileprivate static var origin: Self {
+    Self(allowed: "https://host or http://host:port, without a path") { text in
+      WebAddress(text).flatMap { $0.target == "/" ? $0 : nil }
     }
   }
 }

@@ -1,80 +1,50 @@
 package import ArgumentParser
-package import ServiceKit
+import ServiceKit
 
-/// The command-line flags of `cortex-api serve`.
-package struct GatewayOptions: ParsableArguments {
-  @Option(help: "The address to listen on (default: 127.0.0.1).")
-  package var host: String?
-
-  @Option(help: "The port to listen on (default: 8080).")
-  package var port: String?
+/// The options of `cortex-api serve`, except those for logging.
+package struct GatewayOptions: ParsableArguments, Sendable {
+  @Option("address", .address, help: "The address to listen on: host:port, :port or unix:/path.")
+  var address = ListenAddress.tcp(host: "127.0.0.1", port: 8080)
 
   @Option(
-    help: """
-      The address for /metrics, /healthz, /readyz and /spend, which need no authentication \
-      (default: 127.0.0.1:8081).
-      """)
-  package var monitorAddress: String?
+    "monitor-address", .address,
+    help: "The address for /metrics, /healthz, /readyz and /spend, which need no authentication.")
+  var monitorAddress = ListenAddress.tcp(host: "127.0.0.1", port: 8081)
 
-  @Option(help: "How long requests in flight may take after SIGTERM, in seconds (default: 10).")
-  package var terminationGracePeriodSeconds: String?
-
-  @Option(help: "How long to keep serving after SIGTERM before draining (default: 1s).")
-  package var lameduck: String?
-
-  @Option(help: "How long a stream may be idle before a keep-alive comment (default: 15s).")
-  package var sseKeepAliveInterval: String?
-
-  @Option(help: "The maximum number of client connections (default: 16384).")
-  package var maxConnections: String?
+  @OptionGroup var shutdown: ShutdownOptions
 
   @Option(
-    help: """
-      The maximum total size of buffered request bodies, in bytes. One user may take half of it \
-      (default: 268435456).
-      """)
-  package var maxBodyBytesInFlight: String?
+    "sse-keep-alive-interval", .duration(in: .milliseconds(10)...(.seconds(3600))),
+    help: "How long a stream may be idle before a keep-alive comment.")
+  var keepAliveInterval = Duration.seconds(15)
 
-  @OptionGroup(title: "Provider") package var provider: ProviderOptions
-  @OptionGroup(title: "Users and budgets") package var users: UserOptions
-  @OptionGroup(title: "Redis and streams") package var store: StoreOptions
-  @OptionGroup(title: "Flex circuit breaker") package var breaker: BreakerOptions
-  @OptionGroup(title: "Agents") package var agents: AgentOptions
+  @Option(
+    "max-connections", .integer(in: 1...1_000_000),
+    help: "The maximum number of client connections.")
+  var maximumConnections = 16_384
+
+  @Option(
+    "max-body-bytes-in-flight", .bytes(in: GatewayOptions.maximumBodyBytes...(1 << 40)),
+    help: "The maximum total size of buffered request bodies. One user may take half of it.")
+  var maximumBodyBytesInFlight = 256 << 20
+
+  @OptionGroup(title: "Provider") var provider: ProviderOptions
+  @OptionGroup(title: "Users and budgets") var users: UserOptions
+  @OptionGroup(title: "Redis and streams") var store: StoreOptions
+  @OptionGroup(title: "Flex circuit breaker") var breaker: BreakerOptions
+  @OptionGroup(title: "Agents") var agents: AgentOptions
+
+  /// The size limit of one request body.
+  static let maximumBodyBytes = 32 << 20
 
   package init() {}
 
-  /// Combines flags, environment variables and defaults. The result is valid only if `reader` has
-  /// recorded no error.
-  package func resolve(_ reader: inout OptionReader) -> GatewayConfiguration {
-    var configuration = GatewayConfiguration()
-    let host = reader.value(
-      "host", flag: host, default: "127.0.0.1", allowed: "an IP address or a name of this machine"
-    ) { $0.isEmpty || $0.contains("/") ? nil : $0 }
-    configuration.address = .tcp(
-      host: host, port: reader.integer("port", flag: port, default: 8080, in: 0...65535))
-    configuration.monitorAddress = reader.address(
-      "monitor-address", flag: monitorAddress, default: configuration.monitorAddress)
-    configuration.gracePeriod = .seconds(
-      reader.integer(
-        "termination-grace-period-seconds", flag: terminationGracePeriodSeconds, default: 10,
-        in: 0...3600))
-    configuration.lameDuck = reader.duration(
-      "lameduck", flag: lameduck, default: configuration.lameDuck, in: .zero...(.seconds(300)))
-    configuration.keepAliveInterval = reader.duration(
-      "sse-keep-alive-interval", flag: sseKeepAliveInterval,
-      default: configuration.keepAliveInterval, in: (.milliseconds(10))...(.seconds(3600)))
-    configuration.maximumConnections = reader.integer(
-      "max-connections", flag: maxConnections, default: configuration.maximumConnections,
-      in: 1...1_000_000)
-    configuration.maximumBodyBytesInFlight = reader.integer(
-      "max-body-bytes-in-flight", flag: maxBodyBytesInFlight,
-      default: configuration.maximumBodyBytesInFlight,
-      in: configuration.maximumBodyBytes...(1 << 40))
-    provider.resolve(&reader, &configuration)
-    users.resolve(&reader, &configuration)
-    store.resolve(&reader, &configuration)
-    breaker.resolve(&reader, &configuration)
-    agents.resolve(&reader, &configuration.agents)
-    return configuration
+  package func validate() {
+    if users.reliesOnLoopback, !address.isLoopback {
+      OptionContext.reject(
+        "address", value: "\(address)",
+        allowed: "a loopback address, unless you set --trust-user-header, --api-keys-file or "
+          + "--allow-anonymous")
+    }
   }
 }

@@ -39,9 +39,12 @@ struct ProviderConfiguration: Sendable {
   /// The PEM file of the CAs to trust; `nil` uses the system's.
   var caFile: String?
   /// The timeout from the end of a request to the response head.
-  var responseTimeout = Duration.seconds(600)
+  var responseTimeout = ProviderConfiguration.defaultResponseTimeout
   /// The timeout between two chunks of a response body.
-  var idleTimeout = Duration.seconds(300)
+  var idleTimeout = ProviderConfiguration.defaultIdleTimeout
+
+  static let defaultResponseTimeout = Duration.seconds(600)
+  static let defaultIdleTimeout = Duration.seconds(300)
 
   /// Every provider serves requests that name no model.
   func serves(_ model: String?) -> Bool {

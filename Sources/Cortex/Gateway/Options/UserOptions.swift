@@ -1,97 +1,69 @@
-package import ArgumentParser
+import ArgumentParser
 import ServiceKit
 
-/// Flags for authentication, prices and budgets.
-package struct UserOptions: ParsableArguments {
+/// The options for authentication, prices and budgets.
+struct UserOptions: ParsableArguments {
   @Flag(
-    inversion: .prefixedNo,
+    "trust-user-header",
     help: """
       Take the user from X-Auth-Request-User. A service mesh must set this header, and remove it \
-      from requests that it has not authenticated (default: no).
+      from requests that it has not authenticated.
       """)
-  package var trustUserHeader: Bool?
+  var trustsUserHeader = false
+
+  @Flag("allow-anonymous", help: "Allow unauthenticated requests, even from other machines.")
+  var allowsAnonymous = false
 
   @Flag(
-    inversion: .prefixedNo,
-    help: "Allow unauthenticated requests, even from other machines (default: no).")
-  package var allowAnonymous: Bool?
-
-  @Flag(
-    inversion: .prefixedNo,
+    "allow-uncounted",
     help: """
       Allow requests that bypass budgets because their usage cannot be counted: batches, \
-      background responses, fine-tuning, evals, videos, thread runs and ephemeral keys (default: \
-      no).
-      """
-  )
-  package var allowUncounted: Bool?
+      background responses, fine-tuning, evals, videos, thread runs and ephemeral keys.
+      """)
+  var allowsUncounted = false
 
   @Option(
+    "api-keys-file", .file,
     help: """
       A JSON file of API key hashes with their owners and limits. Changes apply without a \
       restart.
-      """,
-    completion: .file())
-  package var apiKeysFile: String?
-
-  @Option(
-    help: """
-      The number of input and output tokens that each user may use per interval (default: \
-      250000000).
       """)
-  package var rateLimitPerInterval: String?
+  var keysFile: String?
 
-  @Option(help: "The length of the sliding interval, in seconds (default: 3600).")
-  package var rateLimitIntervalSeconds: String?
+  // Coding clients send their whole context with each request, so the default allows 200,000
+  // tokens every three seconds.
+  @Option(
+    "rate-limit-per-interval", .integer(in: 0...1_000_000_000_000),
+    help: "The number of input and output tokens that each user may use per interval.")
+  var tokensPerInterval = 250_000_000
 
   @Option(
+    "rate-limit-interval-seconds", .seconds(in: 1...31_622_400),
+    help: "The length of the sliding interval, in seconds.")
+  var interval = Duration.seconds(3600)
+
+  @Option(
+    "prices", .file,
     help: """
       A JSON file with each model's prices per million tokens. Changes apply without a restart.
-      """, completion: .file())
-  package var prices: String?
+      """)
+  var pricesFile: String?
 
   @Option(
-    help: """
-      The amount that each user may spend per period. Requires --prices (default: no limit).
-      """)
-  package var budget: String?
+    "budget", OptionFormat<Money>(allowed: Money.allowed) { Money(parsing: $0) },
+    help: "The amount that each user may spend per period. Requires --prices (default: no limit).")
+  var budget: Money?
 
-  @Option(help: "The period of --budget: day or month, in UTC (default: month).")
-  package var budgetPeriod: String?
+  @Option("budget-period", .choice, help: "The period of --budget: day or month, in UTC.")
+  var budgetPeriod = Period.Length.month
 
-  package init() {}
+  /// Whether only the loopback address protects the server. Any local process may then use it, but
+  /// web pages may not.
+  var reliesOnLoopback: Bool { !trustsUserHeader && keysFile == nil && !allowsAnonymous }
 
-  func resolve(_ reader: inout OptionReader, _ configuration: inout GatewayConfiguration) {
-    configuration.trustsUserHeader = reader.bool(
-      "trust-user-header", flag: trustUserHeader, default: false)
-    let allowsAnonymous = reader.bool("allow-anonymous", flag: allowAnonymous, default: false)
-    configuration.allowsUncounted = reader.bool(
-      "allow-uncounted", flag: allowUncounted, default: false)
-    configuration.keysFile = reader.string("api-keys-file", flag: apiKeysFile)
-    configuration.tokensPerInterval = reader.integer(
-      "rate-limit-per-interval", flag: rateLimitPerInterval,
-      default: configuration.tokensPerInterval, in: 0...1_000_000_000_000)
-    configuration.interval = .seconds(
-      reader.integer(
-        "rate-limit-interval-seconds", flag: rateLimitIntervalSeconds, default: 3600,
-        in: 1...31_622_400))
-    configuration.pricesFile = reader.string("prices", flag: prices)
-    configuration.budget = reader.value(
-      "budget", flag: budget, allowed: Money.allowed, parse: Money.init(parsing:))
-    configuration.budgetPeriod = reader.choice(
-      "budget-period", flag: budgetPeriod, default: configuration.budgetPeriod)
-    if configuration.budget != nil, configuration.pricesFile == nil {
-      reader.reject("prices", value: nil, allowed: "a prices file, which --budget requires")
+  func validate() {
+    if budget != nil, pricesFile == nil {
+      OptionContext.reject("prices", value: nil, allowed: "a prices file, which --budget requires")
     }
-    let hasAuthentication = configuration.trustsUserHeader || configuration.keysFile != nil
-    if !hasAuthentication, !allowsAnonymous, !configuration.address.isLoopback {
-      reader.reject(
-        "host", value: "\(configuration.address)",
-        allowed: "a loopback address, unless you set --trust-user-header, --api-keys-file or "
-          + "--allow-anonymous")
-    }
-    // Without authentication the server listens on loopback, and any local process may use it.
-    configuration.allowsAnonymous = allowsAnonymous || !hasAuthentication
-    configuration.rejectsBrowserOrigins = !hasAuthentication && !allowsAnonymous
   }
 }

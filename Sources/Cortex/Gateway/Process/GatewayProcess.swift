@@ -15,33 +15,36 @@ package struct GatewayProcess: Sendable {
   package let monitorAddress: ListenAddress
   private let services: [ServiceRunner.Entry]
   private let readiness: Readiness
-  private let configuration: GatewayConfiguration
+  private let options: GatewayOptions
+  private let providerNames: [String]
   private let logger: Logger
 
   /// Loads the configured files and binds both addresses.
   ///
   /// - Throws: If a file is invalid or an address is unavailable.
   package init(
-    configuration: GatewayConfiguration, eventLoopGroup: any EventLoopGroup,
+    options: GatewayOptions, eventLoopGroup: any EventLoopGroup,
     telemetry: TracedTelemetry
-  ) throws(FatalError) {
+  ) throws {
     let logger = telemetry.logger
-    let metrics = GatewayMetrics(providers: configuration.providers.map(\.name))
+    let (upstreams, providersFile) = try options.provider.load()
+    providerNames = upstreams.map(\.name)
+    let metrics = GatewayMetrics(providers: providerNames)
     let providers = try ProviderSet(
-      configuration.providers, proxies: configuration.proxies, eventLoopGroup: eventLoopGroup)
-    let keys = try configuration.keysFile.map { path throws(FatalError) in
+      upstreams, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup)
+    let keys = try options.users.keysFile.map { path throws(FatalError) in
       try ReloadingFile(
         "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
-        parse: { try APIKeys(parsing: $0, hasPrices: configuration.pricesFile != nil) })
+        parse: { try APIKeys(parsing: $0, hasPrices: options.users.pricesFile != nil) })
     }
-    let prices = try configuration.pricesFile.map { path throws(FatalError) in
+    let prices = try options.users.pricesFile.map { path throws(FatalError) in
       try ReloadingFile(
         "prices file", path: path, limit: PriceTable.maximumBytes, logger: logger,
         parse: { try PriceTable(parsing: $0) })
     }
-    let stores = GatewayStores(configuration, eventLoopGroup: eventLoopGroup, logger: logger)
+    let stores = GatewayStores(options.store, eventLoopGroup: eventLoopGroup, logger: logger)
     let agents = try AgentFactory(
-      configuration.agents, proxies: configuration.proxies, blobs: stores.agentCache,
+      options.agents, network: options.provider, blobs: stores.agentCache,
       eventLoopGroup: eventLoopGroup, logger: logger)
     let settlements = DeferredSettlements(store: stores.budgets, logger: logger)
     let streams = ResumableStreams(store: stores.streams)
@@ -49,11 +52,11 @@ package struct GatewayProcess: Sendable {
     let readiness = Readiness(checks: [])
     var routes = MonitorRoutes()
     let breaker = CircuitBreaker(
-      configuration.breaker, store: stores.circuits, logger: logger)
-    let unattended = UnattendedStreams(configuration.unattended)
+      options.breaker.circuit, store: stores.circuits, logger: logger)
+    let unattended = UnattendedStreams(options.store.unattended)
     let bodyLimits = RequestBodyLimits(
-      maximumBytes: configuration.maximumBodyBytes,
-      totalBytes: configuration.maximumBodyBytesInFlight)
+      maximumBytes: GatewayOptions.maximumBodyBytes,
+      totalBytes: options.maximumBodyBytesInFlight)
     let gauges = GatewayGauges(
       breaker: breaker, streams: streams, unattendedStreams: unattended,
       bodyBudget: bodyLimits.budget)
@@ -66,24 +69,24 @@ package struct GatewayProcess: Sendable {
       providers, monitor: ProviderMonitor(metrics: metrics, logger: logger), tracing: tracing)
     let limiter = TokenLimiter(
       store: stores.budgets, settlements: settlements,
-      limit: TokenLimit(tokens: configuration.tokensPerInterval, interval: configuration.interval),
-      holdFor: configuration.maximumResponseTime, logger: logger)
+      limit: TokenLimit(tokens: options.users.tokensPerInterval, interval: options.users.interval),
+      holdFor: options.provider.maximumResponseTime, logger: logger)
     let spend = SpendLimiter(
-      configuration, prices: { prices?.value },
+      options.users, holdFor: options.provider.maximumResponseTime, prices: { prices?.value },
       upstreams: { model throws(APIError) in
         try pool.candidates(for: model).map { ($0.name, $0.upstreamName(of: model)) }
       }, store: stores.moneyBudgets, logger: logger)
     let spendHandler = SpendHandler(limiter: spend, ledger: stores.ledger)
     routes.add("/spend") { await spendHandler.respond(to: $0) }
     let monitor = try MonitorServer(
-      name: "monitor", address: configuration.monitorAddress, option: "monitor-address",
+      name: "monitor", address: options.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
-    let socket = try ListenSocket(configuration.address, option: "host")
+    let socket = try ListenSocket(options.address, option: "address")
     guard let descriptor = socket.takeDescriptor() else {
       throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     let streamer = EventStreamer(
-      configuration, streams: streams, generations: generations, unattended: unattended,
+      options, streams: streams, generations: generations, unattended: unattended,
       metrics: metrics)
     let service = GatewayService(
       tracing: TracingMiddleware(
@@ -92,30 +95,30 @@ package struct GatewayProcess: Sendable {
       errors: ErrorMiddleware(),
       publicRoutes: PublicRoutesMiddleware(readiness: readiness),
       authentication: AuthenticationMiddleware(
-        trustsUserHeader: configuration.trustsUserHeader, keys: keys,
-        allowsAnonymous: configuration.allowsAnonymous,
-        rejectsBrowserOrigins: configuration.rejectsBrowserOrigins),
+        trustsUserHeader: options.users.trustsUserHeader, keys: keys,
+        allowsAnonymous: options.users.allowsAnonymous || options.users.reliesOnLoopback,
+        rejectsBrowserOrigins: options.users.reliesOnLoopback),
       usage: UsageMiddleware(limiter: limiter, spend: spend, breaker: breaker, metrics: metrics),
       router: Router(
-        configuration, providers: pool, limiter: limiter, spend: spendHandler, breaker: breaker,
+        options, providers: pool, limiter: limiter, spend: spendHandler, breaker: breaker,
         streamer: streamer,
         agents: agents, metrics: metrics),
       bodyLimits: bodyLimits, logger: logger)
     let server = HTTPServer(
-      descriptor: descriptor, limits: Self.limits(configuration), eventLoopGroup: eventLoopGroup,
+      descriptor: descriptor, limits: Self.limits(options), eventLoopGroup: eventLoopGroup,
       logger: logger, onConnections: { metrics.connectionsChanged(by: $0) },
       onRefusal: { _ in metrics.countInvalidRequest() },
       respond: { try await service.respond(to: $0) })
     let drainingServer = DrainingServer(
       server: server, generations: generations, providers: pool,
-      streamsAreShared: configuration.redis != nil, gracePeriod: configuration.gracePeriod,
+      streamsAreShared: options.store.redis != nil, gracePeriod: options.shutdown.gracePeriod,
       logger: logger)
     // Services stop in reverse order, so each comes after those it depends on.
     var services = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     services += stores.clients.map { .init($0, name: "redis") }
     services += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
     services.append(.init(agents.remoteTools, name: "MCP servers"))
-    if let file = configuration.providersFile {
+    if let file = providersFile {
       let reloader = ProvidersReloader(
         file: file, providers: providers, metrics: metrics, logger: logger)
       services.append(.init(reloader, name: "upstreams file"))
@@ -127,7 +130,7 @@ package struct GatewayProcess: Sendable {
     address = socket.address
     monitorAddress = monitor.address
     self.readiness = readiness
-    self.configuration = configuration
+    self.options = options
     self.logger = logger
   }
 
@@ -137,19 +140,19 @@ package struct GatewayProcess: Sendable {
       "Serving",
       metadata: [
         "address": "\(address)", "monitor": "\(monitorAddress)",
-        "providers": "\(configuration.providers.map(\.name).joined(separator: ", "))",
+        "providers": "\(providerNames.joined(separator: ", "))",
       ])
     try await ServiceRunner(
-      services, readiness: readiness, lameDuck: configuration.lameDuck,
-      grace: configuration.gracePeriod, logger: logger
+      services, readiness: readiness, lameDuck: options.shutdown.lameDuck,
+      grace: options.shutdown.gracePeriod, logger: logger
     ).run()
   }
 
-  private static func limits(_ configuration: GatewayConfiguration) -> HTTPServerLimits {
+  private static func limits(_ options: GatewayOptions) -> HTTPServerLimits {
     var limits = HTTPServerLimits()
     // Each client may need a provider connection too. Leave some descriptors for files and Redis.
     limits.connections = min(
-      configuration.maximumConnections, max(16, (OpenFiles.raiseLimit() - 256) / 2))
+      options.maximumConnections, max(16, (OpenFiles.raiseLimit() - 256) / 2))
     // Treat a half-close as a disconnect, because generating a response costs money.
     limits.allowsHalfClosure = false
     return limits

@@ -25,16 +25,16 @@ struct GatewayStores: Sendable {
   let clients: [RedisClient]
 
   init(
-    _ configuration: GatewayConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
+    _ options: StoreOptions, eventLoopGroup: any EventLoopGroup, logger: Logger
   ) {
-    guard let redis = configuration.redis else {
+    guard let redis = options.redis else {
       logger.notice(
         "Redis is not configured, so budgets and streams are per replica and lost on restart")
       budgets = MemoryTokenBudgetStore()
       let ledger = MemorySpendLedger()
       self.ledger = ledger
       moneyBudgets = MemoryTokenBudgetStore(ledger: ledger)
-      streams = MemoryEntryStore(limits: configuration.buffer)
+      streams = MemoryEntryStore(limits: options.buffer)
       circuits = nil
       agentCache = MemoryBlobStore()
       clients = []
@@ -43,19 +43,19 @@ struct GatewayStores: Sendable {
     let perEventLoop = eventLoopGroup.makeIterator().map { eventLoop in
       (
         eventLoop: eventLoop as any EventLoop,
-        client: RedisClient(configuration: redis, eventLoopGroup: eventLoop, logger: logger)
+        client: RedisClient(options: redis, eventLoopGroup: eventLoop, logger: logger)
       )
     }
     let streamLoop = Self.streamGroup.next()
-    let streamClient = RedisClient(configuration: redis, eventLoopGroup: streamLoop, logger: logger)
+    let streamClient = RedisClient(options: redis, eventLoopGroup: streamLoop, logger: logger)
     clients = perEventLoop.map(\.client) + [streamClient]
     budgets = RedisTokenBudgetStore(clients: PerEventLoop(perEventLoop))
     moneyBudgets = RedisTokenBudgetStore(
       clients: PerEventLoop(perEventLoop),
-      configuration: .init(keyPrefix: RedisSpendLedger.keyPrefix))
+      options: .init(keyPrefix: RedisSpendLedger.keyPrefix))
     ledger = RedisSpendLedger(client: clients[0])
     streams = RedisEntryStore(
-      client: streamClient, connection: redis, limits: configuration.buffer,
+      client: streamClient, connection: redis, limits: options.buffer,
       eventLoopGroup: eventLoopGroup, executor: EventLoopTaskExecutor(streamLoop), logger: logger)
     agentCache = RedisBlobStore(client: clients[0])
     circuits = RedisCircuitStore(client: clients[0], name: "flex")

@@ -17,15 +17,16 @@ final class Router: Sendable {
   private let spend: SpendHandler
 
   init(
-    _ configuration: GatewayConfiguration, providers: ProviderPool, limiter: TokenLimiter,
+    _ options: GatewayOptions, providers: ProviderPool, limiter: TokenLimiter,
     spend: SpendHandler,
     breaker: CircuitBreaker, streamer: EventStreamer, agents: AgentFactory, metrics: GatewayMetrics
   ) {
-    let (model, allowsUncounted) = (configuration.model, configuration.allowsUncounted)
+    let model = options.provider.model
+    let allowsUncounted = options.users.allowsUncounted
     let client = CompletionClient(
-      providers: providers, breaker: breaker, fallbackTier: configuration.fallbackTier)
+      providers: providers, breaker: breaker, fallbackTier: options.breaker.fallbackTier)
     let responder = ProviderResponder(
-      reader: BufferedResponseReader(totalBytes: configuration.maximumBodyBytesInFlight),
+      reader: BufferedResponseReader(totalBytes: options.maximumBodyBytesInFlight),
       streamer: streamer)
     budget = BudgetMiddleware(limiter: limiter, spend: spend.limiter)
     self.spend = spend

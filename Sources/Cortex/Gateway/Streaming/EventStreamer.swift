@@ -24,15 +24,15 @@ final class EventStreamer: Sendable {
   private let metrics: GatewayMetrics
 
   init(
-    _ configuration: GatewayConfiguration, streams: ResumableStreams, generations: GenerationRunner,
+    _ options: GatewayOptions, streams: ResumableStreams, generations: GenerationRunner,
     unattended: UnattendedStreams, metrics: GatewayMetrics
   ) {
     self.streams = streams
     self.generations = generations
     self.unattended = unattended
     self.metrics = metrics
-    bufferLimits = configuration.buffer
-    keepAliveInterval = configuration.keepAliveInterval
+    bufferLimits = options.store.buffer
+    keepAliveInterval = options.keepAliveInterval
   }
 
   /// A response with the events of `source`. It is resumable if the endpoint supports that and the

@@ -1,6 +1,8 @@
+import ArgumentParser
 import LLMProtocols
 import Logging
 import Redis
+import ServiceKit
 import TestSupport
 import Testing
 
@@ -15,11 +17,12 @@ import Testing
 
   /// A budget of 10, at a price of 1 per token.
   private func limiter(per period: Period.Length) throws -> SpendLimiter {
-    var configuration = GatewayConfiguration()
-    (configuration.budget, configuration.budgetPeriod) = (Money(parsing: "10"), period)
+    let options = try UserOptions.parse(
+      ["--prices", "unread", "--budget", "10", "--budget-period", period.rawValue], environment: [:]
+    )
     let table = try PriceTable(entries: #"{"model":"m","input":1e6,"output":1e6}"#)
     return SpendLimiter(
-      configuration, prices: { table }, upstreams: { [("a", $0)] },
+      options, holdFor: .seconds(900), prices: { table }, upstreams: { [("a", $0)] },
       store: MemoryTokenBudgetStore(time: clock), time: clock, logger: .silent)
   }
 

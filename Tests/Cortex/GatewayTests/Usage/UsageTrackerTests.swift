@@ -1,5 +1,7 @@
+import ArgumentParser
 import LLMProtocols
 import Logging
+import ServiceKit
 import Testing
 
 @testable import Gateway
@@ -15,7 +17,8 @@ import Testing
       store: store, settlements: DeferredSettlements(store: store, logger: .silent), limit: limit,
       holdFor: .seconds(600), logger: .silent)
     let spend = SpendLimiter(
-      GatewayConfiguration(), prices: { nil }, upstreams: { _ in [] }, store: store, logger: .silent
+      try UserOptions.parse([], environment: [:]), holdFor: .seconds(900), prices: { nil },
+      upstreams: { _ in [] }, store: store, logger: .silent
     )
     let tracker = UsageTracker(
       limiter: limiter, spend: spend, breaker: CircuitBreaker(logger: .silent),

@@ -53,7 +53,7 @@ spec:
       # Native sidecars: they start before cortex-api and stop after its last stream has ended. Their
       # readiness probes use /healthz, because cortex-api can serve without Redis or a browser.
       initContainers:
-        # Unused until an overlay sets its addresses, and REDIS_HOST for cortex-api.
+        # Unused until an overlay sets its addresses, and REDIS_ADDRESS for cortex-api.
         - name: redis-proxy
           image: localhost/hippocampus/redis-proxy:dev
           imagePullPolicy: IfNotPresent
@@ -163,8 +163,8 @@ spec:
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           env:
-            - name: MERGER_PORT
-              value: "8083"
+            - name: ADDRESS
+              value: ":8083"
             # redis-proxy, chrome-devtools-protocol-server, cortex-api.
             - name: MERGER_URLS
               value: http://127.0.0.1:8081/metrics http://127.0.0.1:8082/metrics http://127.0.0.1:8084/metrics
@@ -207,12 +207,12 @@ spec:
           image: localhost/hippocampus/cortex-api:dev
           imagePullPolicy: IfNotPresent
           env:
-            - name: HOST
-              value: 0.0.0.0
+            - name: ADDRESS
+              value: 0.0.0.0:8080
             - name: MONITOR_ADDRESS
               value: 0.0.0.0:8084
-            - name: TERMINATION_GRACE_PERIOD_SECONDS
-              value: "60"
+            - name: TERMINATION_GRACE_PERIOD
+              value: 60s
             - name: MAX_BODY_BYTES_IN_FLIGHT
               value: "134217728"
             - name: OPENAI_API_KEY_FILE

@@ -8,7 +8,7 @@ spec:
       initContainers:
         - name: redis-proxy
           env:
-            - name: LOCAL_ADDRESS
+            - name: ADDRESS
               value: 127.0.0.1:6379
             - name: REMOTE_ADDRESS
               value: cortex-api-redis-writer.cortex-api.svc.cluster.local:6379
@@ -22,8 +22,8 @@ spec:
         - name: cortex-api
           env:
             # The redis-proxy sidecar.
-            - name: REDIS_HOST
-              value: 127.0.0.1
+            - name: REDIS_ADDRESS
+              value: 127.0.0.1:6379
             # The mesh identifies the user; see request_authentication.yaml.
             - name: TRUST_USER_HEADER
               value: "true"
