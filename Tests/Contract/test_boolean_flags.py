@@ -45,12 +45,12 @@ class BooleanFlags(unittest.TestCase):
                     done = run(*words, *required, *(f"{flag}=maybe" for flag in flags))
                     self.assertEqual((done.returncode, done.stderr.splitlines()), (64, [
                         f"error: {flag}: invalid value 'maybe'; allowed: true or false" for flag in flags]))
-        self.assertLess({"--enable-sidecar-containers", "--force", "--http-keepalive", "--cortex"}, tested)
+        self.assertLess({"--enable-sidecar-containers", "--force", "--access-log", "--cortex"}, tested)
 
     def test_a_value_overrides_the_environment(self):
         for value, variable in (("true", "false"), ("false", "true")):
             with self.subTest(value):
                 # A server name is an error unless TLS is on. The invalid thread count always ends the program.
-                done = run("redis-proxy", f"--remote-tls={value}", "--remote-tls-server-name=a", "--threads=0",
+                done = run("redis-proxy", f"--remote-tls={value}", "--remote-server-name=a", "--threads=0",
                            REMOTE_TLS=variable)
                 self.assertEqual("error: --remote-tls:" in done.stderr, value == "false", done.stderr)

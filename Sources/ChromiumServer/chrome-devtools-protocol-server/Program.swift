@@ -15,19 +15,15 @@ struct ServeCommand: AsyncParsableCommand {
     abstract: "Serves headless Chromium to clients of the Chrome DevTools Protocol.",
     version: CommandLineProgram.version)
 
-  @OptionGroup(title: "Serving") var serving: ChromiumOptions
+  @OptionGroup var options: ChromiumOptions
   @OptionGroup var logging: LoggingOptions
 
   func run() async throws {
-    var reader = OptionReader()
-    let configuration = serving.resolve(&reader)
-    let level = logging.resolve(&reader)
-    try reader.finish()
     let telemetry = Telemetry(
-      bootstrap: level, component: "chrome-devtools-protocol-server", metrics: .chromium)
-    configuration.warn(telemetry.logger)
+      bootstrap: logging.level, component: "chrome-devtools-protocol-server", metrics: .chromium)
+    options.logWarnings(to: telemetry.logger)
     let process = try await ChromiumProcess(
-      configuration: configuration,
+      options: options,
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, telemetry: telemetry)
     try await process.run()
   }

@@ -9,14 +9,14 @@ import ServiceLifecycle
 /// (its sources) as one response.
 package struct MergerProcess: Sendable {
   private let socket: ListenSocket
-  private let configuration: MergerConfiguration
+  private let options: MergerOptions
   private let logger: Logger
 
   /// Binds the port, so that a conflict is reported before anything runs.
-  package init(_ configuration: MergerConfiguration, logger: Logger) throws(FatalError) {
-    self.configuration = configuration
+  package init(_ options: MergerOptions, logger: Logger) throws(FatalError) {
+    self.options = options
     self.logger = logger
-    socket = try ListenSocket(.tcp(host: "", port: configuration.port), option: "port")
+    socket = try ListenSocket(options.address, option: "address")
   }
 
   /// The bound address, with port 0 replaced by the port that the kernel chose.
@@ -28,27 +28,26 @@ package struct MergerProcess: Sendable {
       throw FatalError("the merger is already running", code: .serviceFailed)
     }
     let merger = Merger(
-      configuration.sources, reader: DefaultSourceReader(),
-      maximumBytes: configuration.maximumBodyBytes,
-      budget: ByteBudget(limit: configuration.maximumTotalBytes),
-      sourceLabel: configuration.sourceLabel,
+      options.sources, reader: DefaultSourceReader(),
+      maximumBytes: options.maximumBodyBytes,
+      budget: ByteBudget(limit: options.maximumTotalBytes),
+      sourceLabel: options.sourceLabel,
       logger: logger)
     let endpoint = MergerEndpoint(
-      merger, timeout: ScrapeTimeout(configured: configuration.timeout), logger: logger)
+      merger, timeout: ScrapeTimeout(configured: options.timeout), logger: logger)
     var limits = HTTPServerLimits()
     limits.connections = 256
     // Concurrent scrapes are limited, so one whose client disconnects must end at once.
     limits.allowsHalfClosure = false
-    limits.keepsAlive = configuration.keepsAlive
     let server = HTTPServer(
       descriptor: descriptor, limits: limits, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
       logger: logger, respond: endpoint.respond)
     logger.info(
       "Listening",
-      metadata: ["address": "\(address)", "sources": "\(configuration.sources.count)"])
+      metadata: ["address": "\(address)", "sources": "\(options.sources.count)"])
     let runner = ServiceRunner(
-      [.init(server, name: "server")], lameDuck: configuration.lameDuck,
-      grace: configuration.terminationGracePeriod, logger: logger)
+      [.init(server, name: "server")], lameDuck: options.shutdown.lameDuck,
+      grace: options.shutdown.gracePeriod, logger: logger)
     try await runner.run()
   }
 }

@@ -19,11 +19,7 @@ struct MergeCommand: AsyncParsableCommand {
   @OptionGroup var logging: LoggingOptions
 
   func run() async throws {
-    var reader = OptionReader()
-    let configuration = merger.resolve(&reader)
-    let level = logging.resolve(&reader)
-    try reader.finish()
-    let telemetry = Telemetry(bootstrap: level, component: "exporter-merger")
-    try await MergerProcess(configuration, logger: telemetry.logger).run()
+    let telemetry = Telemetry(bootstrap: logging.level, component: "exporter-merger")
+    try await MergerProcess(merger, logger: telemetry.logger).run()
   }
 }

@@ -19,27 +19,22 @@ struct HTTPKVS: AsyncParsableCommand {
     discussion: "It also serves as a build cache and as a state backend for OpenTofu.",
     version: CommandLineProgram.version)
 
-  @OptionGroup(title: "Serving and access") var serving: ServingOptions
-  @OptionGroup(title: "Store") var store: StoreOptions
+  @OptionGroup var options: ServingOptions
   @OptionGroup var logging: LoggingOptions
 
   func run() async throws {
     LargeAllocations.returnToSystem()
     // A write beyond `RLIMIT_FSIZE` should fail with `EFBIG` instead of killing the process.
     signal(SIGXFSZ, SIG_IGN)
-    var reader = OptionReader()
-    let configuration = serving.resolve(&reader, store: store.resolve(&reader))
-    let level = logging.resolve(&reader)
     let traces = try OTLPConfiguration(serviceName: "http-kvs")
-    try reader.finish()
 
     let telemetry = TracedTelemetry(
-      bootstrap: level, component: "http-kvs", metrics: .keyValue, traces: traces)
-    configuration.logWarnings(to: telemetry.logger)
+      bootstrap: logging.level, component: "http-kvs", metrics: .keyValue, traces: traces)
+    options.logWarnings(to: telemetry.logger)
     let group = MultiThreadedEventLoopGroup.singleton
     let process = try KeyValueProcess(
-      configuration: configuration,
-      store: configuration.store.makeStore(eventLoopGroup: group, logger: telemetry.logger),
+      options: options,
+      store: options.store.makeStore(eventLoopGroup: group, logger: telemetry.logger),
       eventLoopGroup: group, telemetry: telemetry)
     try await process.run()
   }

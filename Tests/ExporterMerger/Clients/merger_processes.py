@@ -48,7 +48,7 @@ class Merger(Process):
     def __init__(self, test, sources, *options):
         self.port = testbed.free_port()
         self.url = f"http://127.0.0.1:{self.port}/metrics"
-        super().__init__(testbed.PROGRAMS / "exporter-merger", "--port", self.port, "--timeout", "1h",
+        super().__init__(testbed.PROGRAMS / "exporter-merger", "--address", f":{self.port}", "--timeout", "1h",
                          "--url", " ".join(sources), *options)
         test.addCleanup(self.stop)
         self.wait_until(lambda: '"Listening"' in self.output, "the merger listens")

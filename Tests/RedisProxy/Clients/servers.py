@@ -118,7 +118,7 @@ class Proxy(Process):
     def __init__(self, primary, *arguments, reader=None, local=None):
         self.port, self.monitor = free_port(), free_port()
         words = [
-            PROGRAMS / "redis-proxy", "--local-address", local or f"127.0.0.1:{self.port}",
+            PROGRAMS / "redis-proxy", "--address", local or f"127.0.0.1:{self.port}",
             "--monitor-address", f"127.0.0.1:{self.monitor}", "--lameduck", "0s",
             "--connect-timeout", "1h", "--termination-grace-period", "5m"]
         if primary:

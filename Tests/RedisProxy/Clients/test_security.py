@@ -48,8 +48,8 @@ class Security(unittest.TestCase):
             "--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file",
             f"{directory}/tls.key", "--tls-ca-cert-file", certificate, "--tls-auth-clients", "no"))
         proxy = self.stack.start(Proxy(
-            f"localhost:{port}", "--remote-tls", "--remote-tls-ca-file", certificate,
-            "--local-tls-cert-dir", directory))
+            f"localhost:{port}", "--remote-tls", "--remote-ca-file", certificate,
+            "--cert-dir", directory))
         client = TLSClient(proxy.port, certificate)
         self.assertEqual(client("SET", "a", "x" * 1_000_000), b"+OK\r\n")
         self.assertEqual(len(client("GET", "a")), 1_000_000 + 12)
@@ -69,7 +69,7 @@ class Security(unittest.TestCase):
             f"{directory}/tls.key", "--tls-ca-cert-file", f"{directory}/tls.crt",
             "--tls-auth-clients", "no"))
         proxy = self.stack.start(Proxy(
-            f"127.0.0.1:{port}", "--remote-tls", "--remote-tls-ca-file", f"{other}/tls.crt",
+            f"127.0.0.1:{port}", "--remote-tls", "--remote-ca-file", f"{other}/tls.crt",
             "--connect-timeout", "1s"))
         with RawClient(proxy.port) as raw:
             self.assertRaises(ConnectionError, raw, "GET", "a")
@@ -157,7 +157,7 @@ class Security(unittest.TestCase):
         replace(password, "wrong-secret")
         proxy = self.stack.start(Proxy(
             None, "--sentinel-address", f"localhost:{port}", "--sentinel-master-name", "main",
-            "--sentinel-tls", "--remote-tls-ca-file", certificate,
+            "--sentinel-tls", "--remote-ca-file", certificate,
             "--sentinel-username", "watcher", "--sentinel-password-file", password))
         proxy.wait_for_log("WRONGPASS")
         self.assertFalse(proxy.is_ready())

@@ -19,7 +19,7 @@ metrics:
   redis_primary_changes_total: "Times the proxy switched to another primary. Each worker thread counts separately."
   redis_reads_retried_total: "Reads sent again after their replica was lost."
   redis_slow_clients_total: "Clients disconnected because they did not read their replies."
-  certificate_expiry_timestamp_seconds: "When the certificate in `--local-tls-cert-dir` expires, in seconds since 1970."
+  certificate_expiry_timestamp_seconds: "When the certificate in `--cert-dir` expires, in seconds since 1970."
   certificate_reloads_total: "Certificates reloaded after a change."
   certificate_reload_failures_total: "Certificate reloads that failed."
 tables:

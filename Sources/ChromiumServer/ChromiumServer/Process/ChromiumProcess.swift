@@ -13,7 +13,7 @@ package struct ChromiumProcess: Sendable {
   package let monitorAddress: ListenAddress
   private let services: [ServiceRunner.Entry]
   private let readiness: Readiness
-  private let configuration: ChromiumConfiguration
+  private let options: ChromiumOptions
   private let logger: Logger
 
   /// The end of the grace period that is reserved for stopping browsers.
@@ -21,37 +21,37 @@ package struct ChromiumProcess: Sendable {
 
   /// Binds the addresses, reads the configured files, and cleans up after a previous run.
   package init(
-    configuration: ChromiumConfiguration, eventLoopGroup: any EventLoopGroup,
+    options: ChromiumOptions, eventLoopGroup: any EventLoopGroup,
     telemetry: Telemetry
   ) async throws {
     let logger = telemetry.logger
-    let limits = Observed(configuration.limits)
-    let limitsFile = try Self.limitsFile(configuration, limits, logger)
-    let tokens = try configuration.tokenFile.map { path throws(FatalError) in
+    let limits = Observed(options.limits.base)
+    let limitsFile = try Self.limitsFile(options, limits, logger)
+    let tokens = try options.tokenFile.map { path throws(FatalError) in
       try ReloadingFile(
         "tokens file", path: path, limit: TokenList.maximumBytes, logger: logger,
         parse: { try TokenList(parsing: $0) })
     }
-    let directory = try DataDirectory(configuration.dataDirectory)
-    let socket = try ListenSocket(configuration.address, option: "address")
+    let directory = try DataDirectory(options.dataDirectory)
+    let socket = try ListenSocket(options.address, option: "address")
     let browserMetrics = BrowserMetrics()
     let survivors = await directory.clean()
 
-    let proxy = try await Self.proxy(configuration, eventLoopGroup, logger)
+    let proxy = try await Self.proxy(options, eventLoopGroup, logger)
     let reaper = OrphanReaper()
     let command = ChromiumCommand(
-      executable: configuration.chromium,
+      executable: options.chromium,
       network: proxy.map { .filtered(port: $0.port) }
-        ?? configuration.proxyServer.map { .proxy($0) } ?? .direct,
-      isSandboxed: configuration.isSandboxed)
+        ?? options.proxyServer.map { .proxy($0) } ?? .direct,
+      isSandboxed: options.isSandboxed)
     let pool = BrowserPool(
       Browser.LaunchConfiguration(
         command: command, directory: directory, reaper: reaper, eventLoopGroup: eventLoopGroup),
-      prewarm: configuration.prewarm, leaked: survivors, metrics: browserMetrics, logger: logger)
+      prewarm: options.prewarm, leaked: survivors, metrics: browserMetrics, logger: logger)
     let sessionMetrics = SessionMetrics()
     let sessions = SessionManager(
-      limits: limits, pool: pool, isolation: configuration.isolation,
-      maximumCommandBytes: configuration.maximumCommandMiB << 20, metrics: sessionMetrics,
+      limits: limits, pool: pool, isolation: options.isolation,
+      maximumCommandBytes: options.maximumCommandMiB << 20, metrics: sessionMetrics,
       logger: logger)
     let check = BrowserHealthCheck(pool, browserMetrics)
     let readiness = Readiness(checks: [check.check])
@@ -60,16 +60,16 @@ package struct ChromiumProcess: Sendable {
     routes.addHealth()
     routes.addReadiness(readiness)
     let monitor = try MonitorServer(
-      name: "monitor", address: configuration.monitorAddress, option: "monitor-address",
+      name: "monitor", address: options.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
     let service = ChromiumService(
       sessions: sessions, pool: pool, description: ProtocolDescription(pool, on: eventLoopGroup),
       tokens: tokens,
       rules: CommandPolicy(
-        allowsAnyNetwork: configuration.allowsPrivateNetworks,
-        sharedDirectory: configuration.sharedDirectory.map { SharedDirectory(path: $0) }),
-      trustsForwarded: configuration.trustsForwarded,
-      hasSessionPerIP: configuration.hasSessionPerIP, authority: "\(socket.address)",
+        allowsAnyNetwork: options.allowsPrivateNetworks,
+        sharedDirectory: options.sharedDirectory.map { SharedDirectory(path: $0) }),
+      trustsForwarded: options.trustsForwarded,
+      hasSessionPerIP: options.hasSessionPerIP, authority: "\(socket.address)",
       metrics: sessionMetrics, logger: logger)
     guard let descriptor = socket.takeDescriptor() else {
       throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
@@ -93,12 +93,12 @@ package struct ChromiumProcess: Sendable {
       .init(
         DrainingServer(
           server: server, sessions: sessions,
-          timeout: max(.zero, configuration.gracePeriod - Self.shutdownMargin))))
+          timeout: max(.zero, options.gracePeriod - Self.shutdownMargin))))
     self.services = services
     address = socket.address
     monitorAddress = monitor.address
     self.readiness = readiness
-    self.configuration = configuration
+    self.options = options
     self.logger = logger
   }
 
@@ -108,11 +108,11 @@ package struct ChromiumProcess: Sendable {
       "Serving",
       metadata: [
         "address": "\(address)", "monitor": "\(monitorAddress)",
-        "isolation": "\(configuration.isolation.rawValue)",
+        "isolation": "\(options.isolation.rawValue)",
       ])
     try await ServiceRunner(
-      services, readiness: readiness, lameDuck: configuration.lameDuck,
-      grace: configuration.gracePeriod, logger: logger
+      services, readiness: readiness, lameDuck: options.lameDuck,
+      grace: options.gracePeriod, logger: logger
     ).run()
   }
 
@@ -129,10 +129,10 @@ package struct ChromiumProcess: Sendable {
   }
 
   private static func limitsFile(
-    _ configuration: ChromiumConfiguration, _ limits: Observed<SessionLimits>, _ logger: Logger
+    _ options: ChromiumOptions, _ limits: Observed<SessionLimits>, _ logger: Logger
   ) throws(FatalError) -> ReloadingFile<SessionLimits>? {
-    guard let path = configuration.limitsFile else { return nil }
-    let base = configuration.limits
+    guard let path = options.limits.file else { return nil }
+    let base = options.limits.base
     let file = try ReloadingFile(
       "limits file", path: path, limit: LimitsFile.maximumBytes, logger: logger,
       onChange: { new in limits.update { $0 = new } },
@@ -143,14 +143,14 @@ package struct ChromiumProcess: Sendable {
 
   /// Starts the filtering proxy. Returns nil if private networks are allowed.
   private static func proxy(
-    _ configuration: ChromiumConfiguration, _ group: any EventLoopGroup, _ logger: Logger
+    _ options: ChromiumOptions, _ group: any EventLoopGroup, _ logger: Logger
   ) async throws -> FilteringProxy? {
-    guard !configuration.allowsPrivateNetworks else { return nil }
+    guard !options.allowsPrivateNetworks else { return nil }
     let refused = Counter(label: "chromium_refused_connections_total")
     var settings = FilteringProxy.Configuration()
     settings.lookup = GuardedResolver(
       addressGuard: AddressGuard().blocking(
-        configuration.blockedNetworks, as: "blocked by --block-networks"))
+        options.blockedNetworks, as: "blocked by --block-networks"))
     return try await FilteringProxy(settings, eventLoopGroup: group, logger: logger) { event in
       switch event {
       case .refused(let destination, let reason):

@@ -20,7 +20,7 @@ package struct Merger: Sendable {
       sources, reader: reader, maximumBytes: maximumBytes, budget: budget,
       sourceLabel: sourceLabel)
     statistics = SourceStatistics(
-      sources, labelName: sourceLabel.isEmpty ? MergerConfiguration.sourceLabel : sourceLabel)
+      sources, labelName: sourceLabel.isEmpty ? MergerOptions.defaultSourceLabel : sourceLabel)
     self.sourceLabel = sourceLabel
     self.logger = logger
   }

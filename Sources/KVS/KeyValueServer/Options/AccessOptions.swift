@@ -1,79 +1,74 @@
-package import ArgumentParser
-import NIOHTTP1
+import ArgumentParser
 import ServiceKit
 
-/// The command-line options for authentication and CORS.
-package struct AccessOptions: ParsableArguments {
+/// The options for authentication and CORS.
+struct AccessOptions: ParsableArguments {
   @Option(
+    "tokens-file", .file,
     help: """
       A JSON file with tokens, their key prefixes and their rights. It is reloaded when it \
       changes.
-      """,
-    completion: .file())
-  package var tokensFile: String?
+      """)
+  var tokensFile: String?
 
   @Option(
+    "trust-header", .headerName,
     help: """
       Give full access to requests that have this header. A reverse proxy must set it on \
       authenticated requests and remove it from all others.
       """)
-  package var trustHeader: String?
+  var trustedHeader: String?
 
   @Flag(
-    inversion: .prefixedNo,
-    help: "Allow full access without authentication, even from other machines (default: no).")
-  package var allowAnonymous: Bool?
+    "allow-anonymous", help: "Allow full access without authentication, even from other machines.")
+  var allowsAnonymous = false
 
-  @Flag(inversion: .prefixedNo, help: "Allow reading values without a token (default: no).")
-  package var allowAnonymousReads: Bool?
+  @Flag("allow-anonymous-reads", help: "Allow reading values without a token.")
+  private var allowsAnonymousReads = false
 
-  @Option(help: "Limit anonymous reads to keys with this prefix (default: all keys).")
-  package var anonymousReadPrefix: String?
+  @Option(
+    "anonymous-read-prefix", .string,
+    help: "Limit anonymous reads to keys with this prefix (default: all keys).")
+  private var readPrefix: String?
 
-  @Option(help: "Comma-separated origins that CORS allows, or * (default: none).")
-  package var corsOrigins: String?
+  @Option(
+    "cors-origins",
+    .list(of: "origins such as https://example.com, or *") {
+      $0 == "*" || $0.contains("://") ? $0 : nil
+    }, help: "Comma-separated origins that CORS allows, or *.")
+  private var origins: [String] = []
 
-  package init() {}
+  var requiresAuthentication: Bool { tokensFile != nil || trustedHeader != nil }
 
-  /// Validates the options and stores them in `configuration`. Errors are recorded in `reader`.
-  func resolve(_ reader: inout OptionReader, _ configuration: inout KeyValueConfiguration) {
-    configuration.tokensFile = reader.string("tokens-file", flag: tokensFile)
-    configuration.trustedHeader = reader.value(
-      "trust-header", flag: trustHeader, allowed: "the name of a header"
-    ) { text in
+  /// The prefix of the keys that anyone may read; `nil` if there are none.
+  var anonymousReadPrefix: String? { allowsAnonymousReads ? readPrefix ?? "" : nil }
+
+  var cors: CORSPolicy {
+    CORSPolicy(origins: Set(origins.filter { $0 != "*" }), allowsAll: origins.contains("*"))
+  }
+
+  func validate() {
+    if allowsAnonymousReads, !requiresAuthentication {
+      OptionContext.reject(
+        "allow-anonymous-reads", value: "true",
+        allowed: "only together with --tokens-file or --trust-header, which authenticate writes")
+    }
+    if let readPrefix, !allowsAnonymousReads {
+      OptionContext.reject(
+        "anonymous-read-prefix", value: readPrefix,
+        allowed: "only together with --allow-anonymous-reads")
+    }
+  }
+}
+
+extension OptionFormat<String> {
+  fileprivate static var headerName: Self {
+    .string(allowed: "the name of a header") { text in
       let isName = text.utf8.allSatisfy {
         $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "_") || (0x30...0x39).contains($0)
           || (0x61...0x7a).contains($0 | 0x20)
       }
-      return isName && !text.isEmpty ? text : nil
-    }
-    let isOpen = reader.bool("allow-anonymous", flag: allowAnonymous, default: false)
-    let origins = reader.list(
-      "cors-origins", flag: corsOrigins, default: [],
-      of: "origins such as https://example.com, or *"
-    ) { $0 == "*" || $0.contains("://") ? $0 : nil }
-    configuration.cors = CORSPolicy(
-      origins: Set(origins.filter { $0 != "*" }), allowsAll: origins.contains("*"))
-    let requiresAuthentication =
-      configuration.tokensFile != nil || configuration.trustedHeader != nil
-    let prefix = reader.string("anonymous-read-prefix", flag: anonymousReadPrefix)
-    if reader.bool("allow-anonymous-reads", flag: allowAnonymousReads, default: false) {
-      configuration.anonymousReadPrefix = prefix ?? ""
-      if !requiresAuthentication {
-        reader.reject(
-          "allow-anonymous-reads", value: "true",
-          allowed: "only together with --tokens-file or --trust-header, which authenticate writes")
-      }
-    } else if let prefix {
-      reader.reject(
-        "anonymous-read-prefix", value: prefix,
-        allowed: "only together with --allow-anonymous-reads")
-    }
-    if !requiresAuthentication, !isOpen, !configuration.address.isLoopback {
-      reader.reject(
-        "address", value: "\(configuration.address)",
-        allowed: "a loopback address, because authentication is off: set --tokens-file or "
-          + "--trust-header, or --allow-anonymous to give every client full access")
+      return isName && !text.isEmpty
     }
   }
 }

@@ -1,87 +1,77 @@
-package import ArgumentParser
+import ArgumentParser
 import ObjectStore
-package import ServiceKit
+import ServiceKit
 
-/// The command-line options for the storage backend.
-package struct StoreOptions: ParsableArguments {
+/// The options for the storage backend.
+struct StoreOptions: ParsableArguments {
   @Option(
+    "store",
+    OptionFormat(
+      allowed: "s3://bucket[/prefix], file:///path, a path that begins with / or ., or memory:"
+    ) { StoreOptions.store($0) },
     help: """
       Where to keep values: s3://bucket[/prefix], a directory as /path, ./path or \
       file:///path, or memory: for tests (default: ./data).
       """)
-  package var store: String?
+  private var named: StoreConfiguration?
 
   @Option(
-    name: .customLong("s3-bucket"), help: "The S3 bucket, if --store is not set.")
-  package var s3Bucket: String?
+    "s3-bucket", OptionFormat(allowed: "the name of a bucket") { StoreOptions.bucket($0) },
+    help: "The S3 bucket, if --store is not set.")
+  private var bucket: String?
 
   @Option(
-    name: .customLong("s3-endpoint-url"), help: "The URL of an S3-compatible server.")
-  package var s3EndpointURL: String?
-
-  @Flag(
-    name: .customLong("s3-path-style"), inversion: .prefixedNo,
-    help: "Use path-style S3 URLs (default: yes with a custom endpoint).")
-  package var s3PathStyle: Bool?
-
-  @Option(help: "The bucket's region (default: from the AWS environment or profile, or us-east-1).")
-  package var awsRegion: String?
+    "s3-endpoint-url",
+    .string(allowed: "http://host:port or https://host:port") {
+      $0.hasPrefix("http://") || $0.hasPrefix("https://")
+    }, help: "The URL of an S3-compatible server.")
+  private var endpoint: String?
 
   @Option(
-    help: """
-      The total memory for buffering uploads to S3. Allow the process 64MiB more than this \
-      (default: 64MiB).
-      """)
-  package var partMemory: String?
+    "s3-path-style", .boolean,
+    help: "Whether S3 URLs are path-style: true or false (default: true with a custom endpoint).")
+  private var usesPathStyle: Bool?
 
   @Option(
+    "aws-region", .string,
+    help: "The bucket's region (default: from the AWS environment or profile, or us-east-1).")
+  private var region: String?
+
+  @Option(
+    "part-memory", .bytes(in: (5 << 20)...(64 << 30)),
+    help: "The total memory for buffering uploads to S3. Allow the process 64MiB more than this.")
+  private var partMemory = 64 << 20
+
+  @Option(
+    "max-store-bytes", .bytes(in: (64 << 10)...(1 << 60)),
     help: """
       Limit a directory store to this size, such as 20GiB, by deleting the least recently \
       used values. Uploads in progress do not count. Processes that share the directory need \
       the same limit (default: none).
-      """
-  )
-  package var maxStoreBytes: String?
+      """)
+  private var maximumBytes: Int?
 
-  package init() {}
-
-  /// Validates the options. Errors are recorded in `reader`, and invalidate the result.
-  package func resolve(_ reader: inout OptionReader) -> StoreConfiguration {
-    let bucket = reader.value(
-      "s3-bucket", flag: s3Bucket, allowed: "the name of a bucket", parse: Self.bucket)
-    let named = reader.value(
-      "store", flag: store,
-      allowed: "s3://bucket[/prefix], file:///path, a path that begins with / or ., or memory:",
-      parse: Self.store)
-    let endpoint = reader.value(
-      "s3-endpoint-url", flag: s3EndpointURL, allowed: "http://host:port or https://host:port"
-    ) { $0.hasPrefix("http://") || $0.hasPrefix("https://") ? $0 : nil }
-    let pathStyle = reader.bool("s3-path-style", flag: s3PathStyle)
-    let region = reader.string("aws-region", flag: awsRegion)
-    let memory = reader.value(
-      "part-memory", flag: partMemory, default: 64 << 20,
-      allowed: "a number of bytes from 5MiB to 64GiB, such as 64MiB"
-    ) { ByteCount.parse($0).flatMap { (5 << 20...64 << 30).contains($0) ? $0 : nil } }
+  var configuration: StoreConfiguration {
     var configuration =
       named ?? StoreConfiguration(location: bucket.map { .bucket($0) } ?? .directory("./data"))
-    let limit = reader.value(
-      "max-store-bytes", flag: maxStoreBytes, allowed: "a size of at least 64KiB, such as 20GiB"
-    ) { ByteCount.parse($0).flatMap { $0 >= 64 << 10 ? $0 : nil } }
-    if case .directory = configuration.location {
-      configuration.maximumBytes = limit
-    } else if let limit {
-      reader.reject(
-        "max-store-bytes", value: "\(limit)",
-        allowed: "only with a directory as the store; give a bucket a lifecycle rule instead")
-    }
+    configuration.maximumBytes = maximumBytes
     guard let name = configuration.location.bucket else { return configuration }
     var s3 = S3Configuration(bucket: name)
     s3.endpoint = endpoint
     s3.region = region
-    s3.usesPathStyle = pathStyle
-    s3.partMemory = memory
+    s3.usesPathStyle = usesPathStyle
+    s3.partMemory = partMemory
     configuration.s3 = s3
     return configuration
+  }
+
+  func validate() {
+    if case .directory = configuration.location { return }
+    if let maximumBytes {
+      OptionContext.reject(
+        "max-store-bytes", value: "\(maximumBytes)",
+        allowed: "only with a directory as the store; give a bucket a lifecycle rule instead")
+    }
   }
 
   private static func store(_ text: String) -> StoreConfiguration? {

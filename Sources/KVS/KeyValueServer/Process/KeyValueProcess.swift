@@ -17,18 +17,18 @@ package struct KeyValueProcess: Sendable {
   package let monitorAddress: ListenAddress
   private let services: [ServiceRunner.Entry]
   private let readiness: Readiness
-  private let configuration: KeyValueConfiguration
+  private let options: ServingOptions
   private let logger: Logger
 
   /// Binds the addresses and loads the tokens file, so that configuration errors surface at
   /// startup.
   package init(
-    configuration: KeyValueConfiguration, store: any ObjectStore,
+    options: ServingOptions, store: any ObjectStore,
     clock: any TimeSource = SystemTime(),
     eventLoopGroup: any EventLoopGroup, telemetry: TracedTelemetry
   ) throws(FatalError) {
     let logger = telemetry.logger
-    let tokens = try configuration.tokensFile.map { path throws(FatalError) in
+    let tokens = try options.access.tokensFile.map { path throws(FatalError) in
       try TokenFile(path: path, logger: logger)
     }
     let check = StoreHealthCheck(logger: logger) { () throws(ObjectStoreError) in
@@ -42,17 +42,17 @@ package struct KeyValueProcess: Sendable {
     routes.addHealth()
     routes.addReadiness(readiness)
     let monitor = try MonitorServer(
-      name: "monitor", address: configuration.monitorAddress, option: "monitor-address",
+      name: "monitor", address: options.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
-    let socket = try ListenSocket(configuration.address, option: "address")
+    let socket = try ListenSocket(options.address, option: "address")
     let metrics = KeyValueMetrics()
     let service = KeyValueService(
-      configuration: configuration, store: store, tokens: tokens, readiness: readiness,
+      options: options, store: store, tokens: tokens, readiness: readiness,
       clock: clock, metrics: metrics, logger: logger)
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let server = HTTPServer(
-      descriptor: try Self.descriptor(of: socket), limits: Self.limits(configuration),
+      descriptor: try Self.descriptor(of: socket), limits: Self.limits(options),
       eventLoopGroup: eventLoopGroup, logger: logger,
       onConnections: { metrics.connectionsChanged(by: $0) },
       onRefusal: { metrics.countMalformedRequest($0) },
@@ -69,7 +69,7 @@ package struct KeyValueProcess: Sendable {
     address = socket.address
     monitorAddress = monitor.address
     self.readiness = readiness
-    self.configuration = configuration
+    self.options = options
     self.logger = logger
   }
 
@@ -78,13 +78,13 @@ package struct KeyValueProcess: Sendable {
     logger.notice(
       "Serving",
       metadata: [
-        "address": "\(address)", "store": "\(configuration.store)",
+        "address": "\(address)", "store": "\(options.store)",
         "monitor": "\(monitorAddress)",
       ])
     defer { if case .unix(let path) = address { unlink(path) } }
     try await ServiceRunner(
-      services, readiness: readiness, lameDuck: configuration.lameDuck,
-      grace: configuration.gracePeriod, logger: logger
+      services, readiness: readiness, lameDuck: options.shutdown.lameDuck,
+      grace: options.shutdown.gracePeriod, logger: logger
     ).run()
   }
 
@@ -95,15 +95,14 @@ package struct KeyValueProcess: Sendable {
     return descriptor
   }
 
-  private static func limits(_ configuration: KeyValueConfiguration) -> HTTPServerLimits {
+  private static func limits(_ options: ServingOptions) -> HTTPServerLimits {
     var limits = HTTPServerLimits()
-    limits.keepsAlive = configuration.keepsAlive
-    limits.idleTimeout = .nanoseconds(Int64(configuration.idleTimeout / .nanoseconds(1)))
+    limits.idleTimeout = .nanoseconds(Int64(options.idleTimeout / .nanoseconds(1)))
     limits.allowedMethods = KeyValueService.keyMethods
     // Most connections are idle, so allow for one open file per two connections. The store gets the
     // remaining 512 descriptors.
     limits.connections = min(
-      configuration.maximumConnections, max(16, (OpenFiles.raiseLimit() - 512) * 2 / 3))
+      options.maximumConnections, max(16, (OpenFiles.raiseLimit() - 512) * 2 / 3))
     return limits
   }
 }

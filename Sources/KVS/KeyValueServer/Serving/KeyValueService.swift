@@ -22,24 +22,24 @@ final class KeyValueService: Sendable {
   private let accessLog: AccessLog
 
   init(
-    configuration: KeyValueConfiguration, store: any ObjectStore, tokens: TokenFile?,
+    options: ServingOptions, store: any ObjectStore, tokens: TokenFile?,
     readiness: Readiness, clock: any TimeSource, metrics: KeyValueMetrics, logger: Logger
   ) {
     let access = AccessControl(
-      tokens: tokens, trustedHeader: configuration.trustedHeader,
-      anonymousReadPrefix: configuration.anonymousReadPrefix)
+      tokens: tokens, trustedHeader: options.access.trustedHeader,
+      anonymousReadPrefix: options.access.anonymousReadPrefix)
     let listing = KeyListing(store: store)
     listings = ListHandler(listing: listing, access: access)
     locks = LockHandler(locks: StateLocks(store: store), access: access)
     directories = DirectoryHandler(store: store, access: access, listing: listing)
     reads = ReadHandler(
       store: store, access: access, clock: clock,
-      directoryIndex: configuration.servesDirectoryIndex ? directories : nil)
+      directoryIndex: options.servesDirectoryIndex ? directories : nil)
     writes = WriteHandler(
       store: store, access: access, clock: clock,
-      maximumValueBytes: configuration.maximumValueBytes, lockHandler: locks)
-    cors = configuration.cors
-    accessLog = AccessLog(logger: logger, logsEveryRequest: configuration.logsEveryRequest)
+      maximumValueBytes: options.maximumValueBytes, lockHandler: locks)
+    cors = options.access.cors
+    accessLog = AccessLog(logger: logger, logsEveryRequest: options.logsEveryRequest)
     self.readiness = readiness
     self.metrics = metrics
   }

@@ -81,7 +81,7 @@ struct ClientListEntry: Sendable {
 
   private static func userName(_ identity: ClientIdentity, in worker: ProxyWorker) -> String {
     switch identity {
-    case .proxy: worker.configuration.credentials?.username ?? "default"
+    case .proxy: worker.options.security.credentials?.username ?? "default"
     case .client(let credentials): credentials.username ?? "default"
     }
   }

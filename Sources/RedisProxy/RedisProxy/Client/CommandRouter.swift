@@ -363,7 +363,7 @@ final class CommandRouter {
 
   private func waitForConnection(in pool: SharedConnectionPool) {
     wait = .sharedConnection
-    route.waitDeadline = worker.now + worker.configuration.connectTimeout
+    route.waitDeadline = worker.now + worker.options.connectTimeout
     worker.metrics.waits += 1
     pool.wait(client)
   }
@@ -382,7 +382,7 @@ final class CommandRouter {
       let pool = worker.pool(key).dedicated
       guard let upstream = pool.acquire(for: client) else {
         wait = .dedicatedConnection
-        pool.request(for: client, until: worker.now + worker.configuration.connectTimeout)
+        pool.request(for: client, until: worker.now + worker.options.connectTimeout)
         return .blocked
       }
       (dedicated, dedicatedPool) = (upstream, pool)

@@ -146,7 +146,7 @@ final class ReplyWriter {
   private var backlogHasCapacity: Bool {
     guard let backlog, backlog.count > 0 else { return true }
     return !worker.requiresLogin(client.router.session.key)
-      && worker.registry.bufferedReplies.count < worker.configuration.maximumReplyBuffer
+      && worker.registry.bufferedReplies.count < worker.options.maximumReplyBuffer
   }
 
   private func pause(_ upstream: UpstreamConnection) {
@@ -179,7 +179,7 @@ final class ReplyWriter {
       metadata: [
         "client": "\(ClientListEntry.format(context.channel.remoteAddress))",
         "buffered_bytes": "\((backlog?.count ?? 0) + queue.bufferedBytes)",
-        "limit": "\(worker.configuration.maximumReplyBuffer)",
+        "limit": "\(worker.options.maximumReplyBuffer)",
       ])
     client.close()
   }

@@ -1,5 +1,4 @@
 package import Logging
-import NIOHTTP1
 import NIOPosix
 package import ServiceKit
 import TLS
@@ -12,39 +11,32 @@ package struct ProxyProcess: Sendable {
   ///
   /// - Throws: `FatalError` if an address cannot be bound or a certificate cannot be loaded.
   package init(
-    configuration: ProxyConfiguration, monitorAddress: ListenAddress, keepsAlive: Bool = true,
-    lameDuck: Duration, grace: Duration, registry: PrometheusRegistry, handlesSignals: Bool = true,
-    logger: Logger
+    options: ProxyOptions, registry: PrometheusRegistry, logger: Logger
   ) async throws {
     var parts: [ServiceRunner.Entry] = []
     var certificates: ServingCertificates?
-    if let directory = configuration.certificateDirectory {
+    if let directory = options.security.certificateDirectory {
       let loaded = try ServingCertificates(directory: directory, metrics: registry, logger: logger)
       parts.append(.init(loaded))
       certificates = loaded
     }
     let server = try await ProxyServer(
-      configuration: configuration, certificates: certificates, logger: logger)
+      options: options, certificates: certificates, logger: logger)
     let readiness = Readiness(checks: [server.readinessCheck])
     var routes = MonitorRoutes()
     routes.addHealth()
     routes.addReadiness(readiness)
     routes.addMetrics(
       registry, readiness: readiness, families: { await server.metricFamilies() })
-    let finalRoutes = routes
     let monitor = try MonitorServer(
-      name: "monitor", address: monitorAddress, option: "monitor-address",
-      eventLoopGroup: MultiThreadedEventLoopGroup(numberOfThreads: 1), logger: logger
-    ) { request in
-      var response = await finalRoutes.respond(to: request)
-      if !keepsAlive { response.headers.replaceOrAdd(name: "Connection", value: "close") }
-      return response
-    }
+      name: "monitor", address: options.monitorAddress, option: "monitor-address",
+      eventLoopGroup: MultiThreadedEventLoopGroup(numberOfThreads: 1), logger: logger,
+      respond: routes.respond)
     parts.append(.init(monitor))
     parts.append(.init(server))
     runner = ServiceRunner(
-      parts, readiness: readiness, lameDuck: lameDuck, grace: grace,
-      handlesSignals: handlesSignals, logger: logger)
+      parts, readiness: readiness, lameDuck: options.shutdown.lameDuck,
+      grace: options.shutdown.gracePeriod, logger: logger)
   }
 
   /// Runs until a termination signal or cancellation.

@@ -24,17 +24,17 @@ final class ProxyServer: Service, CustomStringConvertible {
   ///
   /// - Parameter certificates: Nil to serve clients without TLS.
   init(
-    configuration: ProxyConfiguration, certificates: ServingCertificates? = nil, logger: Logger
+    options: ProxyOptions, certificates: ServingCertificates? = nil, logger: Logger
   ) async throws(FatalError) {
-    let group = MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoops)
-    let registry = ClientRegistry(limit: configuration.maximumConnections)
+    let group = MultiThreadedEventLoopGroup(numberOfThreads: options.eventLoops)
+    let registry = ClientRegistry(limit: options.maximumConnections)
     var workers: [NIOLoopBound<ProxyWorker>] = []
     for eventLoop in group.makeIterator() {
       do {
         workers.append(
           try await eventLoop.submit {
             let worker = ProxyWorker(
-              eventLoop: eventLoop, configuration: configuration, registry: registry, logger: logger
+              eventLoop: eventLoop, options: options, registry: registry, logger: logger
             )
             worker.start()
             return NIOLoopBound(worker, eventLoop: eventLoop)
@@ -50,7 +50,7 @@ final class ProxyServer: Service, CustomStringConvertible {
     var tls: NIOSSLContext?
     if let certificates {
       let server = try certificates.serverConfiguration(
-        clientCAFile: configuration.clientCAFile, applicationProtocols: [])
+        clientCAFile: options.security.clientCAFile, applicationProtocols: [])
       do {
         tls = try NIOSSLContext(configuration: server)
       } catch {
@@ -58,14 +58,14 @@ final class ProxyServer: Service, CustomStringConvertible {
       }
     }
     var bootstrap = Self.bootstrap(group, workers, registry, tls)
-    if case .tcp = configuration.localAddress {
+    if case .tcp = options.address {
       // The same as Redis's `tcp-keepalive 300`, so that dead clients are eventually closed.
       for (option, value) in TCPKeepalive.options(idle: 300, interval: 100, count: 3) {
         bootstrap = bootstrap.childChannelOption(option, value: value)
       }
     }
     do {
-      switch configuration.localAddress {
+      switch options.address {
       case .tcp(let host, let port):
         channel = try await bootstrap.bind(host: host.isEmpty ? "::" : host, port: port).get()
       case .unix(let path):
@@ -77,8 +77,8 @@ final class ProxyServer: Service, CustomStringConvertible {
       }
     } catch {
       throw FatalError(
-        "cannot listen on \(configuration.localAddress) (\(UpstreamFailure.describe(error))): "
-          + "choose another address with --local-address",
+        "cannot listen on \(options.address) (\(UpstreamFailure.describe(error))): "
+          + "choose another address with --address",
         code: .addressUnavailable, cause: error)
     }
     guard let address = channel.localAddress else {

@@ -13,7 +13,7 @@ final class ProxyWorker {
   private static let backoff = Backoff(.milliseconds(50) ... .seconds(2), jitter: 0.75...1.25)
 
   let eventLoop: any EventLoop
-  let configuration: ProxyConfiguration
+  let options: ProxyOptions
   let registry: ClientRegistry
   let logger: Logger
   let dial: Dialer
@@ -50,20 +50,20 @@ final class ProxyWorker {
   private var tableLoadedAt = NIODeadline.distantPast
 
   init(
-    eventLoop: any EventLoop, configuration: ProxyConfiguration, registry: ClientRegistry,
+    eventLoop: any EventLoop, options: ProxyOptions, registry: ClientRegistry,
     logger: Logger, dial: @escaping Dialer = TCPDialer.connect
   ) {
     self.eventLoop = eventLoop
     self.dial = dial
-    self.configuration = configuration
+    self.options = options
     self.registry = registry
     self.logger = logger
-    splitsReads = configuration.splitsReads
-    readYourWrites = configuration.readYourWrites
+    splitsReads = options.splitsReads
+    readYourWrites = options.readYourWrites
     tracksWrites = splitsReads && readYourWrites > .zero
     endpoints = [
-      .primary: EndpointSet(configuration.addresses(.primary), near: []),
-      .reader: EndpointSet(configuration.addresses(.reader), near: configuration.nearRanges),
+      .primary: EndpointSet(options.addresses(.primary), near: []),
+      .reader: EndpointSet(options.addresses(.reader), near: options.topology.nearRanges),
     ]
     metrics.commands = Array(repeating: .init(), count: table.entries.count)
   }
@@ -163,7 +163,7 @@ final class ProxyWorker {
     }
     if registry.acquireSlot() { return true }
     client.router.waitForAdmission()
-    admissionQueue.append((client, now + configuration.connectTimeout))
+    admissionQueue.append((client, now + options.connectTimeout))
     return false
   }
 
@@ -295,7 +295,7 @@ final class ProxyWorker {
     let now = now
     for (key, pool) in pools {
       pool.performMaintenance(now: now)
-      if pool.isUnused, pool.lastUse + configuration.maximumIdleTime <= now { pools[key] = nil }
+      if pool.isUnused, pool.lastUse + options.maximumIdleTime <= now { pools[key] = nil }
     }
     followDNS(.primary, now)
     monitor.checkPrimary()
@@ -314,14 +314,14 @@ final class ProxyWorker {
 
   /// Retires connections to addresses that DNS no longer returns, and connects to new addresses.
   private func followDNS(_ role: UpstreamRole, _ now: NIODeadline) {
-    resolver.refresh(role, until: now + configuration.connectTimeout) { [self] in
+    resolver.refresh(role, until: now + options.connectTimeout) { [self] in
       guard let servers = endpoints[role], !isClosed else { return }
       monitor.startProbesIfNeeded()
       for pool in pools(for: role) {
         pool.retire { !servers.contains($0.address) }
         let wanted = role == .primary ? 1 : servers.readerConnectionCount(at: now)
         let isInUse =
-          pool.lastUse + configuration.maximumIdleTime > now || pool.key == .init(role: role)
+          pool.lastUse + options.maximumIdleTime > now || pool.key == .init(role: role)
         if isInUse, pool.shared.connections.count(where: \.isSharable) < wanted {
           pool.shared.connect()
         }

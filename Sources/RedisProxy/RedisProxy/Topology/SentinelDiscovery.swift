@@ -96,8 +96,9 @@ final class SentinelDiscovery {
       links.values.compactMap(\.report),
       sentinels: max(links.count, sentinelEndpoints.configuredAddresses.count),
       isPrimaryDown: worker.isPrimaryDown)
-    if view.replicas != previousView.replicas, worker.configuration.addresses(.reader).isEmpty {
-      worker.endpoints[.reader] = EndpointSet(view.replicas, near: worker.configuration.nearRanges)
+    if view.replicas != previousView.replicas, worker.options.addresses(.reader).isEmpty {
+      worker.endpoints[.reader] = EndpointSet(
+        view.replicas, near: worker.options.topology.nearRanges)
     }
     if let primary = view.primary, primary != previousView.primary {
       if previousView.primary != nil { worker.metrics.primaryChanges += 1 }

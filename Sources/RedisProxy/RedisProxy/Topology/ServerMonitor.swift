@@ -32,7 +32,7 @@ final class ServerMonitor {
 
   init(_ worker: ProxyWorker) {
     self.worker = worker
-    sentinels = worker.configuration.sentinel.map { SentinelDiscovery($0, worker: worker) }
+    sentinels = worker.options.sentinel.map { SentinelDiscovery($0, worker: worker) }
   }
 
   /// Whether the primary is one of several servers, so that a replica is never taken for it.
@@ -114,7 +114,7 @@ final class ServerMonitor {
     }
     if status.role == .primary {
       // Sentinels list a former primary as a replica before they have reconfigured it.
-      let isListed = sentinels != nil && worker.configuration.addresses(.reader).isEmpty
+      let isListed = sentinels != nil && worker.options.addresses(.reader).isEmpty
       let isOtherPrimary = probes?.election.otherPrimaries.contains(address) ?? false
       return isListed || isOtherPrimary ? "it does not replicate the primary" : nil
     }
@@ -212,7 +212,7 @@ final class ServerMonitor {
 
   /// Whether other servers could serve reads while the primary is down.
   var hasReplicas: Bool {
-    discoversPrimary || (worker.splitsReads && !worker.configuration.reader.isEmpty)
+    discoversPrimary || (worker.splitsReads && worker.options.reader != nil)
   }
 
   private var primaryConnections: [UpstreamConnection] {

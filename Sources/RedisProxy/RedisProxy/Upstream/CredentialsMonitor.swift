@@ -16,9 +16,9 @@ final class CredentialsMonitor {
 
   init(_ worker: ProxyWorker) {
     self.worker = worker
-    verified = worker.configuration.credentials
+    verified = worker.options.security.credentials
     credentials = ReloadingCredentials(
-      worker.configuration.credentials, files: worker.configuration.credentialFiles,
+      worker.options.security.credentials, files: worker.options.security.credentialFiles,
       logger: worker.logger)
   }
 

@@ -83,7 +83,7 @@ final class DedicatedConnectionPool {
       lease(upstream, to: request.client)
       return request.client.router.dedicatedWaitEnded(.success(upstream), from: self)
     }
-    guard idle.count < worker.configuration.maximumIdleConnections else { return upstream.close() }
+    guard idle.count < worker.options.maximumIdleConnections else { return upstream.close() }
     upstream.idleSince = worker.now
     idle.append(upstream)
   }
@@ -167,11 +167,11 @@ final class DedicatedConnectionPool {
   /// Enforces the lifetime, the idle timeout, request deadlines and the minimum of idle
   /// connections.
   func performMaintenance(now: NIODeadline) {
-    let configuration = worker.configuration
+    let options = worker.options
     retire { $0.isRetiring || $0.retireAt <= now }
-    var surplus = idle.count - configuration.minimumIdleConnections
+    var surplus = idle.count - options.minimumIdleConnections
     closeIdle { upstream in
-      guard surplus > 0, upstream.idleSince + configuration.maximumIdleTime <= now else {
+      guard surplus > 0, upstream.idleSince + options.maximumIdleTime <= now else {
         return false
       }
       surplus -= 1
@@ -180,7 +180,7 @@ final class DedicatedConnectionPool {
     failExpired(at: now)
     openMore()
     if key == UpstreamKey(role: .primary), requests.isEmpty, attemptsInFlight == 0, retryAt <= now,
-      idle.count < configuration.minimumIdleConnections
+      idle.count < options.minimumIdleConnections
     {
       open()
     }

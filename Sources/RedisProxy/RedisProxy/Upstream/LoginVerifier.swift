@@ -34,7 +34,7 @@ final class LoginVerifier {
 
   private func start(_ key: UpstreamKey, for callers: [Completion]) {
     nextCheckWaiters[key] = []
-    let deadline = worker.now + worker.configuration.connectTimeout
+    let deadline = worker.now + worker.options.connectTimeout
     let login = Login(key: key, deadline: deadline) { [self] result in
       let next = nextCheckWaiters.removeValue(forKey: key) ?? []
       for completion in callers { completion(result) }

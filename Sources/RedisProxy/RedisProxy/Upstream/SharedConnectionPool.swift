@@ -189,7 +189,7 @@ final class SharedConnectionPool {
   /// Enforces the lifetime, the idle timeout and wait deadlines, and closes clients that stall
   /// others.
   func performMaintenance(now: NIODeadline) {
-    let configuration = worker.configuration
+    let options = worker.options
     // Clients cache their connection, so `select()` does not see all use.
     for upstream in connections where upstream.wasUsed {
       upstream.wasUsed = false
@@ -198,7 +198,7 @@ final class SharedConnectionPool {
     retire { $0.retireAt <= now }
     for upstream in connections { upstream.closeIfRetired() }
     // Connections of the proxy's own user to database 0 stay open for new clients.
-    if key.identity != .proxy || key.database != 0, lastUse + configuration.maximumIdleTime <= now {
+    if key.identity != .proxy || key.database != 0, lastUse + options.maximumIdleTime <= now {
       retire(where: \.isIdle)
     }
     for upstream in connections {

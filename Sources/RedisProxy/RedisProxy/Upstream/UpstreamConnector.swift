@@ -28,7 +28,7 @@ final class UpstreamConnector {
     _ key: UpstreamKey, avoiding excluded: [SocketAddress] = [], loadsCommandTable: Bool = false,
     until deadline: NIODeadline? = nil, _ completion: @escaping (UpstreamResult) -> Void
   ) {
-    let deadline = deadline ?? worker.now + worker.configuration.connectTimeout
+    let deadline = deadline ?? worker.now + worker.options.connectTimeout
     worker.resolver.refresh(key.role, until: deadline) { [self, worker] in
       let restart: () -> Void = { [self] in
         open(
@@ -69,7 +69,7 @@ final class UpstreamConnector {
 
   /// Returns the TLS settings for `configuredAddress`, or nil for plain TCP.
   func tls(for configuredAddress: RedisAddress?) throws -> UpstreamTLS? {
-    try tlsCache.settings(for: configuredAddress, tls: worker.configuration.remoteTLS)
+    try tlsCache.settings(for: configuredAddress, tls: worker.options.security.remoteTLS)
   }
 
   /// Connects a socket and installs TLS and a handler in its pipeline.
@@ -183,9 +183,9 @@ final class UpstreamConnector {
 
   /// Returns when a connection that is opened now reaches its jittered maximum lifetime.
   private func retirementTime() -> NIODeadline {
-    guard let lifetime = worker.configuration.maximumLifetime else { return .distantFuture }
-    let jitter = worker.configuration.jitter
-    let factor = Double.random(in: (1 - jitter)...(1 + jitter))
+    let lifetime = worker.options.maximumLifetime
+    guard lifetime > .zero else { return .distantFuture }
+    let factor = Double.random(in: 0.9...1.1)
     return worker.now + .nanoseconds(Int64(Double(lifetime.nanoseconds) * factor))
   }
 }

@@ -158,7 +158,7 @@ struct HTTPConnectionStateMachine {
     guard traits.isValid, let normalized = head.inOriginForm() else {
       return .reject(.badRequest, includesBody: head.method != .HEAD)
     }
-    isLastRequest = isQuiescing || !limits.keepsAlive || !head.isKeepAlive || traits.isUpgrade
+    isLastRequest = isQuiescing || !head.isKeepAlive || traits.isUpgrade
     return .handle(normalized)
   }
 

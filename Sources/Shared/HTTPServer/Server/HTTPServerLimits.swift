@@ -16,8 +16,6 @@ package struct HTTPServerLimits: Sendable {
   /// The time between two requests, and the time that a body or response may make no progress. A
   /// slow client that does make progress is not disconnected.
   package var idleTimeout: TimeAmount = .seconds(120)
-  /// Whether a connection may carry more than one request.
-  package var keepsAlive = true
   /// Whether a client that closes its side after the request still gets the response (RFC 9112,
   /// section 9.6). If `false`, the responder is cancelled: a half-close is rare, and looks the same
   /// as a client that has left.

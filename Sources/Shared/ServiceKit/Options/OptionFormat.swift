@@ -1,4 +1,5 @@
 package import ArgumentParser
+package import NIOCore
 
 /// How the text of an option becomes a value, and how the help and errors describe it.
 package struct OptionFormat<Value: Sendable>: Sendable {
@@ -141,6 +142,18 @@ extension OptionFormat<Duration> {
     return Self(
       allowed: integer.allowed, describe: { "\($0.components.seconds)" },
       parse: { text in try integer.parse(text).map { .seconds($0) } })
+  }
+}
+
+extension OptionFormat<TimeAmount> {
+  /// A duration, as SwiftNIO's type. The default range ends at one year.
+  package static func timeAmount(
+    in range: ClosedRange<Duration> = .zero...(.seconds(31_536_000))
+  ) -> Self {
+    let duration = OptionFormat<Duration>.duration(in: range)
+    return Self(
+      allowed: duration.allowed, describe: { Duration($0).text },
+      parse: { text in try duration.parse(text).map { TimeAmount($0) } })
   }
 }
 

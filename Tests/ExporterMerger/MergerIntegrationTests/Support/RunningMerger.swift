@@ -22,7 +22,8 @@ struct RunningMerger: Sendable {
       LocalProcess.Command(
         name: "exporter-merger", executable: "\(Repository.programs)/exporter-merger",
         arguments: [
-          "--port", "\(port)", "--lameduck", "0", "--timeout", "1h", "--termination-grace-period",
+          "--address", ":\(port)", "--lameduck", "0", "--timeout", "1h",
+          "--termination-grace-period",
           "120s",
         ] + arguments))
     try await withDeadline(.seconds(60), "exporter-merger listens") {

@@ -6,48 +6,37 @@ import Testing
 @testable import KeyValueServer
 
 @Suite struct ServingOptionsTests {
-  private struct Command: ParsableCommand {
-    @OptionGroup var serving: ServingOptions
-    @OptionGroup var store: StoreOptions
-  }
-
   private func read(
     _ arguments: String..., environment: [String: String] = [:]
-  ) throws -> KeyValueConfiguration {
-    let command = try Command.parse(arguments)
-    var reader = OptionReader(environment: environment)
-    let configuration = command.serving.resolve(&reader, store: command.store.resolve(&reader))
-    try reader.finish()
-    return configuration
+  ) throws -> ServingOptions {
+    try ServingOptions.parse(arguments, environment: environment)
   }
 
   @Test func theDefaultsAreLoopbackAndADirectory() throws {
-    let configuration = try read()
-    #expect("\(configuration.address)" == "127.0.0.1:8080")
-    #expect(configuration.store.location == .directory("./data"))
-    #expect(configuration.gracePeriod == .seconds(10))
-    #expect(configuration.lameDuck == .seconds(1))
-    #expect(configuration.maximumValueBytes == 5 << 30)
-    #expect(configuration.keepsAlive)
+    let options = try read()
+    #expect("\(options.address)" == "127.0.0.1:8080")
+    #expect(options.store.location == .directory("./data"))
+    #expect(options.shutdown.gracePeriod == .seconds(10))
+    #expect(options.shutdown.lameDuck == .seconds(1))
+    #expect(options.maximumValueBytes == 5 << 30)
   }
 
   @Test func everyOptionHasAnEnvironmentVariable() throws {
-    let configuration = try read(environment: [
+    let options = try read(environment: [
       "ADDRESS": "0.0.0.0:80", "ALLOW_ANONYMOUS": "true", "STORE": "file:///srv/values",
-      "TERMINATION_GRACE_PERIOD": "1m30s", "LAMEDUCK": "500ms", "HTTP_KEEPALIVE": "false",
+      "TERMINATION_GRACE_PERIOD": "1m30s", "LAMEDUCK": "500ms",
       "MAX_VALUE_BYTES": "64MiB", "IDLE_TIMEOUT": "5s", "MONITOR_ADDRESS": ":9090",
       "CORS_ORIGINS": "https://a.example, https://b.example", "ACCESS_LOG": "1",
     ])
-    #expect("\(configuration.address)" == "0.0.0.0:80")
-    #expect(configuration.store.location == .directory("/srv/values"))
-    #expect(configuration.gracePeriod == .seconds(90))
-    #expect(configuration.lameDuck == .milliseconds(500))
-    #expect(!configuration.keepsAlive)
-    #expect(configuration.maximumValueBytes == 64 << 20)
-    #expect(configuration.idleTimeout == .seconds(5))
-    #expect("\(configuration.monitorAddress)" == ":9090")
-    #expect(configuration.cors.origins == ["https://a.example", "https://b.example"])
-    #expect(configuration.logsEveryRequest)
+    #expect("\(options.address)" == "0.0.0.0:80")
+    #expect(options.store.location == .directory("/srv/values"))
+    #expect(options.shutdown.gracePeriod == .seconds(90))
+    #expect(options.shutdown.lameDuck == .milliseconds(500))
+    #expect(options.maximumValueBytes == 64 << 20)
+    #expect(options.idleTimeout == .seconds(5))
+    #expect("\(options.monitorAddress)" == ":9090")
+    #expect(options.access.cors.origins == ["https://a.example", "https://b.example"])
+    #expect(options.logsEveryRequest)
   }
 
   @Test func stores() throws {
@@ -96,8 +85,9 @@ import Testing
   }
 
   @Test func anonymousReadsRequireAuthenticatedWrites() throws {
-    #expect(try read("--tokens-file", "t").anonymousReadPrefix == nil)
-    #expect(try read("--tokens-file", "t", "--allow-anonymous-reads").anonymousReadPrefix == "")
+    #expect(try read("--tokens-file", "t").access.anonymousReadPrefix == nil)
+    #expect(
+      try read("--tokens-file", "t", "--allow-anonymous-reads").access.anonymousReadPrefix == "")
     #expect(throws: UsageError.self) { try read("--allow-anonymous-reads") }
     #expect(throws: UsageError.self) {
       try read("--tokens-file", "t", "--anonymous-read-prefix", "a/")
@@ -128,15 +118,4 @@ import Testing
       (error as? UsageError)?.errors.count == 7
     }
   }
-
-  @Test(arguments: [
-    ("1", 1), ("512", 512), ("1KiB", 1024), ("64MiB", 64 << 20), ("5Gi", 5 << 30), ("1T", 1 << 40),
-    ("10B", 10),
-  ])
-  func sizesWithUnitsAreParsed(_ text: String, _ bytes: Int) {
-    #expect(ByteCount.parse(text) == bytes)
-  }
-
-  @Test(arguments: ["", "B", "-1", "1.5GiB", "5GB", "5 GiB", "99999999999TiB"])
-  func invalidSizesAreRejected(_ text: String) { #expect(ByteCount.parse(text) == nil) }
 }

@@ -1,3 +1,4 @@
+import ArgumentParser
 import Core
 import HTTPServer
 import Logging
@@ -14,11 +15,10 @@ func response(
   logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
   logsEveryRequest: Bool = false, tokens: TokenFile? = nil
 ) async throws -> String {
-  var configuration = KeyValueConfiguration(store: StoreConfiguration(location: .memory))
-  configuration.maximumValueBytes = 1 << 20
-  configuration.logsEveryRequest = logsEveryRequest
+  var options = try ServingOptions.parse(["--max-value-bytes", "1MiB"], environment: [:])
+  options.logsEveryRequest = logsEveryRequest
   let service = KeyValueService(
-    configuration: configuration, store: store, tokens: tokens, readiness: Readiness(),
+    options: options, store: store, tokens: tokens, readiness: Readiness(),
     clock: SystemTime(), metrics: KeyValueMetrics(), logger: logger)
   let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
   guard let port = socket.address.port, let descriptor = socket.takeDescriptor() else { return "" }

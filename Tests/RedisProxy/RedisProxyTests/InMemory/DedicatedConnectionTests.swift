@@ -52,10 +52,7 @@ import Testing
   }
 
   @Test func aConnectionThatExpiresWhileLeasedIsNotReused() throws {
-    let proxy = try InMemoryProxy {
-      $0.maximumLifetime = .seconds(5)
-      $0.jitter = 0
-    }
+    let proxy = try InMemoryProxy { $0.maximumLifetime = .seconds(5) }
     let client = try proxy.connect()
     try client.send("BLPOP q 0")
     let dedicated = try #require(proxy.connections(to: 1).last)

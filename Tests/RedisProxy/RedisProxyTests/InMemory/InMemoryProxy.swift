@@ -1,7 +1,9 @@
+import ArgumentParser
 import Logging
 import NIOCore
 import NIOEmbedded
 import Redis
+import ServiceKit
 
 @testable import RedisProxy
 
@@ -16,19 +18,19 @@ final class InMemoryProxy {
   static let primary = 1
 
   init(
-    splitsReads: Bool = false, configure: (inout ProxyConfiguration) -> Void = { _ in },
+    splitsReads: Bool = false, configure: (inout ProxyOptions) -> Void = { _ in },
     resolver: EndpointResolver.Resolver? = nil
   ) throws {
     // Zero is the distant past.
     loop.advanceTime(by: .hours(1))
     let network = InMemoryNetwork(loop)
     self.network = network
-    var configuration = ProxyConfiguration(primary: [RedisAddress(host: "127.0.0.1", port: 1)])
-    configuration.splitsReads = splitsReads
-    configuration.reader = [RedisAddress(host: "127.0.0.1", port: 2)]
-    configure(&configuration)
+    var options = try ProxyOptions.parse(["--remote-address", "127.0.0.1:1"], environment: [:])
+    options.splitsReads = splitsReads
+    options.reader = [RedisAddress(host: "127.0.0.1", port: 2)]
+    configure(&options)
     worker = ProxyWorker(
-      eventLoop: loop, configuration: configuration, registry: ClientRegistry(limit: 1000),
+      eventLoop: loop, options: options, registry: ClientRegistry(limit: 1000),
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
       dial: { _, address, _ in network.connect(to: address) })
     if let resolver { worker.resolver.lookUp = resolver }

@@ -18,7 +18,6 @@ spec:
         # Otherwise the Istio proxy and the merger would scrape each other in a loop.
         prometheus.istio.io/merge-metrics: "false"
     spec:
-      # Otherwise a Service named "merger" would set MERGER_PORT.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -32,7 +31,7 @@ spec:
           image: localhost/hippocampus/exporter-merger:dev
           restartPolicy: Always
           args:
-            - --port=8080
+            - --address=:8080
             # Keeps memory use under the limit below.
             - --max-total-bytes=33554432
             - --url=http://127.0.0.1:9121/metrics

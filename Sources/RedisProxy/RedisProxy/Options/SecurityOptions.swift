@@ -1,0 +1,69 @@
+import ArgumentParser
+import Redis
+import ServiceKit
+
+/// The options for the proxy's credentials, and for TLS to the servers and from the clients.
+struct SecurityOptions: ParsableArguments, LoginOptions {
+  @Option("remote-username", .string, help: "The Redis user for clients that do not log in.")
+  var username: String?
+
+  @Option(
+    "remote-username-file", .secretFile,
+    help: "A file that contains --remote-username. It is reloaded when it changes.")
+  var usernameFromFile: Secret?
+
+  @Option(
+    secret: "remote-password",
+    help: """
+      A file with the Redis password for clients that do not log in. It is reloaded when it \
+      changes. Alternatively, set REMOTE_PASSWORD.
+      """)
+  var password: Secret?
+
+  @Flag("remote-tls", help: "Connect to the servers with TLS.")
+  private var usesTLS = false
+
+  @Option("remote-ca-file", .file, help: "The CA bundle (PEM) that verifies the servers.")
+  private var caFile: String?
+
+  @Option("remote-certificate-file", .file, help: "The proxy's client certificate (PEM).")
+  private var certificateFile: String?
+
+  @Option("remote-key-file", .file, help: "The key of the client certificate (PEM).")
+  private var keyFile: String?
+
+  @Option("remote-server-name", .string, help: "The name to verify in the servers' certificates.")
+  private var serverName: String?
+
+  @Option(
+    "cert-dir", .directory,
+    help: "Serve clients over TLS with tls.crt and tls.key from this directory.")
+  var certificateDirectory: String?
+
+  @Option(
+    "client-ca-file", .file,
+    help: "Require client certificates, and verify them with this CA bundle (PEM).")
+  var clientCAFile: String?
+
+  /// The settings for the servers and the sentinels that use TLS.
+  var tls: RedisTLS {
+    RedisTLS(
+      caFile: caFile, certificateFile: certificateFile, keyFile: keyFile, serverName: serverName)
+  }
+
+  /// Nil unless `--remote-tls` is set.
+  var remoteTLS: RedisTLS? { usesTLS ? tls : nil }
+
+  func validate() {
+    validateLogin("remote")
+    if (certificateFile == nil) != (keyFile == nil) {
+      OptionContext.reject(
+        "remote-certificate-file", value: certificateFile,
+        allowed: "a certificate together with --remote-key-file, or neither")
+    }
+    if clientCAFile != nil, certificateDirectory == nil {
+      OptionContext.reject(
+        "client-ca-file", value: nil, allowed: "a file only if --cert-dir is set")
+    }
+  }
+}
