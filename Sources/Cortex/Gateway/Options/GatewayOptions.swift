@@ -1,4 +1,4 @@
-package import ArgumentParser
+import ArgumentParser
 import ServiceKit
 
 /// The options of `cortex-api serve`, except those for logging.

@@ -1,4 +1,4 @@
-package import ArgumentParser
+import ArgumentParser
 package import Logging
 import ObjectStore
 import ServiceKit

@@ -1,4 +1,4 @@
-package import ArgumentParser
+import ArgumentParser
 import NIOCore
 import Redis
 import ServiceKit

@@ -1,4 +1,4 @@
-package import ArgumentParser
+import ArgumentParser
 
 /// The options that time a server's graceful shutdown; see ``ServiceRunner``.
 package struct ShutdownOptions: ParsableArguments, Sendable {

@@ -1,4 +1,4 @@
-package import ArgumentParser
+import ArgumentParser
 package import Logging
 
 /// The logging option that every command shares.

@@ -1,5 +1,5 @@
 package import ArgumentParser
-package import NIOCore
+import NIOCore
 
 /// How the text of an option becomes a value, and how the help and errors describe it.
 package struct OptionFormat<Value: Sendable>: Sendable {
