@@ -10,5 +10,4 @@ package struct LoggingOptions: ParsableArguments, Sendable {
 
   package init() {}
 
-  package func resolve(_ reader: inout OptionReader) -> Logger.Level { level }
 }
