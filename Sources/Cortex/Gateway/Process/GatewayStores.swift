@@ -43,16 +43,16 @@ struct GatewayStores: Sendable {
     let perEventLoop = eventLoopGroup.makeIterator().map { eventLoop in
       (
         eventLoop: eventLoop as any EventLoop,
-        client: RedisClient(options: redis, eventLoopGroup: eventLoop, logger: logger)
+        client: RedisClient(configuration: redis, eventLoopGroup: eventLoop, logger: logger)
       )
     }
     let streamLoop = Self.streamGroup.next()
-    let streamClient = RedisClient(options: redis, eventLoopGroup: streamLoop, logger: logger)
+    let streamClient = RedisClient(configuration: redis, eventLoopGroup: streamLoop, logger: logger)
     clients = perEventLoop.map(\.client) + [streamClient]
     budgets = RedisTokenBudgetStore(clients: PerEventLoop(perEventLoop))
     moneyBudgets = RedisTokenBudgetStore(
       clients: PerEventLoop(perEventLoop),
-      options: .init(keyPrefix: RedisSpendLedger.keyPrefix))
+      configuration: .init(keyPrefix: RedisSpendLedger.keyPrefix))
     ledger = RedisSpendLedger(client: clients[0])
     streams = RedisEntryStore(
       client: streamClient, connection: redis, limits: options.buffer,
