@@ -1,4 +1,4 @@
-package import Core
+import Core
 import Synchronization
 
 /// A clock that a test advances manually.
