@@ -1,5 +1,5 @@
 package import Coordination
-import Core
+package import Core
 
 /// Acquires locks for `exactly-one-pod-hook`, so that at most one Pod per key runs. A *claim* is a
 /// lock acquired in the store at admission, which the Pod's sidecar takes over.
@@ -10,8 +10,7 @@ package struct LockClaimProvider: ClaimProvider {
   /// How long a lock stays held after its sidecar releases it.
   private let releaseDelay: Duration
   private let usesLeases: Bool
-  /// Returns Unix time in seconds.
-  private let wallClock: @Sendable () -> Int
+  private let time: any TimeSource
 
   /// Below this many seconds, a busy node or a slow store can make a healthy Pod lose its lock.
   private static let minimumSafeExpiration = 10
@@ -22,13 +21,13 @@ package struct LockClaimProvider: ClaimProvider {
   package init(
     store: any LockStore, claimTTL: Duration, releaseDelay: Duration = .zero,
     usesLeases: Bool = false,
-    wallClock: @escaping @Sendable () -> Int = { SystemTime().unixSeconds }
+    time: any TimeSource = SystemTime()
   ) {
     self.store = store
     self.claimTTL = claimTTL
     self.releaseDelay = releaseDelay
     self.usesLeases = usesLeases
-    self.wallClock = wallClock
+    self.time = time
   }
 
   package var stores: [any CoordinationStore] { [store] }
@@ -53,7 +52,7 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   private func taken(_ owner: LockOwnership, _ holder: Holder) -> ClaimResult {
-    .refused(.taken, RefusalMessage.lockTaken(owner, podOwner: holder.owner, now: wallClock()))
+    .refused(.taken, RefusalMessage.lockTaken(owner, podOwner: holder.owner, now: time.unixSeconds))
   }
 
   package func pendingHolder(

@@ -37,8 +37,6 @@ struct PodAdmission: Sendable {
   var storeRoutes: StoreRouteMonitor?
   /// The clock of the deadlines.
   var time: any TimeSource = SystemTime()
-  /// Returns Unix time in seconds.
-  var wallClock: @Sendable () -> Int = { SystemTime().unixSeconds }
 
   /// Reviews a request. Errors become refusals, so the webhook fails closed.
   ///
@@ -69,7 +67,7 @@ struct PodAdmission: Sendable {
           identity: identity, template: template, pod: guarded.manifest, plan: plan),
         pod: guarded, annotations: annotations, key: requested,
         warnings: warnings(plan, annotations), isDryRun: request.isDryRun, deadline: deadline
-      ).decide(now: wallClock())
+      ).decide(now: time.unixSeconds)
       if let claim = verdict.claim { claimCollector?.track(requested, claim) }
       return verdict
     } catch let error as PodRefusal {

@@ -27,7 +27,7 @@ struct OrphanedClaimCollectorTests {
   ) async throws {
     let requests = Observed(0)
     let claims = LockClaimProvider(
-      store: store, claimTTL: .seconds(120), wallClock: { AdmissionFixture.today })
+      store: store, claimTTL: .seconds(120), time: time)
     let pods = OrphanedClaimCollector(
       claims, claimTTL: .seconds(120),
       hasPod: { _, _ in
@@ -41,7 +41,7 @@ struct OrphanedClaimCollectorTests {
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     let hook = PodAdmission(
       identity: .exactlyOne(variant: nil), template: AdmissionFixture.template,
-      claims: claims, claimCollector: pods, wallClock: { AdmissionFixture.today })
+      claims: claims, claimCollector: pods, time: time)
     let verdict = await hook.review(
       try Reviews.request(Reviews.creation(of: Pods.pod())), deadline: time.now + .seconds(9))
     let token = try #require(verdict.claim)

@@ -35,11 +35,10 @@ struct AdmissionFixture {
     store = ScriptedStore(time: time)
     let claims = LockClaimProvider(
       store: store, claimTTL: .seconds(120),
-      releaseDelay: releaseDelay,
-      wallClock: { Self.today })
+      releaseDelay: releaseDelay, time: time)
     hook = PodAdmission(
       identity: self.identity, template: template, claims: claims, images: images,
-      canLabelHolders: true, time: time, wallClock: { Self.today })
+      canLabelHolders: true, time: time)
   }
 
   func review(_ review: JSONValue) async throws -> PodAdmission.Verdict {

@@ -23,7 +23,8 @@ struct PermitAdmissionFixture {
   init(
     _ template: SidecarTemplate = Self.template, variant: String? = nil,
     claimTTL: Duration = .seconds(120), heartbeatInterval: Duration = .seconds(30),
-    staleAfter: Duration = .seconds(120), time: ManualTime = ManualTime(),
+    staleAfter: Duration = .seconds(120),
+    time: ManualTime = ManualTime(unixSeconds: AdmissionFixture.today),
     locks: ScriptedStore? = nil, usesLeases: Bool = false
   ) {
     self.time = time
@@ -37,7 +38,7 @@ struct PermitAdmissionFixture {
       stores: [self.locks, queue], claimTTL: claimTTL, heartbeatInterval: heartbeatInterval,
       gauges: gauges, usesLeases: usesLeases)
     hook = PodAdmission(
-      identity: identity, template: template, claims: claims, wallClock: { AdmissionFixture.today })
+      identity: identity, template: template, claims: claims, time: time)
   }
 
   func review(_ review: JSONValue) async throws -> PodAdmission.Verdict {
