@@ -51,14 +51,14 @@ package enum CommandLineProgram {
   ) async -> Int32 {
     let context = OptionContext(arguments: arguments, environment: environment)
     do {
-      var command = try await OptionContext.$current.withValue(context) {
-        try await parseWithFlagValues(root, arguments)
-      }
-      try context.finish(type(of: command))
-      if var asynchronous = command as? any AsyncParsableCommand {
-        try await asynchronous.run()
-      } else {
-        try command.run()
+      try await OptionContext.$current.withValue(context) {
+        var command = try await parseWithFlagValues(root, arguments)
+        try context.finish(type(of: command))
+        if var asynchronous = command as? any AsyncParsableCommand {
+          try await asynchronous.run()
+        } else {
+          try command.run()
+        }
       }
       return 0
     } catch let error as ExitWithCode {
