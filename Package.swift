@@ -34,7 +34,7 @@ let shared: [Target] = [
   library("Shared/ChromeDevTools", ["JSON", "WebSocket"]),
 
   tests("Shared/Core"),
-  tests("Shared/JSON", [.yams]),
+  tests("Shared/JSON", ["JSONPatchSupport", .yams]),
   tests("Shared/Prometheus", fixtures: true),
   tests("Shared/Gzip"),
   tests("Shared/ServiceKit"),
@@ -57,25 +57,32 @@ let hooks: [Target] = [
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),
   optimized(library("Hooks/GrantFile", [])),
-  library("Hooks/Coordination", ["EtcdClient", "JSON", "Kubernetes", "Redis", .metrics]),
+  library("Hooks/PodContract", ["GrantFile", "ServiceKit", .crypto]),
+  library("Hooks/PodInjection", ["PodContract"]),
+  library("Hooks/Coordination", ["EtcdClient", "Kubernetes", "PodContract", "Redis", .metrics]),
+  library("Hooks/StoreAPI", ["Coordination", "HTTPClient", "HTTPServer", "TLS"]),
+  library("Hooks/StoreAccess", ["Coordination"]),
+  library("Hooks/HookSidecar", ["StoreAccess", "StoreAPI"]),
+  library("Hooks/HookStatus", ["StoreAccess"]),
   library(
-    "Hooks/PodHook",
-    [
-      "Coordination", "ImageRegistry", "Kubernetes", "GrantFile", "OTLP", "ServiceKit", "TLS",
-      "HTTPServer", .crypto, .x509,
-    ]),
+    "Hooks/HookWebhook",
+    ["HookStatus", "ImageRegistry", "OTLP", "PodInjection", "StoreAPI", .x509]),
   .systemLibrary(name: "CSupervisor", path: "Sources/Hooks/CSupervisor"),
   optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "GrantFile"])),
   // Building a hook also builds the supervisor, which is part of its image.
-  executable("Hooks/exactly-one-pod-hook", ["PodHook", "pod-supervisor"]),
-  executable("Hooks/at-least-semaphore-pod-hook", ["PodHook", "pod-supervisor"]),
+  executable("Hooks/exactly-one-pod-hook", ["HookSidecar", "HookWebhook", "pod-supervisor"]),
+  executable("Hooks/at-least-semaphore-pod-hook", ["HookSidecar", "HookWebhook", "pod-supervisor"]),
 
   tests("Hooks/ImageRegistry", [.crypto]),
   tests("Hooks/GrantFile"),
   tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
   tests("Hooks/Coordination", ["LockHistories"]),
-  tests("Hooks/PodHook", ["JSONPatchSupport"]),
+  tests("Hooks/StoreAPI", ["HookTestSupport"]),
+  tests("Hooks/HookSidecar", ["HookTestSupport"]),
+  tests("Hooks/HookStatus", ["HookTestSupport"]),
+  // These also test PodInjection through admission, and that a sidecar reads what the webhook wrote.
+  tests("Hooks/HookWebhook", ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
   integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet", "LockHistories"]),
 ]
 
@@ -140,8 +147,9 @@ let chromiumServer: [Target] = [
 
 let support: [Target] = [
   supportLibrary("LocalServers", ["Core", .subprocess, .x509]),
-  supportLibrary("JSONPatchSupport", ["Kubernetes"]),
-  supportLibrary("LocalKubelet", ["JSONPatchSupport", "LocalServers", .asyncHTTPClient, .yams]),
+  supportLibrary("HookTestSupport", ["Coordination"]),
+  supportLibrary("JSONPatchSupport", ["JSON"]),
+  supportLibrary("LocalKubelet", ["JSONPatchSupport", "Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
   supportLibrary("LockHistories", []),
   supportLibrary(
     "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .crypto, .nioEmbedded]),

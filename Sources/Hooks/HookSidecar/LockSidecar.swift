@@ -4,6 +4,7 @@ import CoreMetrics
 import GrantFile
 package import Logging
 import Metrics
+import PodContract
 package import ServiceKit
 
 /// Holds one Pod's lock in the store: takes over the *claim* (the lock that the webhook acquired at

@@ -1,5 +1,7 @@
 import Coordination
+import Core
 import GrantFile
+import PodContract
 
 /// Computes when a lock is renewed and when it counts as lost.
 package struct LockTiming: Sendable, Hashable {

@@ -3,6 +3,7 @@ package import Core
 import CoreMetrics
 import GrantFile
 package import Logging
+import PodContract
 package import ServiceKit
 
 /// Holds one Pod's semaphore permit in the store: takes over the *claim* (the permit that the

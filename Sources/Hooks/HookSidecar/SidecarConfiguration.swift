@@ -1,4 +1,5 @@
 package import Coordination
+package import PodContract
 
 /// The configuration of the sidecar that holds a Pod's lock or semaphore permit. It comes from the
 /// arguments that the webhook wrote and from the downward API.

@@ -1,9 +1,10 @@
-import Core
 import Coordination
+import Core
 import CoreMetrics
 import JSON
 import Logging
 import NIOHTTP1
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 

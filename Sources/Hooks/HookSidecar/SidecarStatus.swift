@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import PodContract
 
 /// The state of a Pod's lock or permit, which its sidecar reports to probes and to the application.
 ///

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import Logging
+import StoreAPI
 
 /// Retries a store operation until it succeeds, and logs each failure.
 ///

@@ -1,4 +1,3 @@
-package import Coordination
 package import ServiceKit
 
 /// The settings that the webhook passes to a sidecar, and their form as a container's `args`.

@@ -1,4 +1,5 @@
 import Coordination
+import PodContract
 import Synchronization
 
 /// Limits what one Pod can take from the store API, so that it cannot use up the webhook's

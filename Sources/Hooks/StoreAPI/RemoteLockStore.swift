@@ -1,5 +1,6 @@
 package import Coordination
 import Core
+package import PodContract
 
 /// The lock store of a sidecar with `--lock-mode kubernetes`, which is the webhook's store API.
 ///

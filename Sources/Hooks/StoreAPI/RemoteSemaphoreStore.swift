@@ -1,4 +1,6 @@
 package import Coordination
+import Core
+package import PodContract
 import Synchronization
 
 /// The semaphore store of a sidecar with `--queue-mode kubernetes`, which is the webhook's store

@@ -6,6 +6,7 @@ import Metrics
 package import NIOCore
 import NIOHTTP1
 package import NIOSSL
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 import Synchronization

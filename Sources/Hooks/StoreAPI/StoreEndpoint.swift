@@ -1,5 +1,7 @@
 package import Coordination
+import Core
 import Kubernetes
+import PodContract
 
 /// Authorizes store API requests of authenticated Pods and runs them on a hook's store. This is the
 /// API's logic without HTTP.

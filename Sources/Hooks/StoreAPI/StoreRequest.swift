@@ -1,4 +1,5 @@
 import Coordination
+import PodContract
 
 /// The body of a store API request, with the fields that its operation needs.
 struct StoreRequest: StoreMessage, Equatable {

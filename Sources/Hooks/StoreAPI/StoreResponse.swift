@@ -1,4 +1,6 @@
 import Coordination
+import Core
+import PodContract
 
 /// The body of a store API response, with the fields that its operation returns. It leaves out what
 /// sidecars do not use. Counts are `UInt32`, so that no sum of them overflows.

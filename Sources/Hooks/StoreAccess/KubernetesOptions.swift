@@ -1,5 +1,6 @@
 import ArgumentParser
 import Kubernetes
+package import PodContract
 package import ServiceKit
 
 /// The options for access to the Kubernetes API server.

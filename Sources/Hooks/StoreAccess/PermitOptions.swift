@@ -1,4 +1,5 @@
 package import ArgumentParser
+import PodContract
 import ServiceKit
 
 /// The options that the webhook for semaphores passes on to its sidecars.

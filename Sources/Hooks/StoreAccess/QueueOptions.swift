@@ -1,5 +1,6 @@
 package import ArgumentParser
 package import Logging
+import PodContract
 import Redis
 import ServiceKit
 

@@ -1,3 +1,5 @@
+import PodContract
+
 /// The settings that an injected sidecar needs to reach the webhook's stores.
 package struct SidecarStoreAccess: Sendable {
   /// Command-line arguments. They contain no secrets.

@@ -1,7 +1,9 @@
 import ArgumentParser
 import Coordination
-import PodHook
+import HookStatus
+import PodContract
 import ServiceKit
+import StoreAccess
 
 /// The `release` command, which manually frees a semaphore permit.
 struct Release: AsyncParsableCommand {

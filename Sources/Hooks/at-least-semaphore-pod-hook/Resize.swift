@@ -1,7 +1,9 @@
 import ArgumentParser
 import Coordination
-import PodHook
+import HookStatus
+import PodContract
 import ServiceKit
+import StoreAccess
 
 /// The `resize` command, which changes the number of permits of a semaphore.
 struct Resize: AsyncParsableCommand {

@@ -1,5 +1,7 @@
 import ArgumentParser
-import PodHook
+import HookStatus
+import PodContract
+import StoreAccess
 
 /// The options with which `status`, `release` and `resize` reach the stores.
 struct SemaphoreCommandOptions: ParsableArguments {

@@ -1,9 +1,13 @@
 import ArgumentParser
 import Coordination
 import Core
+import HookSidecar
+import HookWebhook
 import NIOPosix
-import PodHook
+import PodContract
 import ServiceKit
+import StoreAPI
+import StoreAccess
 
 /// The `sidecar` command, which the webhook injects into each annotated Pod to hold its semaphore
 /// permit. The store keeps the free permits in a queue.

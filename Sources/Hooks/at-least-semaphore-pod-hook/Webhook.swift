@@ -1,11 +1,13 @@
 import ArgumentParser
 import Coordination
 import Core
+import HookWebhook
 import Logging
 import NIOPosix
 import OTLP
-import PodHook
+import PodContract
 import ServiceKit
+import StoreAccess
 
 /// The `webhook` command, a mutating admission webhook. It acquires a semaphore permit in the
 /// store for each annotated Pod (a *claim*), and injects a sidecar that takes it over.

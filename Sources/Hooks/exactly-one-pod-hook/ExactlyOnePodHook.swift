@@ -1,5 +1,5 @@
 import ArgumentParser
-import PodHook
+import PodContract
 import ServiceKit
 
 @main

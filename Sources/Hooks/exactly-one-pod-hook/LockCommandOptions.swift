@@ -1,5 +1,6 @@
 import ArgumentParser
-import PodHook
+import HookStatus
+import StoreAccess
 
 /// The options with which `status` and `release` reach the store.
 struct LockCommandOptions: ParsableArguments {

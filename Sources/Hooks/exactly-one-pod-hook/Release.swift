@@ -1,8 +1,10 @@
 import ArgumentParser
 import Coordination
 import Core
-import PodHook
+import HookStatus
+import PodContract
 import ServiceKit
+import StoreAccess
 
 import func Glibc.fflush
 

@@ -1,5 +1,5 @@
 import ArgumentParser
-import PodHook
+import HookStatus
 
 /// The `status` command, which prints the holders and waiters of locks.
 struct Status: AsyncParsableCommand {

@@ -1,9 +1,11 @@
 import ArgumentParser
 import Coordination
+import HookWebhook
 import NIOPosix
 import OTLP
-import PodHook
+import PodContract
 import ServiceKit
+import StoreAccess
 
 /// The `webhook` command, a mutating admission webhook. It acquires a lock in the store for
 /// each annotated Pod (a *claim*), and injects a sidecar that takes it over.

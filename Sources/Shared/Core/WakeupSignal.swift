@@ -16,4 +16,17 @@ package struct WakeupSignal: Sendable {
     _ = try await isSignaled.first { $0 ? true : nil }
     reset()
   }
+
+  /// Waits for a signal and consumes it, or returns when `timeout` has passed on `time`.
+  ///
+  /// - Throws: `CancellationError` if the task is cancelled.
+  package func wait(timeout: Duration, time: any TimeSource) async throws {
+    guard timeout > .zero else { return }
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      group.addTask { try await time.sleep(for: timeout) }
+      group.addTask { try await wait() }
+      try await group.next()
+    }
+  }
 }

@@ -1,5 +1,3 @@
-package import JSON
-
 /// A builder for a JSON Patch (RFC 6902). It writes values directly into the encoded patch.
 package struct JSONPatch: Sendable {
   private var writer = JSONWriter(reserving: 4096)

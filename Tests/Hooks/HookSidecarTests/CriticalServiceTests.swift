@@ -3,7 +3,8 @@ import Logging
 import ServiceLifecycle
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct CriticalServiceTests {
   private struct Stopping: Service {

@@ -5,7 +5,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 @Suite(.timeLimit(.minutes(2))) struct LossTests {
   /// 60 s after the last successful renewal, minus the 5 s margin.

@@ -4,7 +4,8 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
+@testable import HookTestSupport
 
 /// With Leases, a holder survives every outage shorter than the expiration minus one renewal
 /// interval and the margin.
@@ -21,7 +22,7 @@ import Testing
     let claim = try await store.memory.acquire(
       LockSidecarFixture.key, as: Holder(pod: "app-0", since: 0), ttl: .seconds(120),
       deadline: .zero)
-    guard case .granted(let grant) = claim else { throw AdmissionFixture.Occupied() }
+    guard case .granted(let grant) = claim else { throw UnexpectedStoreResult() }
     let fixture = LockSidecarFixture(
       token: grant.token, expiration: .seconds(expiration), margin: .seconds(3),
       outlastsOutages: true, time: time, store: store)

@@ -5,7 +5,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 /// A sidecar holds its lock only while the Pod holds those of the sidecars before it.
 @Suite(.timeLimit(.minutes(2))) struct PrerequisiteTests {

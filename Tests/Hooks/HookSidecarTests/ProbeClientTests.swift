@@ -6,7 +6,7 @@ import ServiceKit
 import ServiceLifecycle
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 @Suite(.timeLimit(.minutes(2))) struct ProbeClientTests {
   private func serve(

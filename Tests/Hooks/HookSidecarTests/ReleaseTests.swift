@@ -5,7 +5,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 @Suite(.timeLimit(.minutes(2))) struct ReleaseTests {
   @Test func withoutARunningApplicationTheLockIsReleasedAtOnce() async throws {

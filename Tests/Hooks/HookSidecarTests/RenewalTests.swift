@@ -1,11 +1,12 @@
 import Coordination
 import Core
 import GrantFile
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 @Suite(.timeLimit(.minutes(2))) struct RenewalTests {
   @Test(arguments: [(60, 9000, 11000), (9, 2700, 3300), (1, 300, 367), (86400, 9000, 11000)])

@@ -7,7 +7,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 /// The lock sidecar restarts in a running Pod.
 @Suite(.timeLimit(.minutes(2))) struct SidecarRestartTests {

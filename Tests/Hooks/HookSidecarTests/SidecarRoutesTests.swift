@@ -1,12 +1,13 @@
 import Coordination
 import JSON
 import NIOHTTP1
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 @Suite(.timeLimit(.minutes(2))) struct SidecarRoutesTests {
   private func fetch(_ fixture: LockSidecarFixture, _ uri: String) async -> (

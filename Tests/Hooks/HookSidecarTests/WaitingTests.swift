@@ -1,11 +1,12 @@
 import Coordination
 import Core
 import GrantFile
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 @Suite(.timeLimit(.minutes(2))) struct WaitingTests {
   /// The clock does not advance, so a notification opens the gate, not a poll.

@@ -4,7 +4,7 @@ import TestSupport
 import Testing
 
 @testable import Kubernetes
-@testable import PodHook
+@testable import StoreAPI
 
 @Suite(.timeLimit(.minutes(2))) struct PodAuthenticatorTests {
   /// The API server. Tokens that start with `good` are valid.

@@ -6,13 +6,15 @@ import LocalServers
 import Logging
 import NIOPosix
 import NIOSSL
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 import TLS
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import StoreAPI
 
 /// A sidecar's stores, over HTTPS to the store API, with in-memory stores behind it.
 @Suite(.timeLimit(.minutes(2))) struct RemoteStoreTests {
@@ -74,7 +76,7 @@ import Testing
       locks.before { [time] _ in time.advance(by: .seconds(1)) }
       let result = try await store.acquire(
         key, as: Self.holder, ttl: .seconds(100), deadline: deadline)
-      guard case .granted(let grant) = result else { throw AdmissionFixture.Occupied() }
+      guard case .granted(let grant) = result else { throw UnexpectedStoreResult() }
       #expect(grant.validUntil == start + .milliseconds(98_998) && grant.fencingToken == 1)
       let snapshot = try await store.inspect(key, deadline: deadline)
       #expect(snapshot.owner?.record == LockRecord(token: grant.token, holder: Self.holder))
@@ -82,9 +84,9 @@ import Testing
         try await store.extend(
           key, .init(token: grant.token), as: Self.holder, ttl: .seconds(9), deadline: deadline)
       }
-      guard case .extended = try await extend() else { throw AdmissionFixture.Occupied() }
+      guard case .extended = try await extend() else { throw UnexpectedStoreResult() }
       #expect(try await store.release(key, token: grant.token, podUID: "uid-0", deadline: deadline))
-      guard case .notHeld(nil) = try await extend() else { throw AdmissionFixture.Occupied() }
+      guard case .notHeld(nil) = try await extend() else { throw UnexpectedStoreResult() }
     }
   }
 
@@ -149,7 +151,7 @@ import Testing
       try await withServer { client, _ async throws in
         let taken = try await locks.acquire(
           Self.key, as: Self.other, ttl: .seconds(60), deadline: deadline)
-        guard case .granted(let grant) = taken else { throw AdmissionFixture.Occupied() }
+        guard case .granted(let grant) = taken else { throw UnexpectedStoreResult() }
         tasks.addTask {
           await RemoteLockStore(client: client).watchWaitQueue(Self.key, Waiter(id: "w")) {
             wakeups.update { $0 += 1 }
@@ -158,7 +160,7 @@ import Testing
         _ = try await wakeups.first { $0 == 1 ? true : nil }
         let result = try await RemoteLockStore(client: client).acquire(
           Self.key, as: Self.holder, ttl: .seconds(60), waiter: Waiter(id: "w"), deadline: deadline)
-        guard case .taken(let owner) = result else { throw AdmissionFixture.Occupied() }
+        guard case .taken(let owner) = result else { throw UnexpectedStoreResult() }
         #expect(owner.record.holder == Self.other && owner.position?.ahead == 0)
         _ = try await locks.release(
           Self.key, token: grant.token, podUID: "uid-1", deadline: deadline)
@@ -191,7 +193,7 @@ import Testing
       let result = try await semaphore.acquire(
         key, length: 2, lockTTL: .seconds(3600), as: Self.holder, lifetime: .seconds(120), ahead: 0,
         deadline: deadline)
-      guard case .granted(let token) = result else { throw AdmissionFixture.Occupied() }
+      guard case .granted(let token) = result else { throw UnexpectedStoreResult() }
       #expect(try await store.permits(key, deadline: deadline).map(\.token) == [token])
       #expect(try await store.permit(key, token: token, deadline: deadline)?.holder == Self.holder)
       #expect(

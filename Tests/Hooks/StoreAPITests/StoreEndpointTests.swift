@@ -1,10 +1,11 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import StoreAPI
 
 @Suite struct StoreEndpointTests {
   private static let pod = PodIdentity(namespace: "demo", uid: "uid-0")

@@ -1,6 +1,5 @@
 import JSON
 import JSONPatchSupport
-import Kubernetes
 import Testing
 
 @Suite struct JSONPatchTests {

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import PodContract
 import Synchronization
 
 /// An in-memory semaphore store with scripted failures.
@@ -130,33 +131,33 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
 // MARK: - Unscripted access
 
 extension ScriptedQueue {
-  func numbers(_ key: NamespacedKey = AdmissionFixture.key) async throws -> SemaphoreCounts {
+  func numbers(_ key: NamespacedKey = Example.key) async throws -> SemaphoreCounts {
     try await memory.counts(key, deadline: .zero)
   }
 
   /// The permits in flight.
-  func inFlight(_ key: NamespacedKey = AdmissionFixture.key) async throws -> [Permit] {
+  func inFlight(_ key: NamespacedKey = Example.key) async throws -> [Permit] {
     try await memory.permits(key, deadline: .zero)
   }
 
   /// Reclaims and refills the semaphore, as another Pod's request would.
   @discardableResult
   func settleNow(
-    _ key: NamespacedKey = AdmissionFixture.key, length: Int
+    _ key: NamespacedKey = Example.key, length: Int
   ) async throws -> SemaphoreCounts {
     try await memory.reconcile(key, length: length, deadline: .zero)
   }
 
   /// Other Pods, `other-1` and so on, take all permits that are free.
   @discardableResult
-  func occupy(_ key: NamespacedKey = AdmissionFixture.key, length: Int) async throws -> [Token] {
+  func occupy(_ key: NamespacedKey = Example.key, length: Int) async throws -> [Token] {
     try await settleNow(key, length: length)
     var tokens: [Token] = []
     while true {
       let number = tokens.count + 1
       let holder = Holder(
         pod: "other-\(number)", podUID: "other-uid-\(number)", node: "node-7",
-        since: AdmissionFixture.today - 90)
+        since: Example.today - 90)
       let token = try await memory.pop(
         key, length: length, ahead: nil, as: holder, lifetime: staleAfter, deadline: .zero)
       guard let token else { return tokens }
@@ -165,7 +166,7 @@ extension ScriptedQueue {
   }
 
   /// Releases the permit of one of those Pods.
-  func releaseOccupied(_ token: Token, of number: Int, _ key: NamespacedKey = AdmissionFixture.key)
+  func releaseOccupied(_ token: Token, of number: Int, _ key: NamespacedKey = Example.key)
   {
     memory.releaseInBackground(key, token: token, podUID: "other-uid-\(number)")
   }

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import PodContract
 
 /// An in-memory lock store with scripted failures.
 final class ScriptedStore: LockStore, Scripted {

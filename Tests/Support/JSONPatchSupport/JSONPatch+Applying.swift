@@ -1,5 +1,4 @@
 package import JSON
-package import Kubernetes
 
 /// Why a patch could not be applied.
 package struct JSONPatchError: Error, CustomStringConvertible {

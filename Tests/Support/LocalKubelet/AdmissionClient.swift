@@ -2,7 +2,6 @@ import AsyncHTTPClient
 import FoundationEssentials
 package import JSON
 import JSONPatchSupport
-import Kubernetes
 import NIOCore
 import NIOHTTP1
 

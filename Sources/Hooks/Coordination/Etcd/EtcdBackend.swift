@@ -1,6 +1,7 @@
 import Core
 import EtcdClient
 import Logging
+import PodContract
 import ServiceLifecycle
 
 /// The etcd operations that the lock store and the semaphore store share.

@@ -1,5 +1,6 @@
 import Core
 import EtcdClient
+import PodContract
 import Synchronization
 
 /// Shares one etcd lease among the claims that are made within a second, which saves a write per

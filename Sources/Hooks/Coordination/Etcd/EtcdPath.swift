@@ -1,4 +1,5 @@
 import Core
+import PodContract
 
 /// The part of an etcd key that names a lock or a semaphore: `<namespace>/<encoded key>`.
 ///

@@ -1,5 +1,6 @@
 import Core
 import Kubernetes
+import PodContract
 import Synchronization
 
 /// The last known version of each Lease, and when this process first saw each renewal in it.

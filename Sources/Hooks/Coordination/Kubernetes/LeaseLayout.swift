@@ -2,6 +2,7 @@ import Core
 import Crypto
 import FoundationEssentials
 import Kubernetes
+import PodContract
 
 /// How a key and its state are written in a Lease.
 ///

@@ -3,6 +3,7 @@ import CoreMetrics
 import Kubernetes
 import Logging
 import Metrics
+package import PodContract
 import Synchronization
 
 /// Keeps the state of each lock or semaphore in one Kubernetes Lease.

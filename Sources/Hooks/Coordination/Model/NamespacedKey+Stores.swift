@@ -1,3 +1,5 @@
+import PodContract
+
 extension NamespacedKey {
   /// Whether Pods use this key. The keys of the hooks themselves start with an underscore.
   var isTenantKey: Bool { !namespace.hasPrefix("_") }

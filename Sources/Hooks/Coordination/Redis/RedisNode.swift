@@ -1,4 +1,5 @@
 import Metrics
+import PodContract
 import Redis
 
 /// A client of one Redis server that stores locks or semaphores. It records latency and error

@@ -1,3 +1,5 @@
+import PodContract
+
 /// The Redis keys of the queue in which Pods wait for one lock or semaphore.
 ///
 /// Two sorted sets hold the waiters' IDs: `arrivals` by arrival time and `renewals` by last

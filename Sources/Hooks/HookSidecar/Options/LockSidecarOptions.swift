@@ -1,5 +1,7 @@
 package import ArgumentParser
+import PodContract
 import ServiceKit
+package import StoreAccess
 
 /// All arguments of the sidecar that holds a Pod's lock.
 package struct LockSidecarOptions: ParsableArguments, Sendable {

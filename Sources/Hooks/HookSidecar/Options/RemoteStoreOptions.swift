@@ -3,6 +3,8 @@ package import Core
 package import NIOCore
 import NIOSSL
 package import ServiceKit
+package import StoreAPI
+import StoreAccess
 
 /// The `sidecar` options for reaching the webhook's store API. The webhook writes them.
 package struct RemoteStoreOptions: ParsableArguments, Sendable {

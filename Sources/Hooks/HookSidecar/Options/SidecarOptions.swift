@@ -1,6 +1,8 @@
 package import ArgumentParser
 import Coordination
+package import PodContract
 package import ServiceKit
+import StoreAccess
 
 /// The arguments that the sidecars of both hooks have. `SidecarSettings` writes them.
 package struct SidecarOptions: ParsableArguments, Sendable {

@@ -1,7 +1,8 @@
-import Core
-import ServiceKit
 import Coordination
+import Core
 import JSON
+import PodContract
+import ServiceKit
 
 /// Formats the Pods that hold or wait for a lock or permit, for `status`. `Holder` describes both.
 ///

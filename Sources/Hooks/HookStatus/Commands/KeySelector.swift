@@ -1,4 +1,5 @@
-package import Coordination
+import Coordination
+package import PodContract
 import ServiceKit
 
 /// Selects the locks or semaphores, by key, that `status` shows.

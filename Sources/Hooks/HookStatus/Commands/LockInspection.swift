@@ -1,5 +1,6 @@
 package import Coordination
 package import Core
+package import PodContract
 import ServiceKit
 
 /// Implements the `status` and `release` commands for locks.

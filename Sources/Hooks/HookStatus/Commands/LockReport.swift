@@ -1,5 +1,7 @@
-package import Coordination
+import Coordination
+import Core
 package import JSON
+package import PodContract
 
 /// The state of one lock, as `status` prints it.
 package struct LockReport: StatusReport {

@@ -1,5 +1,6 @@
 package import Coordination
 package import Core
+package import PodContract
 import ServiceKit
 
 /// Implements the `status`, `release` and `resize` commands for semaphores.

@@ -1,5 +1,7 @@
-package import Coordination
+import Coordination
+import Core
 package import JSON
+package import PodContract
 
 /// The state of one semaphore, as `status` prints it. Its *length* is the number of permits, which
 /// are free (in the *queue*) or held (*in flight*). *Stale* permits have missed their heartbeats

@@ -1,5 +1,6 @@
-package import Coordination
+import Coordination
 package import JSON
+package import PodContract
 
 /// The state of one lock or semaphore, as `status` prints it.
 package protocol StatusReport: Sendable {

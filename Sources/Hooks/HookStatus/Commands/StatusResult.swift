@@ -1,4 +1,5 @@
 package import Coordination
+import PodContract
 
 /// The reports for several locks or semaphores in the store, and the errors for keys that could not
 /// be read.

@@ -1,6 +1,8 @@
 import Logging
 import NIOPosix
+package import PodContract
 package import ServiceKit
+package import StoreAccess
 
 extension StoreFactory {
   /// Creates the factory of a one-shot command such as `status`, and turns logging off, because the

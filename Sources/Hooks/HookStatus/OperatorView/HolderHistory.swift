@@ -1,4 +1,6 @@
 import Coordination
+import Core
+import PodContract
 
 /// Remembers which Pods held each lock or semaphore, by comparing consecutive reads of the store.
 ///

@@ -1,4 +1,5 @@
 import Coordination
+import PodContract
 
 /// The data about one lock or semaphore that the webhook's status page shows.
 protocol KeyReport: StatusReport {

@@ -2,6 +2,7 @@ import Coordination
 import Core
 import JSON
 import NIOHTTP1
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 

@@ -1,5 +1,6 @@
 package import Coordination
 package import Core
+package import PodContract
 package import ServiceKit
 package import ServiceLifecycle
 

@@ -1,4 +1,5 @@
-package import Coordination
+import Coordination
+package import PodContract
 import Synchronization
 
 /// Records each semaphore's permit usage for the last hour, in 30-second steps.

@@ -1,4 +1,6 @@
-package import Coordination
+import Coordination
+import Core
+package import PodContract
 import Synchronization
 
 /// A bounded list of the Pod admissions and changes of holder that this webhook replica saw,

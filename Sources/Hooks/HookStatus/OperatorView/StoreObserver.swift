@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import PodContract
 import ServiceLifecycle
 
 /// Reads the store for the status page: on demand, and slowly in the background, so that the

@@ -1,4 +1,6 @@
 package import Coordination
+package import PodContract
+package import PodInjection
 
 /// Acquires locks or semaphore permits in the store for Pods during admission.
 ///

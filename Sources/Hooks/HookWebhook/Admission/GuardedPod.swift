@@ -1,4 +1,7 @@
+import Core
 import JSON
+import PodContract
+import PodInjection
 
 /// A Pod that opts in to the hook with its annotation.
 struct GuardedPod {

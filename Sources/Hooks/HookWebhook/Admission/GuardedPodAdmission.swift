@@ -1,6 +1,8 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
+import PodInjection
 
 /// Admits or refuses one Pod with valid hook annotations: acquires a claim (a lock or permit in the
 /// store, for the sidecar to take over) and builds the patch.

@@ -1,4 +1,5 @@
 import Core
+import PodInjection
 import Synchronization
 
 /// Finds out what an image runs, for containers that have no `command`.

@@ -1,5 +1,7 @@
 package import Coordination
 package import Core
+package import PodContract
+package import PodInjection
 
 /// Acquires locks for `exactly-one-pod-hook`, so that at most one Pod per key runs. A *claim* is a
 /// lock acquired in the store at admission, which the Pod's sidecar takes over.

@@ -1,4 +1,6 @@
 package import Coordination
+package import PodContract
+package import PodInjection
 
 /// Acquires permits for `at-least-semaphore-pod-hook`, so that N Pods per key can run at once. A
 /// *claim* is a permit acquired in the store at admission, which the Pod's sidecar takes over.

@@ -2,6 +2,8 @@ import Coordination
 import Core
 import JSON
 import Kubernetes
+import PodContract
+import PodInjection
 
 /// Decides whether a Pod may be created and how to patch it. This is the webhook's logic without
 /// HTTP.

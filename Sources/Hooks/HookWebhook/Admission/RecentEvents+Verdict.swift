@@ -1,5 +1,7 @@
 import Coordination
+import HookStatus
 import Kubernetes
+import PodInjection
 
 extension RecentEvents {
   /// Adds an event for the admission of a guarded Pod. `time` is Unix time in seconds.

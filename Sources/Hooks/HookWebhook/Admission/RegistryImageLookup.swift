@@ -5,7 +5,9 @@ import Logging
 import Metrics
 import NIOCore
 import NIOPosix
+import PodInjection
 import ServiceKit
+import StoreAccess
 
 /// Reads the commands of images from their registries, with the Pod's and the webhook's passwords.
 struct RegistryImageLookup: ImageLookup {

@@ -2,12 +2,14 @@ import Coordination
 import Core
 import CoreMetrics
 import HTTPServer
+import HookStatus
 import Kubernetes
 import Logging
 import Metrics
 import NIOCore
 import NIOHTTP1
 import OTLP
+import PodInjection
 import ServiceContextModule
 import ServiceKit
 import Tracing

@@ -2,7 +2,9 @@ import Coordination
 import Core
 import Kubernetes
 import Logging
+import PodContract
 import ServiceLifecycle
+import StoreAccess
 
 /// The reaper's services, which use the Kubernetes API to release locks and permits that Pods left
 /// behind.

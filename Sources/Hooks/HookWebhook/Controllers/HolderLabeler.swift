@@ -3,6 +3,7 @@ import Core
 import CoreMetrics
 import Kubernetes
 import Logging
+import PodContract
 import Synchronization
 
 /// Keeps the holder label on exactly those `standby: ready` Pods that hold their lock or a permit,

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import Logging
+import PodContract
 
 /// Uses a lock in the store to elect the webhook replica that runs the reaper, which releases the
 /// locks and permits of stopped Pods.

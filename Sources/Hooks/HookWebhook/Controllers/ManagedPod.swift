@@ -1,7 +1,8 @@
 import Coordination
+import GrantFile
 import JSON
 import Kubernetes
-import GrantFile
+import PodContract
 
 /// What the reaper, which releases the locks and permits of stopped Pods, keeps about one Pod. The
 /// webhook acquires these at admission as a *claim*, which the Pod's sidecar then takes over.

@@ -1,7 +1,8 @@
-import Core
 import Coordination
+import Core
 import Kubernetes
 import Logging
+import PodContract
 import ServiceLifecycle
 import Synchronization
 

@@ -4,6 +4,7 @@ import CoreMetrics
 import JSON
 import Kubernetes
 import Logging
+import PodContract
 import ServiceLifecycle
 import Synchronization
 

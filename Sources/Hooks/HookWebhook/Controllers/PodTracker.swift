@@ -1,6 +1,7 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 
 /// A state machine that tracks the Pods that use a lock or semaphore permit, and turns their watch
 /// events into releases and Kubernetes Events.

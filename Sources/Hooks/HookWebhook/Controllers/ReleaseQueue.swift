@@ -1,7 +1,8 @@
-import Core
 import Coordination
+import Core
 import Kubernetes
 import Logging
+import PodContract
 import Synchronization
 
 /// Releases the locks or permits of stopped Pods in batches per key, and retries while the store is

@@ -1,5 +1,6 @@
 import Coordination
 import Kubernetes
+import PodContract
 
 /// Releases the locks or semaphore permits of Pods that are known to have stopped.
 protocol ResourceReleaser: Sendable {

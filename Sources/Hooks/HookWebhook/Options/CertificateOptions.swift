@@ -2,8 +2,10 @@ import ArgumentParser
 import Kubernetes
 import Logging
 import OTLP
+import PodContract
 import ServiceKit
 import ServiceLifecycle
+import StoreAccess
 import TLS
 
 /// The `webhook` options for its serving certificate.

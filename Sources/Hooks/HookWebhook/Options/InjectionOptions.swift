@@ -1,6 +1,9 @@
 import ArgumentParser
 import Core
+import PodContract
+import PodInjection
 import ServiceKit
+import StoreAccess
 
 /// The `webhook` options for the injected sidecar, which holds a Pod's lock or permit in the store.
 struct InjectionOptions: ParsableArguments, Sendable {

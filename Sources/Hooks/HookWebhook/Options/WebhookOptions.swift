@@ -1,5 +1,7 @@
 package import ArgumentParser
+import HookStatus
 package import ServiceKit
+package import StoreAccess
 
 /// The options that the `webhook` commands of both hooks have.
 package struct WebhookOptions: ParsableArguments, Sendable {

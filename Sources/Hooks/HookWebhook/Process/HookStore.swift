@@ -1,5 +1,7 @@
 package import Coordination
 import Core
+package import HookStatus
+import PodContract
 
 /// The stores in which an admission webhook keeps its locks or semaphores.
 package enum HookStore: Sendable {

@@ -1,8 +1,10 @@
 package import Coordination
 package import Core
 import CoreMetrics
+package import HookStatus
 package import Logging
 import Metrics
+package import PodContract
 import ServiceLifecycle
 import Synchronization
 

@@ -3,6 +3,8 @@ import Core
 import Kubernetes
 import Logging
 import ServiceKit
+import StoreAPI
+import StoreAccess
 import TLS
 
 /// Assembles the webhook's services that let sidecars use the Lease stores.

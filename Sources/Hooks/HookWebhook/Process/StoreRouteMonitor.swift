@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import Logging
+import PodInjection
 import ServiceKit
 import ServiceLifecycle
 

@@ -1,9 +1,13 @@
 import Coordination
 import Core
+import HookStatus
 import Logging
 package import OTLP
+package import PodContract
+import PodInjection
 import ServiceKit
 package import ServiceLifecycle
+package import StoreAccess
 import TLS
 
 /// Assembles and runs the `webhook` command: the admission server, metrics, probes, the operator

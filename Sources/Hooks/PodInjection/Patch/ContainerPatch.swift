@@ -1,5 +1,5 @@
 import JSON
-import Kubernetes
+import PodContract
 
 /// Patches one container so that it runs under this hook's supervisor, or so that it no longer
 /// does. It changes only the fields that differ, so a second pass changes nothing.

@@ -1,6 +1,6 @@
-import Coordination
 import GrantFile
 import JSON
+import PodContract
 import ServiceKit
 
 /// Writes the JSON of the injected container that holds one Pod's lock or semaphore permit, and of

@@ -1,6 +1,5 @@
-package import Coordination
 package import JSON
-package import Kubernetes
+package import PodContract
 import ServiceKit
 
 /// Computes the minimal JSON Patch that injects the sidecar, which holds the Pod's lock or

@@ -1,4 +1,5 @@
 import JSON
+import PodContract
 
 /// The volumes that a hook can add to a Pod, and their mounts.
 struct SidecarVolumes {

@@ -1,4 +1,5 @@
 import GrantFile
+import PodContract
 
 /// A container's command, or that of an exec probe or hook, split into the supervisor invocations
 /// that hooks put in front of it and the rest.

@@ -1,4 +1,5 @@
 import JSON
+import PodContract
 
 /// What one container runs, without this hook's earlier changes.
 ///

@@ -1,5 +1,5 @@
-import Coordination
 package import JSON
+package import PodContract
 
 /// The parsed and validated annotations with which a Pod requests a lock or semaphore permit.
 package struct PodAnnotations: Sendable, Hashable {

@@ -1,4 +1,5 @@
 package import JSON
+import PodContract
 import ServiceKit
 
 /// The fields of a Pod that sidecar injection needs, read in place from the API server's JSON.

@@ -1,3 +1,5 @@
+import PodContract
+
 /// How one Pod is guarded. It is decided before the store is asked for a lock or permit.
 package struct PodPlan {
   /// All containers except this hook's sidecar and installer.

@@ -1,4 +1,5 @@
 import JSON
+package import PodContract
 
 /// Decides how a Pod is guarded: which containers are supervised, what they run, and how they wait.
 package struct PodPlanner {

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import PodContract
 import TestSupport
 
 /// A lock store and its client logic, optionally with a deliberate bug.

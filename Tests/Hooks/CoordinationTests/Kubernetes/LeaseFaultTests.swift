@@ -5,6 +5,7 @@ import Kubernetes
 import LocalServers
 import LockHistories
 import NIOHTTP1
+import PodContract
 import TestSupport
 import Testing
 

@@ -1,6 +1,7 @@
 import JSON
 import Kubernetes
 import NIOHTTP1
+import PodContract
 import TestSupport
 import Testing
 

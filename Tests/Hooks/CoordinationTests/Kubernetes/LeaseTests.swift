@@ -1,4 +1,5 @@
 import Coordination
+import PodContract
 import Testing
 
 /// The tests that are specific to the Lease stores.

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import LocalServers
+import PodContract
 
 /// An in-memory store that reconciles only while its gate is open, and records the requests.
 final class GatedStore: PermitHolderStore {

@@ -1,4 +1,5 @@
 import Coordination
+import PodContract
 import TestSupport
 import Testing
 

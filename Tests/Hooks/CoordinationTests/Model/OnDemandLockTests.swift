@@ -1,6 +1,7 @@
 import Core
 import LocalServers
 import Logging
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing

@@ -3,7 +3,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 /// A copied Pod has a token that is bound to another Pod.
 @Suite(.timeLimit(.minutes(2))) struct CopiedPermitTests {

@@ -3,7 +3,8 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
+@testable import HookTestSupport
 
 /// Deleting a Pod while its sidecar acquires a permit must not leak the permit.
 @Suite(.timeLimit(.minutes(2))) struct PermitAcquisitionTests {

@@ -5,7 +5,8 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct PermitHandOverTests {
   @Test func theClaimIsBoundAndThenTheGateOpens() async throws {

@@ -1,11 +1,13 @@
 import Coordination
 import Core
 import GrantFile
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct PermitReleaseTests {
   private func expectAllAreBack(_ fixture: PermitSidecarFixture, of length: Int) async throws {

@@ -1,10 +1,11 @@
 import Coordination
 import GrantFile
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 /// The sidecar restarts while the application is running.
 @Suite(.timeLimit(.minutes(2))) struct PermitRestartTests {

@@ -1,12 +1,13 @@
 import Coordination
 import JSON
 import NIOHTTP1
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
 
 @Suite(.timeLimit(.minutes(2))) struct PermitRoutesTests {
   private func fetch(_ fixture: PermitSidecarFixture, _ uri: String) async -> (

@@ -1,11 +1,13 @@
 import Coordination
 import Core
 import GrantFile
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
+@testable import HookTestSupport
 
 /// A holder learns at its next heartbeat that its permit was reclaimed.
 @Suite(.timeLimit(.minutes(2))) struct ReclaimedPermitTests {

@@ -1,11 +1,13 @@
 import Coordination
 import Core
 import Logging
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
+@testable import HookTestSupport
 
 /// A lock sidecar with an in-memory store, in-memory supervisors and a clock that starts at 1000 s.
 struct LockSidecarFixture {
@@ -62,7 +64,7 @@ struct LockSidecarFixture {
     let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: today - 5)
     let result = try await store.memory.acquire(
       key, as: holder, ttl: .seconds(120), deadline: .zero)
-    guard case .granted(let grant) = result else { throw AdmissionFixture.Occupied() }
+    guard case .granted(let grant) = result else { throw UnexpectedStoreResult() }
     return LockSidecarFixture(
       token: grant.token, expiration: expiration, margin: margin,
       grace: grace, releaseDelay: releaseDelay, time: time, store: store)
@@ -92,7 +94,7 @@ struct LockSidecarFixture {
     }
     let holder = Holder(pod: "other-1", podUID: "other-uid", since: Self.today)
     let result = try await store.memory.acquire(Self.key, as: holder, ttl: ttl, deadline: .zero)
-    guard case .granted(let grant) = result else { throw AdmissionFixture.Occupied() }
+    guard case .granted(let grant) = result else { throw UnexpectedStoreResult() }
     return grant.token
   }
 }

@@ -1,7 +1,7 @@
 import Core
 import GrantFile
 
-@testable import PodHook
+@testable import HookSidecar
 
 /// In-memory supervisors, which do only what a test tells them to.
 final class MemorySupervisors: SupervisorLink {

@@ -3,12 +3,14 @@ import Core
 import CoreMetrics
 import GrantFile
 import Logging
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookSidecar
+@testable import HookTestSupport
 
 /// A permit sidecar with in-memory stores and a manual clock.
 struct PermitSidecarFixture: CustomTestStringConvertible {

@@ -1,8 +1,10 @@
 import Coordination
+import PodContract
 import ServiceKit
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
+@testable import HookTestSupport
 
 @Suite struct KeySelectorTests {
   @Test(arguments: [

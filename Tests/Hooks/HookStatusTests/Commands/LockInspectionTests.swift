@@ -1,10 +1,12 @@
 import Coordination
 import JSON
+import PodContract
 import ServiceKit
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct LockInspectionTests {
   private let time = ManualTime()
@@ -18,7 +20,7 @@ import Testing
       NamespacedKey(namespace: "demo", key: name),
       as: Holder(pod: "pod-\(name)", podUID: podUID, since: 0), ttl: .seconds(30),
       deadline: .zero)
-    guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
+    guard case .granted(let lease) = result else { throw UnexpectedStoreResult() }
     return lease.token
   }
 

@@ -1,9 +1,10 @@
 import Coordination
 import JSON
+import PodContract
 import ServiceKit
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
 
 @Suite struct LockReportTests {
   private static let now = 1_795_251_600
@@ -101,6 +102,6 @@ import Testing
   func timesAreInUTC(since: Int, text: String) throws {
     let report = Self.report("k", Holder(pod: "p", since: since), timeLeft: nil)
     let json = try JSONValue(parsing: LockReport.json([report], now: since))
-    #expect(json[0]?["holder"]?["since"] == .string(text))
+    #expect(json.array?.first?["holder"]?["since"] == .string(text))
   }
 }

@@ -1,16 +1,18 @@
 import Coordination
+import PodContract
 import ServiceKit
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct SemaphoreInspectionTests {
   private let time = ManualTime()
   private let queue: ScriptedQueue
   private let locks: ScriptedStore
   private let inspection: SemaphoreInspection
-  private let key = AdmissionFixture.key
+  private let key = Example.key
 
   init() {
     queue = ScriptedQueue(time: time)

@@ -1,8 +1,9 @@
 import Coordination
 import JSON
+import PodContract
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
 
 @Suite struct SemaphoreReportTests {
   private static let now = 1_795_251_600

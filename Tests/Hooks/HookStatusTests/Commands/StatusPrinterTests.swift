@@ -1,11 +1,12 @@
 import Coordination
 import Core
 import JSON
+import PodContract
 import Synchronization
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
 
 @Suite(.timeLimit(.minutes(2))) struct StatusPrinterTests {
   /// The store's scripted results and the captured output.

@@ -1,7 +1,8 @@
 import Coordination
+import PodContract
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
 
 @Suite struct HolderHistoryTests {
   private static let key = NamespacedKey(namespace: "demo", key: "k")

@@ -2,7 +2,7 @@ import Crypto
 import Foundation
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
 
 @Suite struct PageTests {
   private static let now = 1_795_251_600

@@ -1,17 +1,29 @@
 import Coordination
+import PodContract
 import ServiceLifecycle
+import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
+@testable import HookTestSupport
 
 /// Background reads must not add to the load of a large or failing store.
 @Suite(.timeLimit(.minutes(2))) struct StoreObserverTests {
-  private let fixture = AdmissionFixture()
+  private let time = ManualTime(unixSeconds: Example.today)
+  private let store: ScriptedStore
+
+  init() { store = ScriptedStore(time: time) }
+
+  private func occupy(_ key: NamespacedKey = Example.key) async throws {
+    let holder = Holder(pod: "other", podUID: "other-uid", since: Example.today)
+    _ = try await store.memory.acquire(
+      key, as: holder, ttl: .seconds(60), deadline: time.now + .seconds(1))
+  }
 
   private func observe(_ body: (StoreObserver<LockReport>) async throws -> Void) async throws {
     let observer = StoreObserver<LockReport>(
-      .locks(fixture.store), stores: [fixture.store], permitLifetime: .zero, events: RecentEvents(),
-      time: fixture.time)
+      .locks(store), stores: [store], permitLifetime: .zero, events: RecentEvents(),
+      time: time)
     let outcome = try await ServiceOutcome.of(observer) { group in
       try await body(observer)
       await group.triggerGracefulShutdown()
@@ -20,20 +32,20 @@ import Testing
   }
 
   @Test func storeThatHasGrownIsOnlyCounted() async throws {
-    try await fixture.occupy()
+    try await occupy()
     try await observe { observer in
       #expect(await observer.sample(after: .seconds(60)) == SamplingPolicy.minimumPause)
       for number in 0..<SamplingPolicy.keyLimit {
-        try await fixture.occupy(NamespacedKey(namespace: "demo", key: "\(number)"))
+        try await occupy(NamespacedKey(namespace: "demo", key: "\(number)"))
       }
-      let before = fixture.store.calls.count
+      let before = store.calls.count
       #expect(await observer.sample(after: .seconds(15)) == SamplingPolicy.maximumPause)
-      #expect(fixture.store.calls.dropFirst(before) == [.keys])
+      #expect(store.calls.dropFirst(before) == [.keys])
     }
   }
 
   @Test func failureDoublesThePause() async throws {
-    fixture.store.fail(.keys)
+    store.fail(.keys)
     try await observe { observer in
       #expect(await observer.sample(after: .seconds(15)) == .seconds(30))
       #expect(await observer.sample(after: .seconds(480)) == SamplingPolicy.maximumPause)

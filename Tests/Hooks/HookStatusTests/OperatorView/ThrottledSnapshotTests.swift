@@ -3,7 +3,8 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct ThrottledSnapshotTests {
   private let time = ManualTime()

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
 
 @Suite struct ViewQueryTests {
   @Test func readsKeyFilterAndLimit() throws {

@@ -1,9 +1,12 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodInjection
 
 @Suite struct AnnotationTests {
   private func expectDenied(
@@ -98,7 +101,7 @@ import Testing
     #expect(admitted.sidecar["args"]?[1] == "tenant/k")
     #expect(
       try await webhookFixture.store.owner(NamespacedKey(namespace: "tenant", key: "k")) != nil)
-    #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
+    #expect(try await webhookFixture.store.owner(Example.key) == nil)
   }
 
   @Test(arguments: [

@@ -4,7 +4,8 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct DryRunTests {
   private static let dry: [String: JSONValue] = ["dryRun": true]
@@ -88,7 +89,7 @@ import Testing
     #expect(created.token.text != Self.placeholder)
     #expect(created.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
     #expect(
-      try await webhookFixture.store.owner(AdmissionFixture.key)?.record.token == created.token)
+      try await webhookFixture.store.owner(Example.key)?.record.token == created.token)
   }
 
   @Test func theOutputOfADryRunIsDeniedInAnotherOneWhileTheLockIsTaken() async throws {

@@ -8,7 +8,9 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodInjection
 
 /// The admission and the injection with `--lock-mode kubernetes`.
 @Suite(.timeLimit(.minutes(2))) struct LeaseModeTests {

@@ -4,16 +4,17 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 /// The API server may reinvoke the webhook with a new request UID, and users copy manifests.
 @Suite struct ReinvocationTests {
   private func bind(_ admitted: Admitted, in webhookFixture: AdmissionFixture) async throws {
     let holder = Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 1)
     let result = try await webhookFixture.store.memory.extend(
-      AdmissionFixture.key, .init(token: admitted.token), as: holder, ttl: .seconds(60),
+      Example.key, .init(token: admitted.token), as: holder, ttl: .seconds(60),
       deadline: .zero)
-    guard case .extended = result else { throw AdmissionFixture.Occupied() }
+    guard case .extended = result else { throw UnexpectedStoreResult() }
   }
 
   @Test(arguments: ["app-0", nil])
@@ -26,8 +27,8 @@ import Testing
     let second = try await webhookFixture.create(pod, ["uid": "another"])
     #expect(second.outcome == .reinvoked)
     #expect(second.response.denial == nil && second.response.patch == nil)
-    #expect(second.claim == nil && second.key == AdmissionFixture.key)
-    #expect(try await webhookFixture.store.owner(AdmissionFixture.key)?.record.token == first.token)
+    #expect(second.claim == nil && second.key == Example.key)
+    #expect(try await webhookFixture.store.owner(Example.key)?.record.token == first.token)
     #expect(webhookFixture.store.calls == [.acquire, .inspect])
   }
 
@@ -76,7 +77,7 @@ import Testing
     let second = try await webhookFixture.admit(copy)
     #expect(second.verdict.outcome == .granted && second.token != first.token)
     #expect(second.sidecar["args"]?[1] == "demo/other")
-    #expect(try await webhookFixture.store.owner(AdmissionFixture.key)?.record.token == first.token)
+    #expect(try await webhookFixture.store.owner(Example.key)?.record.token == first.token)
   }
 
   @Test func aCopyIntoAnotherNamespaceGetsALockThere() async throws {
@@ -119,7 +120,7 @@ import Testing
     #expect(admitted.sidecar["image"] == "hook:1" && admitted.sidecar["command"] == nil)
     #expect(admitted.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
     webhookFixture.store.releaseInBackground(
-      AdmissionFixture.key, token: admitted.token, podUID: nil)
+      Example.key, token: admitted.token, podUID: nil)
     try await webhookFixture.occupy()
     #expect(try await webhookFixture.create(pod).outcome == .taken)
   }

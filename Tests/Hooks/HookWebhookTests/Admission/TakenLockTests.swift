@@ -4,7 +4,9 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodInjection
 
 @Suite struct TakenLockTests {
   @Test func refusalShowsHolderAgeAndTimeLeft() async throws {
@@ -18,7 +20,7 @@ import Testing
         == "lock already taken by Pod other-1 on node node-7 "
         + "(acquired 90 s ago, expires in 45 s unless renewed)")
     #expect(
-      try await webhookFixture.store.owner(AdmissionFixture.key)?.record.holder?.pod == "other-1")
+      try await webhookFixture.store.owner(Example.key)?.record.holder?.pod == "other-1")
   }
 
   @Test func aHolderThatHasOnlyBeenAdmittedIsStarting() async throws {
@@ -83,10 +85,10 @@ import Testing
     let webhookFixture = AdmissionFixture { $0.usesNativeSidecar = usesNativeSidecar }
     let admitted = try await webhookFixture.admit(Pods.pod())
     #expect(admitted.verdict.claim == admitted.token)
-    let owner = try await webhookFixture.store.owner(AdmissionFixture.key)
+    let owner = try await webhookFixture.store.owner(Example.key)
     #expect(owner?.timeLeft == .seconds(120))
     #expect(owner?.record.holder?.podUID == nil)
-    #expect(owner?.record.holder?.since == AdmissionFixture.today)
+    #expect(owner?.record.holder?.since == Example.today)
     webhookFixture.time.advance(by: .seconds(120))
     _ = try await webhookFixture.admit(Pods.pod(name: "app-1"))
   }
@@ -108,7 +110,7 @@ import Testing
     #expect(admitted.token != token)
     #expect(admitted.pod.annotation(Pods.domain + "/fencing-token") == nil)
     #expect(admitted.pod.label(Pods.domain + "/lock-id") == admitted.token.publicID)
-    #expect(try await webhookFixture.store.owner(AdmissionFixture.key)?.record.token == token)
+    #expect(try await webhookFixture.store.owner(Example.key)?.record.token == token)
     let second = try await webhookFixture.admit(pod)
     #expect(second.token != admitted.token)
   }
@@ -118,7 +120,7 @@ import Testing
     let admitted = try await webhookFixture.admit(Pods.pod(annotations: ["policy": "wait"]))
     #expect(admitted.verdict.outcome == .granted)
     #expect(
-      try await webhookFixture.store.owner(AdmissionFixture.key)?.record.token == admitted.token)
+      try await webhookFixture.store.owner(Example.key)?.record.token == admitted.token)
   }
 
   @Test func oneOfManyConcurrentPodsIsAdmitted() async throws {

@@ -3,7 +3,8 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 /// The webhook fails closed when the store is unavailable.
 @Suite struct UnavailableStoreTests {
@@ -24,8 +25,8 @@ import Testing
     let verdict = try await webhookFixture.create(
       Pods.pod(annotations: ["policy": .string(policy)]))
     try expectFailure(verdict)
-    #expect(verdict.key == AdmissionFixture.key && verdict.pod == "app-0")
-    #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
+    #expect(verdict.key == Example.key && verdict.pod == "app-0")
+    #expect(try await webhookFixture.store.owner(Example.key) == nil)
   }
 
   @Test func responseIsADenyingAdmissionReview() async throws {
@@ -77,6 +78,6 @@ import Testing
     #expect(
       verdict.response.denial?.message.contains("terminationGracePeriodSeconds") == true)
     #expect(webhookFixture.store.calls == [.acquire, .releaseInBackground])
-    #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
+    #expect(try await webhookFixture.store.owner(Example.key) == nil)
   }
 }

@@ -2,7 +2,7 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 /// Requests that do not concern the hook are allowed without using the store.
 @Suite struct UnguardedPodTests {

@@ -8,7 +8,7 @@ import TLS
 import Testing
 import X509
 
-@testable import PodHook
+@testable import HookWebhook
 
 @Suite struct CertificatePolicyTests {
   private static let day: TimeInterval = 86_400

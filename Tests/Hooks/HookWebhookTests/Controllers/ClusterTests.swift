@@ -3,7 +3,7 @@ import Kubernetes
 import LocalServers
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 @Suite("Reaper: with an API server", .timeLimit(.minutes(5)))
 struct ClusterTests {

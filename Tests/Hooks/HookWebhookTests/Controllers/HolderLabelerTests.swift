@@ -1,11 +1,14 @@
 import Coordination
 import Core
+import HookStatus
 import Kubernetes
 import Logging
+import PodContract
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite("Reaper: holder label")
 struct HolderLabelerTests {
@@ -14,7 +17,7 @@ struct HolderLabelerTests {
   /// `+name` and `-name`, in the order of the requests.
   private let requests = Observed<[String]>([])
   private let failing = Observed<Set<String>>([])
-  private let key = AdmissionFixture.key
+  private let key = Example.key
 
   init() { store = ScriptedStore(time: time) }
 

@@ -5,7 +5,8 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite("Reaper: leader election", .timeLimit(.minutes(2)))
 struct LeaderElectionTests {

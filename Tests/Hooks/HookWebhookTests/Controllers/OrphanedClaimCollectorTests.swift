@@ -2,11 +2,13 @@ import Coordination
 import Core
 import CoreMetrics
 import Logging
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite("Reaper: claims without a Pod", .timeLimit(.minutes(2)))
 struct OrphanedClaimCollectorTests {
@@ -58,12 +60,12 @@ struct OrphanedClaimCollectorTests {
   func refused() async throws {
     try await admit(false) { _, _ in
       time.advance(by: .seconds(59))
-      let owner = try await store.owner(AdmissionFixture.key)
+      let owner = try await store.owner(Example.key)
       #expect(owner != nil)
       time.advance(by: .seconds(1))
       await store.script.called(.releaseInBackground, times: 1)
     }
-    #expect(try await store.owner(AdmissionFixture.key) == nil)
+    #expect(try await store.owner(Example.key) == nil)
   }
 
   @Test("A claim with a Pod is kept for its sidecar")
@@ -71,7 +73,7 @@ struct OrphanedClaimCollectorTests {
     try await admit(true) { _, requests in
       time.advance(by: .seconds(60))
       _ = try await requests.first { $0 == 1 ? true : nil }
-      let owner = try await store.owner(AdmissionFixture.key)
+      let owner = try await store.owner(Example.key)
       #expect(owner != nil)
     }
   }
@@ -80,13 +82,13 @@ struct OrphanedClaimCollectorTests {
   func takenOver() async throws {
     try await admit(false) { token, requests in
       _ = try await store.memory.extend(
-        AdmissionFixture.key, .init(token: token),
+        Example.key, .init(token: token),
         as: Holder(pod: "app-0", podUID: "uid", since: 0),
         ttl: .seconds(3600), deadline: time.now + .seconds(1))
       time.advance(by: .seconds(60))
       await store.script.called(.inspect, times: 1)
       #expect(requests.current == 0)
-      let owner = try await store.owner(AdmissionFixture.key)
+      let owner = try await store.owner(Example.key)
       #expect(owner != nil)
     }
   }
@@ -97,7 +99,7 @@ struct OrphanedClaimCollectorTests {
       time.advance(by: .seconds(60))
       _ = try await requests.first { $0 == 1 ? true : nil }
       await time.settle()
-      let owner = try await store.owner(AdmissionFixture.key)
+      let owner = try await store.owner(Example.key)
       #expect(owner != nil)
       time.advance(by: .seconds(5))
       await store.script.called(.releaseInBackground, times: 1)

@@ -1,9 +1,11 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite("Reaper: actions for Pod changes")
 struct PodTrackerTests {
@@ -165,7 +167,7 @@ struct PodTrackerTests {
 
   @Test("Labels are maintained only when all Pods are known, and sooner for those that change")
   func labelCandidates() throws {
-    let key = AdmissionFixture.key
+    let key = Example.key
     var tracker = try tracker(
       WatchedPods.pod("a", standby: "ready"), WatchedPods.pod("b", isLabeled: true),
       WatchedPods.pod("c"))

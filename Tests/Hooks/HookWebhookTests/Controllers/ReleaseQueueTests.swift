@@ -2,10 +2,12 @@ import Coordination
 import Core
 import Kubernetes
 import Logging
+import PodContract
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite("Reaper: release latency and retries", .timeLimit(.minutes(2)))
 struct ReleaseQueueTests {
@@ -41,7 +43,7 @@ struct ReleaseQueueTests {
 
   private func acquire(_ pod: String) async throws -> Token {
     let result = try await store.memory.acquire(
-      AdmissionFixture.key, as: Holder(pod: pod, since: 0), ttl: .seconds(3600),
+      Example.key, as: Holder(pod: pod, since: 0), ttl: .seconds(3600),
       deadline: time.now + .seconds(1))
     guard case .granted(let grant) = result else { throw CancellationError() }
     return grant.token
@@ -58,7 +60,7 @@ struct ReleaseQueueTests {
       #expect(first == "app-0 true")
       #expect(time.now - start < .seconds(1))
     }
-    #expect(try await store.owner(AdmissionFixture.key) == nil)
+    #expect(try await store.owner(Example.key) == nil)
   }
 
   @Test("A failed release is retried")

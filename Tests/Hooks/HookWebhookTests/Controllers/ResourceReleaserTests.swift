@@ -1,15 +1,17 @@
 import Coordination
 import Core
 import Kubernetes
+import PodContract
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite("Reaper: releasing for stopped Pods")
 struct ResourceReleaserTests {
   private let time = ManualTime()
-  private let key = AdmissionFixture.key
+  private let key = Example.key
   private var deadline: Duration { time.now + .seconds(3) }
 
   private func holder(_ name: String, isBound: Bool) -> Holder {

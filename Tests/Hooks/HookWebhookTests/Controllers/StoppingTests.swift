@@ -1,7 +1,7 @@
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 @Suite("Reaper: what proves that a Pod has stopped")
 struct StoppingTests {

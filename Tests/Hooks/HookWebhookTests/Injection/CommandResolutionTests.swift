@@ -3,7 +3,7 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 /// Where a container's command comes from, and what happens if it is unknown.
 @Suite struct CommandResolutionTests {

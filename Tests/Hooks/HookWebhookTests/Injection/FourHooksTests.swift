@@ -1,9 +1,12 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodInjection
 
 /// Both hooks and two variants of each on one Pod, in every order in which the API server may call
 /// their webhooks.
@@ -43,7 +46,7 @@ import Testing
     func expectOneClaimEach(_ tokens: [Hook: Token]) async throws {
       for hook in [Hook.one, .blueOne] {
         let store = one[hook.rawValue].store
-        #expect(try await store.owner(AdmissionFixture.key)?.record.token == tokens[hook])
+        #expect(try await store.owner(Example.key)?.record.token == tokens[hook])
         #expect(store.calls.count { $0 == .acquire } == 1)
       }
       for hook in [Hook.atLeast, .blueAtLeast] {

@@ -2,7 +2,7 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 /// Probes and store connections must bypass Istio's proxy.
 @Suite struct IstioTests {

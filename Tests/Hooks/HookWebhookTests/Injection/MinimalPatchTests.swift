@@ -3,7 +3,8 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 /// The fields of a container that can be supervised.
 private let app = #""name":"app","command":["/app"]"#
@@ -92,7 +93,7 @@ private let app = #""name":"app","command":["/app"]"#
     #expect(verdict.outcome == .ambiguous)
     #expect(verdict.response.denial?.code == 403)
     #expect(verdict.response.denial?.message.contains(field) == true)
-    #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
+    #expect(try await webhookFixture.store.owner(Example.key) == nil)
   }
 
   /// The kubelet replaces `$(NAME)` by a variable and `$$` by `$`.

@@ -3,7 +3,8 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
+@testable import PodInjection
 
 /// Injection with `--enable-sidecar-containers=false`.
 @Suite struct OrdinarySidecarTests {

@@ -2,7 +2,8 @@ import Coordination
 import JSON
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
+@testable import PodInjection
 
 @Suite struct PlacementTests {
   private func admit(

@@ -3,7 +3,8 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
+@testable import PodInjection
 
 /// Which containers are supervised, which Pods can be standbys, and the sidecar's DNS settings.
 @Suite struct PodPlannerTests {

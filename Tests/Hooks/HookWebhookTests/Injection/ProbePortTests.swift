@@ -4,7 +4,7 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 @Suite struct ProbePortTests {
   private func port(_ spec: [String: JSONValue]) async throws -> Int? {

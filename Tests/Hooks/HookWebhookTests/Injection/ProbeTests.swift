@@ -3,7 +3,7 @@ import JSON
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 /// Probes and lifecycle hooks of containers whose supervisor may have to wait.
 @Suite struct ProbeTests {

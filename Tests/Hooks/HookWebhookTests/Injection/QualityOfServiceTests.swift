@@ -1,7 +1,8 @@
 import JSON
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
+@testable import PodInjection
 
 /// The sidecar must not take a Pod out of the Guaranteed class.
 @Suite struct QualityOfServiceTests {

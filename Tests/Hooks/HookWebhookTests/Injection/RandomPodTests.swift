@@ -4,7 +4,7 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 /// Properties of the patch that hold for any Pod.
 @Suite struct RandomPodTests {

@@ -6,11 +6,12 @@ import Logging
 import NIOHTTP1
 import NIOPosix
 import ServiceKit
+import StoreAccess
 import TestSupport
 import Testing
 
+@testable import HookWebhook
 @testable import Kubernetes
-@testable import PodHook
 
 /// Look-ups in a real registry that requires a password.
 @Suite struct RegistryImageLookupTests {

@@ -1,9 +1,10 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 /// Compares the whole admitted Pod with the original plus the expected additions.
 @Suite struct WholePodTests {

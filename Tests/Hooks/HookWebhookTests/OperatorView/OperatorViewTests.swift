@@ -1,13 +1,16 @@
 import Coordination
 import Core
+import HookStatus
 import JSON
 import NIOHTTP1
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 /// Tests the operator view's routes with in-memory stores.
 @Suite(.timeLimit(.minutes(2))) struct OperatorViewTests {
@@ -126,7 +129,7 @@ import Testing
     try await watch { fetch in
       #expect(!text(await fetch(page)).contains("class=\"released\""))
       await time.settle()
-      store.memory.releaseInBackground(AdmissionFixture.key, token: token, podUID: "other-uid")
+      store.memory.releaseInBackground(Example.key, token: token, podUID: "other-uid")
       time.advance(by: .seconds(2))
       let next = text(await fetch(page))
       #expect(next.contains("No lock is held.") && next.contains("<b class=\"released\">"))

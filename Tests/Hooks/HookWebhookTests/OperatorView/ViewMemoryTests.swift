@@ -1,7 +1,9 @@
 import Kubernetes
 import Testing
 
-@testable import PodHook
+@testable import HookStatus
+@testable import HookTestSupport
+@testable import HookWebhook
 
 /// The operator view's event list and permit history are bounded.
 @Suite struct ViewMemoryTests {
@@ -70,7 +72,7 @@ import Testing
 
   @Test func permitHistoryCoversOneHour() {
     let history = PermitHistory()
-    let key = AdmissionFixture.key
+    let key = Example.key
     #expect(history.values(of: key, at: .zero).isEmpty)
     history.record(2, of: key, at: .seconds(30))
     history.record(5, of: key, at: .seconds(45))

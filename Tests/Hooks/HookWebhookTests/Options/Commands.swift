@@ -1,7 +1,9 @@
 import ArgumentParser
 import ServiceKit
+import StoreAccess
 
-@testable import PodHook
+@testable import HookWebhook
+@testable import PodInjection
 
 /// All options of `exactly-one-pod-hook webhook`.
 struct LockWebhookCommand: ParsableArguments {
@@ -21,27 +23,5 @@ struct PermitWebhookCommand: ParsableArguments {
   var template: SidecarTemplate {
     webhook.injection.template(
       for: .atLeastSemaphore(variant: nil), access: permit.queue.sidecarAccess)
-  }
-}
-
-/// The variables that the downward API gives a sidecar.
-let podEnvironment = ["POD_UID": "uid-0", "POD_NAME": "app-0", "NODE_NAME": "node-1"]
-
-extension ParsableArguments {
-  /// Parses valid options in a Pod that also has the variables of `environment`.
-  static func read(_ arguments: [String], _ environment: [String: String] = [:]) throws -> Self {
-    try parse(arguments, environment: podEnvironment.merging(environment) { $1 })
-  }
-
-  /// The errors that `read` throws.
-  static func faults(
-    _ arguments: [String], _ environment: [String: String] = [:]
-  ) throws -> [OptionError] {
-    do {
-      _ = try read(arguments, environment)
-      return []
-    } catch let usage as UsageError {
-      return usage.errors
-    }
   }
 }

@@ -1,9 +1,11 @@
 import Logging
 import NIOPosix
 import ServiceKit
+import StoreAccess
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct KubernetesOptionsTests {
   private func access(

@@ -2,9 +2,11 @@ import HTTPClient
 import ImageRegistry
 import Logging
 import ServiceKit
+import StoreAccess
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct RegistryOptionsTests {
   @Test func lookUpsAreOnAndSecretsAreNotReadByDefault() throws {

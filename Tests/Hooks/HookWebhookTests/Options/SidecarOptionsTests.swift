@@ -1,9 +1,12 @@
 import Coordination
+import HookSidecar
 import NIOPosix
+import PodContract
 import ServiceKit
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct SidecarOptionsTests {
   @Test func theDefaults() throws {

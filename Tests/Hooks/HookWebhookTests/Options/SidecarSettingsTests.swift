@@ -1,9 +1,12 @@
 import Coordination
+import HookSidecar
 import JSON
 import ServiceKit
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodContract
 
 /// A sidecar's arguments mean the same to the webhook that writes them, to the webhook that reads
 /// them back, and to the sidecar.

@@ -2,9 +2,11 @@ import Foundation
 import Logging
 import Redis
 import ServiceKit
+import StoreAccess
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct StoreOptionsTests {
   /// The sidecar's arguments must select the same store.

@@ -1,7 +1,8 @@
 import ServiceKit
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct WebhookOptionsTests {
   static let invalid = [

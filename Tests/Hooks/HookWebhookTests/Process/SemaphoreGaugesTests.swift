@@ -2,12 +2,14 @@ import Coordination
 import Core
 import CoreMetrics
 import Logging
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite(.timeLimit(.minutes(2))) struct SemaphoreGaugesTests {
   private let time = ManualTime()
@@ -23,14 +25,14 @@ import Testing
       store: queue, time: time, logger: Logger(label: "test") { _ in capture.handler })
   }
 
-  private func follow(_ key: NamespacedKey = AdmissionFixture.key) {
+  private func follow(_ key: NamespacedKey = Example.key) {
     withMetricsFactory(registry) { gauges.track(key) }
   }
 
   private var exposition: String { String(decoding: registry.expose(), as: UTF8.self) }
 
   /// The value of a semaphore's metric; nil: it is not shown.
-  private func value(_ name: String, _ key: NamespacedKey = AdmissionFixture.key) -> String? {
+  private func value(_ name: String, _ key: NamespacedKey = Example.key) -> String? {
     let start =
       "at_least_semaphore_\(name){key=\"\(key.key)\",namespace=\"\(key.namespace)\"} "
     return exposition.split(separator: "\n").first { $0.hasPrefix(start) }
@@ -69,7 +71,7 @@ import Testing
     func reclaim() async throws -> Token {
       try await queue.settleNow(length: 1)
       let permit = try await queue.memory.pop(
-        AdmissionFixture.key, length: 1, ahead: nil, as: holder, lifetime: .seconds(120),
+        Example.key, length: 1, ahead: nil, as: holder, lifetime: .seconds(120),
         deadline: .zero)
       let token: Token = try #require(permit)
       time.advance(by: .seconds(121))
@@ -85,7 +87,7 @@ import Testing
     let others = try await queue.occupy(length: 1)
     time.advance(by: .milliseconds(2500))
     _ = try await queue.memory.heartbeat(
-      AdmissionFixture.key, token: token, as: holder, deadline: .zero)
+      Example.key, token: token, as: holder, deadline: .zero)
     await gauges.refresh()
     #expect(value("reclaimed_total") == "1" && value("lost_total") == "1")
     #expect(value("over_length_seconds_total") == "2.5")

@@ -2,22 +2,21 @@ import Coordination
 import Core
 import JSON
 import JSONPatchSupport
-import Kubernetes
+import PodContract
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodInjection
 
 /// The lock webhook without HTTP, with an in-memory store and a manual clock.
 struct AdmissionFixture {
-  let time = ManualTime(unixSeconds: AdmissionFixture.today)
+  let time = ManualTime(unixSeconds: Example.today)
   let store: ScriptedStore
   var hook: PodAdmission
   let identity: HookIdentity
 
-  /// 2026-11-21T09:00:00Z
-  static let today = 1_795_251_600
-  static let key = NamespacedKey(namespace: "demo", key: "k")
   static let template = SidecarTemplate(image: "hook:1", probePort: 65531)
 
   /// - Parameters:
@@ -82,16 +81,14 @@ struct AdmissionFixture {
   /// Makes another Pod hold the lock.
   @discardableResult
   func occupy(
-    _ key: NamespacedKey = Self.key, owner: String? = nil, ttl: Duration = .seconds(45)
+    _ key: NamespacedKey = Example.key, owner: String? = nil, ttl: Duration = .seconds(45)
   ) async throws -> Token {
     let holder = Holder(
-      pod: "other-1", podUID: "other-uid", node: "node-7", owner: owner, since: Self.today - 90)
+      pod: "other-1", podUID: "other-uid", node: "node-7", owner: owner, since: Example.today - 90)
     let result = try await store.memory.acquire(key, as: holder, ttl: ttl, deadline: .zero)
-    guard case .granted(let grant) = result else { throw Occupied() }
+    guard case .granted(let grant) = result else { throw UnexpectedStoreResult() }
     return grant.token
   }
-
-  struct Occupied: Error {}
 }
 
 /// A Pod with the webhook's patch applied.

@@ -3,10 +3,13 @@ import Core
 import JSON
 import Kubernetes
 import Logging
+import PodContract
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodInjection
 
 /// The semaphore webhook without HTTP, with in-memory stores and a manual clock.
 struct PermitAdmissionFixture {
@@ -59,7 +62,7 @@ struct PermitAdmissionFixture {
   }
 
   /// Expects the lock on the permit queue to be free.
-  func expectNoLock(_ key: NamespacedKey = AdmissionFixture.key) async throws {
+  func expectNoLock(_ key: NamespacedKey = Example.key) async throws {
     #expect(try await locks.owner(key) == nil)
   }
 }

@@ -1,6 +1,7 @@
 import JSON
+import PodContract
 
-@testable import PodHook
+@testable import HookWebhook
 
 extension Pods {
   static let permitDomain = HookIdentity.atLeastSemaphore(variant: nil).domain

@@ -4,10 +4,11 @@ import LocalServers
 import NIOHTTP1
 import NIOPosix
 import ServiceKit
+import StoreAccess
 import TestSupport
 
+@testable import HookWebhook
 @testable import Kubernetes
-@testable import PodHook
 
 /// A real API server.
 struct ReaperCluster {

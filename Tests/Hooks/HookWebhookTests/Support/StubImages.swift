@@ -1,6 +1,7 @@
 import Synchronization
 
-@testable import PodHook
+@testable import HookWebhook
+@testable import PodInjection
 
 /// A registry with fixed images. It records the look-ups. Those of the image `slow` time out.
 final class StubImages: ImageLookup {

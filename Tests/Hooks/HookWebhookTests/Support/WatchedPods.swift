@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 
-@testable import PodHook
+@testable import HookWebhook
 
 /// Pods as a watch shows them, with the labels and annotations that the webhook leaves.
 enum WatchedPods {

@@ -1,4 +1,5 @@
 import EtcdClient
+import PodContract
 
 /// One attempt to acquire a lock in etcd.
 struct EtcdLockAttempt: Sendable {

@@ -1,4 +1,5 @@
 import EtcdClient
+import PodContract
 
 /// The etcd key and value of one contender for a lock: a client that holds it or is trying to.
 struct EtcdLockEntry: Sendable {

@@ -1,6 +1,7 @@
 package import Core
 package import EtcdClient
 package import Logging
+package import PodContract
 
 /// Keeps the Pods' distributed locks in an etcd cluster, compatible with etcd's concurrency recipe
 /// (`etcdctl lock`).

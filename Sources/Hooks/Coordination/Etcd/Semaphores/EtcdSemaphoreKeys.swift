@@ -1,4 +1,5 @@
 import EtcdClient
+import PodContract
 
 /// The etcd keys of one semaphore:
 ///

@@ -1,4 +1,5 @@
 import EtcdClient
+import PodContract
 
 /// The read-only operations on one semaphore in etcd.
 struct EtcdSemaphoreReader: Sendable {

@@ -1,6 +1,7 @@
 package import Core
 package import EtcdClient
 package import Logging
+package import PodContract
 
 /// Keeps the semaphores that limit how many Pods run at once in an etcd cluster.
 /// `EtcdSemaphoreKeys` describes the layout.

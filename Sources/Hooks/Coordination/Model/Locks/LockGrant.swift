@@ -1,3 +1,5 @@
+package import PodContract
+
 /// A granted or extended lock, as its holder sees it.
 package struct LockGrant: Sendable, Hashable {
   /// Proves ownership in extensions and in the release.

@@ -1,3 +1,5 @@
+package import PodContract
+
 /// The operations with which a Pod's sidecar acquires, keeps and releases a distributed lock. Locks
 /// have TTLs, fencing tokens and wait queues.
 ///

@@ -1,3 +1,5 @@
+import PodContract
+
 /// The owner of a lock, as other clients see it.
 package struct LockOwnership: Sendable, Hashable {
   /// The owner's token and Pod.

@@ -1,3 +1,5 @@
+package import PodContract
+
 /// The value of a lock in Redis or etcd: the secret token that proves ownership, and the Pod that
 /// holds it.
 ///

@@ -1,3 +1,5 @@
+package import PodContract
+
 /// Keeps distributed locks. It adds what admission, the controllers and the status commands need to
 /// the operations of a holder.
 package protocol LockStore: LockHolderStore, CoordinationStore {

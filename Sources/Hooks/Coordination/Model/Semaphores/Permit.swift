@@ -1,3 +1,5 @@
+package import PodContract
+
 /// An in-flight permit.
 package struct Permit: Sendable, Hashable {
   package let token: Token

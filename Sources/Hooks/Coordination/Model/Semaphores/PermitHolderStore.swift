@@ -1,3 +1,5 @@
+package import PodContract
+
 /// The operations with which a Pod's sidecar acquires, keeps and releases a permit of a counting
 /// semaphore. Each key has `length` permits: a queue of free ones, and a set of in-flight ones that
 /// Pods hold.

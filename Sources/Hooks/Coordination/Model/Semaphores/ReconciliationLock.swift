@@ -1,4 +1,5 @@
 import Core
+import PodContract
 import ServiceLifecycle
 
 /// The distributed lock under which a ``Semaphore`` reconciles permits that are kept in Redis.

@@ -1,4 +1,5 @@
 import Core
+import PodContract
 import Synchronization
 
 /// Lets concurrent callers share one reconciliation of a semaphore (the single-flight pattern). A

@@ -1,4 +1,5 @@
 package import Core
+package import PodContract
 
 /// A distributed counting semaphore, which limits how many Pods run at once.
 ///

@@ -1,3 +1,5 @@
+package import PodContract
+
 /// The reason that a semaphore operation failed. No permit was taken.
 package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
   /// The store failed a request for the permits or for the lock that guards them.

@@ -1,3 +1,5 @@
+package import PodContract
+
 /// Keeps counting semaphores. It adds what the controllers and the status commands need to the
 /// operations of a holder.
 package protocol SemaphoreStore: PermitHolderStore, CoordinationStore {

@@ -1,4 +1,5 @@
 package import Core
+package import PodContract
 import ServiceLifecycle
 import Synchronization
 

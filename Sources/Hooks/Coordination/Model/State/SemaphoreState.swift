@@ -1,3 +1,5 @@
+import PodContract
+
 /// The state of one semaphore. It has `length` permits, each free or in flight (held by a Pod).
 /// ``SemaphoreStore`` describes the operations.
 package struct SemaphoreState: KeyState {

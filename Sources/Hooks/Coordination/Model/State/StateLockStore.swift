@@ -1,4 +1,5 @@
 import Core
+package import PodContract
 
 /// A lock store that keeps each lock as one ``LockState``: in memory, or in a Kubernetes Lease.
 package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {

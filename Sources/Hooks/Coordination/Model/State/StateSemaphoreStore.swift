@@ -1,4 +1,5 @@
 import Core
+package import PodContract
 
 /// A semaphore store that keeps each semaphore as one ``SemaphoreState``: in memory, or in a
 /// Kubernetes Lease.

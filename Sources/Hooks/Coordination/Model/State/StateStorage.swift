@@ -1,3 +1,5 @@
+package import PodContract
+
 /// Keeps one ``KeyState`` for each key: in memory, or in Kubernetes Leases.
 package protocol StateStorage<State>: CoordinationStore {
   associatedtype State: KeyState

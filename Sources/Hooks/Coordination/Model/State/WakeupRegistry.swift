@@ -1,3 +1,4 @@
+import PodContract
 import Synchronization
 
 /// Notifies the waiters in this process that their lock or a permit may be free.

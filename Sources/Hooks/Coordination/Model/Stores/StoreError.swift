@@ -1,3 +1,5 @@
+package import PodContract
+
 /// A failed request to the store of locks and semaphore permits.
 ///
 /// Each Redis or etcd server, or the Kubernetes API, is a member, and a request needs a majority of

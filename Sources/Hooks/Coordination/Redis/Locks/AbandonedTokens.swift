@@ -1,3 +1,4 @@
+import PodContract
 import Synchronization
 
 /// The tokens of failed attempts to acquire a Redis lock, which this process is releasing.

@@ -1,3 +1,5 @@
+import PodContract
+
 /// The Redis keys of one lock: the lock itself, the counter that issues its fencing tokens, and its
 /// wait queue.
 struct RedlockKeys: Sendable {

@@ -1,3 +1,4 @@
+import PodContract
 import Redis
 
 /// Runs the lock scripts on one of Redlock's independent Redis servers and decodes the replies.

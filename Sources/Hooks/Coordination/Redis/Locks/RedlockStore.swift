@@ -1,6 +1,7 @@
 package import Core
 package import Logging
 package import NIOCore
+package import PodContract
 package import Redis
 import Synchronization
 

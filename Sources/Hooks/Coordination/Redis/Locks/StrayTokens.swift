@@ -1,3 +1,5 @@
+import PodContract
+
 /// Tracks how long other clients' lock tokens have been on a minority of Redlock's Redis servers
 /// while this process holds the lock on a majority.
 ///

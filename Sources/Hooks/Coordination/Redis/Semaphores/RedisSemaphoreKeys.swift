@@ -1,3 +1,5 @@
+import PodContract
+
 /// The Redis keys of one semaphore.
 ///
 /// Two are shared with existing installations and other implementations. `queue` is a list with one

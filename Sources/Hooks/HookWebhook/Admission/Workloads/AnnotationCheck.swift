@@ -1,4 +1,6 @@
+import Core
 import JSON
+import PodContract
 
 /// Finds mistakes in a workload's annotations that cause no refusal, but leave its Pods unguarded
 /// or are ignored.

@@ -1,5 +1,7 @@
 import JSON
 import Kubernetes
+import PodContract
+import PodInjection
 
 /// Reviews a Deployment or other workload that has the hook's annotations, so that its owner
 /// learns of problems from `kubectl apply` instead of from a rollout that hangs.

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import PodContract
 import TestSupport
 import Testing
 

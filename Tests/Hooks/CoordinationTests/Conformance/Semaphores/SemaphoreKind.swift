@@ -2,6 +2,7 @@ import Core
 import EtcdClient
 import LocalServers
 import Logging
+import PodContract
 import TestSupport
 import Testing
 

@@ -1,4 +1,5 @@
 import LocalServers
+import PodContract
 import TestSupport
 import Testing
 

@@ -1,6 +1,7 @@
 import Core
 import EtcdClient
 import LocalServers
+import PodContract
 import TestSupport
 import Testing
 

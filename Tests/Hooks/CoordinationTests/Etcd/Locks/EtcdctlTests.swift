@@ -1,5 +1,6 @@
 import Coordination
 import LocalServers
+import PodContract
 import TestSupport
 import Testing
 

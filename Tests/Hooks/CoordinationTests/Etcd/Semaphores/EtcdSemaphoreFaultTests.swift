@@ -2,6 +2,7 @@ import Coordination
 import Core
 import EtcdClient
 import LocalServers
+import PodContract
 import TestSupport
 import Testing
 

@@ -1,6 +1,7 @@
 import Coordination
 import EtcdClient
 import LocalServers
+import PodContract
 import TestSupport
 import Testing
 

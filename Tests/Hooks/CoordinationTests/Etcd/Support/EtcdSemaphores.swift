@@ -1,5 +1,6 @@
 import EtcdClient
 import LocalServers
+import PodContract
 import Testing
 
 @testable import Coordination

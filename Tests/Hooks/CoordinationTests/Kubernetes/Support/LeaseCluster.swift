@@ -6,6 +6,7 @@ import LocalServers
 import Logging
 import NIOHTTP1
 import NIOPosix
+import PodContract
 import TestSupport
 import Testing
 

@@ -1,5 +1,6 @@
 import Core
 import LocalServers
+import PodContract
 import TestSupport
 import Testing
 

@@ -1,3 +1,4 @@
+import PodContract
 import Testing
 
 @testable import Coordination

@@ -1,3 +1,4 @@
+import PodContract
 import Redis
 import Testing
 

@@ -1,4 +1,5 @@
 import Coordination
+import PodContract
 import Redis
 
 /// Simulates another implementation of the same layout. It releases the value that it took, uses

@@ -3,6 +3,7 @@ import Core
 import LocalServers
 import Logging
 import NIOPosix
+import PodContract
 import Redis
 import TestSupport
 

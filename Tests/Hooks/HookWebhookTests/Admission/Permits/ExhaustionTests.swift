@@ -4,7 +4,9 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodInjection
 
 @Suite struct ExhaustionTests {
   @Test func refusalShowsCountsAndTheOldestHeartbeat() async throws {
@@ -94,7 +96,7 @@ import Testing
     #expect(admitted.pod.label("\(Pods.permitDomain)/lock-id") == admitted.token.publicID)
     #expect(
       try await webhookFixture.queue.memory.permit(
-        AdmissionFixture.key, token: admitted.token, deadline: .zero) == nil)
+        Example.key, token: admitted.token, deadline: .zero) == nil)
     #expect(try await webhookFixture.queue.inFlight().count == 2)
     #expect(try await webhookFixture.admit(pod).token != admitted.token)
   }

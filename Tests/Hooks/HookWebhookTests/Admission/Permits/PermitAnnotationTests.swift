@@ -1,9 +1,11 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
+@testable import PodInjection
 
 @Suite struct PermitAnnotationTests {
   private func expectDenied(

@@ -1,10 +1,11 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 @Suite struct PermitDryRunTests {
   private static let dry: [String: JSONValue] = ["dryRun": true]

@@ -1,10 +1,13 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
+@testable import PodInjection
 
 /// The whole Pod after its admission by the semaphore's hook.
 @Suite struct PermitInjectionTests {
@@ -76,7 +79,7 @@ import Testing
       permit.holder
         == Holder(
           pod: "app-", isGeneratedName: true, owner: "ReplicaSet/web-1",
-          since: AdmissionFixture.today))
+          since: Example.today))
     #expect(admitted.token.text.count == 36)
   }
 

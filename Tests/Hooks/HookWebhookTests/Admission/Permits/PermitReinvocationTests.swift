@@ -4,13 +4,14 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct PermitReinvocationTests {
   private func bind(_ admitted: Admitted, in webhookFixture: PermitAdmissionFixture) async throws {
     let holder = Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 1)
     let result = try await webhookFixture.queue.memory.heartbeat(
-      AdmissionFixture.key, token: admitted.token, as: holder, deadline: .zero)
+      Example.key, token: admitted.token, as: holder, deadline: .zero)
     try #require(result == .alive)
   }
 

@@ -4,7 +4,8 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 /// Store failures refuse the Pod (fail closed) and leak no permit.
 @Suite(.timeLimit(.minutes(2))) struct PermitStoreFailureTests {
@@ -14,7 +15,7 @@ import Testing
     #expect(refusal.code == 500)
     #expect(refusal.message.contains("redis-1:6379: connection refused"))
     #expect(verdict.response.patch == nil && verdict.claim == nil)
-    #expect(verdict.key == AdmissionFixture.key && verdict.pod == "app-0")
+    #expect(verdict.key == Example.key && verdict.pod == "app-0")
   }
 
   private func expectNothingIsTaken(_ webhookFixture: PermitAdmissionFixture) async throws {
@@ -73,7 +74,7 @@ import Testing
     let webhookFixture = PermitAdmissionFixture()
     let holder = Holder(pod: name, podUID: "uid-9", since: 1)
     _ = try await webhookFixture.locks.memory.acquire(
-      AdmissionFixture.key, as: holder, ttl: .seconds(60), deadline: .zero)
+      Example.key, as: holder, ttl: .seconds(60), deadline: .zero)
     let verdict = try await webhookFixture.create(Pods.permitPod())
     #expect(verdict.outcome == .misconfigured)
     #expect(verdict.response.denial?.code == 500)
@@ -82,7 +83,7 @@ import Testing
     #expect(message.contains("--key-prefix"))
     #expect(message.contains(name.isEmpty ? "a Pod holds" : "Pod exactly-one-0 holds"))
     #expect(try await webhookFixture.queue.numbers().inFlight == 0)
-    #expect(try await webhookFixture.locks.owner(AdmissionFixture.key)?.record.holder == holder)
+    #expect(try await webhookFixture.locks.owner(Example.key)?.record.holder == holder)
   }
 
   /// The request waits for another replica's lock and succeeds on the first try.
@@ -90,12 +91,12 @@ import Testing
     let webhookFixture = PermitAdmissionFixture()
     let replica = Holder(pod: "", owner: "at-least", since: 1)
     let result = try await webhookFixture.locks.memory.acquire(
-      AdmissionFixture.key, as: replica, ttl: .seconds(60), deadline: .zero)
-    guard case .granted(let grant) = result else { throw AdmissionFixture.Occupied() }
+      Example.key, as: replica, ttl: .seconds(60), deadline: .zero)
+    guard case .granted(let grant) = result else { throw UnexpectedStoreResult() }
     async let verdict = webhookFixture.create(Pods.permitPod())
     await webhookFixture.time.settle()
     webhookFixture.locks.memory.releaseInBackground(
-      AdmissionFixture.key, token: grant.token, podUID: nil)
+      Example.key, token: grant.token, podUID: nil)
     if let alarm = webhookFixture.time.nextAlarm { webhookFixture.time.advance(to: alarm) }
     #expect(try await verdict.outcome == .granted)
     try await webhookFixture.expectNoLock()
@@ -105,7 +106,7 @@ import Testing
     let webhookFixture = PermitAdmissionFixture()
     let replica = Holder(pod: "", owner: "at-least", since: 1)
     _ = try await webhookFixture.locks.memory.acquire(
-      AdmissionFixture.key, as: replica, ttl: .seconds(60), deadline: .zero)
+      Example.key, as: replica, ttl: .seconds(60), deadline: .zero)
     async let verdict = webhookFixture.create(Pods.permitPod())
     await webhookFixture.time.settle()
     webhookFixture.time.advance(by: .seconds(9))

@@ -1,7 +1,7 @@
 import JSON
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 @Suite("Rollouts: mistakes in annotations")
 struct AnnotationCheckTests {

@@ -5,7 +5,7 @@ import Kubernetes
 import TestSupport
 import Testing
 
-@testable import PodHook
+@testable import HookWebhook
 
 @Suite("Rollouts: workload admission")
 struct WorkloadAdmissionTests {

@@ -1,8 +1,11 @@
+import HookSidecar
 import Redis
 import ServiceKit
+import StoreAccess
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct PermitOptionsTests {
   @Test func theWebhooksDefaults() throws {

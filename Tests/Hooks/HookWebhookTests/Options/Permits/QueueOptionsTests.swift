@@ -1,9 +1,12 @@
+import HookSidecar
 import Logging
 import Redis
 import ServiceKit
+import StoreAccess
 import Testing
 
-@testable import PodHook
+@testable import HookTestSupport
+@testable import HookWebhook
 
 @Suite struct QueueOptionsTests {
   /// The sidecar's arguments must select the same stores.

@@ -1,0 +1,2 @@
+/// A store did not grant, extend or refuse as a test had arranged.
+struct UnexpectedStoreResult: Error {}
