@@ -71,7 +71,8 @@ let hooks: [Target] = [
   optimized(staticExecutable("Hooks/pod-supervisor", ["CSupervisor", "GrantFile"])),
   // Building a hook also builds the supervisor, which is part of its image.
   executable("Hooks/exactly-one-pod-hook", ["HookSidecar", "HookWebhook", "pod-supervisor"]),
-  executable("Hooks/at-least-semaphore-pod-hook", ["HookSidecar", "HookWebhook", "pod-supervisor"]),
+  executable(
+    "Hooks/at-least-semaphore-pod-hook", ["HookSidecar", "HookWebhook", "pod-supervisor"]),
 
   tests("Hooks/ImageRegistry", [.crypto]),
   tests("Hooks/GrantFile"),
@@ -149,7 +150,8 @@ let support: [Target] = [
   supportLibrary("LocalServers", ["Core", .subprocess, .x509]),
   supportLibrary("HookTestSupport", ["Coordination"]),
   supportLibrary("JSONPatchSupport", ["JSON"]),
-  supportLibrary("LocalKubelet", ["JSONPatchSupport", "Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
+  supportLibrary(
+    "LocalKubelet", ["JSONPatchSupport", "Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
   supportLibrary("LockHistories", []),
   supportLibrary(
     "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .crypto, .nioEmbedded]),

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import GrantFile
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing

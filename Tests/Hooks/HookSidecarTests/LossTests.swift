@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct LossTests {
   /// 60 s after the last successful renewal, minus the 5 s margin.

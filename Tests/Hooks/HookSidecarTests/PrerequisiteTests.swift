@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 /// A sidecar holds its lock only while the Pod holds those of the sidecars before it.
 @Suite(.timeLimit(.minutes(2))) struct PrerequisiteTests {

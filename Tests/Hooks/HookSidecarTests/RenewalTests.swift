@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct RenewalTests {
   @Test(arguments: [(60, 9000, 11000), (9, 2700, 3300), (1, 300, 367), (86400, 9000, 11000)])

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 /// The lock sidecar restarts in a running Pod.
 @Suite(.timeLimit(.minutes(2))) struct SidecarRestartTests {

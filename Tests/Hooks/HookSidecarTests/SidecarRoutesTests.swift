@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct SidecarRoutesTests {
   private func fetch(_ fixture: LockSidecarFixture, _ uri: String) async -> (

@@ -7,6 +7,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct WaitingTests {
   /// The clock does not advance, so a notification opens the gate, not a poll.

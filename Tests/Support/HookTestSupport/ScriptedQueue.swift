@@ -166,8 +166,7 @@ extension ScriptedQueue {
   }
 
   /// Releases the permit of one of those Pods.
-  func releaseOccupied(_ token: Token, of number: Int, _ key: NamespacedKey = Example.key)
-  {
+  func releaseOccupied(_ token: Token, of number: Int, _ key: NamespacedKey = Example.key) {
     memory.releaseInBackground(key, token: token, podUID: "other-uid-\(number)")
   }
 }

@@ -101,16 +101,17 @@ struct InjectionOptions: ParsableArguments, Sendable {
     template.secretArguments = access.secretArguments
     template.storePorts = access.ports.sorted()
     template.storeHasHostNames = access.hosts.contains { IPAddress($0) == nil }
-    template.resolverConfiguration = Self.resolverConfiguration()
+    template.resolverConfiguration = Self.resolverConfiguration(
+      environment: ProcessEnvironment.current, path: SidecarTemplate.resolverPath)
     return template
   }
 
   /// The webhook's own DNS settings, with which it reaches the store.
   ///
   /// - Returns: `nil` outside a cluster, where they would not be valid in a Pod.
-  private static func resolverConfiguration() -> String? {
-    guard ProcessEnvironment.current["KUBERNETES_SERVICE_HOST"]?.isEmpty == false,
-      let bytes = try? SmallFile.read(SidecarTemplate.resolverPath, limit: 16 << 10), !bytes.isEmpty
+  static func resolverConfiguration(environment: [String: String], path: String) -> String? {
+    guard environment["KUBERNETES_SERVICE_HOST"]?.isEmpty == false,
+      let bytes = try? SmallFile.read(path, limit: 16 << 10), !bytes.isEmpty
     else { return nil }
     return String(decoding: bytes, as: UTF8.self)
   }

@@ -4,6 +4,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 /// A copied Pod has a token that is bound to another Pod.
 @Suite(.timeLimit(.minutes(2))) struct CopiedPermitTests {

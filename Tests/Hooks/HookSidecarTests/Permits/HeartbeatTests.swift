@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct HeartbeatTests {
   @Test func followsTheIntervalWithJitter() async throws {

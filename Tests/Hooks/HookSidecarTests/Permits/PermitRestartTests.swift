@@ -6,6 +6,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 /// The sidecar restarts while the application is running.
 @Suite(.timeLimit(.minutes(2))) struct PermitRestartTests {

@@ -8,6 +8,7 @@ import TestSupport
 import Testing
 
 @testable import HookSidecar
+@testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct PermitRoutesTests {
   private func fetch(_ fixture: PermitSidecarFixture, _ uri: String) async -> (

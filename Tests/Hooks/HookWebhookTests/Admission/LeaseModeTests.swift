@@ -3,6 +3,7 @@ import Core
 import JSON
 import Kubernetes
 import Logging
+import PodContract
 import ServiceKit
 import ServiceLifecycle
 import TestSupport

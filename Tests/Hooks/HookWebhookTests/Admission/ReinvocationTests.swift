@@ -1,6 +1,8 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
+import PodInjection
 import TestSupport
 import Testing
 

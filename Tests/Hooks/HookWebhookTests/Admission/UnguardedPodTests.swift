@@ -1,7 +1,9 @@
 import JSON
 import Kubernetes
+import PodInjection
 import Testing
 
+@testable import HookTestSupport
 @testable import HookWebhook
 
 /// Requests that do not concern the hook are allowed without using the store.

@@ -1,6 +1,7 @@
 import JSON
 import Kubernetes
 import LocalServers
+import PodContract
 import Testing
 
 @testable import HookWebhook

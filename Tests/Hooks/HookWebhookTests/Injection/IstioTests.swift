@@ -1,5 +1,6 @@
 import JSON
 import Kubernetes
+import PodInjection
 import Testing
 
 @testable import HookWebhook

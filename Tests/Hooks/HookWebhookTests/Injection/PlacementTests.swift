@@ -1,5 +1,6 @@
 import Coordination
 import JSON
+import PodContract
 import Testing
 
 @testable import HookWebhook

@@ -5,13 +5,15 @@ import LocalServers
 import Logging
 import NIOHTTP1
 import NIOPosix
+import PodInjection
 import ServiceKit
-import StoreAccess
 import TestSupport
 import Testing
 
+@testable import HookTestSupport
 @testable import HookWebhook
 @testable import Kubernetes
+@testable import StoreAccess
 
 /// Look-ups in a real registry that requires a password.
 @Suite struct RegistryImageLookupTests {

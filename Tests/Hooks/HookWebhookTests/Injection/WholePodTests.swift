@@ -2,6 +2,7 @@ import Coordination
 import JSON
 import Kubernetes
 import PodContract
+import PodInjection
 import Testing
 
 @testable import HookWebhook

@@ -1,9 +1,11 @@
 import ArgumentParser
+import PodContract
 import ServiceKit
-import StoreAccess
 
+@testable import HookTestSupport
 @testable import HookWebhook
 @testable import PodInjection
+@testable import StoreAccess
 
 /// All options of `exactly-one-pod-hook webhook`.
 struct LockWebhookCommand: ParsableArguments {

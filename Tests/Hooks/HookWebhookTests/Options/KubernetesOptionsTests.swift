@@ -1,11 +1,12 @@
 import Logging
 import NIOPosix
+import PodContract
 import ServiceKit
-import StoreAccess
 import Testing
 
 @testable import HookTestSupport
 @testable import HookWebhook
+@testable import StoreAccess
 
 @Suite struct KubernetesOptionsTests {
   private func access(

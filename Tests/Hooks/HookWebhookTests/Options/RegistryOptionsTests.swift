@@ -2,11 +2,11 @@ import HTTPClient
 import ImageRegistry
 import Logging
 import ServiceKit
-import StoreAccess
 import Testing
 
 @testable import HookTestSupport
 @testable import HookWebhook
+@testable import StoreAccess
 
 @Suite struct RegistryOptionsTests {
   @Test func lookUpsAreOnAndSecretsAreNotReadByDefault() throws {

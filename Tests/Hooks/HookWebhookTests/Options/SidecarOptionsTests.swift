@@ -1,10 +1,10 @@
 import Coordination
-import HookSidecar
 import NIOPosix
 import PodContract
 import ServiceKit
 import Testing
 
+@testable import HookSidecar
 @testable import HookTestSupport
 @testable import HookWebhook
 

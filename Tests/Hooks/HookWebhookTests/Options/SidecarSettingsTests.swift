@@ -1,12 +1,13 @@
 import Coordination
-import HookSidecar
 import JSON
 import ServiceKit
 import Testing
 
+@testable import HookSidecar
 @testable import HookTestSupport
 @testable import HookWebhook
 @testable import PodContract
+@testable import StoreAccess
 
 /// A sidecar's arguments mean the same to the webhook that writes them, to the webhook that reads
 /// them back, and to the sidecar.

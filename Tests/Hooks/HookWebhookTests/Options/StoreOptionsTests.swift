@@ -1,12 +1,13 @@
 import Foundation
 import Logging
+import PodInjection
 import Redis
 import ServiceKit
-import StoreAccess
 import Testing
 
 @testable import HookTestSupport
 @testable import HookWebhook
+@testable import StoreAccess
 
 @Suite struct StoreOptionsTests {
   /// The sidecar's arguments must select the same store.

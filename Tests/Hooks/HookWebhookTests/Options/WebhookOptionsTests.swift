@@ -1,8 +1,10 @@
+import PodInjection
 import ServiceKit
 import Testing
 
 @testable import HookTestSupport
 @testable import HookWebhook
+@testable import StoreAccess
 
 @Suite struct WebhookOptionsTests {
   static let invalid = [

@@ -2,6 +2,7 @@ import Coordination
 import Core
 import JSON
 import JSONPatchSupport
+import Kubernetes
 import PodContract
 import TestSupport
 import Testing

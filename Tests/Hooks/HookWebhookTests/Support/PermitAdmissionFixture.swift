@@ -27,7 +27,7 @@ struct PermitAdmissionFixture {
     _ template: SidecarTemplate = Self.template, variant: String? = nil,
     claimTTL: Duration = .seconds(120), heartbeatInterval: Duration = .seconds(30),
     staleAfter: Duration = .seconds(120),
-    time: ManualTime = ManualTime(unixSeconds: AdmissionFixture.today),
+    time: ManualTime = ManualTime(unixSeconds: Example.today),
     locks: ScriptedStore? = nil, usesLeases: Bool = false
   ) {
     self.time = time

@@ -4,11 +4,11 @@ import LocalServers
 import NIOHTTP1
 import NIOPosix
 import ServiceKit
-import StoreAccess
 import TestSupport
 
 @testable import HookWebhook
 @testable import Kubernetes
+@testable import StoreAccess
 
 /// A real API server.
 struct ReaperCluster {

@@ -1,6 +1,7 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodContract
 import TestSupport
 import Testing
 

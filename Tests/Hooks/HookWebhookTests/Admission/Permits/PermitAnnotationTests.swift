@@ -4,6 +4,7 @@ import Kubernetes
 import PodContract
 import Testing
 
+@testable import HookTestSupport
 @testable import HookWebhook
 @testable import PodInjection
 

@@ -2,9 +2,11 @@ import Coordination
 import JSON
 import Kubernetes
 import PodContract
+import PodInjection
 import TestSupport
 import Testing
 
+@testable import HookTestSupport
 @testable import HookWebhook
 
 @Suite struct PermitDryRunTests {

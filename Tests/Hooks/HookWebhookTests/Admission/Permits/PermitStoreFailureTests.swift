@@ -1,6 +1,7 @@
 import Coordination
 import JSON
 import Kubernetes
+import PodInjection
 import TestSupport
 import Testing
 

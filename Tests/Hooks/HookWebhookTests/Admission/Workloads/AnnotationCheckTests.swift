@@ -1,4 +1,5 @@
 import JSON
+import PodContract
 import Testing
 
 @testable import HookWebhook

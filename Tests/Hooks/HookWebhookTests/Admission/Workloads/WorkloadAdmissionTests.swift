@@ -2,9 +2,11 @@ import Core
 import JSON
 import JSONPatchSupport
 import Kubernetes
+import PodContract
 import TestSupport
 import Testing
 
+@testable import HookTestSupport
 @testable import HookWebhook
 
 @Suite("Rollouts: workload admission")

@@ -1,11 +1,13 @@
 import HookSidecar
+import PodContract
+import PodInjection
 import Redis
 import ServiceKit
-import StoreAccess
 import Testing
 
 @testable import HookTestSupport
 @testable import HookWebhook
+@testable import StoreAccess
 
 @Suite struct PermitOptionsTests {
   @Test func theWebhooksDefaults() throws {

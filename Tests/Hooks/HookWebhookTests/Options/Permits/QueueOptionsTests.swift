@@ -1,12 +1,13 @@
-import HookSidecar
 import Logging
+import PodInjection
 import Redis
 import ServiceKit
-import StoreAccess
 import Testing
 
+@testable import HookSidecar
 @testable import HookTestSupport
 @testable import HookWebhook
+@testable import StoreAccess
 
 @Suite struct QueueOptionsTests {
   /// The sidecar's arguments must select the same stores.
