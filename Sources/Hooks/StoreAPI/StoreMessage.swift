@@ -13,23 +13,9 @@ protocol StoreMessage: Codable, Sendable {
 extension StoreMessage {
   /// Decodes an untrusted body.
   init(decoding body: [UInt8]) throws {
-    // `JSONDecoder` has no limits that can be set, and can trap on untrusted numbers.
     let limits = JSONDocument.Limits(bytes: Self.maximumBytes, depth: 8, values: 4096)
-    let json = try JSONValue(parsing: body, limits: limits)
-    guard Self.hasOnlyIntegers(json) else {
-      throw StoreAPIError(.invalid, "every number must be a 64-bit integer")
-    }
-    self = try JSONDecoder().decode(Self.self, from: Data(json.encoded))
+    self = try JSONValue(parsing: body, limits: limits).decode(Self.self)
   }
 
   func encoded() throws -> [UInt8] { Array(try JSONEncoder().encode(self)) }
-
-  private static func hasOnlyIntegers(_ json: JSONValue) -> Bool {
-    switch json {
-    case .number: json.integer != nil
-    case .array(let elements): elements.allSatisfy(hasOnlyIntegers)
-    case .object(let object): object.members.allSatisfy { hasOnlyIntegers($0.value) }
-    default: true
-    }
-  }
 }

@@ -37,8 +37,7 @@ extension StoreRequest {
     do {
       try self.init(decoding: body)
     } catch {
-      throw error as? StoreAPIError
-        ?? StoreAPIError(.invalid, "the body is not a valid request: \(error)")
+      throw StoreAPIError(.invalid, "the body is not a valid request: \(error)")
     }
     guard key.key.utf8.count <= NamespacedKey.maximumKeyBytes, !key.key.utf8.contains(0) else {
       throw StoreAPIError(

@@ -1,6 +1,7 @@
 import Core
 import Crypto
 import FoundationEssentials
+import JSON
 import Kubernetes
 import PodContract
 
@@ -66,10 +67,10 @@ struct LeaseLayout<State: LeaseState>: Sendable {
   func state(
     of lease: KubernetesLease, observer: TimestampObserver
   ) throws(KubernetesError) -> State {
-    let decoder = JSONDecoder()
-    if let key = TimestampObserver.key { decoder.userInfo[key] = observer }
-    let json = Data((lease.annotations[Self.stateAnnotation] ?? "").utf8)
-    guard let state = try? decoder.decode(State.self, from: json) else {
+    var userInfo: [CodingUserInfoKey: any Sendable] = [:]
+    if let key = TimestampObserver.key { userInfo[key] = observer }
+    let json = try? JSONValue(parsing: lease.annotations[Self.stateAnnotation] ?? "")
+    guard let state = try? json?.decode(State.self, userInfo: userInfo) else {
       throw KubernetesError(
         .malformed,
         "the annotation \(Self.stateAnnotation) of the Lease \(lease.name) cannot be read: stop the "
