@@ -46,14 +46,13 @@ package final class EtcdClient: Service, Sendable {
 
   /// Runs a transaction.
   ///
-  /// If `isIdempotent` is true, it is retried on another member even if an unresponsive one may
+  /// It must be idempotent, because it is retried on another member even if an unresponsive one may
   /// have applied it. ``EtcdTransactionResult/mayHaveRunBefore`` reports that case.
   package func transaction(
-    _ transaction: EtcdTransaction, isIdempotent: Bool, timeout: Duration
+    _ transaction: EtcdTransaction, timeout: Duration
   ) async throws(EtcdError) -> EtcdTransactionResult {
     let result: EtcdCluster.CallResult<Etcdserverpb_TxnResponse> = try await cluster.call(
-      Etcdserverpb_KV.Method.Txn.descriptor, transaction.message, timeout: timeout,
-      isIdempotent: isIdempotent)
+      Etcdserverpb_KV.Method.Txn.descriptor, transaction.message, timeout: timeout)
     let expected = result.response.succeeded ? transaction.success : transaction.failure
     guard result.response.responses.count == expected.count else {
       throw EtcdError(
@@ -109,32 +108,22 @@ package final class EtcdClient: Service, Sendable {
   ///
   /// - Parameters:
   ///   - ttl: The TTL, rounded up to whole seconds.
-  ///   - lease: The ID to use, or nil to let the server choose. It is not an error if a retry finds
-  ///     the ID in use by its own first attempt.
   ///   - timeout: The time limit, including retries.
   package func grantLease(
-    ttl: Duration, as lease: EtcdLease? = nil, timeout: Duration
+    ttl: Duration, timeout: Duration
   ) async throws(EtcdError) -> EtcdLeaseGrant {
     var request = Etcdserverpb_LeaseGrantRequest()
     request.ttl = seconds(ttl)
-    request.id = lease?.id ?? 0
     let term = lastRaftTerm.load(ordering: .relaxed)
-    do throws(EtcdError) {
-      let response: Etcdserverpb_LeaseGrantResponse = try await cluster.call(
-        Etcdserverpb_Lease.Method.LeaseGrant.descriptor, request, timeout: timeout
-      ).response
-      guard response.id != 0, response.ttl > 0 else {
-        throw EtcdError(.malformedResponse, "LeaseGrant: \(response.error)", mayHaveRun: true)
-      }
-      return EtcdLeaseGrant(
-        lease: EtcdLease(response.id), ttl: .seconds(response.ttl),
-        raftTerm: term == 0 ? response.header.raftTerm : term)
-    } catch  where error.kind == .leaseExists && error.mayHaveRun {
-      guard let lease else { throw error }
-      let state = try await timeToLive(of: lease, timeout: timeout)
-      guard state.timeLeft != nil else { throw error }
-      return EtcdLeaseGrant(lease: lease, ttl: state.grantedTTL, raftTerm: term)
+    let response: Etcdserverpb_LeaseGrantResponse = try await cluster.call(
+      Etcdserverpb_Lease.Method.LeaseGrant.descriptor, request, timeout: timeout
+    ).response
+    guard response.id != 0, response.ttl > 0 else {
+      throw EtcdError(.malformedResponse, "LeaseGrant: \(response.error)", mayHaveRun: true)
     }
+    return EtcdLeaseGrant(
+      lease: EtcdLease(response.id), ttl: .seconds(response.ttl),
+      raftTerm: term == 0 ? response.header.raftTerm : term)
   }
 
   /// Resets a lease's TTL.
@@ -206,9 +195,9 @@ package final class EtcdClient: Service, Sendable {
           let response = await endpoint.status(deadline: .now() + TimeAmount(timeout))
           guard case .success(let status) = response else { return nil }
           return EtcdMemberStatus(
-            member: endpoint.address, version: status.version,
+            member: endpoint.address,
             isLeader: status.leader == status.header.memberID && status.leader != 0,
-            hasLeader: status.leader != 0, databaseBytes: status.dbSize)
+            hasLeader: status.leader != 0)
         }
       }
       var statuses: [EtcdMemberStatus] = []
@@ -219,10 +208,9 @@ package final class EtcdClient: Service, Sendable {
 
   /// Whether the cluster has exceeded its space quota, so that it accepts only reads and deletes.
   package func isOutOfSpace(timeout: Duration) async throws(EtcdError) -> Bool {
-    var request = Etcdserverpb_AlarmRequest()
-    request.action = .get
     let response: Etcdserverpb_AlarmResponse = try await cluster.call(
-      Etcdserverpb_Maintenance.Method.Alarm.descriptor, request, timeout: timeout
+      Etcdserverpb_Maintenance.Method.Alarm.descriptor, Etcdserverpb_AlarmRequest(),
+      timeout: timeout
     ).response
     return response.alarms.contains { $0.alarm == .nospace }
   }
@@ -231,8 +219,6 @@ package final class EtcdClient: Service, Sendable {
 /// The status that one member reports.
 package struct EtcdMemberStatus: Sendable, Hashable {
   package let member: EtcdAddress
-  package let version: String
   package let isLeader: Bool
   package let hasLeader: Bool
-  package let databaseBytes: Int64
 }

@@ -10,8 +10,6 @@ package struct EtcdError: Error, Sendable, CustomStringConvertible {
     case denied
     /// The lease does not exist or has expired.
     case leaseNotFound
-    /// The lease id is in use.
-    case leaseExists
     /// The revision has been compacted. The payload is the oldest available one, or 0 if unknown.
     case compacted(oldest: Int64)
     /// The cluster has exceeded its space quota and accepts only reads and deletes.

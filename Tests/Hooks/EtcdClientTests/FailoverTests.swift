@@ -59,7 +59,7 @@ import Testing
         let error = try await eventually("the error names all members") { () -> EtcdError? in
           let error = await #expect(throws: EtcdError.self) {
             try await client.transaction(
-              EtcdTransaction(then: [.put("key", "2")]), isIdempotent: true, timeout: .seconds(2))
+              EtcdTransaction(then: [.put("key", "2")]), timeout: .seconds(2))
           }
           try #require(error?.kind == .unavailable)
           return Set(error?.failures.map(\.member) ?? []).count == 3 ? error : nil
@@ -73,28 +73,19 @@ import Testing
     }
   }
 
-  @Test func onlyAnIdempotentTransactionIsRetried() async throws {
+  @Test func aTransactionIsRetriedOnAnotherMember() async throws {
     try await withEtcdServers(count: 3) { servers in
       let follower = try await memberIndex(of: servers, isLeader: false)
-      let (port, tried) = (servers[follower].port, Observed<[Int]>([]))
-      let put = EtcdTransaction(then: [.put("key", "1")])
+      let port = servers[follower].port
+      let tried = Observed<[Int]>([])
       try await withConnectedClient(servers, preferring: follower, tried: tried) { client in
-        try await withConnectedClient(servers, preferring: follower) { other in
-          try await servers[follower].pause()
-          let error = await #expect(throws: EtcdError.self) {
-            try await client.transaction(put, isIdempotent: false, timeout: testTimeout)
-          }
-          #expect(error?.kind == .unavailable)
-          #expect(error?.mayHaveRun == true)
-          #expect(error?.failures.map(\.member) == ["127.0.0.1:\(port)"])
-          #expect(tried.current == [port])
-          // The next call begins at another member.
-          try await client.put("key", "2")
-          #expect(tried.current[1] != port)
-
-          let repeated = try await other.transaction(put, isIdempotent: true, timeout: testTimeout)
-          #expect(repeated.mayHaveRunBefore)
-        }
+        try await servers[follower].pause()
+        #expect(try await client.put("key", "1").mayHaveRunBefore)
+        #expect(tried.current.first == port)
+        // The next call begins at another member.
+        let attempts = tried.current.count
+        try await client.put("key", "2")
+        #expect(tried.current[attempts] != port)
       }
     }
   }

@@ -10,10 +10,10 @@ import Testing
       let create = EtcdTransaction(
         if: [.isEmpty(.prefix("lock/"))], then: [.put("lock/a", "1")],
         else: [.range(EtcdRange(.prefix("lock/"), limit: 1, order: .createRevision))])
-      let first = try await client.transaction(create, isIdempotent: true, timeout: testTimeout)
+      let first = try await client.transaction(create, timeout: testTimeout)
       #expect(first.succeeded)
       #expect(!first.mayHaveRunBefore)
-      let second = try await client.transaction(create, isIdempotent: true, timeout: testTimeout)
+      let second = try await client.transaction(create, timeout: testTimeout)
       #expect(!second.succeeded)
       let owner = try #require(second.keyValues(at: 0).first)
       #expect(owner.keyText == "lock/a")
@@ -24,20 +24,19 @@ import Testing
       // An update keeps the create revision.
       let changed = try await client.transaction(
         EtcdTransaction(
-          if: [.value(of: "lock/a", is: Array("1".utf8)), .exists("lock/a")],
-          then: [.put("lock/a", "2"), .get("lock/a")]), isIdempotent: true, timeout: testTimeout)
+          if: [
+            .value(of: "lock/a", is: Array("1".utf8)),
+            EtcdCompare(.key("lock/a"), .greater, .createRevision(0)),
+          ],
+          then: [.put("lock/a", "2"), .get("lock/a")]), timeout: testTimeout)
       #expect(changed.succeeded)
       #expect(changed.keyValues(at: 1).first?.createRevision == owner.createRevision)
       #expect(changed.keyValues(at: 1).first?.valueText == "2")
 
       let deleted = try await client.transaction(
-        EtcdTransaction(then: [.delete(.prefix("lock/"))]), isIdempotent: true,
+        EtcdTransaction(then: [.delete(.prefix("lock/"))]),
         timeout: testTimeout)
-      guard case .deleted(let count)? = deleted.results.first else {
-        Issue.record("\(deleted)")
-        return
-      }
-      #expect(count == 1)
+      #expect(deleted.succeeded)
       #expect(try await client.get("lock/a", timeout: testTimeout) == nil)
     }
   }
@@ -52,21 +51,18 @@ import Testing
         EtcdRange(.prefix("p/"), limit: 2, order: .createRevision), timeout: testTimeout)
       #expect(byAge.keyValues.map(\.keyText) == ["p/c", "p/a"])
       #expect(byAge.hasMore && byAge.count == 3)
-      let newest = try await client.range(
+      let oldest = try await client.range(
         EtcdRange(
-          .prefix("p/"), limit: 1, order: .createRevision, isDescending: true, keysOnly: true),
+          .prefix("p/"), limit: 1, order: .createRevision, keysOnly: true),
         timeout: testTimeout)
-      #expect(newest.keyValues.map(\.keyText) == ["p/b"])
-      #expect(newest.keyValues.first?.value.isEmpty == true)
+      #expect(oldest.keyValues.map(\.keyText) == ["p/c"])
+      #expect(oldest.keyValues.first?.value.isEmpty == true)
       let count = try await client.range(
         EtcdRange(.prefix(""), countOnly: true), timeout: testTimeout)
       #expect(count.count == 4 && count.keyValues.isEmpty)
       let page = try await client.range(
         EtcdRange(.prefix("p/", after: Array("p/a".utf8))), timeout: testTimeout)
       #expect(page.keyValues.map(\.keyText) == ["p/b", "p/c"])
-      let before = try await client.range(
-        EtcdRange(.key("p/c"), revision: byKey.header.revision), timeout: testTimeout)
-      #expect(before.keyValues.count == 1)
     }
   }
 
@@ -75,7 +71,7 @@ import Testing
       let key = Array(UInt8.min...UInt8.max)
       let value = Array(key.reversed())
       _ = try await client.transaction(
-        EtcdTransaction(then: [.put(key: key, value: value, lease: nil)]), isIdempotent: true,
+        EtcdTransaction(then: [.put(key: key, value: value, lease: nil)]),
         timeout: testTimeout)
       let result = try await client.range(EtcdRange(.key(key)), timeout: testTimeout)
       #expect(result.keyValues.first?.key == key)
@@ -84,7 +80,7 @@ import Testing
       // A prefix that ends in 0xFF bytes needs a carry to find the end of its range.
       _ = try await client.transaction(
         EtcdTransaction(then: [.put(key: [0xFF, 0xFF, 1], value: [], lease: nil)]),
-        isIdempotent: true, timeout: testTimeout)
+        timeout: testTimeout)
       let last = try await client.range(EtcdRange(.prefix([0xFF, 0xFF])), timeout: testTimeout)
       #expect(last.keyValues.map(\.key) == [[0xFF, 0xFF, 1]])
     }
@@ -94,7 +90,7 @@ import Testing
     try await withCluster(1) { _, client in
       let error = await #expect(throws: EtcdError.self) {
         try await client.transaction(
-          EtcdTransaction(then: [.put("twice", "1"), .put("twice", "2")]), isIdempotent: true,
+          EtcdTransaction(then: [.put("twice", "1"), .put("twice", "2")]),
           timeout: testTimeout)
       }
       #expect(error?.kind == .refused)

@@ -26,19 +26,6 @@ import Testing
     }
   }
 
-  @Test(arguments: EtcdVersion.allCases)
-  func aChosenIdentifierIsUsedOnce(version: EtcdVersion) async throws {
-    try await withCluster(1, version) { _, client in
-      let lease = EtcdLease(0x1234_5678)
-      let first = try await client.grantLease(ttl: .seconds(60), as: lease, timeout: testTimeout)
-      #expect(first.lease == lease)
-      let error = await #expect(throws: EtcdError.self) {
-        try await client.grantLease(ttl: .seconds(60), as: lease, timeout: testTimeout)
-      }
-      #expect(error?.kind == .leaseExists)
-    }
-  }
-
   @Test func aPutWithAnUnknownLeaseFails() async throws {
     try await withCluster(1) { _, client in
       let error = await #expect(throws: EtcdError.self) {

@@ -72,7 +72,7 @@ extension EtcdClient {
     _ key: String, _ value: String, lease: EtcdLease? = nil
   ) async throws(EtcdError) -> EtcdTransactionResult {
     try await transaction(
-      EtcdTransaction(then: [.put(key, value, lease: lease)]), isIdempotent: true,
+      EtcdTransaction(then: [.put(key, value, lease: lease)]),
       timeout: testTimeout)
   }
 

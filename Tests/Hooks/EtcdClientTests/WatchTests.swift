@@ -11,7 +11,7 @@ import Testing
       for number in 1...50 { try await client.put("w/a", "\(number)") }
       try await client.put("other", "")
       _ = try await client.transaction(
-        EtcdTransaction(then: [.delete(.key("w/a")), .put("w/b", "")]), isIdempotent: true,
+        EtcdTransaction(then: [.delete(.key("w/a")), .put("w/b", "")]),
         timeout: testTimeout)
       let seen = Mutex<[EtcdEvent]>([])
       try await client.watch(.prefix("w/"), from: before) { batch in

@@ -50,7 +50,7 @@ final class EtcdBackend: Sendable {
   func transact(
     _ transaction: EtcdTransaction, _ deadline: Duration
   ) async throws(EtcdError) -> EtcdTransactionResult {
-    try await client.transaction(transaction, isIdempotent: true, timeout: timeout(until: deadline))
+    try await client.transaction(transaction, timeout: timeout(until: deadline))
   }
 
   func range(_ range: EtcdRange, deadline: Duration) async throws(EtcdError) -> EtcdRangeResult {

@@ -61,8 +61,6 @@ struct AttemptFailure: Error {
       case .invalidArgument where message.contains("authentication failed"): .permanent(.denied)
       case .permissionDenied: .permanent(.denied)
       case .notFound where message.contains("lease not found"): .permanent(.leaseNotFound)
-      case .failedPrecondition where message.contains("lease already exists"):
-        .permanent(.leaseExists)
       case .outOfRange where message.contains("compacted"): .permanent(.compacted(oldest: 0))
       default: .permanent(.refused)
       }

@@ -78,12 +78,9 @@ final class EtcdCluster: Sendable {
   }
 
   /// Tries the members in turn until one succeeds or the timeout passes.
-  ///
-  /// - Parameter isIdempotent: Whether to try another member after one may have applied the
-  ///   request.
   func call<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, timeout: Duration,
-    isIdempotent: Bool = true, isAuthenticated: Bool = true
+    isAuthenticated: Bool = true
   ) async throws(EtcdError) -> CallResult<Response> {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
     let endpoints = endpoints
@@ -134,7 +131,6 @@ final class EtcdCluster: Sendable {
               }
             case .transient: endpoints[index].recordFailure(failure.reason)
             }
-            if attempts.mayHaveRun, !isIdempotent { throw attempts.unavailable(endpoints) }
           }
           break
         } while true

@@ -4,16 +4,15 @@ import FoundationEssentials
 package struct EtcdCompare: Sendable, Hashable {
   /// The comparison operator.
   package enum Relation: Sendable, Hashable {
-    case equal, notEqual, less, greater
+    case equal, less, greater
   }
 
-  /// The property to compare and its operand. A missing key has revision and lease 0, and every
+  /// The property to compare and its operand. A missing key has revision 0, and every
   /// comparison of its value fails.
   package enum Target: Sendable, Hashable {
     case createRevision(Int64)
     case modRevision(Int64)
     case value([UInt8])
-    case lease(EtcdLease)
   }
 
   package let range: EtcdKeyRange
@@ -33,10 +32,6 @@ package struct EtcdCompare: Sendable, Hashable {
     EtcdCompare(range, .equal, .createRevision(0))
   }
 
-  package static func exists(_ key: String) -> EtcdCompare {
-    EtcdCompare(.key(key), .greater, .createRevision(0))
-  }
-
   package static func value(of key: String, is value: [UInt8]) -> EtcdCompare {
     EtcdCompare(.key(key), .equal, .value(value))
   }
@@ -48,7 +43,6 @@ package struct EtcdCompare: Sendable, Hashable {
     message.result =
       switch relation {
       case .equal: .equal
-      case .notEqual: .notEqual
       case .less: .less
       case .greater: .greater
       }
@@ -62,9 +56,6 @@ package struct EtcdCompare: Sendable, Hashable {
     case .value(let value):
       message.target = .value
       message.value = Data(value)
-    case .lease(let lease):
-      message.target = .lease
-      message.lease = lease.id
     }
     return message
   }

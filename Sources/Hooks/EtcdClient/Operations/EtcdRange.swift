@@ -2,33 +2,28 @@ import FoundationEssentials
 
 /// A request to read a range of etcd keys.
 package struct EtcdRange: Sendable {
-  /// The property by which the keys are sorted.
+  /// The property by which the keys are sorted, in ascending order.
   package enum Order: Sendable, Hashable {
-    case key, createRevision, modRevision
+    case key, createRevision
   }
 
   package var range: EtcdKeyRange
   /// The maximum number of keys, or 0 for no limit.
   package var limit: Int
   package var order: Order
-  package var isDescending: Bool
   package var keysOnly: Bool
   /// Whether to return only ``EtcdRangeResult/count``.
   package var countOnly: Bool
-  /// The revision to read at, or nil for the latest.
-  package var revision: Int64?
 
   package init(
-    _ range: EtcdKeyRange, limit: Int = 0, order: Order = .key, isDescending: Bool = false,
-    keysOnly: Bool = false, countOnly: Bool = false, revision: Int64? = nil
+    _ range: EtcdKeyRange, limit: Int = 0, order: Order = .key,
+    keysOnly: Bool = false, countOnly: Bool = false
   ) {
     self.range = range
     self.limit = limit
     self.order = order
-    self.isDescending = isDescending
     self.keysOnly = keysOnly
     self.countOnly = countOnly
-    self.revision = revision
   }
 
   var message: Etcdserverpb_RangeRequest {
@@ -36,18 +31,12 @@ package struct EtcdRange: Sendable {
     message.key = Data(range.start)
     message.rangeEnd = Data(range.end)
     message.limit = Int64(limit)
-    if order != .key || isDescending {
-      message.sortOrder = isDescending ? .descend : .ascend
-      message.sortTarget =
-        switch order {
-        case .key: .key
-        case .createRevision: .create
-        case .modRevision: .mod
-        }
+    if order == .createRevision {
+      message.sortOrder = .ascend
+      message.sortTarget = .create
     }
     message.keysOnly = keysOnly
     message.countOnly = countOnly
-    message.revision = revision ?? 0
     return message
   }
 }

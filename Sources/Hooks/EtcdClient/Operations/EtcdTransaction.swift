@@ -68,29 +68,17 @@ extension EtcdTransaction.Operation {
 
 /// The response to an ``EtcdTransaction``.
 package struct EtcdTransactionResult: Sendable {
-  /// The response to one operation. A deletion returns the number of deleted keys.
-  package indirect enum OperationResult: Sendable {
-    case range(EtcdRangeResult)
-    case put
-    case deleted(Int)
-    case transaction(EtcdTransactionResult)
-  }
-
   /// Whether the conditions held.
   package let succeeded: Bool
-  /// One result for each operation of the branch that ran.
-  package let results: [OperationResult]
   package let header: EtcdResponseHeader
   /// Whether an unresponsive member may have applied an earlier attempt of the same call.
   package let mayHaveRunBefore: Bool
+  /// One element for each operation of the branch that ran, which is nil unless that was a range.
+  private let ranges: [EtcdRangeResult?]
 
   /// Returns the result of the operation at `index`, or nil if that was not a range.
   package func range(at index: Int) -> EtcdRangeResult? {
-    if results.indices.contains(index), case .range(let range) = results[index] {
-      range
-    } else {
-      nil
-    }
+    ranges.indices.contains(index) ? ranges[index] : nil
   }
 
   /// Returns the keys that the operation at `index` read. Empty if that was not a range.
@@ -100,14 +88,9 @@ package struct EtcdTransactionResult: Sendable {
     succeeded = message.succeeded
     header = EtcdResponseHeader(message.header)
     self.mayHaveRunBefore = mayHaveRunBefore
-    results = message.responses.map { response in
-      switch response.response {
-      case .responseRange(let range): .range(EtcdRangeResult(range))
-      case .responseDeleteRange(let delete): .deleted(Int(delete.deleted))
-      case .responseTxn(let transaction):
-        .transaction(EtcdTransactionResult(transaction, mayHaveRunBefore: mayHaveRunBefore))
-      case .responsePut, nil: .put
-      }
+    ranges = message.responses.map { operation in
+      guard case .responseRange(let range) = operation.response else { return nil }
+      return EtcdRangeResult(range)
     }
   }
 }
