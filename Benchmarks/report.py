@@ -11,7 +11,7 @@ FIGURES = {
     "p99": "p99, ms", "first": "first byte, ms", "busy": "CPU, ms", "cpu": "CPU per operation, µs",
     "share": "% of a core", "peak": "peak, MiB", "resident": "resident, MiB", "private": "private, MiB",
     "chromium": "Chromium, MiB", "size": "MB", "left": "left after 2 s", "leaked": "leaked",
-    "overtaken": "out of order, %", "lost": "lost locks", "remaining": "least lease left, s",
+    "overtaken": "out of order, %", "lost": "lost locks", "remaining": "least time left, s",
     "added": "added p99, ms", "growth": "memory per stream, KiB", "conversion": "× the CPU of text",
 }
 HIGHER_IS_BETTER = ("rate", "throughput")
