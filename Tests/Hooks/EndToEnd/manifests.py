@@ -6,7 +6,7 @@ LOCK, SEMAPHORE = "exactly-one-pod-hook", "at-least-semaphore-pod-hook"
 
 
 def hook_annotations(hook, key, **more):
-    """Annotations; `length` says how many permits a semaphore has. No lease expires during a test."""
+    """Annotations; `length` says how many permits a semaphore has. No lock expires during a test."""
     settings = {hook.removesuffix("-hook"): "true", "key": key, "expiration": "3600", **more}
     return {f"{hook}.kaidotio.github.io/{name}": value for name, value in settings.items()}
 

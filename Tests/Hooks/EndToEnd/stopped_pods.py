@@ -112,7 +112,7 @@ class Stopped(LockCase):
             "phase": "Failed", "reason": "OutOfcpu", "message": "Pod was rejected: Node didn't have enough resource"})
         self.assert_released(key)
 
-    def test_a_lock_whose_pod_may_still_run_is_kept_until_its_lease_ends(self):
+    def test_a_lock_whose_pod_may_still_run_is_kept_until_it_expires(self):
         keys = [self.unique(name) for name in ("forced", "lost", "collected")]
         forced, lost, collected = pods = [self.run_pod(self.hold(key)) for key in keys]
         # A live sidecar would take its lock again, and hide a wrong release.

@@ -29,7 +29,7 @@ import Testing
     }
   }
 
-  @Test func nextPodIsAdmittedAfterADeadNodesLeaseExpires() async throws {
+  @Test func nextPodIsAdmittedAfterADeadNodesLockExpires() async throws {
     let expiration = 6
     let created = ContinuousClock.now
     let holder = try await cluster().kubelet.run(

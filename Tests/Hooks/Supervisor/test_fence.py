@@ -42,7 +42,7 @@ class AsPID1(containers.SupervisorTest):
         self.assertGreaterEqual(now(), kill)
         self.assertEqual(container.errors, f"pod-supervisor: {self.termination_log.read_text()}\n")
 
-    def test_kills_without_a_stop_signal_when_the_lease_is_gone(self):
+    def test_kills_without_a_stop_signal_when_the_grant_is_gone(self):
         far = int((now() + HOUR) * 1000)
         for reason, change in [
                 ("revoked", self.volume.revoke),

@@ -50,13 +50,13 @@ final class ScriptedStore: LockStore, Scripted {
   }
 
   func extend(
-    _ key: NamespacedKey, _ lease: LockGrant.Reference, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     try script.enter(.extend)
     if await network?(deadline) == false { throw Self.unavailable }
     let result = try await memory.extend(
-      key, lease, as: holder, ttl: network == nil ? ttl : ttl.minusClockDrift, deadline: deadline)
+      key, grant, as: holder, ttl: network == nil ? ttl : ttl.minusClockDrift, deadline: deadline)
     try script.finish(.extend)
     return result
   }

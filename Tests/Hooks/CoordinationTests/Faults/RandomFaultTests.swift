@@ -5,13 +5,13 @@ import Redis
 import TestSupport
 import Testing
 
-/// With random clients and one random server fault at a time, leases never overlap and fencing
+/// With random clients and one random server fault at a time, grants never overlap and fencing
 /// tokens increase.
 @Suite struct RandomFaultTests {
   private static let key = RandomHolders.key
 
   @Test(arguments: [UInt64.random(in: 0 ... .max)])
-  func leasesNeverOverlapAndFencingTokensAreUnique(seed: UInt64) async throws {
+  func grantsNeverOverlapAndFencingTokensAreUnique(seed: UInt64) async throws {
     let stores = Array(
       repeating: RedlockStore.Configuration.nodeTimeout(.milliseconds(250)), count: 6)
     try await withCluster(3, stores: stores, settings: .init(appendOnly: true)) { cluster in

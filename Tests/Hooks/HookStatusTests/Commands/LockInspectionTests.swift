@@ -20,8 +20,8 @@ import Testing
       NamespacedKey(namespace: "demo", key: name),
       as: Holder(pod: "pod-\(name)", podUID: podUID, since: 0), ttl: .seconds(30),
       deadline: .zero)
-    guard case .granted(let lease) = result else { throw UnexpectedStoreResult() }
-    return lease.token
+    guard case .granted(let grant) = result else { throw UnexpectedStoreResult() }
+    return grant.token
   }
 
   private let key = NamespacedKey(namespace: "demo", key: "a")

@@ -28,7 +28,7 @@ import Testing
     #expect(history.observed == [100...130])
   }
 
-  @Test func holderThatIsGoneBeforeItsLeaseEndsReleasedIt() {
+  @Test func holderThatIsGoneBeforeItsLockExpiresReleasedIt() {
     var history = HolderHistory()
     history.read([Self.lock("a", since: 5)], at: 100)
     #expect(history.read([], at: 102).map(\.kind) == [.ended(.released)])

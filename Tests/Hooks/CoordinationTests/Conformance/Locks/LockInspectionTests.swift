@@ -17,19 +17,19 @@ extension StoreContractTests {
     func keysMayContainSpecialCharacters(kind: StoreKind) async throws {
       let store = try store(kind)
       let keys = Self.specialKeys.map { NamespacedKey(namespace: "odd", key: $0) }
-      var leases: [NamespacedKey: LockGrant] = [:]
+      var grants: [NamespacedKey: LockGrant] = [:]
       // Hold all at once, to show that none collide.
-      for key in keys { leases[key] = try await store.take(key, as: .pod(key.key)) }
-      #expect(leases.count == keys.count)
+      for key in keys { grants[key] = try await store.take(key, as: .pod(key.key)) }
+      #expect(grants.count == keys.count)
       let listed = try await store.keys(deadline: later).filter { $0.namespace == "odd" }
       #expect(Set(listed) == Set(keys))
       #expect(listed.count == keys.count)
       for key in keys {
         let owner = try await store.acquire(key, as: .pod("b"), ttl: .seconds(9), deadline: later)
           .owner
-        #expect(owner?.record.token == leases[key]?.token)
+        #expect(owner?.record.token == grants[key]?.token)
         #expect(owner?.record.holder?.pod == key.key)
-        let token = try #require(leases[key]?.token)
+        let token = try #require(grants[key]?.token)
         #expect(try await store.release(key, token: token, podUID: nil, deadline: later))
         #expect(try await store.isFree(key))
       }

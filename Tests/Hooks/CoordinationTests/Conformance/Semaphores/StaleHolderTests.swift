@@ -151,7 +151,7 @@ extension StoreContractTests {
       try await subject.advanceTime(store.staleAfter * 0.1, key)
       let overLength = try await store.heartbeat(key, tokens[0], as: .pod("p0", uid: "p0"))
         .overLength
-      // With leases the slot's previous owner is unknown. One is free, so it counts as this holder's.
+      // On etcd the slot's previous owner is unknown. One is free, so it counts as this holder's.
       #expect(
         kind.usesEtcdLeases
           ? overLength == .zero : try #require(overLength) >= store.staleAfter * 0.1)

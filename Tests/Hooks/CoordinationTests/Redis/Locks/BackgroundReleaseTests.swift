@@ -132,9 +132,9 @@ import Testing
       }
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
-        var leases: [LockGrant] = []
-        for key in keys { leases.append(try await store.take(key)) }
-        for (key, grant) in zip(keys, leases) {
+        var grants: [LockGrant] = []
+        for key in keys { grants.append(try await store.take(key)) }
+        for (key, grant) in zip(keys, grants) {
           store.releaseInBackground(key, token: grant.token, podUID: nil)
         }
         await services.triggerGracefulShutdown()

@@ -9,13 +9,13 @@ import Testing
   @Test func storesWithDifferentPrefixesAreIsolated() async throws {
     try await withCluster(1, stores: Self.prefixes.map { .prefix($0) }) { cluster in
       let key = NamespacedKey(namespace: "team", key: "a*")
-      var leases: [LockGrant] = []
+      var grants: [LockGrant] = []
       for store in cluster.stores {
-        leases.append(try await store.take(key))
+        grants.append(try await store.take(key))
         _ = try await store.take(NamespacedKey(namespace: "team", key: "b"))
       }
-      #expect(leases.allSatisfy { $0.fencingToken == 1 })
-      for (prefix, grant) in zip(Self.prefixes, leases) {
+      #expect(grants.allSatisfy { $0.fencingToken == 1 })
+      for (prefix, grant) in zip(Self.prefixes, grants) {
         let value = try await cluster.direct[0].command("GET", prefix + "team/a*").string
         #expect(value?.hasPrefix(grant.token.text) == true)
         #expect(try await cluster.direct[0].command("GET", prefix + "_fence/team/a*").integer == 1)
@@ -29,9 +29,9 @@ import Testing
       }
       let first = cluster.stores[1]
       #expect(
-        try await first.release(key, token: leases[1].token, podUID: nil, deadline: later))
+        try await first.release(key, token: grants[1].token, podUID: nil, deadline: later))
       #expect(try await !first.keys(deadline: later).contains(key))
-      #expect(try await cluster.stores[2].isHeld(key, by: leases[2].token))
+      #expect(try await cluster.stores[2].isHeld(key, by: grants[2].token))
     }
   }
 }

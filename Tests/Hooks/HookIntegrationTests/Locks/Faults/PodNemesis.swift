@@ -8,7 +8,7 @@ struct PodNemesis: Sendable {
     case nodeDies, sidecarDies
     /// Shorter than the fence margin, so it must be harmless.
     case sidecarFreezes
-    case sidecarFreezesPastItsLease
+    case sidecarFreezesPastItsGrant
     case webhookRestarts
   }
 
@@ -19,8 +19,8 @@ struct PodNemesis: Sendable {
   func run() async throws {
     var schedule = FaultSchedule<Fault>(
       soaking: [
-        .nodeDies, .sidecarDies, .sidecarDies, .sidecarFreezes, .sidecarFreezesPastItsLease,
-        .sidecarFreezesPastItsLease, .webhookRestarts,
+        .nodeDies, .sidecarDies, .sidecarDies, .sidecarFreezes, .sidecarFreezesPastItsGrant,
+        .sidecarFreezesPastItsGrant, .webhookRestarts,
       ], pauses: 500...Soak.size(1000, soaking: 4000), seed: seed)
     try await withThrowingDiscardingTaskGroup { group in
       while let step = schedule.next() {
@@ -39,7 +39,7 @@ struct PodNemesis: Sendable {
         case (.sidecarDies, let pod?): pod.killSidecar()
         case (.sidecarFreezes, let pod?):
           group.addTask { await contenders.freeze(pod, for: expiration * (step.length / 4)) }
-        case (.sidecarFreezesPastItsLease, let pod?):
+        case (.sidecarFreezesPastItsGrant, let pod?):
           group.addTask {
             await contenders.freeze(
               pod, for: expiration * (1.1 + step.length * (Soak.isOn ? 0.5 : 0.1)))
