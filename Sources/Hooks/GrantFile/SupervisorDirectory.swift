@@ -34,7 +34,9 @@ package struct SupervisorDirectory: Sendable {
 
   package init(path: String) { self.path = path }
 
+  /// The path of the supervisor's executable.
   package var programPath: String { "\(path)/\(Self.programName)" }
+  /// The file that the sidecar writes and the supervisors read.
   package var grantFile: GrantStorage { GrantStorage(path: "\(path)/grant") }
   private var statePath: String { "\(path)/state" }
   private var terminationPath: String { "\(path)/terminating" }

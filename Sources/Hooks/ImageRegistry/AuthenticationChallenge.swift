@@ -1,14 +1,14 @@
 import Core
 
 /// A challenge in a `WWW-Authenticate` header (RFC 9110, section 11.6.1).
-package struct AuthenticationChallenge: Sendable, Hashable {
+struct AuthenticationChallenge: Sendable, Hashable {
   /// The scheme in lower case.
-  package let scheme: String
+  let scheme: String
   /// The parameters, by lower-case name.
-  package private(set) var parameters: [String: String] = [:]
+  private(set) var parameters: [String: String] = [:]
 
   /// Returns the challenges in the header's first 4 KiB, up to the first syntax error.
-  package static func parse(_ header: String) -> [Self] {
+  static func parse(_ header: String) -> [Self] {
     var rest = Array(header.utf8.prefix(4096))[...]
     var challenges: [Self] = []
     while true {

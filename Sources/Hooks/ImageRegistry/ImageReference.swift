@@ -14,6 +14,9 @@ package struct ImageReference: Sendable, Hashable, CustomStringConvertible {
   package let digest: ContentDigest?
   let address: ServerURL
 
+  /// Parses `[host[:port]/]repository[:tag][@digest]`. The defaults are Docker Hub and `latest`.
+  ///
+  /// - Throws: `invalid` if the text has another form.
   package init(_ text: String) throws(RegistryError) {
     let invalid = RegistryError(
       .invalid, "the name is not of the form [host[:port]/]repository[:tag][@sha256:digest]")

@@ -20,6 +20,8 @@ package struct RegistryKeyring: Sendable {
 
   /// Parses `config.json` (`.dockerconfigjson`), or the older `.dockercfg`, which has no `auths`
   /// wrapper. Entries without a password, such as those of credential helpers, are ignored.
+  ///
+  /// - Throws: `invalid` if the bytes are not a JSON object.
   package init(parsing bytes: [UInt8]) throws(RegistryError) {
     guard let root = try? JSONDocument(parsing: bytes, limits: .init(values: 1 << 14)).root,
       root.isObject
@@ -43,7 +45,7 @@ package struct RegistryKeyring: Sendable {
   package mutating func append(_ other: Self) { entries += other.entries }
 
   /// Returns the `Authorization` values to try for a repository, at most four.
-  package func authorizations(registry: String, repository: String) -> [String] {
+  func authorizations(registry: String, repository: String) -> [String] {
     let matching = entries.filter {
       repository.hasPrefix($0.path) && Self.matches(registry, pattern: $0.registry)
     }

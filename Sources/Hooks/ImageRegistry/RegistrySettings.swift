@@ -29,6 +29,7 @@ package struct RegistrySettings: Sendable {
   package var privateOrigins: [HTTPOrigin] = []
   /// The trusted CA certificates; `nil` uses the system's.
   package var tls: NIOSSLContext?
+  /// The HTTP proxies; `nil` connects directly.
   package var proxies: ProxyRules?
   /// Resolves and checks the hosts that are not listed.
   package var resolver = GuardedResolver()

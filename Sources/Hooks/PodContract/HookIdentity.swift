@@ -9,7 +9,7 @@ package final class HookIdentity: Sendable {
   /// The annotation prefix, without the variant.
   package let domain: String
   /// The name of the opt-in annotation, without the prefix.
-  package let guardName: String
+  let guardName: String
   /// The name of the injected container, without the variant.
   package let sidecarName: String
   /// The path of the executable in the image.
@@ -19,6 +19,7 @@ package final class HookIdentity: Sendable {
   /// A DNS label that identifies the installation; `nil` for the default one.
   package let variant: String?
 
+  /// The name of the injected container.
   package let containerName: String
   /// The init container that installs the supervisor if the sidecar is an ordinary container.
   package let installerName: String
@@ -27,6 +28,7 @@ package final class HookIdentity: Sendable {
   /// The supervisor's path in a supervised container.
   package let supervisorPath: String
 
+  /// Opts a Pod in if it is `true`. The reference pages describe the annotations that users set.
   package let guardAnnotation: String
   package let keyAnnotation: String
   package let lengthAnnotation: String
@@ -38,12 +40,15 @@ package final class HookIdentity: Sendable {
   package let resolvedCommandsAnnotation: String
   /// Contains the sidecar's `/etc/resolv.conf` in a Pod that does not use cluster DNS.
   package let resolverAnnotation: String
+  /// Records the fencing token of the claim. It is not updated after admission.
   package let fencingTokenAnnotation: String
   /// Whether a Pod that waits reports Ready: `ready` or `unready`.
   package let standbyAnnotation: String
   /// Is `true` on a Pod with `standby: ready` while it holds its lock or permit.
   package let holderLabel: String
+  /// Marks the admitted Pods, so that the webhook can watch only those.
   package let managedLabel: String
+  /// Contains the ``Token/publicID`` of the Pod's token.
   package let lockIDLabel: String
 
   /// The start of each annotation and label, up to and including the slash.
@@ -80,6 +85,7 @@ package final class HookIdentity: Sendable {
     supervisorPath = Self.supervisorPath(ofSidecar: containerName)
   }
 
+  /// Returns the names of an installation of `exactly-one-pod-hook`.
   package static func exactlyOne(variant: String?) -> HookIdentity {
     HookIdentity(
       domain: "exactly-one-pod-hook.kaidotio.github.io", guardName: "exactly-one-pod",
@@ -87,6 +93,7 @@ package final class HookIdentity: Sendable {
       variant: variant)
   }
 
+  /// Returns the names of an installation of `at-least-semaphore-pod-hook`.
   package static func atLeastSemaphore(variant: String?) -> HookIdentity {
     HookIdentity(
       domain: "at-least-semaphore-pod-hook.kaidotio.github.io",

@@ -10,6 +10,7 @@ package struct PermitTerms: Sendable, Hashable {
   /// The `expiration` annotation: the TTL of the lock that protects the queue of free permits, in
   /// case its holder crashes.
   package var lockSeconds: Int
+  /// How often the holder sends a heartbeat.
   package var heartbeatIntervalSeconds: Int
   /// How long a permit lasts without a heartbeat.
   package var staleThresholdSeconds: Int

@@ -8,14 +8,14 @@ package struct LeaseStoreConfiguration: Sendable {
   /// for each heartbeat and which the API server limits to 256 KiB.
   package static let maximumPermits = 200
   /// The number of waiters per key whose order is stored. Further ones join when there is room.
-  package static let maximumWaiters = 100
+  static let maximumWaiters = 100
 
   /// The namespace of the Leases.
   package var namespace: String
   /// Separates installations that share the namespace.
   package var keyPrefix = ""
   /// How long a waiter stays queued without polling. Its entry is rewritten after a third of this.
-  package var waiterLifetime = Duration.seconds(15)
+  var waiterLifetime = Duration.seconds(15)
   /// How long a Lease must be unchanged and unused before it is deleted.
   package var idleTimeout = Duration.seconds(600)
   /// Whether the process is too short-lived to observe renewals. It then neither watches nor cleans

@@ -4,6 +4,7 @@ package struct EtcdKeyValue: Sendable, Hashable {
   package let value: [UInt8]
   /// The revision at which the key was created. Updates do not change it.
   package let createRevision: Int64
+  /// The revision of the key's last change.
   package let modRevision: Int64
   package let lease: EtcdLease?
 

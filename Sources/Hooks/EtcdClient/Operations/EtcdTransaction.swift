@@ -24,7 +24,9 @@ package struct EtcdTransaction: Sendable {
   }
 
   package var conditions: [EtcdCompare]
+  /// The operations to run if all conditions hold.
   package var success: [Operation]
+  /// The operations to run otherwise.
   package var failure: [Operation]
 
   package init(

@@ -29,6 +29,8 @@ package struct LockInspection: Sendable {
   }
 
   /// Reads one lock.
+  ///
+  /// - Throws: `StoreError`.
   package func report(_ key: NamespacedKey) async throws -> LockReport {
     try await report(key, time.now + Self.timeout)
   }

@@ -44,7 +44,7 @@ package final class SemaphoreGauges: Service {
   }
 
   /// Records that a permit was requested, and starts exporting the semaphore.
-  package func track(_ key: NamespacedKey) {
+  func track(_ key: NamespacedKey) {
     let now = time.now
     tracked.withLock { tracked in
       if tracked[key] != nil {

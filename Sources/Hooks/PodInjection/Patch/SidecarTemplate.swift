@@ -11,6 +11,7 @@ package struct SidecarTemplate: Sendable {
     case last
   }
 
+  /// The image of the sidecar, which also contains the supervisor.
   package var image: String
   /// `Always`, `IfNotPresent` or `Never`; `nil` uses the cluster's default.
   package var imagePullPolicy: String?
@@ -20,6 +21,7 @@ package struct SidecarTemplate: Sendable {
   package var position = Position.first
   /// The probe port, unless the Pod uses it.
   package var probePort: Int
+  /// A Kubernetes quantity, like the other requests and limits.
   package var cpuRequest = "10m"
   package var cpuLimit: String?
   /// The CPU request and limit in a Guaranteed Pod, unless `cpuLimit` is set.

@@ -32,6 +32,7 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case misconfigured
   case storeUnavailable = "store_unavailable"
 
+  /// Whether the API server may create the Pod.
   package var isAllowed: Bool {
     switch self {
     case .notGuarded, .granted, .waiting, .reinvoked, .dryRun: true

@@ -66,6 +66,7 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
     }
   }
 
+  /// The latest valid contents.
   package var value: Value { state.withLock { $0.value } }
 
   /// Reloads the file if it has changed. Returns whether there is a new value.

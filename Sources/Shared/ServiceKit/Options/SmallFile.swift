@@ -2,6 +2,7 @@ import Glibc
 
 /// Reads whole files that are known to be small.
 package enum SmallFile {
+  /// Why a file could not be read.
   package struct Failure: Error, CustomStringConvertible {
     /// A lowercase description, such as "no such file or directory".
     package let reason: String

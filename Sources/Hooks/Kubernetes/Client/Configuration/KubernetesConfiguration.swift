@@ -30,6 +30,7 @@ package struct KubernetesConfiguration: Sendable, CustomStringConvertible {
   package var path = ""
   /// The PEM trust roots, or nil for the system's.
   package var authorities: Source?
+  /// The bearer token.
   package var token: Source?
   /// The PEM client certificate and key.
   package var certificate: (chain: Source, key: Source)?
