@@ -12,6 +12,18 @@ package struct OptionError: Hashable, Sendable, CustomStringConvertible {
   /// A noun phrase that describes valid values: "a whole number from 1 to 65535".
   package let allowed: String
 
+  /// Omits a value that looks secret: a URL with credentials or a query, or the JSON or PEM text of
+  /// a key in place of its path.
+  init(option: String?, variable: String?, value: String?, allowed: String) {
+    self.option = option
+    self.variable = variable
+    self.value = value.flatMap { text in
+      let isURLWithSecret = text.firstRange(of: "://") != nil && text.contains { "@?".contains($0) }
+      return isURLWithSecret || text.hasPrefix("{") || text.hasPrefix("-----") ? nil : text
+    }
+    self.allowed = allowed
+  }
+
   package var description: String {
     let source =
       switch (option, variable) {

@@ -107,6 +107,18 @@ private struct Options: ParsableArguments {
       ])
   }
 
+  @Test(arguments: [
+    "https://me:secret@host", "https://host/v1?key=secret", #"{"private_key": "secret"}"#,
+    "-----BEGIN secret",
+  ])
+  func errorsOmitValuesThatLookSecret(text: String) {
+    #expect(
+      errors(environment: ["MODE": text]) == [
+        "--mode (from the environment variable MODE): missing or invalid; "
+          + "allowed: redlock, etcd, memory"
+      ])
+  }
+
   @Test func longValuesAreCut() {
     let lines = errors("--port", String(repeating: "9", count: 5000))
     #expect(lines.count == 1 && lines.allSatisfy { $0.count < 400 })
