@@ -8,12 +8,13 @@ import JSON
 /// fields are ignored.
 protocol StoreMessage: Codable, Sendable {
   static var maximumBytes: Int { get }
+  static var maximumValues: Int { get }
 }
 
 extension StoreMessage {
   /// Decodes an untrusted body.
   init(decoding body: [UInt8]) throws {
-    let limits = JSONDocument.Limits(bytes: Self.maximumBytes, depth: 8, values: 4096)
+    let limits = JSONDocument.Limits(bytes: Self.maximumBytes, depth: 8, values: Self.maximumValues)
     self = try JSONValue(parsing: body, limits: limits).decode(Self.self)
   }
 

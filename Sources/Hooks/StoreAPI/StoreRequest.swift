@@ -5,6 +5,7 @@ import PodContract
 struct StoreRequest: StoreMessage, Equatable {
   /// Enough for a key in which every byte is escaped.
   static let maximumBytes = 32 << 10
+  static let maximumValues = 256
   /// How long the response to a watch lasts.
   static let watchDuration = Duration.seconds(30)
 

@@ -6,6 +6,7 @@ import PodContract
 /// sidecars do not use. Counts are `UInt32`, so that no sum of them overflows.
 struct StoreResponse: StoreMessage {
   static let maximumBytes = 512 << 10
+  static let maximumValues = 4096
 
   /// Why the request failed.
   var message: String?

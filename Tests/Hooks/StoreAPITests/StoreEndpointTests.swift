@@ -74,6 +74,7 @@ import Testing
       ("waiter", ["id": .string(long)]), ("timeout", "1"), ("timeout", -1),
       ("holder", ["pod": .string(long), "podUID": "uid-0", "since": 1]),
       ("later", [[[[[[[[[1]]]]]]]]]), ("later", .string(String(repeating: "x", count: 32 << 10))),
+      ("later", .array(Array(repeating: 1, count: 256))),
     ]
     for (name, value) in fields {
       #expect(try await refusal(.acquire, body([name: value])) == .invalid, "\(name)")
