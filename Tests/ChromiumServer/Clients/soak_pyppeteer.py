@@ -31,7 +31,7 @@ class Pyppeteer(unittest.TestCase):
         for isolation in ("browser", "context"):
             with self.subTest(isolation=isolation), Stack() as stack:
                 server = stack.start(Server(
-                    "--isolation", isolation, "--allow-private-networks", "--max-command-mib", "3"))
+                    "--isolation", isolation, "--allow-private-networks", "--max-command-bytes", "3MiB"))
                 asyncio.run(asyncio.wait_for(self.visit(server, stack.start(Site())), TIMEOUT))
 
 

@@ -21,7 +21,7 @@ class Commands(unittest.TestCase):
         cls.site = stack.start(Site())
         cls.server = stack.start(Server(
             "--isolation", cls.isolation, "--allow-private-networks", "--prewarm", "0",
-            "--max-command-mib", LIMIT >> 20))
+            "--max-command-bytes", LIMIT))
         cls.client = stack.enter_context(Client(cls.server.browser_url))
         cls.target = cls.client("Target.createTarget", url="about:blank")["targetId"]
         cls.page = cls.client("Target.attachToTarget", targetId=cls.target, flatten=True)["sessionId"]
@@ -51,7 +51,7 @@ class Commands(unittest.TestCase):
                 self.client.socket.send(iter([text[:LIMIT // 2], text[LIMIT // 2:]]) if index % 2 else text)
                 self.assertEqual(self.client.answer(4711), {"id": 4711, "sessionId": self.page, "error": {
                     "code": -32000,
-                    "message": "Runtime.evaluate: the command is larger than 2 MiB (--max-command-mib)"}})
+                    "message": "Runtime.evaluate: the command is larger than 2 MiB (--max-command-bytes)"}})
         self.assertEqual(self.client.evaluate(self.page, "6*7"), 42)
 
     def test_the_limit_is_exact(self):

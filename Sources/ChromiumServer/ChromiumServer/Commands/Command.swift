@@ -3,7 +3,7 @@ import JSON
 /// A command of the Chrome DevTools Protocol: an object with `id`, `method`, `params` and
 /// `sessionId` (https://chromedevtools.github.io/devtools-protocol/).
 struct Command: Sendable {
-  /// The depth limit is Chromium's. `--max-command-mib` limits the size before parsing.
+  /// The depth limit is Chromium's. `--max-command-bytes` limits the size before parsing.
   static var limits: JSONDocument.Limits { .init(bytes: .max, depth: 300, values: 1 << 23) }
 
   let bytes: [UInt8]

@@ -53,12 +53,12 @@ package struct ChromiumOptions: ParsableArguments, Sendable {
 
   // Chromium closes the connection at 100 MiB.
   @Option(
-    "max-command-mib", .integer(in: 1...96),
+    "max-command-bytes", .bytes(in: (1 << 20)...(96 << 20)),
     help: """
-      The maximum size of a command in MiB, from 1 to 96. A command needs about twice its size \
+      The maximum size of a command, from 1MiB to 96MiB. A command needs about twice its size \
       in memory while it is checked.
       """)
-  var maximumCommandMiB = 96
+  var maximumCommandBytes = 96 << 20
 
   @Option(
     "token-file", .file,

@@ -51,7 +51,7 @@ package struct ChromiumProcess: Sendable {
     let sessionMetrics = SessionMetrics()
     let sessions = SessionManager(
       limits: limits, pool: pool, isolation: options.isolation,
-      maximumCommandBytes: options.maximumCommandMiB << 20, metrics: sessionMetrics,
+      maximumCommandBytes: options.maximumCommandBytes, metrics: sessionMetrics,
       logger: logger)
     let check = BrowserHealthCheck(pool, browserMetrics)
     let readiness = Readiness(checks: [check.check])

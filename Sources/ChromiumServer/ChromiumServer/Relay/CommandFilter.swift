@@ -5,7 +5,7 @@ import WebSocket
 /// Collects a client's WebSocket frames into DevTools commands, and applies ``CommandRules`` before
 /// the browser gets any part of a command.
 ///
-/// The large commands of a client share one memory budget (`--max-command-mib`). A command that
+/// The large commands of a client share one memory budget (`--max-command-bytes`). A command that
 /// does not fit is discarded as it arrives. Only that command fails.
 struct CommandFilter {
   enum Step {
@@ -89,7 +89,7 @@ struct CommandFilter {
     reservation.resize(to: 0)
     let limit = reservation.budget.limit
     let subject = size > limit ? "the command is" : "this session's concurrent commands are"
-    discarded = (envelope, "\(subject) larger than \(limit >> 20) MiB (--max-command-mib)")
+    discarded = (envelope, "\(subject) larger than \(limit >> 20) MiB (--max-command-bytes)")
   }
 
   private mutating func finish() -> Step {

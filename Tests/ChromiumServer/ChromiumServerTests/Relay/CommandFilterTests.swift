@@ -119,7 +119,7 @@ import WebSocket
     let outcome = run(joined(frame(oversized), fragments(oversized), frame(large)), size: size)
     let refusal = CommandError(
       id: 8, session: "S", code: -32000,
-      reason: "Page.navigate: the command is larger than 3 MiB (--max-command-mib)")
+      reason: "Page.navigate: the command is larger than 3 MiB (--max-command-bytes)")
     #expect(outcome.replies == [refusal, refusal])
     let isPassed = outcome.passed == joined(frame([1], .ping), frame(large, key: 0))
     #expect(isPassed)
