@@ -55,8 +55,7 @@ def _grace(spec: dict) -> list:
         values = {entry["name"]: entry.get("value", "") for entry in container.get("env") or []}
         stop = (container.get("lifecycle") or {}).get("preStop") or {}
         needed = (stop.get("sleep") or {}).get("seconds", 0) + _seconds(values.get("LAMEDUCK"), LAMEDUCK) \
-            + _seconds(values.get("TERMINATION_GRACE_PERIOD")
-                       or values.get("TERMINATION_GRACE_PERIOD_SECONDS"), GRACE)
+            + _seconds(values.get("TERMINATION_GRACE_PERIOD"), GRACE)
         if spec.get("terminationGracePeriodSeconds", 30) <= needed:
             found.append(f"container {container['name']}: takes {needed} s to shut down,"
                          " so terminationGracePeriodSeconds must be higher")

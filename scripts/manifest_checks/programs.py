@@ -14,10 +14,7 @@ IMAGE = re.compile(r"^localhost/hippocampus/(?!minio[:@])([\w-]+)[:@]")
 _DECLARATION = re.compile(r"@(?:Option|Flag)\b(?P<details>.*?)\bvar (?P<name>\w+)\s*[:=]", re.DOTALL)
 # The declarations of ServiceKit, which also read a variable: @Option("port", …), @Option(secret: "password", …).
 _WITH_VARIABLE = re.compile(r'@(?P<kind>Option|Flag)\(\s*(?P<secret>secret: )?"(?P<name>[\w-]+)"')
-# Option groups, and types that read prefixed options: `StoreCredentials("redis", …)` reads
-# \(store)-ca-file.
 _GROUP = re.compile(r"@OptionGroup\b[^\n]*?\bvar \w+: (\w+)")
-_PREFIXED = re.compile(r'\b([A-Z]\w+)\(\s*"(\w+)",')
 
 
 class Sources:
@@ -43,15 +40,11 @@ class Sources:
             for group in set(_GROUP.findall(text)) - seen:
                 seen.add(group)
                 pending += _definitions(group, modules)
-            for group, prefix in set(_PREFIXED.findall(text)) - seen:
-                seen.add((group, prefix))
-                pending += [re.sub(r"\\\(\w+\)-", f"{prefix}-", other) for other in _definitions(group, modules)
-                            if r")-" in other]
         flags = {flag for text in texts for flag in _flags(text)}
-        read = {name for text in texts for name in _read(text)} & flags
+        read = set()
         for match in (match for text in texts for match in _WITH_VARIABLE.finditer(text)):
             read |= {match["name"], f"{match['name']}-file"} if match["secret"] else {match["name"]}
-        return flags, {environment_variable(name) for name in read} | _variables([*modules.values(), *texts])
+        return flags, {environment_variable(name) for name in read} | _variables(modules.values())
 
     def _imported(self, program: str) -> dict:
         """The files of the program and of all modules that it imports."""
@@ -114,24 +107,9 @@ def _flags(text: str):
             yield f"no-{name}"
 
 
-def _read(text: str) -> set:
-    """Returns the option names that the code reads, excluding those it only declares or rejects."""
-    text = re.sub(r'\.reject\(\s*"[^"]*"', "", _DECLARATION.sub("", text))
-    return set(re.findall(r'"([A-Za-z][\w-]*)"', text))
-
-
 def _variables(texts) -> set:
-    """Returns the variables that have no flag: secrets, and those that a module reads directly."""
-    found = set()
-    for text in texts:
-        found.update(re.findall(r'"([A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+)"', text))
-        secrets = re.findall(r'\.secret\(\s*"([\w-]+)"', text)
-        # A function such as resolveCredentials("remote", …) reads .secret("\(prefix)-password").
-        secrets += [f"{prefix}-{name}" for prefix in re.findall(r'\bresolveCredentials\(\s*"(\w+)"', text)
-                    for name in re.findall(r'\.secret\(\s*"\\\(prefix\)-([\w-]+)"', text)]
-        for secret in secrets:
-            found.update((environment_variable(secret), f"{environment_variable(secret)}_FILE"))
-    return found
+    """Returns the variables that a module reads directly."""
+    return {name for text in texts for name in re.findall(r'"([A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+)"', text)}
 
 
 def _kebab(name: str) -> str:
