@@ -31,8 +31,8 @@ class ImageTests(unittest.TestCase):
                          "Dockerfile: no manifest uses the image localhost/hippocampus/other")
 
     def test_image_variables_are_supported(self):
-        self.assertRegex(self.found("", "AS redis-proxy", "AS redis-proxy\nENV ADDRESS=:1"),
-                         "stage redis-proxy: the program does not support the variable ADDRESS")
+        self.assertRegex(self.found("", "AS redis-proxy", "AS redis-proxy\nENV PORT=1"),
+                         "stage redis-proxy: the program does not support the variable PORT")
 
     def test_a_server_has_the_port_that_it_listens_on(self):
         objects = change(rendered("http-kvs/overlays/dev"), "Deployment/http-kvs",
