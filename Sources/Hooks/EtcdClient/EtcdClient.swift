@@ -88,18 +88,16 @@ package final class EtcdClient: Service, Sendable {
   /// - Parameters:
   ///   - range: The keys to watch.
   ///   - revision: The first revision to report, or nil for changes from now on.
-  ///   - retryTimeout: How long to keep retrying while no member responds.
   ///   - onStart: Called when the watch is established. Every later change is reported.
   ///   - handle: Receives each batch of changes.
-  /// - Throws: ``EtcdError``, `CancellationError`, or the error of `handle`. After `compacted`,
-  ///   read the range again and start a new watch.
+  /// - Throws: `CancellationError`, or ``EtcdError`` if no member responds for 30 seconds or etcd
+  ///   refuses the watch. After `compacted`, read the range again and start a new watch.
   package func watch(
-    _ range: EtcdKeyRange, from revision: Int64? = nil, retryTimeout: Duration = .seconds(30),
+    _ range: EtcdKeyRange, from revision: Int64? = nil,
     onStart: @escaping @Sendable () -> Void = {},
-    handle: @escaping @Sendable ([EtcdEvent]) async throws -> Bool
+    handle: @escaping @Sendable ([EtcdEvent]) async -> Bool
   ) async throws {
-    try await cluster.watch(
-      range, from: revision, retryTimeout: retryTimeout, onStart: onStart, handle: handle)
+    try await cluster.watch(range, from: revision, onStart: onStart, handle: handle)
   }
 
   // MARK: Leases

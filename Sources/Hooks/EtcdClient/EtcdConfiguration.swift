@@ -55,17 +55,13 @@ package struct EtcdTLS: Sendable, Hashable {
   package var certificateFile: String?
   /// The path of the PEM client private key.
   package var keyFile: String?
-  /// The DNS name to verify in the server's certificate, if it differs from the address's host.
-  package var serverName: String?
 
   package init(
-    authorityFile: String? = nil, certificateFile: String? = nil, keyFile: String? = nil,
-    serverName: String? = nil
+    authorityFile: String? = nil, certificateFile: String? = nil, keyFile: String? = nil
   ) {
     self.authorityFile = authorityFile
     self.certificateFile = certificateFile
     self.keyFile = keyFile
-    self.serverName = serverName
   }
 }
 

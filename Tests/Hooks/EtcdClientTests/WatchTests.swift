@@ -89,16 +89,6 @@ import Testing
       try await client.put("w/a", "")
     }
   }
-
-  @Test func aHandlerErrorEndsTheWatch() async throws {
-    struct HandlerError: Error {}
-    try await withCluster(1) { _, client in
-      let revision = try await client.put("w/a", "").header.revision
-      await #expect(throws: HandlerError.self) {
-        try await client.watch(.prefix("w/"), from: revision) { _ in throw HandlerError() }
-      }
-    }
-  }
 }
 
 extension EtcdEvent {

@@ -8,6 +8,9 @@ import Synchronization
 
 /// Routes gRPC calls to the members (servers) of an etcd cluster, with failover and authentication.
 final class EtcdCluster: Sendable {
+  /// How long a watch is retried while no member responds.
+  private static let watchRetryTimeout = TimeAmount.seconds(30)
+
   private let configuration: EtcdConfiguration
   /// One set of connections for each event loop, so that calls need no thread hop.
   private let connections: PerEventLoop<[EtcdEndpoint]>
@@ -169,9 +172,9 @@ final class EtcdCluster: Sendable {
 
   /// Runs a watch, and resumes it on another member after a failure.
   func watch(
-    _ range: EtcdKeyRange, from revision: Int64?, retryTimeout: Duration,
+    _ range: EtcdKeyRange, from revision: Int64?,
     onStart: @escaping @Sendable () -> Void,
-    handle: @escaping @Sendable ([EtcdEvent]) async throws -> Bool
+    handle: @escaping @Sendable ([EtcdEvent]) async -> Bool
   ) async throws {
     let progress = WatchProgress(next: revision)
     let endpoints = endpoints
@@ -191,7 +194,7 @@ final class EtcdCluster: Sendable {
         case .tokenRejected: break
         case .transient, .timedOut: endpoints[index].recordFailure(failure.reason)
         }
-        guard .now() - progress.lastResponse < TimeAmount(retryTimeout) else {
+        guard .now() - progress.lastResponse < Self.watchRetryTimeout else {
           throw attempts.unavailable(endpoints)
         }
       }
@@ -203,7 +206,7 @@ final class EtcdCluster: Sendable {
   private func watch(
     _ range: EtcdKeyRange, at endpoint: EtcdEndpoint, _ progress: WatchProgress,
     onStart: @escaping @Sendable () -> Void,
-    handle: @escaping @Sendable ([EtcdEvent]) async throws -> Bool
+    handle: @escaping @Sendable ([EtcdEvent]) async -> Bool
   ) async throws -> AttemptFailure? {
     let deadline = NIODeadline.now() + TimeAmount(configuration.attemptTimeout)
     // A stream has no deadline, so first check that the member responds.
@@ -228,7 +231,7 @@ final class EtcdCluster: Sendable {
         onStart()
         return true
       case .incomplete: return true
-      case .events(let events): return try await handle(events)
+      case .events(let events): return await handle(events)
       case .ended: return false
       }
     }
@@ -242,7 +245,6 @@ final class EtcdCluster: Sendable {
   /// Returns the auth token, or nil if there are no credentials or authentication is disabled.
   private func authToken(deadline: NIODeadline) async throws(EtcdError) -> String? {
     guard let credentials = configuration.credentials else { return nil }
-    if let cached = tokenCache.cached { return cached }
     let timeout = Duration.nanoseconds((deadline - .now()).nanoseconds)
     return try await tokenCache.token(within: timeout) { [self] in
       // All waiting callers share this request, so it has its own timeout.

@@ -113,9 +113,10 @@ final class EtcdEndpoint: Sendable {
     return new
   }
 
+  /// Reads the TLS files, and creates a transport if they have changed or there is none.
+  ///
   /// - Returns: Whether a new transport was created.
   @discardableResult
-  /// Reads the TLS files, and creates a transport if they have changed or there is none.
   private static func reloadTransport(
     _ state: inout State, _ configuration: EtcdConfiguration, _ address: EtcdAddress,
     _ eventLoop: any EventLoop
@@ -247,7 +248,7 @@ final class EtcdEndpoint: Sendable {
   /// - Returns: The failure that ended the stream, or nil if `handle` stopped it.
   func stream<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, metadata: Metadata, as response: Response.Type,
-    handle: @escaping @Sendable (Response) async throws -> Bool
+    handle: @escaping @Sendable (Response) async -> Bool
   ) async throws -> AttemptFailure? {
     let current: Transport
     switch transport {
@@ -255,7 +256,6 @@ final class EtcdEndpoint: Sendable {
     case .failure(let error): return AttemptFailure(.transient, error.message, mayHaveRun: false)
     }
     let bytes: Transport.Bytes = try ProtobufSerializer<Request>().serialize(request)
-    let handlerError = Mutex<(any Error)?>(nil)
     do {
       return try await current.withStream(descriptor: method, options: callOptions) {
         stream, _ -> AttemptFailure? in
@@ -265,12 +265,7 @@ final class EtcdEndpoint: Sendable {
           case .metadata: break
           case .message(let bytes):
             let response = try ProtobufDeserializer<Response>().deserialize(bytes)
-            do {
-              guard try await handle(response) else { return nil }
-            } catch {
-              handlerError.withLock { $0 = error }
-              throw error
-            }
+            guard await handle(response) else { return nil }
           case .status(let status, _):
             return AttemptFailure(
               code: status.code == .ok ? .unavailable : status.code,
@@ -280,7 +275,6 @@ final class EtcdEndpoint: Sendable {
         return AttemptFailure(.transient, "the stream ended without a status", mayHaveRun: true)
       }
     } catch {
-      if let error = handlerError.withLock({ $0 }) { throw error }
       if Task.isCancelled { throw CancellationError() }
       return AttemptFailure(error, wasSent: true)
     }

@@ -52,11 +52,4 @@ final class EtcdTokenCache: Sendable {
       if case .cached(token) = state { state = .none }
     }
   }
-
-  /// The cached token. The outer optional is nil if it has to be fetched.
-  var cached: String?? {
-    state.withLock { state in
-      if case .cached(let token) = state { .some(token) } else { nil }
-    }
-  }
 }

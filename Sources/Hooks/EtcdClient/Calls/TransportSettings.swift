@@ -26,12 +26,6 @@ struct TransportSettings: Sendable, Equatable {
       throw EtcdError(
         .configuration, "TLS needs a client certificate and its key together, or neither")
     }
-    if let name = tls.serverName, Self.isIPAddress(name), name != address.host {
-      throw EtcdError(
-        .configuration,
-        "the TLS server name must be a DNS name: an IP address can be verified only if it is the host"
-      )
-    }
     files = Files(
       authority: try Self.read("certificate authorities", tls.authorityFile),
       certificate: try Self.read("client certificate", tls.certificateFile),
@@ -49,7 +43,7 @@ struct TransportSettings: Sendable, Equatable {
     }
   }
 
-  static func isIPAddress(_ name: String) -> Bool {
+  private static func isIPAddress(_ name: String) -> Bool {
     (try? SocketAddress(ipAddress: name, port: 0)) != nil
   }
 
@@ -71,9 +65,6 @@ struct TransportSettings: Sendable, Equatable {
           let tls = try? pipeline.handler(type: NIOSSLClientHandler.self)
           try pipeline.addHandler(PingResponder(), position: tls.map { .after($0) } ?? .first)
         }
-      }
-      if let name = configuration.tls(for: address)?.serverName, name != address.host {
-        settings.http2.authority = "\(name):\(address.port)"
       }
     }
     do {
