@@ -32,7 +32,6 @@ package final class LockSidecar: PodSidecar {
   private let timing: LockTiming
   private let store: any LockHolderStore
   private let metrics = LockMetrics()
-  /// Returns Unix time in seconds.
 
   var status: SidecarStatus { runtime.status }
   private var configuration: SidecarConfiguration { runtime.configuration }
@@ -53,15 +52,10 @@ package final class LockSidecar: PodSidecar {
   ///   - logger: Receives the key and the Pod's name as metadata.
   package init(
     configuration: SidecarConfiguration, timing: LockTiming, store: any LockHolderStore,
-    time: any TimeSource = SystemTime(),
-    effects: SidecarEffects, logger: Logger
+    time: any TimeSource = SystemTime(), effects: SidecarEffects, logger: Logger
   ) {
-    let key = configuration.key
-    let waitQueue = SidecarRuntime.WaitQueue(
-      watch: { await store.watchWaitQueue(key, $0, onWakeup: $1) },
-      leave: { try await store.leaveWaitQueue(key, $0, deadline: $1) })
     runtime = SidecarRuntime(
-      .lock, configuration: configuration, waitQueue: waitQueue, time: time, effects: effects,
+      .lock, configuration: configuration, store: store, time: time, effects: effects,
       logger: logger)
     self.timing = timing
     self.store = store

@@ -34,7 +34,6 @@ package final class PermitSidecar: PodSidecar {
   private let settings: PermitSettings
   private let semaphore: Semaphore
   private let metrics = PermitMetrics()
-  /// Returns Unix time in seconds.
 
   var status: SidecarStatus { runtime.status }
   private var store: any PermitHolderStore { semaphore.store }
@@ -55,15 +54,10 @@ package final class PermitSidecar: PodSidecar {
   ///   - logger: Receives the key and the Pod's name as metadata.
   package init(
     configuration: SidecarConfiguration, settings: PermitSettings, semaphore: Semaphore,
-    time: any TimeSource = SystemTime(),
-    effects: SidecarEffects, logger: Logger
+    time: any TimeSource = SystemTime(), effects: SidecarEffects, logger: Logger
   ) {
-    let (key, store) = (configuration.key, semaphore.store)
-    let waitQueue = SidecarRuntime.WaitQueue(
-      watch: { await store.watchWaitQueue(key, $0, onWakeup: $1) },
-      leave: { try await store.leaveWaitQueue(key, $0, deadline: $1) })
     runtime = SidecarRuntime(
-      .permit, configuration: configuration, waitQueue: waitQueue, time: time, effects: effects,
+      .permit, configuration: configuration, store: semaphore.store, time: time, effects: effects,
       logger: logger)
     self.settings = settings
     self.semaphore = semaphore

@@ -14,13 +14,6 @@ import ServiceLifecycle
 /// The "gate" is the sidecar's startup probe. If the Pod has one, the kubelet starts the application
 /// only after it succeeds.
 struct SidecarRuntime: Sendable {
-  /// The store operations on the wait queue of the sidecar's key.
-  struct WaitQueue: Sendable {
-    /// Calls `onWakeup` whenever the waiter should poll again. Runs until cancelled.
-    let watch: @Sendable (Waiter, _ onWakeup: @escaping @Sendable () -> Void) async -> Void
-    let leave: @Sendable (Waiter, _ deadline: Duration) async throws -> Void
-  }
-
   /// The result of one attempt to acquire from the wait queue.
   enum PollResult<Value> {
     case acquired(Value)
@@ -43,12 +36,12 @@ struct SidecarRuntime: Sendable {
   let held: Gauge
 
   private let resource: ResourceKind
-  private let waitQueue: WaitQueue
+  private let store: any WaitQueueStore
   private let acquisitions: Counter
   private let releases: Counter
 
   init(
-    _ resource: ResourceKind, configuration: SidecarConfiguration, waitQueue: WaitQueue,
+    _ resource: ResourceKind, configuration: SidecarConfiguration, store: any WaitQueueStore,
     time: any TimeSource, effects: SidecarEffects, logger: Logger
   ) {
     var logger = logger
@@ -56,7 +49,7 @@ struct SidecarRuntime: Sendable {
     logger[metadataKey: "pod"] = "\(configuration.holder.pod)"
     self.resource = resource
     self.configuration = configuration
-    self.waitQueue = waitQueue
+    self.store = store
     self.time = time
     self.effects = effects
     self.logger = logger
@@ -179,7 +172,9 @@ struct SidecarRuntime: Sendable {
     let wakeup = WakeupSignal()
     return try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
-      group.addTask { [waiter] in await waitQueue.watch(waiter) { wakeup.signal() } }
+      group.addTask { [waiter] in
+        await store.watchWaitQueue(configuration.key, waiter) { wakeup.signal() }
+      }
       while true {
         wakeup.reset()
         try await leaveWaitQueueIfTerminating()
@@ -205,7 +200,8 @@ struct SidecarRuntime: Sendable {
   /// to expire.
   func leaveWaitQueue(deadline: Duration) async {
     do {
-      try await waitQueue.leave(Waiter(id: configuration.token.publicID), deadline)
+      try await store.leaveWaitQueue(
+        configuration.key, Waiter(id: configuration.token.publicID), deadline: deadline)
     } catch {
       logger.info("could not leave the wait queue", metadata: ["reason": "\(error)"])
     }

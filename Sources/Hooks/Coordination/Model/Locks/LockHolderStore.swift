@@ -6,7 +6,7 @@ package import PodContract
 /// Every call takes a deadline on the store's `TimeSource` and returns or throws ``StoreError``
 /// by then. A lock that a failed call may have taken is released in the background. A lock that is
 /// already taken is a result, whereas an unavailable store is an error.
-package protocol LockHolderStore: RunnableStore {
+package protocol LockHolderStore: WaitQueueStore {
   /// Acquires the lock if it is free and no earlier waiter is queued.
   ///
   /// - Parameters:
@@ -22,17 +22,6 @@ package protocol LockHolderStore: RunnableStore {
   func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
   ) async throws(StoreError) -> LockAcquisition
-
-  /// Removes a waiter from the wait queue.
-  func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
-    async throws(StoreError)
-
-  /// Calls `onWakeup` when the lock may be available to this waiter, until the task is cancelled.
-  ///
-  /// A release just before this call also causes a wakeup. Wakeups can be spurious, and are lost if
-  /// a connection fails, so waiters must also poll.
-  func watchWaitQueue(
-    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 
   /// Renews a lock and, if it is a claim, binds it to `holder.podUID`, atomically.
   ///

@@ -9,7 +9,7 @@ package import PodContract
 /// Heartbeat ages use the store's clock and never a client's.
 ///
 /// Deadlines are on the store's `TimeSource`, and errors are as in ``LockHolderStore``.
-package protocol PermitHolderStore: RunnableStore {
+package protocol PermitHolderStore: WaitQueueStore {
   /// How long after its last heartbeat a holder counts as dead.
   var staleAfter: Duration { get }
 
@@ -46,17 +46,6 @@ package protocol PermitHolderStore: RunnableStore {
   func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts)
-
-  /// Removes a waiter from the wait queue.
-  func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
-    async throws(StoreError)
-
-  /// Calls `onWakeup` when a permit may be available to this waiter, until the task is cancelled.
-  ///
-  /// A release just before this call also causes a wakeup. Wakeups can be spurious, and are lost if
-  /// a connection fails, so waiters must also poll.
-  func watchWaitQueue(
-    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 
   /// Renews a permit and, if it is a claim, binds it to `holder.podUID`, atomically.
   ///

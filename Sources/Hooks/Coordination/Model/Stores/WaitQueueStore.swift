@@ -1,0 +1,16 @@
+package import PodContract
+
+/// The operations on the wait queue of a lock or a semaphore that are the same for both.
+package protocol WaitQueueStore: RunnableStore {
+  /// Removes a waiter from the wait queue.
+  func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
+    async throws(StoreError)
+
+  /// Calls `onWakeup` when the lock or a permit may be available to this waiter, until the task is
+  /// cancelled.
+  ///
+  /// A release just before this call also causes a wakeup. Wakeups can be spurious, and are lost if
+  /// a connection fails, so waiters must also poll.
+  func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
+}
