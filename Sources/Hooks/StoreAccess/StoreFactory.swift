@@ -51,22 +51,21 @@ package struct StoreFactory: Sendable {
         client: try leaseClient(), configuration: leaseConfiguration(options), time: time,
         logger: logger)
     case .etcd:
-      var configuration = EtcdLockStore.Configuration()
-      configuration.keyPrefix = options.keyPrefix ?? ""
       return EtcdLockStore(
-        client: etcdClient(options.etcd), configuration: configuration, time: time, logger: logger)
+        client: etcdClient(options.etcd), keyPrefix: options.keyPrefix ?? "", time: time,
+        logger: logger)
     case .redlock:
       let clients = eventLoopGroup.makeIterator().map { eventLoop in
-        RedlockStore.EventLoopClients(
-          eventLoop: eventLoop,
-          clients: options.redis.addresses.map { redisClient(of: $0, options.redis, on: eventLoop) }
+        (
+          eventLoop,
+          options.redis.addresses.map { redisClient(of: $0, options.redis, on: eventLoop) }
         )
       }
       var configuration = RedlockStore.Configuration()
       configuration.keyPrefix = options.keyPrefix ?? ""
       configuration.nodeTimeout = options.redis.timeout
       return RedlockStore(
-        clients: Array(clients), configuration: configuration, time: time, logger: logger)
+        clients: clients, configuration: configuration, time: time, logger: logger)
     }
   }
 
@@ -82,16 +81,12 @@ package struct StoreFactory: Sendable {
         client: try leaseClient(), configuration: leaseConfiguration(options),
         staleAfter: queue.staleAfter, time: time, logger: logger)
     case .etcd:
-      var configuration = EtcdSemaphoreStore.Configuration()
-      configuration.keyPrefix = options.keyPrefix ?? ""
-      configuration.staleAfter = queue.staleAfter
       return EtcdSemaphoreStore(
-        client: etcdClient(options.etcd), configuration: configuration, time: time, logger: logger)
+        client: etcdClient(options.etcd), keyPrefix: options.keyPrefix ?? "",
+        staleAfter: queue.staleAfter, time: time, logger: logger)
     case .redis:
       let clients = eventLoopGroup.makeIterator().map { eventLoop in
-        RedisSemaphoreStore.EventLoopClient(
-          eventLoop: eventLoop, client: redisClient(of: queue.address, options.redis, on: eventLoop)
-        )
+        (eventLoop, redisClient(of: queue.address, options.redis, on: eventLoop))
       }
       var configuration = RedisSemaphoreStore.Configuration()
       configuration.staleAfter = queue.staleAfter
@@ -99,7 +94,7 @@ package struct StoreFactory: Sendable {
       configuration.keyPrefix = options.keyPrefix ?? ""
       configuration.commandTimeout = options.redis.timeout
       return RedisSemaphoreStore(
-        clients: Array(clients), configuration: configuration, time: time, logger: logger)
+        clients: clients, configuration: configuration, time: time, logger: logger)
     }
   }
 

@@ -16,14 +16,6 @@ package import PodContract
 /// not respond, so every write is safe to apply twice, even much later: values are unique to their
 /// attempt, and an abandoned attempt is voided (undone, and blocked from being applied later).
 package final class EtcdLockStore: LockStore {
-  /// The settings of an ``EtcdLockStore``.
-  package struct Configuration: Sendable {
-    /// The prefix of every key in etcd.
-    package var keyPrefix = ""
-
-    package init() {}
-  }
-
   /// The cached state of a lock that this process holds.
   struct HeldLock: HeldEtcdKey {
     var lease: TimedEtcdLease
@@ -42,16 +34,14 @@ package final class EtcdLockStore: LockStore {
   ///
   /// - Parameters:
   ///   - client: The client to use. ``run()`` runs it.
-  ///   - configuration: The key prefix.
+  ///   - keyPrefix: The prefix of every key in etcd.
   ///   - time: The clock that deadlines refer to.
   ///   - logger: Receives failures of background work.
   package init(
-    client: EtcdClient, configuration: Configuration = Configuration(),
-    time: any TimeSource = SystemTime(), logger: Logger
+    client: EtcdClient, keyPrefix: String = "", time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.time = time
-    etcd = EtcdBackend(
-      client: client, keyPrefix: configuration.keyPrefix, time: time, logger: logger)
+    etcd = EtcdBackend(client: client, keyPrefix: keyPrefix, time: time, logger: logger)
     leasePool = EtcdLeasePool(etcd)
     waitQueue = EtcdWaitQueue(etcd)
   }

@@ -18,17 +18,6 @@ package import PodContract
 /// not respond, so every write depends on a key name that is never reused or on a revision. It is
 /// safe to apply twice, even much later.
 package final class EtcdSemaphoreStore: SemaphoreStore {
-  /// The settings of an ``EtcdSemaphoreStore``.
-  package struct Configuration: Sendable {
-    /// The prefix of every key in etcd.
-    package var keyPrefix = ""
-    /// How long after its last heartbeat a holder counts as dead. It is rounded up to whole seconds,
-    /// and etcd raises it to at least 1.5 times its election timeout.
-    package var staleAfter = Duration.seconds(120)
-
-    package init() {}
-  }
-
   /// The cached state of a permit that this process holds.
   struct HeldPermit: HeldEtcdKey {
     var lease: TimedEtcdLease
@@ -49,17 +38,18 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   ///
   /// - Parameters:
   ///   - client: The client to use. ``run()`` runs it.
-  ///   - configuration: The key prefix and the stale threshold.
+  ///   - keyPrefix: The prefix of every key in etcd.
+  ///   - staleAfter: How long after its last heartbeat a holder counts as dead. It is rounded up to
+  ///     whole seconds, and etcd raises it to at least 1.5 times its election timeout.
   ///   - time: The clock that deadlines refer to.
   ///   - logger: Receives failures of background work.
   package init(
-    client: EtcdClient, configuration: Configuration = Configuration(),
+    client: EtcdClient, keyPrefix: String = "", staleAfter: Duration,
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.time = time
-    staleAfter = configuration.staleAfter
-    etcd = EtcdBackend(
-      client: client, keyPrefix: configuration.keyPrefix, time: time, logger: logger)
+    self.staleAfter = staleAfter
+    etcd = EtcdBackend(client: client, keyPrefix: keyPrefix, time: time, logger: logger)
     leasePool = EtcdLeasePool(etcd)
     waitQueue = EtcdWaitQueue(etcd)
     reconciler = EtcdSemaphoreReconciler(etcd)

@@ -56,14 +56,13 @@ struct RedlockNode: Sendable {
   }
 
   func extend(
-    _ keys: RedlockKeys, record: LockRecord, podUID: String, fencingToken: UInt64?,
-    ttl: Duration, timeout: Duration
+    _ keys: RedlockKeys, record: LockRecord, fencingToken: UInt64?, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Vote {
     vote(
       try await server.run(
         RedlockScripts.extend, [keys.lock, keys.fencingCounter],
         [
-          record.token.text, podUID, record.text, milliseconds(ttl),
+          record.token.text, record.holder?.podUID ?? "", record.text, milliseconds(ttl),
           milliseconds(ttl + RedlockKeys.retention), String(fencingToken ?? 0),
         ], timeout))
   }
@@ -126,8 +125,6 @@ struct RedlockNode: Sendable {
       counter: fields[2].integer.flatMap { UInt64(exactly: $0) } ?? 0,
       waiters: fields[3].holders)
   }
-
-  func ping(timeout: Duration) async throws(RedisError) { try await server.ping(timeout: timeout) }
 
   private func vote(_ reply: RESPValue) -> Vote {
     let fields = reply.array ?? []

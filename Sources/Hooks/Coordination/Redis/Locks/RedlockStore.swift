@@ -46,27 +46,17 @@ package final class RedlockStore: LockStore {
   var nodes: [RedlockNode] { connections[0] }
   private var quorum: Int { nodes.count / 2 + 1 }
 
-  /// The connections of one event loop. Tasks on that loop use them without a thread hop.
-  package struct EventLoopClients: Sendable {
-    let eventLoop: any EventLoop
-    let clients: [RedisClient]
-
-    /// Pass one client for each server, in the same order on every event loop.
-    package init(eventLoop: any EventLoop, clients: [RedisClient]) {
-      self.eventLoop = eventLoop
-      self.clients = clients
-    }
-  }
-
   /// Creates a store.
   ///
   /// - Parameters:
-  ///   - perEventLoop: The clients of at least one event loop. ``run()`` runs them.
+  ///   - perEventLoop: For at least one event loop, a client of each server, always in the same
+  ///     order. Tasks on that loop use them without a thread hop. ``run()`` runs them.
   ///   - configuration: The key prefix and the time limits.
   ///   - time: The clock that deadlines and grants refer to.
   ///   - logger: Receives the results of repairs on single servers.
   package init(
-    clients perEventLoop: [EventLoopClients], configuration: Configuration = Configuration(),
+    clients perEventLoop: [(eventLoop: any EventLoop, clients: [RedisClient])],
+    configuration: Configuration = Configuration(),
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
@@ -236,15 +226,13 @@ package final class RedlockStore: LockStore {
       return .notHeld(nil)
     }
     let record = LockRecord(token: grant.token, holder: holder)
-    let podUID = holder.podUID ?? ""
     let keys = keys(of: key)
     let start = time.now
     let timeout = timeout(until: deadline)
     // Wait for every server, to find the ones that lost the lock.
     let tally = await vote { node throws(RedisError) in
       try await node.extend(
-        keys, record: record, podUID: podUID, fencingToken: grant.fencingToken,
-        ttl: ttl, timeout: timeout)
+        keys, record: record, fencingToken: grant.fencingToken, ttl: ttl, timeout: timeout)
     }
     guard tally.ours.count >= quorum else {
       if tally.isCertainlyNotOurs || tally.majorityOwner != nil {
@@ -409,7 +397,7 @@ package final class RedlockStore: LockStore {
   package func members(deadline: Duration) async -> [StoreMember] {
     let timeout = timeout(until: deadline)
     let (_, tally) = await collect { node throws(RedisError) in
-      try await node.ping(timeout: timeout)
+      try await node.server.ping(timeout: timeout)
     }
     return nodes.enumerated().map { index, node in
       StoreMember(name: node.address, failure: tally.failures.first { $0.node == index }?.reason)

@@ -25,17 +25,6 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     package init() {}
   }
 
-  /// The connection of one event loop. Tasks on that loop use it without a thread hop.
-  package struct EventLoopClient: Sendable {
-    let eventLoop: any EventLoop
-    let client: RedisClient
-
-    package init(eventLoop: any EventLoop, client: RedisClient) {
-      self.eventLoop = eventLoop
-      self.client = client
-    }
-  }
-
   private let configuration: Configuration
   /// One connection for each event loop.
   let connections: PerEventLoop<RedisNode>
@@ -48,12 +37,14 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   /// Creates a store.
   ///
   /// - Parameters:
-  ///   - perEventLoop: At least one client, all of the same server. ``run()`` runs them.
+  ///   - perEventLoop: For at least one event loop, a client of the same server. Tasks on that loop
+  ///     use it without a thread hop. ``run()`` runs them.
   ///   - configuration: The key prefix and the time limits.
   ///   - time: The clock that deadlines refer to.
   ///   - logger: Receives the results of background releases.
   package init(
-    clients perEventLoop: [EventLoopClient], configuration: Configuration = Configuration(),
+    clients perEventLoop: [(eventLoop: any EventLoop, client: RedisClient)],
+    configuration: Configuration = Configuration(),
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration

@@ -98,10 +98,8 @@ private func etcdSubject(client: EtcdClient) -> SemaphoreSubject {
   let clock = ManualTime(.running)
   // Starts in the past, so that deadlines on the machine's clock stay in the future.
   clock.advance(by: .seconds(-86_400))
-  var configuration = EtcdSemaphoreStore.Configuration()
-  configuration.staleAfter = SemaphoreSubject.staleAfter
   let store = EtcdSemaphoreStore(
-    client: client, configuration: configuration, time: clock, logger: .silent)
+    client: client, staleAfter: SemaphoreSubject.staleAfter, time: clock, logger: .silent)
   let firstSeen = Observed<[EtcdLease: Duration]>([:])
   return SemaphoreSubject(store: store) { duration, key in
     let before = clock.now

@@ -28,10 +28,7 @@ func withEtcdSemaphores<Result: Sendable>(
   var stores: [EtcdSemaphoreStore] = []
   for _ in 0..<count {
     let store = try await withEtcdClient(servers, configure: configure) { client in
-      var configuration = EtcdSemaphoreStore.Configuration()
-      configuration.keyPrefix = prefix
-      configuration.staleAfter = staleAfter
-      return EtcdSemaphoreStore(client: client, configuration: configuration, logger: .silent)
+      EtcdSemaphoreStore(client: client, keyPrefix: prefix, staleAfter: staleAfter, logger: .silent)
     }
     stores.append(store)
   }

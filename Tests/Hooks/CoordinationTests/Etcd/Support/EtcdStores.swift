@@ -62,10 +62,7 @@ func withEtcdStore<Result: Sendable>(
   _ body: (EtcdLockStore) async throws -> Result
 ) async throws -> Result {
   try await withEtcdClient(servers, configure: configure) { client in
-    var configuration = EtcdLockStore.Configuration()
-    configuration.keyPrefix = prefix
-    let store = EtcdLockStore(
-      client: client, configuration: configuration, time: clock, logger: .silent)
+    let store = EtcdLockStore(client: client, keyPrefix: prefix, time: clock, logger: .silent)
     return try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
       group.addTask { try await store.run() }

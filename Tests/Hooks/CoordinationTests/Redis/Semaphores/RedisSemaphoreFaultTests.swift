@@ -125,11 +125,8 @@ import Testing
     let length = Soak.size(50, soaking: 300)
     try await withSemaphoreRedis { queue in
       let store = RedisSemaphoreStore(
-        clients: [
-          .init(
-            eventLoop: MultiThreadedEventLoopGroup.singleton.any(), client: client(of: queue.server)
-          )
-        ], configuration: .withoutTimeout, logger: .silent)
+        clients: [(MultiThreadedEventLoopGroup.singleton.any(), client(of: queue.server))],
+        configuration: .withoutTimeout, logger: .silent)
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }

@@ -7,7 +7,7 @@ extension RedlockStore {
   /// commands have run.
   func reachesAllServers() async -> Bool {
     for node in nodes {
-      guard (try? await node.ping(timeout: .seconds(60))) != nil else { return false }
+      guard (try? await node.server.ping(timeout: .seconds(60))) != nil else { return false }
     }
     return true
   }

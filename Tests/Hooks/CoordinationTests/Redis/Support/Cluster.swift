@@ -2,6 +2,7 @@ import Coordination
 import Core
 import LocalServers
 import Logging
+import NIOCore
 import NIOPosix
 import PodContract
 import Redis
@@ -55,9 +56,8 @@ func withStores<Result: Sendable>(
 }
 
 /// All connections on one event loop.
-func eventLoopClients(_ clients: [RedisClient]) -> RedlockStore.EventLoopClients {
-  RedlockStore.EventLoopClients(
-    eventLoop: MultiThreadedEventLoopGroup.singleton.any(), clients: clients)
+func eventLoopClients(_ clients: [RedisClient]) -> (any EventLoop, [RedisClient]) {
+  (MultiThreadedEventLoopGroup.singleton.any(), clients)
 }
 
 /// A client that reconnects quickly and never closes a connection by itself.

@@ -36,7 +36,7 @@ func withSemaphoreStores<Result: Sendable>(
   let clients = configurations.map { _ in client(of: server) }
   let stores = zip(clients, configurations).map {
     RedisSemaphoreStore(
-      clients: [.init(eventLoop: MultiThreadedEventLoopGroup.singleton.any(), client: $0)],
+      clients: [(MultiThreadedEventLoopGroup.singleton.any(), $0)],
       configuration: $1, time: clock, logger: .silent)
   }
   return try await withThrowingTaskGroup(of: Void.self) { group in
