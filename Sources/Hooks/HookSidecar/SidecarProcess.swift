@@ -17,7 +17,7 @@ package struct SidecarProcess: Sendable {
   /// - Parameters:
   ///   - configuration: The shared directories and the grace period.
   ///   - probeAddress: Where the probes, `/lock` and `/metrics` are served.
-  ///   - stores: The stores that must run while the sidecar does. If one stops, the process exits.
+  ///   - store: The store that must run while the sidecar does. If it stops, the process exits.
   ///   - registry: The metrics that `/metrics` serves.
   ///   - eventLoopGroup: Runs the probe server.
   ///   - time: The clock of the sidecar that `makeSidecar` creates.
@@ -26,7 +26,7 @@ package struct SidecarProcess: Sendable {
   /// - Throws: `FatalError` if the probe address cannot be bound.
   package init(
     configuration: SidecarConfiguration, probeAddress: ListenAddress,
-    stores: [any RunnableStore], registry: PrometheusRegistry,
+    store: any RunnableStore, registry: PrometheusRegistry,
     eventLoopGroup: any EventLoopGroup, time: any TimeSource = SystemTime(), logger: Logger,
     makeSidecar: (SidecarEffects) -> any PodSidecar
   ) throws(FatalError) {
@@ -44,13 +44,12 @@ package struct SidecarProcess: Sendable {
     let probes = try MonitorServer(
       name: "probes", address: probeAddress, option: "probe-address",
       eventLoopGroup: eventLoopGroup, logger: logger, respond: routes.respond)
-    // Services stop in reverse order, so the stores and probes still work during the release.
+    // Services stop in reverse order, so the store and probes still work during the release.
     runner = ServiceRunner(
-      stores.map {
+      [
         .init(
-          CriticalService(service: StoreService(store: $0), name: "store", logger: logger),
-          name: "store")
-      } + [
+          CriticalService(service: StoreService(store: store), name: "store", logger: logger),
+          name: "store"),
         .init(CriticalService(service: probes, name: "probes", logger: logger), name: "probes"),
         .init(sidecar, name: "sidecar", whenFinished: .stop),
       ], grace: configuration.shutdownLimit, logger: logger)

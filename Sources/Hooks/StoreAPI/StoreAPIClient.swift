@@ -173,7 +173,7 @@ package final class StoreAPIClient: Sendable {
       state.withLock { $0.failures = 0 }
       return value
     } catch {
-      if Task.isCancelled { throw StoreError(.cancelled, key: request.key, quorum: 1, members: 1) }
+      if Task.isCancelled { throw .cancelled(request.key) }
       if let used { discard(used) }
       let isTimeout = error is DeadlineExceededError
       throw failure(request.key, isTimeout ? "no response in \(timeout.inSeconds) s" : "\(error)")
@@ -227,8 +227,6 @@ package final class StoreAPIClient: Sendable {
 
   private func failure(_ key: NamespacedKey, _ reason: String) -> StoreError {
     let address = ListenAddress.tcp(host: settings.host, port: settings.port)
-    return StoreError(
-      .noQuorum, key: key, quorum: 1, members: 1,
-      failures: [.init(member: "the webhook at \(address)", reason: reason)])
+    return .unavailable(key, member: "the webhook at \(address)", reason: reason)
   }
 }

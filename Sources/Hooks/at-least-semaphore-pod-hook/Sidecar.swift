@@ -55,7 +55,7 @@ struct Sidecar: AsyncParsableCommand {
       let configuration = options.sidecar.configuration(now: SystemTime().unixSeconds)
       let process = try SidecarProcess(
         configuration: configuration, probeAddress: options.sidecar.probeAddress(for: identity),
-        stores: [semaphore], registry: telemetry.registry, eventLoopGroup: group,
+        store: semaphore, registry: telemetry.registry, eventLoopGroup: group,
         logger: telemetry.logger
       ) { effects in
         PermitSidecar(

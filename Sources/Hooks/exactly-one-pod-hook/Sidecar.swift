@@ -52,7 +52,7 @@ struct Sidecar: AsyncParsableCommand {
       let configuration = options.sidecar.configuration(now: SystemTime().unixSeconds)
       let process = try SidecarProcess(
         configuration: configuration, probeAddress: options.sidecar.probeAddress(for: identity),
-        stores: [locks], registry: telemetry.registry, eventLoopGroup: group,
+        store: locks, registry: telemetry.registry, eventLoopGroup: group,
         logger: telemetry.logger
       ) { effects in
         LockSidecar(

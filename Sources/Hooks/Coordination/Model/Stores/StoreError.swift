@@ -67,12 +67,15 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     }
   }
 
-  static func cancelled(_ key: NamespacedKey?) -> StoreError {
+  /// The error for a cancelled task.
+  package static func cancelled(_ key: NamespacedKey?) -> StoreError {
     StoreError(.cancelled, key: key, quorum: 1, members: 1)
   }
 
   /// The failure of a store that has a single member.
-  static func unavailable(_ key: NamespacedKey?, member: String, reason: String) -> StoreError {
+  package static func unavailable(_ key: NamespacedKey?, member: String, reason: String)
+    -> StoreError
+  {
     StoreError(
       .noQuorum, key: key, quorum: 1, members: 1, failures: [.init(member: member, reason: reason)])
   }
