@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import LocalServers
+import PodContract
 import Redis
 import TestSupport
 import Testing
