@@ -64,6 +64,7 @@ package struct PodPlanner {
       }
     } else {
       try checkOrdinarySidecar(plan)
+      plan.warnings += try postStartWarnings(plan)
     }
     try await resolveCommands(&plan, lookUp: lookUp)
     orderSidecars(&plan)
@@ -300,6 +301,21 @@ package struct PodPlanner {
       "file capabilities (setcap) are lost under the supervisor in "
         + "\(Self.list(affected.map(\.name))): for low ports set the sysctl "
         + "net.ipv4.ip_unprivileged_port_start"
+    ]
+  }
+
+  /// The kubelet starts ordinary containers in order, and waits for each postStart hook. Supervisors
+  /// skip their hooks while they wait, but an unguarded hook can hold back the sidecar forever.
+  private func postStartWarnings(_ plan: PodPlan) throws -> [String] {
+    let later = plan.containers.drop { !$0.isSupervised }.filter { !$0.isSupervised }
+    let names = try later.map(\.container).filter {
+      try !Self.meshContainers.contains($0.name) && precedesSidecar($0)
+        && $0.node.field("lifecycle", "postStart")?.isObject == true
+    }.map(\.name)
+    guard !names.isEmpty else { return [] }
+    return [
+      "the sidecar starts after the postStart hook of the unguarded \(Self.list(names)): "
+        + "if that hook waits for a guarded container, the Pod never starts"
     ]
   }
 

@@ -91,6 +91,22 @@ import Testing
     #expect(warnings.map { $0.contains("container db;") } == (position == .first ? [] : [true]))
   }
 
+  @Test(arguments: [
+    (["app", "agent"], "agent", true), (["agent", "app"], "agent", false),
+    (["app", "agent"], "", false), (["app", "istio-proxy"], "", false),
+  ])
+  func anUnguardedHookThatCanWaitForTheApplicationCausesAWarning(
+    names: [String], unguarded: String, hasWarning: Bool
+  ) async throws {
+    let hook: JSONValue = ["postStart": ["exec": ["command": ["/register"]]]]
+    let containers = names.map { Pods.container($0, $0 == "app" ? [:] : ["lifecycle": hook]) }
+    let pod = Pods.app(
+      annotations: ["unguarded-containers": .string(unguarded)],
+      spec: ["containers": .array(containers)])
+    let warnings = try await fixture().admit(pod).verdict.response.warnings
+    #expect(warnings.map { $0.contains("unguarded container agent") } == (hasWarning ? [true] : []))
+  }
+
   @Test func reinvocationKeepsTheInstallerAndWrapsNewContainers() async throws {
     let fixture = fixture()
     let first = try await fixture.admit(Pods.app())
