@@ -24,6 +24,7 @@ import Testing
         ).waiters
         #expect(waiters.map(\.podUID) == ["uid-1", "uid-2"])
         #expect(second.logs.lines.contains { $0.contains("ahead=1") })
+        #expect(first.supervisors.published.isEmpty && second.supervisors.published.isEmpty)
 
         first.store.memory.releaseInBackground(
           LockSidecarFixture.key, token: other, podUID: "other-uid")
