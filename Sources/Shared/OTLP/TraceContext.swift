@@ -1,3 +1,5 @@
+import Core
+
 /// The identity of a trace: 16 bytes, not all zero.
 package struct TraceID: Hashable, Sendable, CustomStringConvertible {
   package let high: UInt64
@@ -11,7 +13,7 @@ package struct TraceID: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// 32 lower-case hexadecimal digits.
-  package var description: String { Hexadecimal.text(high) + Hexadecimal.text(low) }
+  package var description: String { String(hexadecimal: SIMD2(high, low)) }
 }
 
 /// The identity of a span within its trace: 8 bytes, not all zero.
@@ -25,7 +27,7 @@ package struct SpanID: Hashable, Sendable, CustomStringConvertible {
   }
 
   /// 16 lower-case hexadecimal digits.
-  package var description: String { Hexadecimal.text(value) }
+  package var description: String { value.hexString }
 }
 
 /// The contents of the `traceparent` and `tracestate` headers
@@ -80,7 +82,7 @@ package struct TraceContext: Hashable, Sendable {
   }
 }
 
-/// Converts between numbers and lowercase hexadecimal digits.
+/// Parses lowercase hexadecimal digits.
 enum Hexadecimal {
   /// Parses up to 16 digits. Returns `nil` if any is not `0`–`9` or `a`–`f`.
   static func value(_ digits: some Sequence<UInt8>) -> UInt64? {
@@ -95,16 +97,5 @@ enum Hexadecimal {
       }
     }
     return result
-  }
-
-  /// Returns exactly 16 digits.
-  static func text(_ value: UInt64) -> String {
-    String(unsafeUninitializedCapacity: 16) { text in
-      for index in 0..<16 {
-        let digit = UInt8(truncatingIfNeeded: value >> UInt64(60 - 4 * index)) & 15
-        text[index] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
-      }
-      return 16
-    }
   }
 }

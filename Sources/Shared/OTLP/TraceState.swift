@@ -1,3 +1,5 @@
+import Core
+
 /// The vendor-specific `tracestate` header, which is validated and propagated unchanged.
 ///
 /// See https://www.w3.org/TR/trace-context/#tracestate-header.
@@ -20,7 +22,7 @@ package struct TraceState: Hashable, Sendable {
   package init?(header: String) {
     var keys: Set<Substring> = []
     for part in header.split(separator: ",", omittingEmptySubsequences: false) {
-      let member = Self.trim(part)
+      let member = part.trimmingBlanks()[...]
       if member.isEmpty { continue }
       guard let equals = member.firstIndex(of: "=") else { return nil }
       let key = member[..<equals]
@@ -48,12 +50,6 @@ package struct TraceState: Hashable, Sendable {
     while length > Self.maximumLength { length -= members.removeLast().utf8.count + 1 }
   }
 
-  private static func trim(_ text: Substring) -> Substring {
-    var trimmed = text.drop { $0 == " " || $0 == "\t" }
-    while let last = trimmed.last, last == " " || last == "\t" { trimmed.removeLast() }
-    return trimmed
-  }
-
   /// Section 3.3.1.3.1: a simple key, or `tenant@system`.
   private static func isKey(_ key: Substring.UTF8View) -> Bool {
     let parts = key.split(separator: UInt8(ascii: "@"), omittingEmptySubsequences: false)
@@ -70,9 +66,8 @@ package struct TraceState: Hashable, Sendable {
     _ part: Substring.UTF8View, maximumLength: Int, allowsLeadingDigit: Bool
   ) -> Bool {
     guard let first = part.first, part.count <= maximumLength else { return false }
-    let isDigit = (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first)
     let isLetter = (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(first)
-    guard isLetter || (isDigit && allowsLeadingDigit) else { return false }
+    guard isLetter || (first.isASCIIDigit && allowsLeadingDigit) else { return false }
     return part.allSatisfy { byte in
       switch byte {
       case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"),

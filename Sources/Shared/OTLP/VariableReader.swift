@@ -43,9 +43,9 @@ struct VariableReader {
       var pairs: [(String, String)] = []
       for part in text.split(separator: ",") {
         let halves = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-        let key = Self.trim(halves[0])
+        let key = halves[0].trimmingWhitespace()
         guard halves.count == 2, !key.isEmpty,
-          let value = PercentEncoding.decodeText(Self.trim(halves[1]).utf8)
+          let value = PercentEncoding.decodeText(halves[1].trimmingWhitespace().utf8)
         else {
           // The value is omitted because headers are secrets.
           reject(name, value: nil, allowed: "key=value pairs, separated by commas")
@@ -56,11 +56,5 @@ struct VariableReader {
       return pairs
     }
     return []
-  }
-
-  private static func trim(_ text: Substring) -> String {
-    var trimmed = text.drop(while: \.isWhitespace)
-    while trimmed.last?.isWhitespace == true { trimmed.removeLast() }
-    return String(trimmed)
   }
 }

@@ -1,3 +1,4 @@
+import Core
 import NIOHTTP1
 
 /// The address at which a client reaches this server, derived from its request headers.
@@ -73,12 +74,5 @@ struct PublicAddress: Hashable {
     authority[(authority.lastIndex(of: "]") ?? authority.startIndex)...].contains(":")
   }
 
-  private static func isPathByte(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-      UInt8(ascii: "0")...UInt8(ascii: "9"):
-      true
-    default: "-._~/".utf8.contains(byte)
-    }
-  }
+  private static func isPathByte(_ byte: UInt8) -> Bool { byte.isAlphanumeric(or: "-._~/") }
 }

@@ -1,3 +1,4 @@
+import Core
 import Crypto
 
 /// The SHA-256 hash of a string, stored inline.

@@ -17,7 +17,7 @@ enum RetryAfter {
     header: String?, milliseconds: String? = nil, now: Int64 = Int64(SystemTime().unixSeconds)
   ) -> Duration? {
     func secondsUntil(_ date: String) -> Double? {
-      HTTPDate.seconds(parsing: trimmed(date), now: now).map { Double($0 - now) }
+      HTTPDate.seconds(parsing: date.trimmingBlanks(), now: now).map { Double($0 - now) }
     }
     let seconds =
       milliseconds.flatMap(number).map { $0 / 1000 }
@@ -33,13 +33,9 @@ enum RetryAfter {
 
   /// Accepts only digits and a decimal point, unlike `Double.init`.
   private static func number(_ text: String) -> Double? {
-    let text = trimmed(text)
+    let text = text.trimmingBlanks()
     guard text.utf8.count <= 32, text.allSatisfy("0123456789.".contains) else { return nil }
     return Double(text)
-  }
-
-  private static func trimmed(_ text: String) -> String {
-    String(text.drop(while: " \t".contains).reversed().drop(while: " \t".contains).reversed())
   }
 }
 

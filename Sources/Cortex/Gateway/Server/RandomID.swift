@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import Synchronization
 
@@ -18,22 +19,4 @@ struct RandomID: Sendable, Hashable {
 
   /// 32 hexadecimal digits.
   var text: String { String(hexadecimal: bits) }
-}
-
-extension String {
-  /// Formats each word as 16 lowercase hexadecimal digits. It allocates only once, because every
-  /// request needs several such strings.
-  init<Words: SIMD<UInt64>>(hexadecimal words: Words, prefix: String = "") {
-    self.init(unsafeUninitializedCapacity: prefix.utf8.count + 16 * words.scalarCount) { buffer in
-      var count = buffer.initialize(fromContentsOf: prefix.utf8)
-      for index in words.indices {
-        for shift in stride(from: 60, through: 0, by: -4) {
-          let digit = UInt8(words[index] >> shift & 15)
-          buffer[count] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
-          count += 1
-        }
-      }
-      return count
-    }
-  }
 }

@@ -1,3 +1,5 @@
+import Core
+
 /// The `x-request-id` that identifies a request in responses and logs.
 enum RequestID {
   /// Returns the client's ID if it is 1 to 128 visible ASCII characters, or else a random one.

@@ -1,3 +1,5 @@
+import Core
+
 /// Collects the fields of the server-sent event that ``ServerSentEventParser`` is reading.
 struct ServerSentEventBuilder: Sendable {
   /// The ID of the last complete event that had one.
@@ -44,7 +46,7 @@ struct ServerSentEventBuilder: Sendable {
 
   private static func milliseconds(_ value: UnsafeBufferPointer<UInt8>) -> Int? {
     guard !value.isEmpty,
-      value.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) })
+      value.allSatisfy(\.isASCIIDigit)
     else { return nil }
     return Int(String(decoding: value, as: UTF8.self))
   }

@@ -157,7 +157,8 @@ package final class RedisEntryStore: EntryStore {
       batch.isLast ? limits.timeToLive : max(limits.timeToLive, configuration.lease)
     var arguments: [RESPArgument] = [
       .bytes(ByteBuffer(bytes: sink.cipher.owner.bytes)),
-      .integer(timeToLive.milliseconds), .integer(configuration.lease.milliseconds),
+      .integer(max(1, timeToLive.inMilliseconds)),
+      .integer(max(1, configuration.lease.inMilliseconds)),
       .integer(Int64(limits.streamBytes)), .integer(Int64(limits.streamEvents)),
       .integer(batch.isLast ? 1 : 0), .integer(Int64(batch.first)),
     ]
@@ -324,13 +325,5 @@ package final class RedisEntryStore: EntryStore {
   /// Sleeps, and returns early if the task is cancelled.
   private func pause(_ duration: Duration) async {
     try? await clock.sleep(until: clock.now + duration)
-  }
-}
-
-extension Duration {
-  /// Whole milliseconds, at least one.
-  var milliseconds: Int64 {
-    let (seconds, attoseconds) = components
-    return max(1, seconds * 1000 + attoseconds / 1_000_000_000_000_000)
   }
 }

@@ -137,7 +137,8 @@ final class RedisStreamWatcher: Sendable {
     // Block only briefly when watching a sample.
     let blockTimeout = streams.count < maximumStreams ? Self.blockTimeout : .milliseconds(50)
     var command = RESPCommand(
-      "XREAD", arguments: ["COUNT", 1, "BLOCK", .integer(blockTimeout.milliseconds), "STREAMS"],
+      "XREAD",
+      arguments: ["COUNT", 1, "BLOCK", .integer(max(1, blockTimeout.inMilliseconds)), "STREAMS"],
       capacity: 64 + 80 * (streams.count + 1))
     command.append(wakeupKey)
     for name in streams.keys { command.append(keys.entries(of: name)) }

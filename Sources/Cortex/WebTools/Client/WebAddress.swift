@@ -23,7 +23,7 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
   ///
   /// - Returns: Nil for another scheme, user information, or an invalid host or port.
   package init?(_ text: some StringProtocol) {
-    let text = text.trimmed
+    let text = text.trimmingWhitespace()[...]
     guard let colon = text.firstIndex(of: ":") else { return nil }
     let scheme = text[..<colon].lowercased()
     let rest = text[text.index(after: colon)...]
@@ -50,7 +50,7 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
 
   /// Resolves a link against this URL (RFC 3986, section 5.2). Returns nil for an unsupported URL.
   package func resolving(_ reference: some StringProtocol) -> WebAddress? {
-    let reference = reference.trimmed
+    let reference = reference.trimmingWhitespace()[...]
     if let colon = reference.firstIndex(where: { ":/?#".contains($0) }), reference[colon] == ":" {
       return WebAddress(reference)
     }
@@ -105,16 +105,5 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
     }
     let joined = segments.joined(separator: "/")
     return joined.hasPrefix("/") ? joined : "/\(joined)"
-  }
-}
-
-extension StringProtocol {
-  /// The text without leading and trailing whitespace.
-  fileprivate var trimmed: Substring {
-    let isBlank: (Character) -> Bool = { $0.isWhitespace }
-    guard let first = firstIndex(where: { !isBlank($0) }),
-      let last = lastIndex(where: { !isBlank($0) })
-    else { return "" }
-    return Substring(self[first...last])
   }
 }

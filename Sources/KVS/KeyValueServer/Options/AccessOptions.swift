@@ -1,3 +1,4 @@
+import Core
 import ArgumentParser
 import ServiceKit
 
@@ -64,11 +65,7 @@ struct AccessOptions: ParsableArguments {
 extension OptionFormat<String> {
   fileprivate static var headerName: Self {
     .string(allowed: "the name of a header") { text in
-      let isName = text.utf8.allSatisfy {
-        $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "_") || (0x30...0x39).contains($0)
-          || (0x61...0x7a).contains($0 | 0x20)
-      }
-      return isName && !text.isEmpty
+      !text.isEmpty && text.utf8.allSatisfy { $0.isAlphanumeric(or: "-_") }
     }
   }
 }

@@ -1,3 +1,4 @@
+import Core
 import ArgumentParser
 import ObjectStore
 import ServiceKit
@@ -101,9 +102,7 @@ struct StoreOptions: ParsableArguments {
   /// Validates a bucket name and drops a trailing slash. Legacy names may contain underscores.
   private static func bucket(_ text: String) -> String? {
     let name = text.hasSuffix("/") ? String(text.dropLast()) : text
-    let isName = name.utf8.allSatisfy {
-      (0x30...0x39).contains($0) || (0x61...0x7a).contains($0 | 0x20) || "-._".utf8.contains($0)
-    }
+    let isName = name.utf8.allSatisfy { $0.isAlphanumeric(or: "-._") }
     return isName && (1...255).contains(name.utf8.count) ? name : nil
   }
 }

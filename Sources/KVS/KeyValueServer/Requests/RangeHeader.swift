@@ -1,3 +1,4 @@
+import Core
 import ObjectStore
 
 /// Parses the values of `Range` and `If-Range` (RFC 9110, sections 14.2 and 13.1.5).
@@ -6,8 +7,10 @@ enum RangeHeader {
   /// nil, and the whole value is sent, as the RFC allows.
   static func range(_ text: String) -> ByteRangeRequest? {
     let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    guard parts.count == 2, "bytes".equalsIgnoringCase(trimmed(parts[0])) else { return nil }
-    let ends = trimmed(parts[1]).split(
+    guard parts.count == 2, "bytes".equalsIgnoringCase(parts[0].trimmingBlanks()) else {
+      return nil
+    }
+    let ends = parts[1].trimmingBlanks().split(
       separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
     guard ends.count == 2 else { return nil }
     if ends[0].isEmpty { return number(ends[1]).map { .suffix($0) } }
@@ -26,13 +29,7 @@ enum RangeHeader {
 
   /// Parses decimal digits. An overflow gives `Int.max`, which exceeds the size of any value.
   private static func number(_ text: Substring) -> Int? {
-    guard !text.isEmpty, text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else { return nil }
+    guard !text.isEmpty, text.utf8.allSatisfy(\.isASCIIDigit) else { return nil }
     return Int(text) ?? .max
-  }
-
-  private static func trimmed(_ text: Substring) -> Substring {
-    var text = text.drop { $0 == " " || $0 == "\t" }
-    while text.last == " " || text.last == "\t" { text.removeLast() }
-    return text
   }
 }

@@ -136,7 +136,7 @@ struct RequestHeaders: Hashable {
   /// Returns the expiry that `x-kvs-ttl` sets, in seconds since 1970, or nil without that header.
   func expires(now: Int64) throws(ErrorResponse) -> Int64? {
     guard let timeToLive else { return nil }
-    guard let seconds = Int(timeToLive), timeToLive.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
+    guard let seconds = Int(timeToLive), timeToLive.utf8.allSatisfy(\.isASCIIDigit),
       (1...Self.maximumTimeToLive).contains(seconds)
     else {
       throw .badRequest("x-kvs-ttl must be a number of seconds from 1 to \(Self.maximumTimeToLive)")

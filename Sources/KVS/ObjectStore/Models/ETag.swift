@@ -1,3 +1,5 @@
+import Core
+
 /// A strong entity tag, which identifies one version of a value (RFC 9110, section 8.8.3).
 ///
 /// `text` is the tag without quotes, and `description` is the tag with them.
@@ -24,17 +26,7 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
     return ETag(high: generator.next(), low: generator.next())
   }
 
-  init(high: UInt64, low: UInt64) { self.init(digits: Self.hex(high) + Self.hex(low)) }
-
-  private static func hex(_ word: UInt64) -> String {
-    String(unsafeUninitializedCapacity: 16) { digits in
-      for index in 0..<16 {
-        let digit = UInt8(truncatingIfNeeded: word >> UInt64(60 - 4 * index)) & 0xf
-        digits[index] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") - 10 + digit
-      }
-      return 16
-    }
-  }
+  init(high: UInt64, low: UInt64) { self.init(digits: String(hexadecimal: SIMD2(high, low))) }
 
   /// Parses an `ETag` header, which some servers send without quotes. Returns nil for a weak tag.
   init?(header text: String) {

@@ -9,7 +9,7 @@ package enum PercentEncoding {
     _ text: String, keepsSlash: Bool = false, to output: inout [UInt8]
   ) {
     for byte in text.utf8 {
-      if isUnreserved(byte) || (keepsSlash && byte == UInt8(ascii: "/")) {
+      if byte.isAlphanumeric(or: "-._~") || (keepsSlash && byte == UInt8(ascii: "/")) {
         output.append(byte)
       } else {
         appendEscape(byte, to: &output)
@@ -42,7 +42,7 @@ package enum PercentEncoding {
     while let byte = iterator.next() {
       switch byte {
       case UInt8(ascii: "%"):
-        guard let high = iterator.next().flatMap(value), let low = iterator.next().flatMap(value)
+        guard let high = iterator.next()?.hexDigitValue, let low = iterator.next()?.hexDigitValue
         else { return nil }
         bytes.append(high << 4 | low)
       case UInt8(ascii: "+") where plusIsSpace: bytes.append(UInt8(ascii: " "))
@@ -60,23 +60,4 @@ package enum PercentEncoding {
   }
 
   private static let hexadecimal = Array("0123456789ABCDEF".utf8)
-
-  private static func value(_ digit: UInt8) -> UInt8? {
-    switch digit {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"): digit - UInt8(ascii: "0")
-    case UInt8(ascii: "a")...UInt8(ascii: "f"): digit - UInt8(ascii: "a") + 10
-    case UInt8(ascii: "A")...UInt8(ascii: "F"): digit - UInt8(ascii: "A") + 10
-    default: nil
-    }
-  }
-
-  private static func isUnreserved(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-      UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."),
-      UInt8(ascii: "_"), UInt8(ascii: "~"):
-      true
-    default: false
-    }
-  }
 }

@@ -1,3 +1,4 @@
+import Core
 import NIOHTTP1
 
 extension HTTPRequestHead {
@@ -31,7 +32,7 @@ extension HTTPRequestHead {
     let colon = authority.lastIndex(of: UInt8(ascii: ":"))
     if let colon, bracket ?? authority.startIndex <= colon {
       let port = authority[authority.index(after: colon)...]
-      guard port.allSatisfy({ (0x30...0x39).contains($0) }) else { return false }
+      guard port.allSatisfy(\.isASCIIDigit) else { return false }
       host = authority[..<colon]
     }
     if host.first == UInt8(ascii: "[") {

@@ -1,3 +1,4 @@
+import Core
 import NIOHTTP1
 
 /// The connection-level properties of a request head, collected in one pass over its headers.
@@ -38,11 +39,6 @@ struct HTTPRequestTraits {
   /// Whether a byte may occur in `host:port` (RFC 3986, section 3.2). This excludes `@` and the
   /// delimiters that end an authority.
   static func isHostByte(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "z"),
-      UInt8(ascii: "A")...UInt8(ascii: "Z"):
-      true
-    default: ".-:[]_~%!$&'()*+,;=".utf8.contains(byte)
-    }
+    byte.isAlphanumeric(or: ".-:[]_~%!$&'()*+,;=")
   }
 }

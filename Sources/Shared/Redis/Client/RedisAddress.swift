@@ -33,7 +33,7 @@ package struct RedisAddress: Sendable, Hashable {
   /// - Throws: A ``RedisError/Kind/configuration`` error, which never quotes a possible password.
   package init(parsing text: String) throws(RedisError) {
     do {
-      self = try Self.parse(Self.trim(text[...]))
+      self = try Self.parse(text.trimmingWhitespace())
     } catch {
       throw RedisError(
         .configuration, address: "", "the address\(Self.quote(text, in: text)) \(error)")
@@ -46,7 +46,9 @@ package struct RedisAddress: Sendable, Hashable {
   package static func list(parsing text: String) throws(RedisError) -> [RedisAddress] {
     var addresses: [RedisAddress] = []
     var errors: [String] = []
-    let parts = text.split(separator: ",", omittingEmptySubsequences: false).map(trim)
+    let parts = text.split(separator: ",", omittingEmptySubsequences: false).map {
+      $0.trimmingWhitespace()
+    }
     for (index, part) in parts.enumerated() {
       do {
         let address = try parse(part)
@@ -99,12 +101,6 @@ package struct RedisAddress: Sendable, Hashable {
     }
     address.database = database
     return address
-  }
-
-  private static func trim(_ text: Substring) -> String {
-    var rest = text.drop(while: \.isWhitespace)
-    while rest.last?.isWhitespace == true { rest.removeLast() }
-    return String(rest)
   }
 
   /// Quotes `part` for an error unless `text` may hold a password. The whole text is checked,

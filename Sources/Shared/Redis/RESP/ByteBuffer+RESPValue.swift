@@ -5,7 +5,6 @@ extension ByteBuffer {
   ///
   /// RESP2 has fewer types. Maps become arrays of alternating keys and values, sets and pushes
   /// become arrays, doubles and verbatim strings become bulk strings, and booleans become 1 or 0.
-  /// Attributes are omitted.
   package mutating func writeRESP(_ value: RESPValue, version: RESPVersion = .three) {
     switch value {
     case .simpleString(let text): writeRESPLine(UInt8(ascii: "+"), text)
@@ -38,10 +37,6 @@ extension ByteBuffer {
       writeEntries(entries, .three)
     case .set(let elements): writeAggregate(UInt8(ascii: "~"), elements, .three)
     case .push(let elements): writeAggregate(UInt8(ascii: ">"), elements, .three)
-    case .attributed(let attributes, let value):
-      writeRESPHeader(UInt8(ascii: "|"), Int64(attributes.count))
-      writeEntries(attributes, .three)
-      writeRESP(value, version: .three)
     case .simpleString, .simpleError, .integer, .bulkString, .array: writeRESP(value)
     }
   }
@@ -59,7 +54,6 @@ extension ByteBuffer {
       writeEntries(entries, .two)
     case .set(let elements), .push(let elements):
       writeAggregate(UInt8(ascii: "*"), elements, .two)
-    case .attributed(_, let value): writeRESP(value, version: .two)
     case .simpleString, .simpleError, .integer, .bulkString, .array:
       writeRESP(value, version: .two)
     }

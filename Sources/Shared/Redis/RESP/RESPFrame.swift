@@ -18,7 +18,7 @@ struct RESPFrame: Sendable {
     case pending
     case complete(RESPValue)
     /// Complete, and the next value belongs to it.
-    case attributes([RESPMapEntry])
+    case attributes
   }
 
   private let kind: Kind
@@ -49,25 +49,21 @@ struct RESPFrame: Sendable {
     }
   }
 
-  init(attributes: [RESPMapEntry]) {
-    kind = .attributes
-    entries = attributes
-    remaining = 1
-  }
-
-  private init(kind: Kind) {
+  private init(kind: Kind, remaining: Int? = nil) {
     self.kind = kind
+    self.remaining = remaining
   }
 
+  static var attributes: RESPFrame { RESPFrame(kind: .attributes, remaining: 1) }
   static var streamedString: RESPFrame { RESPFrame(kind: .streamedString) }
 
   /// The step right after the header: complete only if the aggregate is empty.
   var initialStep: Step { remaining == 0 ? finished : .pending }
 
-  mutating func append(_ value: RESPValue, attach: Bool) -> Step {
+  mutating func append(_ value: RESPValue) -> Step {
     count += 1
     switch kind {
-    case .attributes: return .complete(attach ? .attributed(entries, value) : value)
+    case .attributes: return .complete(value)
     case .streamedString: return .pending
     case .aggregate(let aggregate) where aggregate.valuesPerElement == 1: elements.append(value)
     case .aggregate:
@@ -98,7 +94,7 @@ struct RESPFrame: Sendable {
     case .aggregate(.set): .complete(.set(elements))
     case .aggregate(.push): .complete(.push(elements))
     case .aggregate(.map): .complete(.map(entries))
-    case .aggregate(.attribute): .attributes(entries)
+    case .aggregate(.attribute): .attributes
     case .streamedString: .complete(.bulkString(text))
     case .attributes: .pending
     }

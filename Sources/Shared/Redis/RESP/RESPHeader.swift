@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 
 /// The parsed first line of a value in RESP, the Redis protocol. An aggregate is a value that
@@ -161,6 +162,6 @@ extension String {
       digits.removeFirst()
     }
     return !digits.isEmpty
-      && digits.allSatisfy { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }
+      && digits.allSatisfy(\.isASCIIDigit)
   }
 }

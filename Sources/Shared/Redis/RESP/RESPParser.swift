@@ -4,21 +4,14 @@ package import NIOCore
 ///
 /// Call ``append(_:)`` with received bytes, then ``next()`` until it returns nil. Open aggregates
 /// are kept on an explicit stack, so the cost is linear however the input is nested or split.
+/// Attributes, which servers may put in front of any value, are discarded.
 package struct RESPParser: Sendable {
-  /// What to do with attributes, which servers may put in front of any value.
-  package enum Attributes: Sendable {
-    case discard
-    /// Return `RESPValue.attributed`.
-    case attach
-  }
-
   private enum Expectation {
     case header
     case payload(RESPPayloadKind, length: Int)
   }
 
   private let limits: RESPLimits
-  private let attributes: Attributes
   private var input = ReceiveBuffer()
   private var frames: [RESPFrame] = []
   private var expectation = Expectation.header
@@ -26,9 +19,8 @@ package struct RESPParser: Sendable {
   private var length = 0
   private var failure: RESPError?
 
-  package init(limits: RESPLimits = .client, attributes: Attributes = .discard) {
+  package init(limits: RESPLimits = .client) {
     self.limits = limits
-    self.attributes = attributes
   }
 
   /// Whether no partial value is buffered.
@@ -89,15 +81,15 @@ package struct RESPParser: Sendable {
     while true {
       switch step {
       case .pending: return nil
-      case .attributes(let entries):
-        try push(RESPFrame(attributes: entries), at: start)
+      case .attributes:
+        try push(.attributes, at: start)
         return nil
       case .complete(let value):
         guard let last = frames.indices.last else { return value }
         if frames[last].isStreamedAggregate {
           try count(elements: 1, of: frames[last].count + 1, at: start)
         }
-        step = frames[last].append(value, attach: attributes == .attach)
+        step = frames[last].append(value)
         if case .pending = step { return nil }
         frames.removeLast()
       }

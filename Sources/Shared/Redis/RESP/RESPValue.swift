@@ -37,15 +37,12 @@ package enum RESPValue: Sendable, Hashable {
   case set([RESPValue])
   /// `>3`: an out-of-band message, never the reply to a command.
   case push([RESPValue])
-  /// `|1`: a value with attributes, only from a parser created with `.attach`.
-  indirect case attributed([RESPMapEntry], RESPValue)
 
   /// The value as text: simple, bulk and verbatim strings (UTF-8, repaired) and big numbers.
   package var string: String? {
     switch self {
     case .simpleString(let text), .bigNumber(let text): text
     case .bulkString(let bytes), .verbatim(_, let bytes): String(buffer: bytes)
-    case .attributed(_, let value): value.string
     default: nil
     }
   }
@@ -54,7 +51,6 @@ package enum RESPValue: Sendable, Hashable {
   package var bytes: ByteBuffer? {
     switch self {
     case .bulkString(let bytes), .verbatim(_, let bytes): bytes
-    case .attributed(_, let value): value.bytes
     default: nil
     }
   }
@@ -65,7 +61,6 @@ package enum RESPValue: Sendable, Hashable {
     case .integer(let number): number
     case .simpleString(let text), .bigNumber(let text): Int64(text)
     case .bulkString(let bytes): Int64(String(buffer: bytes))
-    case .attributed(_, let value): value.integer
     default: nil
     }
   }
@@ -74,7 +69,6 @@ package enum RESPValue: Sendable, Hashable {
   package var array: [RESPValue]? {
     switch self {
     case .array(let elements), .set(let elements), .push(let elements): elements
-    case .attributed(_, let value): value.array
     default: nil
     }
   }
@@ -87,7 +81,6 @@ package enum RESPValue: Sendable, Hashable {
       stride(from: 0, to: elements.count, by: 2).map {
         RESPMapEntry(key: elements[$0], value: elements[$0 + 1])
       }
-    case .attributed(_, let value): value.entries
     default: nil
     }
   }
@@ -102,7 +95,6 @@ package enum RESPValue: Sendable, Hashable {
     switch self {
     case .simpleError(let text): text
     case .bulkError(let bytes): String(buffer: bytes)
-    case .attributed(_, let value): value.error
     default: nil
     }
   }
@@ -112,16 +104,10 @@ package enum RESPValue: Sendable, Hashable {
     error.map { text in String(text.prefix { $0 != " " }) }
   }
 
-  package var isNull: Bool {
-    switch self {
-    case .null: true
-    case .attributed(_, let value): value.isNull
-    default: false
-    }
-  }
+  package var isNull: Bool { if case .null = self { true } else { false } }
 }
 
-/// One key and its value in a map or among attributes.
+/// One key and its value in a map.
 package struct RESPMapEntry: Sendable, Hashable {
   package var key: RESPValue
   package var value: RESPValue

@@ -1,3 +1,4 @@
+import Core
 import Glibc
 
 /// The address that a server listens on. It is not a URL: the host may be empty and the port 0.
@@ -31,7 +32,7 @@ package enum ListenAddress: Hashable, Sendable, CustomStringConvertible {
     }
     guard let colon = text.lastIndex(of: ":") else { return nil }
     let digits = text[text.index(after: colon)...]
-    guard !digits.isEmpty, digits.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
+    guard !digits.isEmpty, digits.utf8.allSatisfy(\.isASCIIDigit),
       let port = Int(digits), (0...65535).contains(port)
     else { return nil }
     var host = text[..<colon]

@@ -1,3 +1,4 @@
+import Core
 package import ArgumentParser
 import NIOCore
 
@@ -51,9 +52,8 @@ package struct OptionFormat<Value: Sendable>: Sendable {
       parse: { text in
         var elements: [Element] = []
         for entry in text.split(separator: ",", omittingEmptySubsequences: false) {
-          var trimmed = entry.drop(while: \.isWhitespace)
-          while trimmed.last?.isWhitespace == true { trimmed.removeLast() }
-          guard !trimmed.isEmpty, let element = parse(String(trimmed)) else { return nil }
+          let trimmed = entry.trimmingWhitespace()
+          guard !trimmed.isEmpty, let element = parse(trimmed) else { return nil }
           elements.append(element)
         }
         return elements

@@ -1,3 +1,4 @@
+import Core
 package import NIOHTTP1
 
 /// A client's validated request to upgrade to WebSocket (RFC 6455, section 4.2.1).
@@ -59,10 +60,5 @@ extension HTTPHeaders {
 
 extension String {
   /// Whether the string is a valid header or subprotocol name (RFC 9110, section 5.6.2).
-  package var isHTTPToken: Bool {
-    !isEmpty
-      && utf8.allSatisfy { byte in
-        byte > 0x20 && byte < 0x7f && !"\"(),/:;<=>?@[\\]{}".utf8.contains(byte)
-      }
-  }
+  package var isHTTPToken: Bool { !isEmpty && utf8.allSatisfy(\.isHTTPTokenByte) }
 }

@@ -18,7 +18,6 @@ import Testing
       (.set([1]), "*1\r\n:1\r\n"), (.push([1]), "*1\r\n:1\r\n"),
       (.verbatim(.text, ByteBuffer(string: "a")), "$1\r\na\r\n"),
       (.bulkError(ByteBuffer(string: "ERR a\r\nb")), "-ERR a  b\r\n"),
-      (.attributed([RESPMapEntry(key: "a", value: 1)], 2), ":2\r\n"),
     ] as [(RESPValue, String)])
   func encodesEveryTypeInRESP2(value: RESPValue, wire: String) {
     var buffer = ByteBuffer()

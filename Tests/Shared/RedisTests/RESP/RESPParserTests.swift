@@ -46,15 +46,9 @@ import Testing
     }
   }
 
-  @Test func attachesAttributesIfConfigured() throws {
+  @Test func discardsAttributesInsideAnArray() throws {
     let wire = "*2\r\n|1\r\n+ttl\r\n:3600\r\n:1\r\n:2\r\n"
-    let ttl = RESPMapEntry(key: .simpleString("ttl"), value: 3600)
-    let values = try parseAll(ByteBuffer(string: wire), attributes: .attach)
-    #expect(values == [[.attributed([ttl], 1), 2]])
-    #expect(values.first?.array?.first?.integer == 1)
-    var encoded = ByteBuffer()
-    for value in values { encoded.writeRESP(value) }
-    #expect(String(buffer: encoded) == wire)
+    #expect(try parseAll(wire) == [[1, 2]])
   }
 
   @Test func keepsBinaryPayloads() throws {

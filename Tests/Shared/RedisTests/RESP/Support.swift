@@ -3,10 +3,9 @@ import Redis
 
 /// Everything in `bytes`, given to the parser in one piece.
 func parseAll(
-  _ bytes: ByteBuffer, limits: RESPLimits = .client,
-  attributes: RESPParser.Attributes = .discard
+  _ bytes: ByteBuffer, limits: RESPLimits = .client
 ) throws(RESPError) -> [RESPValue] {
-  var parser = RESPParser(limits: limits, attributes: attributes)
+  var parser = RESPParser(limits: limits)
   parser.append(bytes)
   var values: [RESPValue] = []
   while let value = try parser.next() { values.append(value) }

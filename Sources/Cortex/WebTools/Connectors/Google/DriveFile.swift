@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 
 /// The file or folder that a Google Drive URL refers to.

@@ -33,7 +33,7 @@ enum SlackResource: Hashable {
 
   private static func time(digits: some StringProtocol) -> String? {
     guard (16...20).contains(digits.utf8.count),
-      digits.utf8.allSatisfy({ (0x30...0x39).contains($0) })
+      digits.utf8.allSatisfy(\.isASCIIDigit)
     else { return nil }
     return "\(digits.dropLast(6)).\(digits.suffix(6))"
   }

@@ -1,3 +1,4 @@
+import Core
 import CGumbo
 
 /// An HTML character reference such as `&amp;`, `&#38;` or `&#x26;`

@@ -1,3 +1,5 @@
+import Core
+
 /// Splits HTML into tags and text (https://html.spec.whatwg.org/#tokenization). It skips comments
 /// and an unfinished tag at the end.
 ///
@@ -226,8 +228,6 @@ extension ArraySlice<UInt8> {
 
 extension UInt8 {
   var asciiLowercased: UInt8 { isASCIILetter ? self | 0x20 : self }
-  var isASCIILetter: Bool { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self | 0x20) }
-  var isASCIIDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
   var isHTMLSpace: Bool {
     self == 0x20 || self == 0x0a || self == 0x09 || self == 0x0d || self == 0x0c
   }

@@ -93,15 +93,7 @@ enum FileName {
 
   /// Whether a byte appears in file names without percent-encoding.
   private static func isUnescaped(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-      UInt8(ascii: "0")...UInt8(ascii: "9"):
-      true
-    case dot, UInt8(ascii: "-"), UInt8(ascii: "_"), UInt8(ascii: "~"), UInt8(ascii: "+"),
-      UInt8(ascii: ","), UInt8(ascii: ":"), UInt8(ascii: "@"):
-      true
-    default: false
-    }
+    byte.isAlphanumeric(or: ".-_~+,:@")
   }
 
   private static func digit(_ byte: UInt8) -> UInt8? {

@@ -13,7 +13,9 @@ struct S3Endpoint: Sendable {
   /// Throws `unavailable` if the endpoint or the bucket name is invalid.
   init(_ configuration: S3Configuration, region: String) throws(ObjectStoreError) {
     bucket = configuration.bucket
-    guard (3...255).contains(bucket.utf8.count), bucket.utf8.allSatisfy(\.isBucketCharacter) else {
+    // Legacy buckets and those of other servers may have uppercase letters and underscores.
+    let isName = bucket.utf8.allSatisfy { $0.isAlphanumeric(or: "-._") }
+    guard isName, (3...255).contains(bucket.utf8.count) else {
       throw ObjectStoreError(
         .unavailable, "a bucket name must have 3 to 63 lowercase letters, digits, dots and hyphens")
     }
@@ -44,18 +46,5 @@ struct S3Endpoint: Sendable {
     path.append(UInt8(ascii: "/"))
     PercentEncoding.append(key.text, keepsSlash: true, to: &path)
     return String(decoding: path, as: UTF8.self)
-  }
-}
-
-extension UInt8 {
-  /// Legacy buckets and those of other servers may have uppercase letters and underscores.
-  fileprivate var isBucketCharacter: Bool {
-    switch self {
-    case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-      UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."),
-      UInt8(ascii: "_"):
-      true
-    default: false
-    }
   }
 }

@@ -1,3 +1,5 @@
+import Core
+
 /// Credentials from a profile in the shared AWS files: access keys, or a web identity role.
 struct ProfileCredentials: AWSCredentialSource {
   let environment: AWSEnvironment
@@ -46,7 +48,7 @@ struct AWSProfileFile {
   init(_ text: String, isConfiguration: Bool) {
     var profile: String?
     for line in text.split(whereSeparator: \.isNewline) {
-      let trimmed = String(line).trimmingWhitespace()
+      let trimmed = line.trimmingWhitespace()
       if trimmed.isEmpty || trimmed.hasPrefix("#") || trimmed.hasPrefix(";") { continue }
       if trimmed.hasPrefix("[") {
         profile = Self.name(of: trimmed, isConfiguration: isConfiguration)
@@ -57,7 +59,7 @@ struct AWSProfileFile {
       guard let profile, line.first?.isWhitespace == false,
         let separator = trimmed.firstIndex(of: "=")
       else { continue }
-      let key = String(trimmed[..<separator]).trimmingWhitespace().lowercased()
+      let key = trimmed[..<separator].trimmingWhitespace().lowercased()
       let value = String(trimmed[trimmed.index(after: separator)...])
       profiles[profile]?[key] = Self.withoutComment(value).trimmingWhitespace()
     }
@@ -65,11 +67,11 @@ struct AWSProfileFile {
 
   private static func name(of header: String, isConfiguration: Bool) -> String? {
     guard let end = header.firstIndex(of: "]") else { return nil }
-    let name = String(header[header.index(after: header.startIndex)..<end]).trimmingWhitespace()
+    let name = header[header.index(after: header.startIndex)..<end].trimmingWhitespace()
     guard isConfiguration, name != "default" else { return name }
     let words = name.split(maxSplits: 1, whereSeparator: \.isWhitespace)
     guard words.count == 2, words[0] == "profile" else { return nil }
-    return String(words[1]).trimmingWhitespace()
+    return words[1].trimmingWhitespace()
   }
 
   /// Removes a trailing comment, which must be preceded by whitespace.

@@ -27,12 +27,3 @@ enum SmallTextFile {
     return text
   }
 }
-
-extension String {
-  func trimmingWhitespace() -> String {
-    var rest = self[...]
-    while rest.first?.isWhitespace == true { rest.removeFirst() }
-    while rest.last?.isWhitespace == true { rest.removeLast() }
-    return String(rest)
-  }
-}

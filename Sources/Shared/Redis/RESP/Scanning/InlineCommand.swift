@@ -1,3 +1,4 @@
+import Core
 package import NIOCore
 
 /// Parses Redis inline commands: space-separated words on one line, as typed in telnet.
@@ -62,7 +63,7 @@ package enum InlineCommand {
   /// Decodes an escape sequence and leaves `index` on its last character.
   private static func escape(_ line: Span<UInt8>, _ index: inout Int) -> UInt8 {
     if line[index + 1] == UInt8(ascii: "x"), index + 3 < line.count,
-      let high = hexadecimal(line[index + 2]), let low = hexadecimal(line[index + 3])
+      let high = line[index + 2].hexDigitValue, let low = line[index + 3].hexDigitValue
     {
       index += 3
       return high << 4 | low
@@ -75,15 +76,6 @@ package enum InlineCommand {
     case UInt8(ascii: "b"): 0x08
     case UInt8(ascii: "a"): 0x07
     default: line[index]
-    }
-  }
-
-  private static func hexadecimal(_ byte: UInt8) -> UInt8? {
-    switch byte {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"): byte - UInt8(ascii: "0")
-    case UInt8(ascii: "a")...UInt8(ascii: "f"): byte - UInt8(ascii: "a") + 10
-    case UInt8(ascii: "A")...UInt8(ascii: "F"): byte - UInt8(ascii: "A") + 10
-    default: nil
     }
   }
 
