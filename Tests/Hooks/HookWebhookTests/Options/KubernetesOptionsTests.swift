@@ -22,6 +22,12 @@ import Testing
     #expect(cluster.namespace == "exactly-one-pod-hook")
   }
 
+  @Test func askingForTheReaperWithoutAnAPIServerIsNoError() throws {
+    let webhook = try LockWebhookCommand.read(["--enable-reaper"]).webhook
+    let cluster = try webhook.kubernetes.access(for: .exactlyOne(variant: nil), environment: [:])
+    #expect(webhook.isReaperEnabled && cluster.makeClient() == nil)
+  }
+
   @Test func unusableKubeconfigIsAnErrorOnlyAsAFlag() throws {
     let path = "/nowhere/config"
     let usage = #expect(throws: UsageError.self) { try access(["--kubeconfig", path]) }

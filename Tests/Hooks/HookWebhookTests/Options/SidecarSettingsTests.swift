@@ -162,6 +162,8 @@ import Testing
           PermitTerms(
             length: 12, lockSeconds: 90, heartbeatIntervalSeconds: 7, staleThresholdSeconds: 50)))
     #expect(settings.probeAddress == .tcp(host: "", port: 65530))
+    #expect(settings.sharedDirectory == "/.hippocampus/at-least-semaphore-pod-sidecar")
+    #expect(admitted.pod.command()?.first == settings.sharedDirectory + "/pod-supervisor")
     let directory = "/var/run/secrets/hippocampus"
     #expect(settings.storeArguments.suffix(2) == ["--redis-credentials-directory", directory])
     #expect(admitted.sidecar["volumeMounts"]?[0]?["mountPath"] == .string(directory))
