@@ -24,17 +24,10 @@ package struct Token: Sendable, Hashable {
     return Self.hex(digest.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self).bigEndian })
   }
 
+  /// Sixteen lowercase digits.
   private static func hex(_ bits: UInt64) -> String {
-    String(unsafeUninitializedCapacity: 16) { text in
-      for index in 0..<16 { text[index] = hexDigit(bits >> (60 - 4 * index)) }
-      return 16
-    }
-  }
-
-  /// The lowercase ASCII digit for the lowest four bits.
-  private static func hexDigit(_ bits: UInt64) -> UInt8 {
-    let digit = UInt8(bits & 15)
-    return digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+    let digits = String(bits, radix: 16)
+    return String(repeating: "0", count: 16 - digits.utf8.count) + digits
   }
 
   /// Creates a version 4 UUID (RFC 9562, section 5.4), the permit format that other implementations
@@ -47,25 +40,9 @@ package struct Token: Sendable, Hashable {
   package static func uuid(using generator: inout some RandomNumberGenerator) -> Token {
     let high = (generator.next() as UInt64) & ~0xF000 | 0x4000
     let low = (generator.next() as UInt64) & ~(0b11 << 62) | 0b10 << 62
-    return Token(
-      String(unsafeUninitializedCapacity: 36) { text in
-        var length = 0
-        for (bits, groups) in [(high, [8, 4, 4]), (low, [4, 12])] {
-          var shift = 64
-          for digits in groups {
-            if length > 0 {
-              text[length] = UInt8(ascii: "-")
-              length += 1
-            }
-            for _ in 0..<digits {
-              shift -= 4
-              text[length] = hexDigit(bits >> shift)
-              length += 1
-            }
-          }
-        }
-        return length
-      })
+    let digits = Array((hex(high) + hex(low)).utf8)
+    let groups = [0..<8, 8..<12, 12..<16, 16..<20, 20..<32].map { digits[$0] }
+    return Token(String(decoding: Array(groups.joined(separator: "-".utf8)), as: UTF8.self))
   }
 }
 

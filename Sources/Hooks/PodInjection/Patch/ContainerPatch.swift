@@ -117,11 +117,7 @@ struct ContainerPatch {
   ) {
     guard old != new else { return }
     guard !new.isEmpty else { return patch.remove(pointer(path)) }
-    patch.add(pointer(path)) { writer in
-      writer.beginArray()
-      writer.strings(new)
-      writer.endArray()
-    }
+    patch.add(pointer(path), JSONValue.array(new.map(JSONValue.string)).write)
   }
 
   private func pointer(_ path: [String]) -> JSONPointer {

@@ -59,7 +59,7 @@ struct SidecarContainer {
     if let policy = template.imagePullPolicy { container.field("imagePullPolicy", policy) }
     container.object("resources") { resources.write(to: &$0) }
     container.key("securityContext")
-    container.raw(Self.securityContext)
+    Self.securityContext.write(to: &container)
     container.key("volumeMounts")
     JSONValue.array(mounts).write(to: &container)
   }
@@ -156,28 +156,22 @@ struct SidecarContainer {
       ("POD_NAMESPACE", "metadata.namespace"), ("NODE_NAME", "spec.nodeName"),
     ]
     return fields.map { name, path in
-      var writer = JSONWriter()
-      writer.object { variable in
-        variable.field("name", name)
-        variable.object("valueFrom") { $0.object("fieldRef") { $0.field("fieldPath", path) } }
-      }
-      return writer.bytes
+      let variable: JSONValue = [
+        "name": .string(name), "valueFrom": ["fieldRef": ["fieldPath": .string(path)]],
+      ]
+      return variable.encoded
     }
   }()
 
   /// Complies with the "restricted" Pod Security Standard.
-  private static let securityContext: [UInt8] = {
-    var writer = JSONWriter()
-    writer.object { security in
-      security.field("allowPrivilegeEscalation", false)
-      security.object("capabilities") { $0.array("drop") { $0.string("ALL") } }
-      security.field("privileged", false)
-      security.field("readOnlyRootFilesystem", true)
-      security.field("runAsGroup", 65532)
-      security.field("runAsNonRoot", true)
-      security.field("runAsUser", 65532)
-      security.object("seccompProfile") { $0.field("type", "RuntimeDefault") }
-    }
-    return writer.bytes
-  }()
+  private static let securityContext: JSONValue = [
+    "allowPrivilegeEscalation": false,
+    "capabilities": ["drop": ["ALL"]],
+    "privileged": false,
+    "readOnlyRootFilesystem": true,
+    "runAsGroup": 65532,
+    "runAsNonRoot": true,
+    "runAsUser": 65532,
+    "seccompProfile": ["type": "RuntimeDefault"],
+  ]
 }

@@ -65,7 +65,6 @@ package struct PodManifest {
     }
   }
 
-  let root: JSONNode
   let metadata: JSONNode?
   let spec: JSONNode?
   let labels: JSONNode?
@@ -77,7 +76,6 @@ package struct PodManifest {
   /// - Parameter pod: A Pod or a Pod template.
   /// - Throws: If a field that is read appears twice.
   package init(_ pod: JSONNode) throws(JSONError) {
-    root = pod
     metadata = try pod.field("metadata")
     spec = try pod.field("spec")
     labels = try metadata?.field("labels")
