@@ -43,7 +43,7 @@ struct ClusterServices: Sendable {
         store.lockStore, of: identity.name("reaper"), candidate: replica,
         now: time.unixSeconds, time: time, logger: logger),
       events: PodEventRecorder(
-        client, as: EventReporter(controller: identity.name("webhook"), instance: replica),
+        client, controller: identity.name("webhook"), instance: replica,
         time: time, logger: logger),
       metrics: metrics, time: time, logger: logger)
     let label = identity.lockIDLabel

@@ -8,11 +8,6 @@ package struct AdmissionResponse: Sendable {
     /// The HTTP status: 403 for a policy decision, or 500 for an internal failure.
     package var code: Int
     package var message: String
-
-    package init(code: Int, message: String) {
-      self.code = code
-      self.message = message
-    }
   }
 
   /// Nil if the request is allowed.

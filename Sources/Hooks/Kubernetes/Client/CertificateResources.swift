@@ -82,17 +82,10 @@ package struct CertificateResources: Sendable {
   package func update(
     _ secret: Secret, data: [String: String], removingAnnotation annotation: String?
   ) async throws(KubernetesError) {
-    var object = secret.object
+    var object = JSONValue.object(secret.object)
     object["data"] = Self.encode(data)
-    if let annotation, var metadata = object["metadata"]?.object,
-      var all = metadata["annotations"]?.object
-    {
-      all[annotation] = nil
-      metadata["annotations"] = .object(all)
-      object["metadata"] = .object(metadata)
-    }
-    _ = try await send(
-      "update", secretDescription, .PUT, secretPath, body: JSONValue.object(object).encoded)
+    if let annotation { object["metadata"]?["annotations"]?[annotation] = nil }
+    _ = try await send("update", secretDescription, .PUT, secretPath, body: object.encoded)
   }
 
   /// Reads the MutatingWebhookConfiguration consistently.

@@ -5,7 +5,7 @@ import JSON
 package import NIOCore
 import NIOHTTP1
 
-/// A minimal Kubernetes API client for Pods, pull Secrets and Events.
+/// A minimal Kubernetes API client, with the calls for Pods and pull Secrets.
 ///
 /// Every call has its own timeout. Objects are read in place from the response's JSON, so unused
 /// fields are never decoded.
@@ -46,20 +46,15 @@ package final class KubernetesClient: Sendable {
 
   /// Whether the Pod with this UID exists.
   package func hasPod(_ pod: PodReference) async throws(KubernetesError) -> Bool {
-    do throws(KubernetesError) {
-      let body = try await perform(
-        Request(
-          target: PodSelector.path(pod.namespace, pod: pod.name),
-          accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json",
-          maximumResponseBytes: 8 << 20, timeout: .seconds(5)))
-      guard let root = try? JSONDocument(parsing: body).root,
-        let uid = (try? root.field("metadata", "uid"))?.string
-      else { throw KubernetesError(.malformed, "the response is not a Pod") }
-      return uid == pod.uid
-    } catch {
-      if error.kind == .notFound { return false }
-      throw error
-    }
+    let request = Request(
+      target: PodSelector.path(pod.namespace, pod: pod.name),
+      accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json",
+      maximumResponseBytes: 8 << 20, timeout: .seconds(5))
+    guard let body = try await performIfFound(request) else { return false }
+    guard let root = try? JSONDocument(parsing: body).root,
+      let uid = (try? root.field("metadata", "uid"))?.string
+    else { throw KubernetesError(.malformed, "the response is not a Pod") }
+    return uid == pod.uid
   }
 
   /// Sets a label of the Pod with this UID, or removes it if `value` is nil. Does nothing if the
@@ -67,26 +62,14 @@ package final class KubernetesClient: Sendable {
   package func setLabel(
     _ name: String, to value: String?, of pod: PodReference
   ) async throws(KubernetesError) {
-    var patch = JSONWriter()
-    patch.object {
-      $0.object("metadata") {
-        // The UID is immutable, so this acts as a precondition.
-        $0.field("uid", pod.uid)
-        $0.object("labels") {
-          $0.key(name)
-          if let value { $0.string(value) } else { $0.null() }
-        }
-      }
-    }
-    do throws(KubernetesError) {
-      _ = try await perform(
-        Request(
-          method: .PATCH, target: PodSelector.path(pod.namespace, pod: pod.name), body: patch.bytes,
-          contentType: "application/merge-patch+json", maximumResponseBytes: 8 << 20,
-          timeout: .seconds(5)))
-    } catch {
-      guard error.kind == .notFound else { throw error }
-    }
+    let labels: JSONValue = [name: value.map(JSONValue.string) ?? .null]
+    // The UID is immutable, so it acts as a precondition.
+    let patch: JSONValue = ["metadata": ["uid": .string(pod.uid), "labels": labels]]
+    _ = try await performIfFound(
+      Request(
+        method: .PATCH, target: PodSelector.path(pod.namespace, pod: pod.name), body: patch.encoded,
+        contentType: "application/merge-patch+json", maximumResponseBytes: 8 << 20,
+        timeout: .seconds(5)))
   }
 
   /// Lists objects page by page, with a consistent read
@@ -145,62 +128,6 @@ package final class KubernetesClient: Sendable {
     return Array(file)
   }
 
-  // MARK: Events
-
-  private static let events = "/apis/events.k8s.io/v1/namespaces/"
-
-  /// Creates an Event.
-  ///
-  /// - Parameter time: The current time in RFC 3339 with microseconds.
-  func create(
-    _ event: PodEvent, name: String, by reporter: EventReporter, time: String
-  ) async throws(KubernetesError) {
-    var body = JSONWriter(reserving: 768)
-    body.object {
-      $0.field("apiVersion", "events.k8s.io/v1")
-      $0.field("kind", "Event")
-      $0.object("metadata") {
-        $0.field("name", name)
-        $0.field("namespace", event.pod.namespace)
-      }
-      $0.field("eventTime", time)
-      $0.field("reportingController", reporter.controller)
-      $0.field("reportingInstance", reporter.instance)
-      $0.field("action", event.action)
-      $0.field("reason", event.reason)
-      $0.field("type", event.severity.rawValue)
-      $0.field("note", event.note.prefix(utf8: 1024))
-      $0.object("regarding") {
-        $0.field("apiVersion", "v1")
-        $0.field("kind", "Pod")
-        $0.field("namespace", event.pod.namespace)
-        $0.field("name", event.pod.name)
-        $0.field("uid", event.pod.uid)
-      }
-    }
-    let target = Self.events + PercentEncoding.encode(event.pod.namespace) + "/events"
-    _ = try await perform(
-      Request(method: .POST, target: target, body: body.bytes, timeout: .seconds(10)))
-  }
-
-  /// Updates the series count of an existing Event.
-  func updateSeries(
-    of event: PodEvent, name: String, count: Int, time: String
-  ) async throws(KubernetesError) {
-    var body = JSONWriter()
-    body.object {
-      $0.object("series") {
-        $0.field("count", count)
-        $0.field("lastObservedTime", time)
-      }
-    }
-    let namespace = PercentEncoding.encode(event.pod.namespace)
-    _ = try await perform(
-      Request(
-        method: .PATCH, target: Self.events + "\(namespace)/events/\(PercentEncoding.encode(name))",
-        body: body.bytes, contentType: "application/merge-patch+json", timeout: .seconds(10)))
-  }
-
   // MARK: Requests
 
   /// A request to the API.
@@ -230,6 +157,16 @@ package final class KubernetesClient: Sendable {
       throw error
     } catch {
       throw KubernetesError(.cancelled, "cancelled")
+    }
+  }
+
+  /// Like ``perform(_:)``, but returns nil if the object does not exist.
+  func performIfFound(_ request: Request) async throws(KubernetesError) -> [UInt8]? {
+    do throws(KubernetesError) {
+      return try await perform(request)
+    } catch {
+      guard error.kind == .notFound else { throw error }
+      return nil
     }
   }
 
@@ -308,17 +245,5 @@ package final class KubernetesClient: Sendable {
     } catch {
       throw failure(error)
     }
-  }
-}
-
-extension String {
-  /// Returns the longest prefix of at most `count` UTF-8 bytes.
-  fileprivate func prefix(utf8 count: Int) -> String {
-    guard utf8.count > count else { return self }
-    var end = utf8.index(utf8.startIndex, offsetBy: count)
-    while end > startIndex, end.samePosition(in: unicodeScalars) == nil {
-      end = utf8.index(before: end)
-    }
-    return String(self[..<end])
   }
 }

@@ -76,7 +76,7 @@ import Testing
     try await withLocalProcesses { processes in
       let fixture = try await Fixture(processes)
       let access = try KubernetesConfiguration(
-        kubeconfig: await processes.startKubernetesServer().kubeconfig,
+        kubeconfigs: [await processes.startKubernetesServer().kubeconfig],
         readFile: ClusterAccess.readFile)
       let client = KubernetesClient(
         access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,

@@ -22,7 +22,7 @@ struct ReaperCluster {
       let cluster = ReaperCluster(
         client: KubernetesClient(
           try KubernetesConfiguration(
-            kubeconfig: server.kubeconfig, readFile: ClusterAccess.readFile),
+            kubeconfigs: [server.kubeconfig], readFile: ClusterAccess.readFile),
           eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
           readFile: ClusterAccess.readFile))
       try await body(cluster)

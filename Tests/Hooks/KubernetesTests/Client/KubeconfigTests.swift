@@ -14,7 +14,7 @@ struct KubeconfigTests {
        "clusters":[{"name":"c","cluster":\(cluster)}],
        "users":[{"name":"u","user":\(user)}]}
       """
-    return try KubernetesConfiguration(kubeconfig: "/etc/kube/config") { path in
+    return try KubernetesConfiguration(kubeconfigs: ["/etc/kube/config"]) { path in
       #expect(path == "/etc/kube/config")
       return Array(text.utf8)
     }
@@ -120,7 +120,7 @@ struct KubeconfigTests {
   @Test("Unsupported YAML is rejected with its line and a workaround")
   func rejectsUnsupportedYAML() {
     let error = #expect(throws: KubernetesError.self) {
-      try KubernetesConfiguration(kubeconfig: "config") { _ in
+      try KubernetesConfiguration(kubeconfigs: ["config"]) { _ in
         Array("kind: Config\nusers: *all\n".utf8)
       }
     }

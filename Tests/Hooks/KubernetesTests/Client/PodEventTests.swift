@@ -28,7 +28,7 @@ struct PodEventTests {
     time.advance(by: .milliseconds(6))
     try await StubAPIServer.with([.json(201, "{}"), .json("{}")]) { client, api in
       let events = PodEventRecorder(
-        client, as: EventReporter(controller: "example.com/hook", instance: "hook-1"),
+        client, controller: "example.com/hook", instance: "hook-1",
         time: time,
         logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
       let requests = try await withThrowingTaskGroup(of: Void.self) { group in

@@ -67,6 +67,7 @@ struct WatchEventTests {
     splitter.append([UInt8](repeating: 0x61, count: 10))
     #expect(try splitter.next() == nil)
     splitter.append([0x61])
-    #expect(throws: LineSplitter.TooLong.self) { try splitter.next() }
+    let error = #expect(throws: KubernetesError.self) { try splitter.next() }
+    #expect(error?.kind == .tooLarge)
   }
 }

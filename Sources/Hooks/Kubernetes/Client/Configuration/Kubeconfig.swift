@@ -92,12 +92,7 @@ struct Kubeconfig {
 }
 
 extension KubernetesConfiguration {
-  /// Loads the current context of a kubeconfig file.
-  package init(kubeconfig path: String, readFile: FileReader) throws(KubernetesError) {
-    try self.init(kubeconfigs: [path], readFile: readFile)
-  }
-
-  /// Loads the current context of several kubeconfig files, as listed in `KUBECONFIG`. Missing
+  /// Loads the current context of one or more kubeconfig files, as listed in `KUBECONFIG`. Missing
   /// files are skipped.
   package init(kubeconfigs paths: [String], readFile: FileReader) throws(KubernetesError) {
     var files: [KubeconfigFile] = []

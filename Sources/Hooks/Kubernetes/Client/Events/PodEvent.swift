@@ -25,16 +25,3 @@ package struct PodEvent: Sendable, Hashable {
     self.note = note
   }
 }
-
-/// The controller that reports Events.
-package struct EventReporter: Sendable {
-  /// The controller's name, such as `example.com/controller`.
-  package let controller: String
-  /// The name of this replica.
-  package let instance: String
-
-  package init(controller: String, instance: String) {
-    self.controller = controller
-    self.instance = instance.isEmpty ? "unknown" : String(instance.prefix(128))
-  }
-}

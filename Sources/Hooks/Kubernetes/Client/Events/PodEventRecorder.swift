@@ -1,3 +1,5 @@
+import JSON
+import NIOHTTP1
 package import Core
 package import Logging
 
@@ -7,9 +9,9 @@ package import Logging
 /// full.
 package struct PodEventRecorder: Sendable {
   private let client: KubernetesClient
-  private let reporter: EventReporter
+  private let controller: String
+  private let instance: String
   private let time: any TimeSource
-  /// Returns the current time in RFC 3339 with microseconds.
   private let logger: Logger
   private let queue: AsyncStream<PodEvent>
   private let continuation: AsyncStream<PodEvent>.Continuation
@@ -24,11 +26,16 @@ package struct PodEventRecorder: Sendable {
     RFC3339Timestamp.text(unixMilliseconds: time.unixMilliseconds).dropLast() + "000Z"
   }
 
+  /// - Parameters:
+  ///   - controller: The reporting controller's name, such as `example.com/controller`.
+  ///   - instance: The name of this replica.
   package init(
-    _ client: KubernetesClient, as reporter: EventReporter, time: any TimeSource, logger: Logger
+    _ client: KubernetesClient, controller: String, instance: String, time: any TimeSource,
+    logger: Logger
   ) {
     self.client = client
-    self.reporter = reporter
+    self.controller = controller
+    self.instance = instance.isEmpty ? "unknown" : String(instance.prefix(128))
     self.time = time
     self.logger = logger
     (queue, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.capacity))
@@ -54,12 +61,22 @@ package struct PodEventRecorder: Sendable {
   }
 
   private func send(_ event: PodEvent, _ action: EventDeduplicator.Action) async {
+    let namespace = PercentEncoding.encode(event.pod.namespace)
+    let path = "/apis/events.k8s.io/v1/namespaces/\(namespace)/events"
     do throws(KubernetesError) {
       switch action {
       case .create(let name):
-        try await client.create(event, name: name, by: reporter, time: eventTime)
+        let body = object(for: event, name: name).encoded
+        _ = try await client.perform(
+          .init(method: .POST, target: path, body: body, timeout: .seconds(10)))
       case .update(let name, let count):
-        try await client.updateSeries(of: event, name: name, count: count, time: eventTime)
+        let patch: JSONValue = [
+          "series": ["count": .number(String(count)), "lastObservedTime": .string(eventTime)]
+        ]
+        _ = try await client.perform(
+          .init(
+            method: .PATCH, target: "\(path)/\(PercentEncoding.encode(name))", body: patch.encoded,
+            contentType: "application/merge-patch+json", timeout: .seconds(10)))
       case .suppress: break
       }
     } catch {
@@ -67,5 +84,24 @@ package struct PodEventRecorder: Sendable {
         "event could not be reported",
         metadata: ["event": "\(event.reason)", "reason": "\(error)"])
     }
+  }
+
+  private func object(for event: PodEvent, name: String) -> JSONValue {
+    let pod = event.pod
+    return [
+      "apiVersion": "events.k8s.io/v1", "kind": "Event",
+      "metadata": ["name": .string(name), "namespace": .string(pod.namespace)],
+      "eventTime": .string(eventTime),
+      "reportingController": .string(controller),
+      "reportingInstance": .string(instance),
+      "action": .string(event.action),
+      "reason": .string(event.reason),
+      "type": .string(event.severity.rawValue),
+      "note": .string(event.note.truncated(toBytes: 1024)),
+      "regarding": [
+        "apiVersion": "v1", "kind": "Pod", "namespace": .string(pod.namespace),
+        "name": .string(pod.name), "uid": .string(pod.uid),
+      ],
+    ]
   }
 }

@@ -20,35 +20,32 @@ package struct LeaseClient: ObjectSelector {
 
   /// Returns the Lease, or nil if there is none.
   package func get(_ name: String) async throws(KubernetesError) -> KubernetesLease? {
-    do throws(KubernetesError) {
-      return try await send(.init(target: path(of: name)))
-    } catch {
-      guard error.kind == .notFound else { throw error }
+    guard let body = try await client.performIfFound(.init(target: path(of: name))) else {
       return nil
     }
+    return try decode(body)
   }
 
   /// Creates a Lease. The error is `conflict` if it exists.
   package func create(_ lease: KubernetesLease) async throws(KubernetesError) -> KubernetesLease {
-    try await send(.init(method: .POST, target: path, body: lease.encoded))
+    try decode(await client.perform(.init(method: .POST, target: path, body: lease.encoded)))
   }
 
   /// Replaces a Lease. The error is `conflict` or `notFound` if it changed since it was read.
   package func update(_ lease: KubernetesLease) async throws(KubernetesError) -> KubernetesLease {
-    try await send(.init(method: .PUT, target: path(of: lease.name), body: lease.encoded))
+    try decode(
+      await client.perform(.init(method: .PUT, target: path(of: lease.name), body: lease.encoded)))
   }
 
   /// Deletes a Lease. The error is `conflict` or `notFound` if it changed since it was read.
   package func delete(_ lease: KubernetesLease) async throws(KubernetesError) {
-    var options = JSONWriter()
-    options.object {
-      $0.object("preconditions") {
-        $0.field("uid", lease.uid ?? "")
-        $0.field("resourceVersion", String(lease.version))
-      }
-    }
+    let options: JSONValue = [
+      "preconditions": [
+        "uid": .string(lease.uid ?? ""), "resourceVersion": .string(String(lease.version)),
+      ]
+    ]
     _ = try await client.perform(
-      .init(method: .DELETE, target: path(of: lease.name), body: options.bytes))
+      .init(method: .DELETE, target: path(of: lease.name), body: options.encoded))
   }
 
   /// Succeeds if this client may get, create and update Leases. Changes nothing.
@@ -81,10 +78,7 @@ package struct LeaseClient: ObjectSelector {
 
   private func path(of name: String) -> String { "\(path)/\(PercentEncoding.encode(name))" }
 
-  private func send(
-    _ request: KubernetesClient.Request
-  ) async throws(KubernetesError) -> KubernetesLease {
-    let body = try await client.perform(request)
+  private func decode(_ body: [UInt8]) throws(KubernetesError) -> KubernetesLease {
     guard let root = try? JSONDocument(parsing: body).root else {
       throw KubernetesError(.malformed, "the response is not JSON")
     }

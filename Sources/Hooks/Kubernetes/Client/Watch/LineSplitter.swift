@@ -1,6 +1,5 @@
 /// Splits the body of a Kubernetes watch response into lines of bounded length, one per event.
 struct LineSplitter {
-  struct TooLong: Error {}
 
   /// The maximum line length in bytes.
   let limit: Int
@@ -12,6 +11,10 @@ struct LineSplitter {
 
   init(limit: Int) { self.limit = limit }
 
+  private var tooLong: KubernetesError {
+    KubernetesError(.tooLarge, "an event has more than \(limit) bytes")
+  }
+
   mutating func append(_ chunk: some Collection<UInt8>) {
     if start > 0 {
       bytes.removeFirst(start)
@@ -22,20 +25,24 @@ struct LineSplitter {
   }
 
   /// Returns the next non-empty line without its newline, or nil if more bytes are needed.
-  mutating func next() throws(TooLong) -> [UInt8]? {
+  mutating func next() throws(KubernetesError) -> [UInt8]? {
     while true {
       guard let end = bytes[scanned...].firstIndex(of: UInt8(ascii: "\n")) else {
         scanned = bytes.count
-        if scanned - start > limit { throw TooLong() }
+        if scanned - start > limit { throw tooLong }
         if start == scanned {
           // Free the buffer, so that a large event does not stay in memory.
           bytes = []
-          (start, scanned) = (0, 0)
+          start = 0
+          scanned = 0
         }
         return nil
       }
-      defer { (start, scanned) = (end + 1, end + 1) }
-      if end - start > limit { throw TooLong() }
+      defer {
+        start = end + 1
+        scanned = start
+      }
+      if end - start > limit { throw tooLong }
       if end > start { return Array(bytes[start..<end]) }
     }
   }

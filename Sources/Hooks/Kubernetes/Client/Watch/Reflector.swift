@@ -118,7 +118,7 @@ package struct Reflector<Object: Sendable>: Sendable {
     var lines = LineSplitter(limit: WatchEvent.maximumBytes)
     while let chunk = try await KubernetesClient.next(of: response) {
       lines.append(chunk.readableBytesView)
-      while let line = try Self.line(&lines) {
+      while let line = try lines.next() {
         let (event, next) = try WatchEvent.parse(line)
         switch event {
         case .upserted(let node): await receive(.upserted(try decode(node)))
@@ -127,14 +127,6 @@ package struct Reflector<Object: Sendable>: Sendable {
         }
         if !next.isEmpty { version = next }
       }
-    }
-  }
-
-  private static func line(_ lines: inout LineSplitter) throws(KubernetesError) -> [UInt8]? {
-    do throws(LineSplitter.TooLong) {
-      return try lines.next()
-    } catch {
-      throw KubernetesError(.tooLarge, "an event has more than \(lines.limit) bytes")
     }
   }
 }
