@@ -1,7 +1,6 @@
 package import Coordination
-import Core
-package import HookStatus
-import PodContract
+package import Core
+package import PodContract
 
 /// The stores in which an admission webhook keeps its locks or semaphores.
 package enum HookStore: Sendable {
@@ -9,23 +8,26 @@ package enum HookStore: Sendable {
   /// The permits, the locks for leader election and Redis, and recent usage for the status page.
   case semaphores(any SemaphoreStore, locks: any LockStore, history: PermitHistory)
 
-  var lockStore: any LockStore {
+  package var lockStore: any LockStore {
     switch self {
     case .locks(let store), .semaphores(_, let store, _): store
     }
   }
 
+  /// Creates the status page and JSON API of these stores.
+  ///
   /// - Parameter replica: The name of this webhook Pod.
-  func operatorView(
+  package func operatorView(
     identity: HookIdentity, replica: String, time: any TimeSource
   ) -> any OperatorViewService {
     switch self {
     case .locks(let locks):
-      makeOperatorView(of: locks, identity: identity, replica: replica, time: time)
+      return OperatorView(
+        identity, replica: replica, .locks, .locks(locks), stores: [locks], time: time)
     case .semaphores(let permits, let locks, let history):
-      makeOperatorView(
-        of: permits, locks: locks, history: history, identity: identity, replica: replica,
-        time: time)
+      return OperatorView(
+        identity, replica: replica, .semaphores, .semaphores(permits), stores: [permits, locks],
+        permitLifetime: permits.staleAfter, history: history, time: time)
     }
   }
 }

@@ -1,6 +1,3 @@
-package import Coordination
-package import Core
-package import PodContract
 package import ServiceKit
 package import ServiceLifecycle
 
@@ -12,28 +9,4 @@ package protocol OperatorViewService: Service {
 
   /// Adds the page at `/` and the JSON API under `/api/`, unless `access` is `off`.
   func addRoutes(to routes: inout MonitorRoutes, for access: ViewAccess)
-}
-
-/// Creates the operator view of the lock hook.
-///
-/// - Parameter replica: The name of this webhook Pod.
-package func makeOperatorView(
-  of locks: any LockStore, identity: HookIdentity, replica: String, time: any TimeSource
-) -> any OperatorViewService {
-  OperatorView(identity, replica: replica, .locks, .locks(locks), stores: [locks], time: time)
-}
-
-/// Creates the operator view of the semaphore hook.
-///
-/// - Parameters:
-///   - locks: The webhook's lock store. Only its health is shown.
-///   - history: The recent usage, which the caller records.
-///   - replica: The name of this webhook Pod.
-package func makeOperatorView(
-  of permits: any SemaphoreStore, locks: any LockStore, history: PermitHistory,
-  identity: HookIdentity, replica: String, time: any TimeSource
-) -> any OperatorViewService {
-  OperatorView(
-    identity, replica: replica, .semaphores, .semaphores(permits), stores: [permits, locks],
-    permitLifetime: permits.staleAfter, history: history, time: time)
 }

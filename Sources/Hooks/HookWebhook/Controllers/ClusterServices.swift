@@ -1,3 +1,4 @@
+import HookStatus
 import Coordination
 import Core
 import Kubernetes
@@ -32,20 +33,9 @@ struct ClusterServices: Sendable {
       return nil
     }
     let metrics = ReaperMetrics()
-    let releaser: any ResourceReleaser =
-      switch store {
-      case .locks(let locks): LockReleaser(store: locks)
-      case .semaphores(let permits, _, _): PermitReleaser(store: permits)
-      }
     let reaper = PodReaper(
-      client: client, identity: identity, store: store, releaser: releaser,
-      election: LeaderElection(
-        store.lockStore, of: identity.name("reaper"), candidate: replica,
-        now: time.unixSeconds, time: time, logger: logger),
-      events: PodEventRecorder(
-        client, controller: identity.name("webhook"), instance: replica,
-        time: time, logger: logger),
-      metrics: metrics, time: time, logger: logger)
+      client: client, identity: identity, store: store, replica: replica, metrics: metrics,
+      time: time, logger: logger)
     let label = identity.lockIDLabel
     claimCollector = OrphanedClaimCollector(
       claims, claimTTL: claimTTL,

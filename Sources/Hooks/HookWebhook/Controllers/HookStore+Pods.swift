@@ -1,61 +1,44 @@
+import HookStatus
 import Coordination
 import Kubernetes
 import PodContract
 
-/// Releases the locks or semaphore permits of Pods that are known to have stopped.
-protocol ResourceReleaser: Sendable {
-  var resource: ResourceKind { get }
+extension HookStore {
+  var resource: ResourceKind {
+    if case .locks = self { .lock } else { .permit }
+  }
 
-  /// Releases what `pods` hold under `key`, and never what another Pod holds.
+  /// Releases what the stopped `pods` hold under `key`, and never what another Pod holds.
   ///
   /// - Returns: The Pods that still held a lock or permit.
   func release(
     _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
-  ) async throws(StoreError) -> [ManagedPod]
-}
-
-/// Releases the lock of a stopped Pod.
-struct LockReleaser: ResourceReleaser {
-  let store: any LockStore
-
-  var resource: ResourceKind { .lock }
-
-  func release(
-    _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
   ) async throws(StoreError) -> [ManagedPod] {
-    let owner = try await store.inspect(key, deadline: deadline).owner
-    guard let record = owner?.record,
-      let pod = pods.first(where: { $0.holds(record.token, record.holder) })
-    else { return [] }
-    // This does nothing if a sidecar has bound the lock to its Pod since it was read.
-    let isReleased = try await store.release(
-      key, token: record.token, podUID: record.holder?.podUID, deadline: deadline)
-    return isReleased ? [pod] : []
-  }
-}
-
-/// Releases the permits of stopped Pods.
-struct PermitReleaser: ResourceReleaser {
-  let store: any SemaphoreStore
-
-  var resource: ResourceKind { .permit }
-
-  func release(
-    _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
-  ) async throws(StoreError) -> [ManagedPod] {
-    guard try await store.counts(key, deadline: deadline).inFlight > 0 else { return [] }
-    let podsByUID = Dictionary(pods.map { ($0.reference.uid, $0) }) { $1 }
-    let podsByTokenID = Dictionary(pods.map { ($0.claimID, $0) }) { $1 }
-    var released: [ManagedPod] = []
-    for permit in try await store.permits(key, deadline: deadline) {
-      guard let holder = permit.holder,
-        let pod = holder.podUID.map({ podsByUID[$0] }) ?? podsByTokenID[permit.token.publicID],
-        pod.holds(permit.token, holder)
-      else { continue }
+    switch self {
+    case .locks(let store):
+      let owner = try await store.inspect(key, deadline: deadline).owner
+      guard let record = owner?.record,
+        let pod = pods.first(where: { $0.holds(record.token, record.holder) })
+      else { return [] }
+      // This does nothing if a sidecar has bound the lock to its Pod since it was read.
       let isReleased = try await store.release(
-        key, token: permit.token, podUID: holder.podUID, deadline: deadline)
-      if isReleased { released.append(pod) }
+        key, token: record.token, podUID: record.holder?.podUID, deadline: deadline)
+      return isReleased ? [pod] : []
+    case .semaphores(let store, _, _):
+      guard try await store.counts(key, deadline: deadline).inFlight > 0 else { return [] }
+      let podsByUID = Dictionary(pods.map { ($0.reference.uid, $0) }) { $1 }
+      let podsByTokenID = Dictionary(pods.map { ($0.claimID, $0) }) { $1 }
+      var released: [ManagedPod] = []
+      for permit in try await store.permits(key, deadline: deadline) {
+        guard let holder = permit.holder,
+          let pod = holder.podUID.map({ podsByUID[$0] }) ?? podsByTokenID[permit.token.publicID],
+          pod.holds(permit.token, holder)
+        else { continue }
+        let isReleased = try await store.release(
+          key, token: permit.token, podUID: holder.podUID, deadline: deadline)
+        if isReleased { released.append(pod) }
+      }
+      return released
     }
-    return released
   }
 }

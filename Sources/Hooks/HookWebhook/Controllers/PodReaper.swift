@@ -1,3 +1,4 @@
+import HookStatus
 import Coordination
 import Core
 import CoreMetrics
@@ -14,18 +15,38 @@ import Synchronization
 /// Sidecars normally release on their own. The reaper covers those that were killed or never
 /// started. A forced deletion, a lost node or Pod garbage collection does not prove that a Pod has
 /// stopped, so those grants are left to expire.
-struct PodReaper: Service {
-  let client: KubernetesClient
-  let identity: HookIdentity
-  let store: HookStore
-  let releaser: any ResourceReleaser
-  let election: LeaderElection
-  let events: PodEventRecorder
-  let metrics: ReaperMetrics
-  let time: any TimeSource
-  let logger: Logger
+final class PodReaper: Service {
+  private let client: KubernetesClient
+  private let identity: HookIdentity
+  private let store: HookStore
+  private let election: LeaderElection
+  private let events: PodEventRecorder
+  private let metrics: ReaperMetrics
+  private let time: any TimeSource
+  private let logger: Logger
+  /// Empty unless this replica is the leader.
+  private let tracker: Mutex<PodTracker>
 
   private static let waitingCheckInterval = Duration.seconds(1)
+
+  /// - Parameter replica: The name of this webhook Pod.
+  init(
+    client: KubernetesClient, identity: HookIdentity, store: HookStore, replica: String,
+    metrics: ReaperMetrics, time: any TimeSource, logger: Logger
+  ) {
+    self.client = client
+    self.identity = identity
+    self.store = store
+    self.metrics = metrics
+    self.time = time
+    self.logger = logger
+    election = LeaderElection(
+      store.lockStore, of: identity.name("reaper"), candidate: replica, now: time.unixSeconds,
+      time: time, logger: logger)
+    events = PodEventRecorder(
+      client, controller: identity.name("webhook"), instance: replica, time: time, logger: logger)
+    tracker = Mutex(PodTracker(identity))
+  }
 
   func run() async throws {
     metrics.leading.record(0)
@@ -44,118 +65,87 @@ struct PodReaper: Service {
     defer {
       metrics.leading.record(0)
       metrics.pods.record(0)
+      tracker.withLock { $0 = PodTracker(identity) }
     }
-    let term = LeaderTerm(self)
+    let releases = ReleaseQueue(
+      store, isGone: { try await !self.client.hasPod($0.reference) }, time: time, logger: logger
+    ) { pod, wasHolding in
+      // Usually the sidecar or a previous leader has already released it.
+      if wasHolding { self.didRelease(pod) }
+    }
     try await withThrowingTaskGroup(of: Void.self) { group in
-      group.addTask { try await term.watch() }
-      group.addTask { try await term.releaseQueue.run() }
-      group.addTask { try await term.labelHolders() }
-      group.addTask {
-        while true {
-          try await self.time.sleep(for: Self.waitingCheckInterval)
-          term.reportWaiting()
-        }
-      }
+      group.addTask { try await self.watch(releasingTo: releases) }
+      group.addTask { try await releases.run() }
+      group.addTask { try await self.labelHolders() }
+      group.addTask { try await self.reportWaitingPods() }
       defer { group.cancelAll() }
       try await group.next()
     }
   }
 
+  private func watch(releasingTo releases: ReleaseQueue) async throws {
+    let watch = PodWatch(
+      client, PodSelector(label: "\(identity.managedLabel)=true"), time: time, logger: logger,
+      onFailure: { self.metrics.watchFailures.increment() })
+    try await watch.run { change in
+      do throws(JSONError) {
+        let (actions, count) = try tracker.withLock { tracker throws(JSONError) in
+          (try tracker.apply(change, now: time.now), tracker.count)
+        }
+        metrics.pods.record(count)
+        for action in actions {
+          switch action {
+          case .release(let pod): releases.add(pod)
+          case .report(let pod, let kind): report(kind, pod)
+          }
+        }
+      } catch {
+        logger.warning("a Pod cannot be read", metadata: ["reason": "\(error)"])
+      }
+    }
+  }
+
+  private func didRelease(_ pod: ManagedPod) {
+    metrics.released(.init(pod.stage))
+    logger.notice(
+      "released the lock or permit of a stopped Pod",
+      metadata: ["key": "\(pod.key)", "pod": "\(pod.reference.name)"])
+    report(.released, pod)
+  }
+
+  private func labelHolders() async throws {
+    let labeler = HolderLabeler(store, metrics: metrics, time: time, logger: logger) {
+      pod, isHolder in
+      try await self.client.setLabel(
+        self.identity.holderLabel, to: isHolder ? "true" : nil, of: pod)
+    }
+    try await labeler.run { tracker.withLock { $0.labelCandidates(now: time.now) } }
+  }
+
+  private func reportWaitingPods() async throws {
+    while true {
+      try await time.sleep(for: Self.waitingCheckInterval)
+      for pod in tracker.withLock({ $0.waiting(now: time.now) }) { report(.waiting, pod) }
+    }
+  }
+
   /// Publishes a Kubernetes Event for the Pod.
-  fileprivate func report(_ kind: PodTracker.EventKind, _ pod: ManagedPod) {
-    let noun = releaser.resource.rawValue
+  private func report(_ kind: PodTracker.EventKind, _ pod: ManagedPod) {
+    let noun = store.resource.rawValue
     let name = noun.prefix(1).uppercased() + noun.dropFirst()
+    let subject = "\(noun) for \(pod.key)"
     let (reason, action, note) =
       switch kind {
       case .acquired:
-        (
-          name + "Acquired", "Start",
-          "Acquired the \(noun) for \(pod.key); starting the application."
-        )
-      case .released:
-        (name + "Released", "Release", "Released the \(noun) for \(pod.key).")
-      case .lost:
-        (
-          name + "Lost", "Restart",
-          "Lost the \(noun) for \(pod.key); stopping containers."
-        )
+        ("\(name)Acquired", "Start", "Acquired the \(subject); starting the application.")
+      case .released: ("\(name)Released", "Release", "Released the \(subject).")
+      case .lost: ("\(name)Lost", "Restart", "Lost the \(subject); stopping containers.")
       case .waiting:
-        (
-          "WaitingFor" + name, "Wait",
-          "Waiting for a \(noun) for \(pod.key) before starting the application."
-        )
+        ("WaitingFor\(name)", "Wait", "Waiting for a \(subject) before starting the application.")
       }
     events.report(
       PodEvent(
         pod.reference, reason: reason, action: action,
         severity: kind == .lost ? .warning : .normal, note: note))
-  }
-}
-
-/// The reaper's state for one term as the leader.
-private final class LeaderTerm: Sendable {
-  let releaseQueue: ReleaseQueue
-  private let reaper: PodReaper
-  private let tracker: Mutex<PodTracker>
-
-  init(_ reaper: PodReaper) {
-    self.reaper = reaper
-    tracker = Mutex(PodTracker(reaper.identity))
-    releaseQueue = ReleaseQueue(
-      reaper.releaser, isGone: { try await !reaper.client.hasPod($0.reference) }, time: reaper.time,
-      logger: reaper.logger
-    ) { pod, wasHolding in
-      // Usually the sidecar or a previous leader has already released it.
-      guard wasHolding else { return }
-      reaper.metrics.released(.init(pod.stage))
-      reaper.logger.notice(
-        "released the lock or permit of a stopped Pod",
-        metadata: ["key": "\(pod.key)", "pod": "\(pod.reference.name)"])
-      reaper.report(.released, pod)
-    }
-  }
-
-  func watch() async throws {
-    let time = reaper.time
-    let watch = PodWatch(
-      reaper.client, PodSelector(label: "\(reaper.identity.managedLabel)=true"),
-      time: time, logger: reaper.logger,
-      onFailure: { [metrics = reaper.metrics] in metrics.watchFailures.increment() })
-    try await watch.run { change in
-      do throws(JSONError) {
-        let (actions, count) = try self.tracker.withLock { tracker throws(JSONError) in
-          (try tracker.apply(change, now: time.now), tracker.count)
-        }
-        self.reaper.metrics.pods.record(count)
-        for action in actions {
-          switch action {
-          case .release(let pod): self.releaseQueue.add(pod)
-          case .report(let pod, let kind):
-            self.reaper.report(kind, pod)
-          }
-        }
-      } catch {
-        self.reaper.logger.warning("a Pod cannot be read", metadata: ["reason": "\(error)"])
-      }
-    }
-  }
-
-  func labelHolders() async throws {
-    let client = reaper.client
-    let label = reaper.identity.holderLabel
-    let time = reaper.time
-    let labeler = HolderLabeler(
-      reaper.store, metrics: reaper.metrics, time: time, logger: reaper.logger
-    ) { pod, isHolder in
-      try await client.setLabel(label, to: isHolder ? "true" : nil, of: pod)
-    }
-    try await labeler.run { self.tracker.withLock { $0.labelCandidates(now: time.now) } }
-  }
-
-  func reportWaiting() {
-    let now = reaper.time.now
-    for pod in tracker.withLock({ $0.waiting(now: now) }) {
-      reaper.report(.waiting, pod)
-    }
   }
 }

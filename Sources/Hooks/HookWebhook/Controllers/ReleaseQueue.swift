@@ -1,3 +1,4 @@
+import HookStatus
 import Coordination
 import Core
 import Kubernetes
@@ -22,7 +23,7 @@ final class ReleaseQueue: Sendable {
   private static let storeTimeout = Duration.seconds(3)
   private static let retryInterval = Duration.seconds(1)
 
-  private let releaser: any ResourceReleaser
+  private let store: HookStore
   private let isGone: @Sendable (ManagedPod) async throws -> Bool
   private let time: any TimeSource
   private let logger: Logger
@@ -35,11 +36,11 @@ final class ReleaseQueue: Sendable {
   ///     when the Pod only loses its label.
   ///   - onDone: Called for each processed Pod, with whether it still held a lock or permit.
   init(
-    _ releaser: any ResourceReleaser, isGone: @escaping @Sendable (ManagedPod) async throws -> Bool,
+    _ store: HookStore, isGone: @escaping @Sendable (ManagedPod) async throws -> Bool,
     time: any TimeSource, logger: Logger,
     onDone: @escaping @Sendable (_ pod: ManagedPod, _ wasHolding: Bool) -> Void
   ) {
-    self.releaser = releaser
+    self.store = store
     self.isGone = isGone
     self.time = time
     self.logger = logger
@@ -81,14 +82,11 @@ final class ReleaseQueue: Sendable {
       do {
         var pods: [ManagedPod] = []
         for pod in batch.pods {
-          if pod.stage != .unscheduled {
-            pods.append(pod)
-          } else if try await self.isGone(pod) {
-            pods.append(pod)
-          }
+          if pod.stage == .unscheduled, try await !self.isGone(pod) { continue }
+          pods.append(pod)
         }
         if pods.isEmpty { return }
-        let held = try await self.releaser.release(
+        let held = try await self.store.release(
           key, heldBy: pods, deadline: self.time.now + Self.storeTimeout)
         for pod in pods { self.onDone(pod, held.contains(pod)) }
       } catch {

@@ -1,3 +1,4 @@
+import HookStatus
 import Coordination
 import Core
 import Kubernetes

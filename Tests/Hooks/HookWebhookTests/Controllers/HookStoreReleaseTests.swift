@@ -1,3 +1,4 @@
+import HookStatus
 import Coordination
 import Core
 import Kubernetes
@@ -9,13 +10,17 @@ import Testing
 @testable import HookWebhook
 
 @Suite("Reaper: releasing for stopped Pods")
-struct ResourceReleaserTests {
+struct HookStoreReleaseTests {
   private let time = ManualTime()
   private let key = Example.key
   private var deadline: Duration { time.now + .seconds(3) }
 
   private func holder(_ name: String, isBound: Bool) -> Holder {
     Holder(pod: name, podUID: isBound ? "uid-\(name)" : nil, since: 0)
+  }
+
+  private func semaphores(_ permits: any SemaphoreStore) -> HookStore {
+    .semaphores(permits, locks: MemoryLockStore(time: time), history: PermitHistory())
   }
 
   @Test("A lock is freed for its Pod, bound or claimed, and for no other")
@@ -29,7 +34,7 @@ struct ResourceReleaserTests {
       // A copy of the Pod has the same claim, but a bound lock belongs only to its UID.
       let copy = try WatchedPods.managed(try WatchedPods.stopped("b", claim: grant.token))
       let other = try WatchedPods.managed(try WatchedPods.stopped("c"))
-      let releaser = LockReleaser(store: store)
+      let releaser = HookStore.locks(store)
       let otherPods = isBound ? [copy, other] : [other]
       var released = try await releaser.release(key, heldBy: otherPods, deadline: deadline)
       #expect(released == [])
@@ -48,7 +53,7 @@ struct ResourceReleaserTests {
       let result = try await locks.acquire(key, as: holder, ttl: .seconds(60), deadline: deadline)
       guard case .granted(let grant) = result else { throw NotGranted() }
       var pod = try WatchedPods.managed(try WatchedPods.refused("a", claim: grant.token))
-      var released = try await LockReleaser(store: locks)
+      var released = try await HookStore.locks(locks)
         .release(key, heldBy: [pod], deadline: deadline)
       #expect(released == (isBound ? [] : [pod]))
 
@@ -58,7 +63,7 @@ struct ResourceReleaserTests {
         key, length: 1, ahead: nil, as: holder, lifetime: .seconds(60), deadline: deadline)
       pod = try WatchedPods.managed(
         try WatchedPods.refused("a", claim: try #require(token)))
-      released = try await PermitReleaser(store: permits)
+      released = try await semaphores(permits)
         .release(key, heldBy: [pod], deadline: deadline)
       #expect(released == (isBound ? [] : [pod]))
     }
@@ -86,7 +91,7 @@ struct ResourceReleaserTests {
     let pods = try [("a", Token("x")), ("b", tokens[1])].map {
       try WatchedPods.managed(try WatchedPods.stopped($0, claim: $1))
     }
-    let released = try await PermitReleaser(store: store)
+    let released = try await semaphores(store)
       .release(key, heldBy: pods, deadline: deadline)
     #expect(Set(released) == Set(pods))
     let left = try await store.permits(key, deadline: deadline)

@@ -1,3 +1,4 @@
+import HookStatus
 import Coordination
 import Core
 import Kubernetes
@@ -23,7 +24,7 @@ struct ReleaseQueueTests {
   ) async throws {
     let done = done
     let stopped = ReleaseQueue(
-      LockReleaser(store: store), isGone: { gone.contains($0.reference.name) }, time: time,
+      .locks(store), isGone: { gone.contains($0.reference.name) }, time: time,
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
     ) { pod, wasHolding in
       done.update { $0.append("\(pod.reference.name) \(wasHolding)") }
