@@ -1,3 +1,4 @@
+import HookStatus
 import ArgumentParser
 import Coordination
 import Core
@@ -40,11 +41,10 @@ struct Webhook: AsyncParsableCommand {
       stores: [locks, permits], claimTTL: webhook.claimTTL,
       heartbeatInterval: permit.heartbeatInterval,
       gauges: gauges, usesLeases: queue.locks.usesLeases)
-    try await WebhookProcess(
+    try await WebhookProcess.run(
       webhook, identity: identity, cluster: cluster, storeAccess: queue.sidecarAccess,
       claims: claims, claimTTL: min(webhook.claimTTL, queue.staleAfter),
       store: .semaphores(permits, locks: locks, history: gauges.history), services: [gauges],
-      telemetry: telemetry
-    ).run()
+      telemetry: telemetry)
   }
 }

@@ -1,3 +1,4 @@
+import HookStatus
 import ArgumentParser
 import Coordination
 import HookWebhook
@@ -31,9 +32,8 @@ struct Webhook: AsyncParsableCommand {
     let claims = LockClaimProvider(
       store: locks, claimTTL: webhook.claimTTL, releaseDelay: lock.releaseDelay,
       usesLeases: lock.store.usesLeases)
-    try await WebhookProcess(
+    try await WebhookProcess.run(
       webhook, identity: identity, cluster: cluster, storeAccess: lock.store.sidecarAccess,
-      claims: claims, claimTTL: webhook.claimTTL, store: .locks(locks), telemetry: telemetry
-    ).run()
+      claims: claims, claimTTL: webhook.claimTTL, store: .locks(locks), telemetry: telemetry)
   }
 }

@@ -13,12 +13,12 @@ struct PodAdmission: Sendable {
     let response: AdmissionResponse
     let outcome: AdmissionOutcome
     /// The requested key; `nil` if the Pod has not opted in or its annotations are invalid.
-    let key: NamespacedKey?
+    var key: NamespacedKey?
     /// The Pod's name, or its `generateName` prefix.
     let pod: String
     /// The claim: the lock or permit acquired for this Pod. Release it if the response cannot be
     /// delivered.
-    let claim: Token?
+    var claim: Token?
   }
 
   /// The API server may cut longer warnings.
@@ -48,17 +48,16 @@ struct PodAdmission: Sendable {
     var key: NamespacedKey?
     do {
       guard let guarded = try guardedPod(request) else {
-        return Verdict(
-          response: .allowed, outcome: .notGuarded, key: nil, pod: request.name, claim: nil)
+        return Verdict(response: .allowed, outcome: .notGuarded, pod: request.name)
       }
       pod = guarded.displayName
       let annotations = try PodAnnotations(
         reading: guarded.annotations, of: identity, by: claims.annotationRules)
+      guard !request.namespace.isEmpty else {
+        throw PodRefusal(.ambiguous, "the request has no namespace")
+      }
       let requested = NamespacedKey(namespace: request.namespace, key: annotations.key)
       key = requested
-      guard !request.namespace.isEmpty else {
-        return refuse(.ambiguous, .denied("the request has no namespace"), nil, pod)
-      }
       var template = template
       if let storeRoutes { template.storeRoute = try storeRoutes.route() }
       let plan = try await plan(
@@ -73,11 +72,14 @@ struct PodAdmission: Sendable {
       if let claim = verdict.claim { claimCollector?.track(requested, claim) }
       return verdict
     } catch let error as PodRefusal {
-      return refuse(error.outcome, .denied(error.message), key, pod)
+      return Verdict(response: .denied(error.message), outcome: error.outcome, key: key, pod: pod)
     } catch let error as any ClaimError {
-      return refuse(error.outcome, .failed(error.description), key, pod)
+      return Verdict(
+        response: .failed(error.description), outcome: error.outcome, key: key, pod: pod)
     } catch {
-      return refuse(.ambiguous, .denied("the Pod cannot be read: \(error)"), key, pod)
+      return Verdict(
+        response: .denied("the Pod cannot be read: \(error)"), outcome: .ambiguous, key: key,
+        pod: pod)
     }
   }
 
@@ -137,11 +139,5 @@ struct PodAdmission: Sendable {
       try annotations.field("kubernetes.io/config.mirror") == nil
     else { return nil }
     return try GuardedPod(PodManifest(object), annotations: annotations, of: identity)
-  }
-
-  private func refuse(
-    _ outcome: AdmissionOutcome, _ response: AdmissionResponse, _ key: NamespacedKey?, _ pod: String
-  ) -> Verdict {
-    Verdict(response: response, outcome: outcome, key: key, pod: pod, claim: nil)
   }
 }

@@ -141,10 +141,7 @@ struct WebhookEndpoint: Sendable {
       throw HTTPError(status: .methodNotAllowed, message: "only POST is allowed")
     }
     let type = request.headers.first(name: "content-type") ?? ""
-    guard
-      type == "application/json"
-        || type.prefix(while: { $0 != ";" }).lowercased() == "application/json"
-    else {
+    guard type.prefix(while: { $0 != ";" }).lowercased() == "application/json" else {
       throw HTTPError(status: .badRequest, message: "content type must be application/json")
     }
     guard let length = request.headers.first(name: "content-length").flatMap({ Int($0) }) else {
@@ -182,18 +179,10 @@ struct WebhookEndpoint: Sendable {
     }
   }
 
-  private static let defaultTimeLimit = subtractingMargin(defaultTimeout)
-
-  private static func subtractingMargin(_ timeout: Duration) -> Duration {
-    timeout - min(timeout / 10, .milliseconds(500))
-  }
-
   /// The API server's timeout (`?timeout=10s`), minus 10 % (at most 500 ms) to deliver the
   /// response.
   static func timeLimit(query: String?) -> Duration {
     var timeout = defaultTimeout
-    // Fast path for the default.
-    if query == "timeout=10s" { return defaultTimeLimit }
     for parameter in (query ?? "").split(separator: "&") where parameter.hasPrefix("timeout=") {
       if let requested = Duration(text: String(parameter.dropFirst("timeout=".count))),
         requested > .zero
@@ -201,7 +190,7 @@ struct WebhookEndpoint: Sendable {
         timeout = min(requested, .seconds(30))
       }
     }
-    return subtractingMargin(timeout)
+    return timeout - min(timeout / 10, .milliseconds(500))
   }
 
   // MARK: - Tracing and logging
@@ -229,22 +218,18 @@ struct WebhookEndpoint: Sendable {
     }
   }
 
+  /// Reviews the request and logs the verdict.
   private func decide(
     _ review: AdmissionRequest, deadline: Duration
   ) async -> PodAdmission.Verdict {
     let verdict = await admission.review(review, deadline: deadline)
-    log(verdict, review)
-    return verdict
-  }
-
-  private func log(_ verdict: PodAdmission.Verdict, _ review: AdmissionRequest) {
     let level: Logger.Level =
       switch verdict.outcome {
       case .notGuarded: .debug  // The Pod has no annotation for this hook.
       case .storeUnavailable: .error
       default: .info
       }
-    guard level >= logger.logLevel else { return }
+    guard level >= logger.logLevel else { return verdict }
     var metadata: Logger.Metadata = [
       "outcome": "\(verdict.outcome.rawValue)", "namespace": "\(review.namespace)",
       "pod": "\(verdict.pod)", "uid": "\(review.uid)",
@@ -254,25 +239,23 @@ struct WebhookEndpoint: Sendable {
     logger.log(
       level: level, verdict.outcome.isAllowed ? "pod admitted" : "pod refused",
       metadata: metadata)
+    return verdict
   }
 }
 
 /// The admission metrics. They are created up front, so that a request only updates them.
 private struct WebhookMetrics: Sendable {
   let malformed = Counter(label: "admission_malformed_requests_total")
-  private let byOutcome: [AdmissionOutcome: (admissions: Counter, duration: Timer)]
+  private var byOutcome: [AdmissionOutcome: (admissions: Counter, duration: Timer)] = [:]
 
   init() {
-    var byOutcome: [AdmissionOutcome: (admissions: Counter, duration: Timer)] = [:]
     for outcome in AdmissionOutcome.allCases {
       let dimensions = [("outcome", outcome.rawValue)]
       let admissions = Counter(
-        label: "admissions_total",
-        dimensions: dimensions + [("allowed", outcome.isAllowed ? "true" : "false")])
+        label: "admissions_total", dimensions: dimensions + [("allowed", "\(outcome.isAllowed)")])
       let duration = Timer(label: "admission_duration_seconds", dimensions: dimensions)
       byOutcome[outcome] = (admissions, duration)
     }
-    self.byOutcome = byOutcome
   }
 
   func record(_ outcome: AdmissionOutcome, _ time: Duration) {

@@ -1,6 +1,6 @@
 import Coordination
 import Core
-import HookStatus
+package import HookStatus
 import Logging
 package import OTLP
 package import PodContract
@@ -13,13 +13,8 @@ import TLS
 /// Assembles and runs the `webhook` command: the admission server, metrics, probes, the operator
 /// view (a status web page), the reaper (which releases the locks of stopped Pods) and the store
 /// connections, and with Leases the store API for sidecars.
-package struct WebhookProcess: Sendable {
-  private let serviceEntries: [ServiceRunner.Entry]
-  private let readiness: Readiness
-  private let lameDuck: Duration
-  private let logger: Logger
-
-  /// Loads the certificates and binds the ports.
+package enum WebhookProcess {
+  /// Loads the certificates, binds the ports, and runs until SIGTERM or until a service fails.
   ///
   /// - Parameters:
   ///   - options: The command's options.
@@ -33,11 +28,11 @@ package struct WebhookProcess: Sendable {
   ///   - telemetry: The process's logger, metrics and tracer.
   /// - Throws: `FatalError` if a port or the certificates cannot be used, or `UsageError` if an
   ///   option needs the API server and there is none.
-  package init(
+  package static func run(
     _ options: WebhookOptions, identity: HookIdentity, cluster: ClusterAccess,
     storeAccess: SidecarStoreAccess, claims: any ClaimProvider, claimTTL: Duration,
     store: HookStore, services: [any Service] = [], telemetry: TracedTelemetry
-  ) throws {
+  ) async throws {
     let time = SystemTime()
     let logger = telemetry.logger
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
@@ -66,7 +61,7 @@ package struct WebhookProcess: Sendable {
       storeRoutes: api?.monitor)
 
     let storeChecks =
-      api.map { [$0.monitor.healthCheck] } ?? stores.map { Self.storeCheck($0, time).healthCheck }
+      api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }
     let readiness = Readiness(checks: [certificates.healthCheck] + storeChecks)
     let view =
       options.viewAccess == .off
@@ -92,19 +87,11 @@ package struct WebhookProcess: Sendable {
       entries.append(.init(monitor, name: "store monitor", whenFinished: .keepRunning))
     }
     entries.append(.init(certificateService))
-    entries.append(.init(try Self.metricsServer(options, readiness, certificates, telemetry)))
-    entries.append(.init(try Self.probeServer(options, readiness, view, logger)))
+    entries.append(.init(try metricsServer(options, readiness, certificates, telemetry)))
+    entries.append(.init(try probeServer(options, readiness, view, logger)))
     entries.append(.init(admissionServer, name: "admission"))
-    serviceEntries = entries
-    self.readiness = readiness
-    lameDuck = options.lameDuck
-    self.logger = logger
-  }
-
-  /// Runs until SIGTERM or until a service fails.
-  package func run() async throws {
     try await ServiceRunner(
-      serviceEntries, readiness: readiness, lameDuck: lameDuck, logger: logger
+      entries, readiness: readiness, lameDuck: options.lameDuck, logger: logger
     ).run()
   }
 

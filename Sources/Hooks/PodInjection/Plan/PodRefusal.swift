@@ -6,7 +6,7 @@ package struct PodRefusal: Error {
   /// Whether the same Pod may be admitted later.
   package let isTemporary: Bool
 
-  init(_ outcome: AdmissionOutcome, _ message: String, isTemporary: Bool = false) {
+  package init(_ outcome: AdmissionOutcome, _ message: String, isTemporary: Bool = false) {
     self.outcome = outcome
     self.message = message
     self.isTemporary = isTemporary
