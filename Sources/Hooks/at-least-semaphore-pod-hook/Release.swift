@@ -33,17 +33,15 @@ struct Release: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let releases = try await semaphores.withInspection { [key, value, pod] inspection in
-      if let value { return [try await inspection.release(key, token: Token(value))] }
-      return try await inspection.release(key, pod: pod ?? "")
+    let permits: [Permit] = try await semaphores.withInspection { [key, value, pod] inspection in
+      guard let value else { return try await inspection.release(key, pod: pod ?? "") }
+      return try await inspection.release(key, token: Token(value)).map { [$0] } ?? []
     }
-    var count = 0
-    for case .released(let permit) in releases {
-      count += 1
+    for permit in permits {
       let holder = permit.holder.map { "Pod \($0.displayName)" } ?? "an unknown holder"
       print("released the permit of \(holder)")
     }
-    if count == 0 {
+    if permits.isEmpty {
       let problem = pod.map { "Pod \($0) holds no permit" } ?? "no Pod holds that permit"
       throw FatalError("not released: \(problem) of \(key)")
     }

@@ -29,26 +29,16 @@ package enum KeySelector: Sendable {
     }
   }
 
-  /// Backtracks only to the last `*`, so that no pattern takes exponential time.
+  /// Takes the first occurrence of each literal part, so it never has to backtrack.
   private static func matches(_ text: [UInt8], _ pattern: [UInt8]) -> Bool {
-    var textIndex = 0
-    var patternIndex = 0
-    var star: (patternIndex: Int, textIndex: Int)?
-    while textIndex < text.count {
-      if patternIndex < pattern.count, pattern[patternIndex] == UInt8(ascii: "*") {
-        star = (patternIndex, textIndex)
-        patternIndex += 1
-      } else if patternIndex < pattern.count, pattern[patternIndex] == text[textIndex] {
-        patternIndex += 1
-        textIndex += 1
-      } else if let lastStar = star {
-        star = (lastStar.patternIndex, lastStar.textIndex + 1)
-        patternIndex = lastStar.patternIndex + 1
-        textIndex = lastStar.textIndex + 1
-      } else {
-        return false
-      }
+    let parts = pattern.split(separator: UInt8(ascii: "*"), omittingEmptySubsequences: false)
+    guard parts.count > 1, let last = parts.last else { return text == pattern }
+    guard text.starts(with: parts[0]) else { return false }
+    var rest = text.dropFirst(parts[0].count)
+    for part in parts.dropFirst().dropLast() where !part.isEmpty {
+      guard let range = rest.firstRange(of: part) else { return false }
+      rest = rest[range.upperBound...]
     }
-    return pattern[patternIndex...].allSatisfy { $0 == UInt8(ascii: "*") }
+    return rest.suffix(last.count) == last
   }
 }

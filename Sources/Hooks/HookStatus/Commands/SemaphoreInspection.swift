@@ -43,25 +43,19 @@ package struct SemaphoreInspection: Sendable {
       waiters: try await store.waiters(key, deadline: deadline))
   }
 
-  /// The result of a manual release.
-  package enum Release: Sendable {
-    case released(Permit)
-    /// No Pod holds such a permit.
-    case unknown
-  }
-
   /// Returns a permit to the queue.
   ///
+  /// - Returns: The permit, or `nil` if no Pod holds it.
   /// - Throws: `StoreError`, or `FatalError` if the permit keeps changing.
-  package func release(_ key: NamespacedKey, token: Token) async throws -> Release {
+  package func release(_ key: NamespacedKey, token: Token) async throws -> Permit? {
     let deadline = time.now + Self.timeout
     for _ in 0..<Self.maximumAttempts {
       guard let permit = try await store.permit(key, token: token, deadline: deadline) else {
-        return .unknown
+        return nil
       }
       let isReleased = try await store.release(
         key, token: token, podUID: permit.holder?.podUID, deadline: deadline)
-      if isReleased { return .released(permit) }
+      if isReleased { return permit }
       // The holder's sidecar has just bound the permit to its Pod. Retry with its UID.
     }
     throw FatalError("not released: \(key) keeps changing, try again")
@@ -72,12 +66,12 @@ package struct SemaphoreInspection: Sendable {
   /// Returns all permits of the named Pod to the queue.
   ///
   /// - Parameter pod: The name that `status` shows.
-  /// - Returns: One result for each permit that the Pod held.
-  package func release(_ key: NamespacedKey, pod: String) async throws -> [Release] {
+  /// - Returns: The permits that were released.
+  package func release(_ key: NamespacedKey, pod: String) async throws -> [Permit] {
     let permits = try await store.permits(key, deadline: time.now + Self.timeout)
-    var releases: [Release] = []
+    var releases: [Permit] = []
     for permit in permits where permit.holder?.displayName == pod {
-      releases.append(try await release(key, token: permit.token))
+      if let released = try await release(key, token: permit.token) { releases.append(released) }
     }
     return releases
   }

@@ -13,12 +13,8 @@ package enum TextTable {
   /// - Parameter rows: Rows of equal length. The first is the header.
   static func text(_ rows: [[String]], _ style: Style = Style()) -> String {
     let rows = rows.map { $0.map(printable) }
-    var widths: [Int] = []
-    for row in rows {
-      for (column, cell) in row.enumerated() {
-        if column == widths.count { widths.append(0) }
-        widths[column] = max(widths[column], cell.columns)
-      }
+    let widths = (rows.first ?? []).indices.map { column in
+      rows.map { $0[column].columns }.max() ?? 0
     }
     return rows.enumerated().map { index, row in
       var line = ""

@@ -41,7 +41,7 @@ struct ClusterServices: Sendable {
       claims, claimTTL: claimTTL,
       hasPod: { key, token in
         try await client.hasPod(
-          PodSelector(namespace: key.namespace, label: "\(label)=\(token.publicID)"))
+          .pods(namespace: key.namespace, label: "\(label)=\(token.publicID)"))
       }, metrics: metrics, time: time, logger: logger)
     services = [reaper, claimCollector]
   }

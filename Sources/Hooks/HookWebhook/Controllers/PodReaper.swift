@@ -85,7 +85,7 @@ final class PodReaper: Service {
 
   private func watch(releasingTo releases: ReleaseQueue) async throws {
     let watch = PodWatch(
-      client, PodSelector(label: "\(identity.managedLabel)=true"), time: time, logger: logger,
+      client, .pods(label: "\(identity.managedLabel)=true"), time: time, logger: logger,
       onFailure: { self.metrics.watchFailures.increment() })
     try await watch.run { change in
       do throws(JSONError) {

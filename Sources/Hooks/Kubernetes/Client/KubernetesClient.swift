@@ -35,7 +35,7 @@ package final class KubernetesClient: Sendable {
   // MARK: Pods
 
   /// Whether any Pod matches the selector. This is a consistent read.
-  package func hasPod(_ selector: PodSelector) async throws(KubernetesError) -> Bool {
+  package func hasPod(_ selector: ObjectSelector) async throws(KubernetesError) -> Bool {
     let body = try await perform(
       Request(
         target: selector.target(("limit", "1")),
@@ -47,7 +47,7 @@ package final class KubernetesClient: Sendable {
   /// Whether the Pod with this UID exists.
   package func hasPod(_ pod: PodReference) async throws(KubernetesError) -> Bool {
     let request = Request(
-      target: PodSelector.path(pod.namespace, pod: pod.name),
+      target: Self.path("pods", pod.name, in: pod.namespace),
       accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json",
       maximumResponseBytes: 8 << 20, timeout: .seconds(5))
     guard let body = try await performIfFound(request) else { return false }
@@ -67,7 +67,7 @@ package final class KubernetesClient: Sendable {
     let patch: JSONValue = ["metadata": ["uid": .string(pod.uid), "labels": labels]]
     _ = try await performIfFound(
       Request(
-        method: .PATCH, target: PodSelector.path(pod.namespace, pod: pod.name), body: patch.encoded,
+        method: .PATCH, target: Self.path("pods", pod.name, in: pod.namespace), body: patch.encoded,
         contentType: "application/merge-patch+json", maximumResponseBytes: 8 << 20,
         timeout: .seconds(5)))
   }
@@ -78,7 +78,7 @@ package final class KubernetesClient: Sendable {
   /// - Parameter receive: Called with the JSON of each object.
   /// - Returns: The list's resource version.
   func list(
-    _ selector: any ObjectSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
+    _ selector: ObjectSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
   ) async throws(KubernetesError) -> String {
     var size = Self.pageSize
     var continueToken: String?
@@ -112,8 +112,8 @@ package final class KubernetesClient: Sendable {
   package func pullSecret(
     _ name: String, in namespace: String, timeout: Duration
   ) async throws(KubernetesError) -> [UInt8] {
-    let path = "\(PercentEncoding.encode(namespace))/secrets/\(PercentEncoding.encode(name))"
-    let body = try await perform(Request(target: "/api/v1/namespaces/\(path)", timeout: timeout))
+    let body = try await perform(
+      Request(target: Self.path("secrets", name, in: namespace), timeout: timeout))
     let keys = [
       "kubernetes.io/dockerconfigjson": ".dockerconfigjson",
       "kubernetes.io/dockercfg": ".dockercfg",
@@ -140,6 +140,12 @@ package final class KubernetesClient: Sendable {
     var contentType = "application/json"
     var maximumResponseBytes = 1 << 20
     var timeout = KubernetesClient.requestTimeout
+  }
+
+  /// The path of an object in the core API group. `resource` is a plural such as `pods`.
+  static func path(_ resource: String, _ name: String, in namespace: String) -> String {
+    "/api/v1/namespaces/\(PercentEncoding.encode(namespace))/\(resource)/"
+      + PercentEncoding.encode(name)
   }
 
   /// Sends a request and returns the body of a 2xx response.

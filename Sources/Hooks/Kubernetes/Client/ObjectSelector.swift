@@ -1,14 +1,18 @@
 import Core
 
 /// Selects the objects of one collection by label.
-protocol ObjectSelector: Sendable {
+package struct ObjectSelector: Sendable {
   /// The percent-encoded path of the collection.
-  var path: String { get }
+  let path: String
   /// A label selector, such as `name=value`.
-  var label: String { get }
-}
+  let label: String
 
-extension ObjectSelector {
+  /// Selects Pods in one namespace, or in all if `namespace` is nil.
+  package static func pods(namespace: String? = nil, label: String) -> Self {
+    let scope = namespace.map { "/namespaces/\(PercentEncoding.encode($0))" } ?? ""
+    return Self(path: "/api/v1\(scope)/pods", label: label)
+  }
+
   /// Returns the path and query of a list or watch request.
   func target(_ parameters: (name: String, value: String)...) -> String {
     let all = parameters + [("labelSelector", label)]

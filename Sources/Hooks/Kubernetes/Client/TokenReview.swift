@@ -56,9 +56,8 @@ extension KubernetesClient {
   package func serviceAddress(
     _ name: String, in namespace: String, portName: String
   ) async throws(KubernetesError) -> (clusterIP: String?, port: Int?) {
-    let path = "\(PercentEncoding.encode(namespace))/services/\(PercentEncoding.encode(name))"
     let body = try await perform(
-      Request(target: "/api/v1/namespaces/\(path)", timeout: .seconds(5)))
+      Request(target: Self.path("services", name, in: namespace), timeout: .seconds(5)))
     guard let spec = (try? JSONValue(parsing: body))?["spec"] else {
       throw KubernetesError(.malformed, "the response is not a Service")
     }

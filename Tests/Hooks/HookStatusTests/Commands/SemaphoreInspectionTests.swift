@@ -32,10 +32,6 @@ import Testing
     return token
   }
 
-  private func released(_ releases: [SemaphoreInspection.Release]) -> [Token] {
-    releases.compactMap { if case .released(let permit) = $0 { permit.token } else { nil } }
-  }
-
   // MARK: - status
 
   @Test func showsAllThatAreInUse() async throws {
@@ -71,10 +67,10 @@ import Testing
   func releasesTheNamedPermitOfAnyHolder(uid: String?) async throws {
     try await queue.settleNow(length: 2)
     let (token, other) = (try await claim("a", uid: uid), try await claim("b", uid: "b"))
-    #expect(released([try await inspection.release(key, token: token)]) == [token])
+    #expect(try await inspection.release(key, token: token)?.token == token)
     #expect(try await queue.inFlight().map(\.token) == [other])
     #expect(try await queue.numbers().free == 1)
-    #expect(released([try await inspection.release(key, token: token)]) == [])
+    #expect(try await inspection.release(key, token: token) == nil)
     #expect(try await queue.numbers().free == 1)
   }
 
@@ -82,10 +78,7 @@ import Testing
     try await queue.settleNow(length: 1)
     let token = try await claim("a")
     let other = NamespacedKey(namespace: "demo", key: "other")
-    guard case .unknown = try await inspection.release(other, token: token) else {
-      Issue.record("unexpected result")
-      return
-    }
+    #expect(try await inspection.release(other, token: token) == nil)
     #expect(try await queue.inFlight().count == 1)
     #expect(queue.calls == [.permit])
   }
@@ -100,7 +93,8 @@ import Testing
     let holder = Holder(pod: "a", podUID: "uid", since: 0)
     _ = try await queue.memory.heartbeat(key, token: token, as: holder, deadline: .zero)
     queue.unblock()
-    #expect(released([try await release]) == [token])
+    let released = try await release
+    #expect(released?.token == token)
     #expect(queue.calls == [.permit, .release, .permit, .release])
     #expect(try await queue.numbers().inFlight == 0)
   }
@@ -110,7 +104,7 @@ import Testing
     let mine = [try await claim("a", uid: "1"), try await claim("a", uid: "2")]
     let others = [try await claim("ab", uid: "3"), try await claim("A", uid: "4")]
     let releases = try await inspection.release(key, pod: "a")
-    #expect(Set(released(releases)) == Set(mine))
+    #expect(Set(releases.map(\.token)) == Set(mine))
     #expect(Set(try await queue.inFlight().map(\.token)) == Set(others))
     #expect(try await inspection.release(key, pod: "a").isEmpty)
   }
@@ -120,7 +114,7 @@ import Testing
     try await queue.settleNow(length: 2)
     let token = try await claim("app-", isGenerated: true)
     #expect(try await inspection.release(key, pod: "app-").isEmpty)
-    #expect(released(try await inspection.release(key, pod: "app-…")) == [token])
+    #expect(try await inspection.release(key, pod: "app-…").map(\.token) == [token])
   }
 
   // MARK: - resize

@@ -18,7 +18,7 @@ struct PodWatchTests {
       let changes = Observed<[String]>([])
       let time = time
       let watch = PodWatch(
-        client, PodSelector(label: "managed=true"), time: time,
+        client, .pods(label: "managed=true"), time: time,
         logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {

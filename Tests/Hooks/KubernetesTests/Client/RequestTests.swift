@@ -56,7 +56,7 @@ struct RequestTests {
     try await StubAPIServer.with(
       [.json(Pods.list([Pods.pod("a")], version: 1)), .json(Pods.list([], version: 1))]
     ) { client, api in
-      let selector = PodSelector(namespace: "shop", label: "x/lock-id=1f")
+      let selector = ObjectSelector.pods(namespace: "shop", label: "x/lock-id=1f")
       let found = [try await client.hasPod(selector), try await client.hasPod(selector)]
       #expect(found == [true, false])
       #expect(

@@ -6,16 +6,16 @@ import NIOHTTP1
 /// Reads and writes the Leases of one namespace. Reads are consistent.
 ///
 /// Every call throws ``KubernetesError``, and times out after 30 s unless it is cancelled earlier.
-package struct LeaseClient: ObjectSelector {
+package struct LeaseClient: Sendable {
   private let client: KubernetesClient
-  let path: String
-  let label: String
+  private let path: String
+  private let selector: ObjectSelector
 
   /// - Parameter label: The label selector of lists and watches.
   package init(_ client: KubernetesClient, namespace: String, label: String) {
     self.client = client
     path = "/apis/coordination.k8s.io/v1/namespaces/\(PercentEncoding.encode(namespace))/leases"
-    self.label = label
+    selector = ObjectSelector(path: path, label: label)
   }
 
   /// Returns the Lease, or nil if there is none.
@@ -62,7 +62,7 @@ package struct LeaseClient: ObjectSelector {
   /// Returns all Leases that have the label.
   package func list() async throws(KubernetesError) -> [KubernetesLease] {
     var leases: [KubernetesLease] = []
-    _ = try await client.list(self) { node throws(KubernetesError) in
+    _ = try await client.list(selector) { node throws(KubernetesError) in
       leases.append(try KubernetesLease(decoding: node))
     }
     return leases
@@ -71,7 +71,7 @@ package struct LeaseClient: ObjectSelector {
   /// Returns a watch of the Leases that have the label.
   package func reflector(time: any TimeSource, logger: Logger) -> Reflector<KubernetesLease> {
     Reflector(
-      client: client, selector: self, resource: "Leases", time: time, logger: logger,
+      client: client, selector: selector, resource: "Leases", time: time, logger: logger,
       decode: { node throws(KubernetesError) in try KubernetesLease(decoding: node) },
       onFailure: {})
   }

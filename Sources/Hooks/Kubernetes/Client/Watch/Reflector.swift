@@ -10,7 +10,7 @@ package typealias PodWatch = Reflector<KubernetesPod>
 extension Reflector<KubernetesPod> {
   /// Creates a watch that calls `onFailure` after each failed list or watch request.
   package init(
-    _ client: KubernetesClient, _ selector: PodSelector, time: any TimeSource, logger: Logger,
+    _ client: KubernetesClient, _ selector: ObjectSelector, time: any TimeSource, logger: Logger,
     onFailure: @escaping @Sendable () -> Void = {}
   ) {
     self.init(
@@ -38,7 +38,7 @@ package struct Reflector<Object: Sendable>: Sendable {
   }
 
   let client: KubernetesClient
-  let selector: any ObjectSelector
+  let selector: ObjectSelector
   /// The plural of the objects' kind, for the log.
   let resource: String
   let time: any TimeSource
