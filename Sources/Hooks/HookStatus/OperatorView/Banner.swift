@@ -1,3 +1,5 @@
+import Coordination
+
 /// The notice at the top of the status page when the store is degraded or unavailable.
 struct Banner {
   var isCritical = false
@@ -11,7 +13,7 @@ struct Banner {
   init?(for page: OperatorPage) {
     let held = page.subject == .locks ? "locks" : "permits"
     let failing = page.health.servers.compactMap { server in
-      server.error.map { "\(server.name): \($0)" }
+      server.failure.map { "\(server.name): \($0)" }
     }
     let age = page.contents.map { "This page shows data from \(HumanFormat.ago($0.age))." }
     if let error = page.health.error {

@@ -1,3 +1,4 @@
+import Coordination
 import Crypto
 import FoundationEssentials
 
@@ -219,9 +220,9 @@ struct OperatorPage: Sendable {
         for server in health.servers {
           html.element("tr") { html in
             html.element("th", ["scope": "row"], server.name)
-            let isHealthy = server.error == nil
+            let isHealthy = server.failure == nil
             html.element(
-              "td", ["class": isHealthy ? "good" : "bad", "title": server.error],
+              "td", ["class": isHealthy ? "good" : "bad", "title": server.failure],
               isHealthy ? "Healthy" : "Unavailable")
           }
         }

@@ -3,15 +3,8 @@ import Core
 
 /// The health of a hook's stores and their servers, as this webhook replica sees it.
 struct StoreHealth: Sendable {
-  /// A Redis server, an etcd member or the Kubernetes API server.
-  struct Server: Sendable {
-    var name: String
-    /// `nil` if the server is healthy.
-    var error: String?
-  }
-
   /// A server that several stores share is listed once.
-  var servers: [Server] = []
+  var servers: [StoreMember] = []
   /// Why a store cannot grant locks or permits; `nil` if all can.
   var error: String?
 
@@ -28,7 +21,7 @@ struct StoreHealth: Sendable {
       }
       for member in await members where !health.servers.contains(where: { $0.name == member.name })
       {
-        health.servers.append(Server(name: member.name, error: member.failure))
+        health.servers.append(member)
       }
     }
     return health

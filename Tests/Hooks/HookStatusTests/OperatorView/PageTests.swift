@@ -1,3 +1,4 @@
+import Coordination
 import Crypto
 import Foundation
 import Testing
@@ -50,7 +51,7 @@ import Testing
       page.query.filter = evil
       page.error = evil
       page.contents?.keyErrors = [evil]
-      page.health.servers = [.init(name: evil, error: evil)]
+      page.health.servers = [.init(name: evil, failure: evil)]
       page.events = [.init(kind: .refused(evil), time: 0, pod: evil, key: evil, reason: evil)]
     }
     for mark in ["<script", "</script", "onfocus=\""] {
@@ -92,9 +93,11 @@ import Testing
   }
 
   @Test func degradedStoreNamesItsFailingServers() {
-    let servers: [StoreHealth.Server] = [.init(name: "redis-0"), .init(name: "redis-1")]
+    let servers: [StoreMember] = [
+      .init(name: "redis-0", failure: nil), .init(name: "redis-1", failure: nil),
+    ]
     #expect(!page { $0.health.servers = servers }.contains("class=\"banner"))
-    let html = page { $0.health.servers = servers + [.init(name: "redis-2", error: "timeout")] }
+    let html = page { $0.health.servers = servers + [.init(name: "redis-2", failure: "timeout")] }
     for text in ["The store is degraded", "1 of 3 servers is unavailable", "redis-2: timeout"] {
       #expect(html.contains(text), "\(text)")
     }
