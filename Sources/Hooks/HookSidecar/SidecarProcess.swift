@@ -47,9 +47,7 @@ package struct SidecarProcess: Sendable {
     // Services stop in reverse order, so the store and probes still work during the release.
     runner = ServiceRunner(
       [
-        .init(
-          CriticalService(service: StoreService(store: store), name: "store", logger: logger),
-          name: "store"),
+        .init(CriticalService(service: store, name: "store", logger: logger), name: "store"),
         .init(CriticalService(service: probes, name: "probes", logger: logger), name: "probes"),
         .init(sidecar, name: "sidecar", whenFinished: .stop),
       ], grace: configuration.shutdownLimit, logger: logger)

@@ -76,7 +76,7 @@ package enum WebhookProcess {
     // Services stop in reverse order, so each one outlives those that use it.
     var entries: [ServiceRunner.Entry] = []
     if let exporter = telemetry.exporter { entries.append(.init(exporter)) }
-    for store in stores { entries.append(.init(StoreService(store: store), name: "store")) }
+    for store in stores { entries.append(.init(store, name: "store")) }
     for service in services + (reaper?.services ?? []) { entries.append(.init(service)) }
     if let view { entries.append(.init(view, name: "view")) }
     if let api {

@@ -1,5 +1,7 @@
+package import ServiceLifecycle
+
 /// A store whose connections and background work run in a task of their own.
-package protocol RunnableStore: Sendable {
+package protocol RunnableStore: Service {
   /// Runs until cancellation or graceful shutdown. The store's other calls need it to be running.
   func run() async throws
 }

@@ -11,11 +11,6 @@ import Testing
 @Suite(.serialized) struct BackgroundReleaseTests {
   private let key = NamespacedKey(namespace: "team", key: "half-taken")
 
-  private struct StoreService: Service {
-    let store: RedlockStore
-    func run() async throws { try await store.run() }
-  }
-
   @Test(arguments: [1, 3])
   func aCancelledAcquireLeavesNothing(servers: Int) async throws {
     try await withCluster(servers) { cluster in
@@ -126,7 +121,7 @@ import Testing
       let store = RedlockStore(
         clients: [eventLoopClients(cluster.servers.map(client))], configuration: .withoutTimeout,
         logger: .silent)
-      let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
+      let services = ServiceGroup(services: [store], logger: .silent)
       let keys = (0..<Soak.size(50, soaking: 300)).map {
         NamespacedKey(namespace: "team", key: "queued-\($0)")
       }
@@ -150,7 +145,7 @@ import Testing
         clients: [eventLoopClients(cluster.servers.map(client))], configuration: .withoutTimeout,
         logger: .silent)
       for server in cluster.servers { try await server.kill() }
-      let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
+      let services = ServiceGroup(services: [store], logger: .silent)
       for _ in 0..<20 { store.releaseInBackground(key, token: .random(), podUID: nil) }
       try await withDeadline(.seconds(60), "the store ends") {
         try await withThrowingTaskGroup(of: Void.self) { group in

@@ -12,11 +12,6 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct RedisSemaphoreFaultTests {
   private let key = NamespacedKey(namespace: "team", key: "fault")
 
-  private struct StoreService: Service {
-    let store: RedisSemaphoreStore
-    func run() async throws { try await store.run() }
-  }
-
   private func waitUntilAllAreFree(_ queue: SemaphoreRedis, of length: Int) async throws {
     let key = key
     try await waitUntil("all permits are free") { try await queue.numbers(key) == [length, 0] }
@@ -127,7 +122,7 @@ import Testing
       let store = RedisSemaphoreStore(
         clients: [(MultiThreadedEventLoopGroup.singleton.any(), client(of: queue.server))],
         configuration: .withoutTimeout, logger: .silent)
-      let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
+      let services = ServiceGroup(services: [store], logger: .silent)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
         _ = try await store.reconcile(key, length)
