@@ -4,7 +4,7 @@ import CoreMetrics
 package import HookStatus
 package import Logging
 import Metrics
-package import PodContract
+import PodContract
 import ServiceLifecycle
 import Synchronization
 
