@@ -107,7 +107,7 @@ package final class AgentBrowser: Sendable {
 
   private func read(_ address: WebAddress, in page: Page) async throws -> PageText? {
     let navigation = try await open(address, in: page)
-    guard navigation?.download == nil else { return nil }
+    guard navigation?.isDownload != true else { return nil }
     var options = AccessibleText.Options()
     options.maximumBytes = ReadablePage.Options().maximumBytes
     let text = try await page.accessibleText(options)

@@ -60,7 +60,7 @@ package final class BrowseTool: AgentTool {
       }
       progress("opening \(address.host)")
       let page = try await openPage()
-      guard try await browser.open(address, in: page)?.download == nil else {
+      guard try await browser.open(address, in: page)?.isDownload != true else {
         throw ToolError("This is a download: use open_url.")
       }
       return try await read(page)
@@ -79,7 +79,7 @@ package final class BrowseTool: AgentTool {
       try await page.fill(try number(arguments), with: arguments.optionalString("text") ?? "")
       try await settle(page)
     case .screenshot:
-      let image = try await page.screenshot(Screenshot(format: .jpeg(quality: 80)))
+      let image = try await page.screenshot()
       return ToolResult(
         "A screenshot of \(page.url) follows.", source: page.url,
         images: [.init(mediaType: "image/jpeg", bytes: image)])

@@ -33,13 +33,11 @@ import Testing
         let plain = try await page.navigate(to: address + "/plain")
         #expect(plain.url == address + "/plain")
         #expect(plain.status == 200)
-        #expect(plain.mimeType == "text/html")
         #expect(try await page.title(timeout: .seconds(120)) == "Plain")
 
         let moved = try await page.navigate(to: address + "/moved")
         #expect(moved.url == address + "/plain#part")
         #expect(moved.status == 200)
-        #expect(moved.redirects == [address + "/moved", address + "/moved2"])
         // The same document.
         let part = try await page.navigate(to: address + "/plain#other")
         #expect(part.url == address + "/plain#other")
@@ -56,7 +54,8 @@ import Testing
         #expect(try await page.navigate(to: address + "/nothing").status == 204)
 
         let file = try await page.navigate(to: address + "/file")
-        #expect(file.download == Download(url: address + "/file", suggestedName: "report.bin"))
+        #expect(file.isDownload)
+        #expect(file.url == address + "/file")
         #expect(file.status == 200)
 
         let blank = try await page.navigate(to: "about:blank")
@@ -92,7 +91,6 @@ import Testing
           }
           try #require(half?.kind == .timedOut)
         } while (try? await page.title()) != "Half"
-        try await page.navigate(to: address + "/picture", until: .parsed)
         #expect(try await page.accessibleText().text.contains("words"))
         #expect(try await page.navigate(to: address + "/plain").status == 200)
       }

@@ -46,19 +46,18 @@ import Testing
 
   @Test func aDocumentThatIsAboutToBeReplacedIsNotReady() throws {
     let load = ("Page.lifecycleEvent", #"{"frameId":"F","loaderId":"L","name":"load"}"#)
-    #expect(try activity([Self.commit]).isReady(.committed))
-    #expect(try !activity([Self.commit]).isReady(.loaded))
-    #expect(try activity([Self.commit, load]).isReady(.loaded))
+    #expect(try !activity([Self.commit]).isReady)
+    #expect(try activity([Self.commit, load]).isReady)
     let start = (
       "Page.frameStartedNavigating",
       #"{"frameId":"F","loaderId":"M","navigationType":"differentDocument"}"#
     )
-    #expect(try !activity([Self.commit, load, start]).isReady(.loaded))
+    #expect(try !activity([Self.commit, load, start]).isReady)
     // The navigation was abandoned, for example because it became a download.
     let failed = ("Network.loadingFailed", #"{"requestId":"M"}"#)
-    #expect(try activity([Self.commit, load, start, failed]).isReady(.loaded))
+    #expect(try activity([Self.commit, load, start, failed]).isReady)
     let stopped = ("Page.frameStoppedLoading", #"{"frameId":"F"}"#)
-    #expect(try activity([Self.commit, load, start, stopped]).isReady(.loaded))
+    #expect(try activity([Self.commit, load, start, stopped]).isReady)
     // Events of other frames are ignored.
     let other = ("Page.frameStartedNavigating", #"{"frameId":"G","loaderId":"M"}"#)
     let child = (
@@ -66,7 +65,7 @@ import Testing
       #"{"frame":{"id":"G","parentId":"F","loaderId":"N","url":"http://c/"}}"#
     )
     let framed = try activity([Self.commit, load, other, child])
-    #expect(framed.isReady(.loaded))
+    #expect(framed.isReady)
     #expect(framed.document.url == "http://a/")
   }
 
@@ -80,17 +79,11 @@ import Testing
           "Network.responseReceived",
           #"{"requestId":"\#(number)","loaderId":"\#(number)","frameId":"F","response":{"status":200}}"#
         ))
-      events.append(
-        (
-          "Network.requestWillBeSent",
-          #"{"requestId":"R","loaderId":"R","frameId":"F","request":{"url":"http://a/"},"redirectResponse":{"url":"http://a/\#(number)"}}"#
-        ))
     }
     let activity = try activity(events)
     #expect(activity.committed.count <= 16)
     #expect(activity.responses["0"] == nil)
     #expect(activity.responses["199"]?.status == 200)
-    #expect((activity.responses["R"]?.redirects.count ?? 0) <= 32)
   }
 
   @Test func incompleteEventsAreIgnored() throws {

@@ -38,26 +38,18 @@ import WebSocket
     }
   }
 
-  @Test func screenshotsHaveTheRequestedSizeAndFormat() async throws {
+  @Test func aScreenshotIsAJPEGOfTheViewport() async throws {
     let tall = LocalPage("<body style='margin:0;height:3000px;background:red'>")
     try await withChromium(["/tall": tall]) { browser, address in
       var options = PageOptions()
       options.viewport = (400, 300)
       try await browser.withPage(options) { page in
         try await page.navigate(to: address + "/tall")
-        func size(_ png: [UInt8]) -> [Int] {
-          guard png.starts(with: [0x89, 0x50, 0x4e, 0x47]) else { return [] }
-          return [16, 20].map { start in png[start..<start + 4].reduce(0) { $0 << 8 | Int($1) } }
-        }
-        #expect(size(try await page.screenshot()) == [400, 300])
-        #expect(size(try await page.screenshot(Screenshot(.page))) == [400, 3000])
-        #expect(size(try await page.screenshot(Screenshot(.page, scale: 0.5))) == [200, 1500])
-        let clip = Screenshot(.clip(x: 10, y: 2000, width: 50, height: 60))
-        #expect(size(try await page.screenshot(clip)) == [50, 60])
-        let fine = try await page.screenshot(Screenshot(format: .jpeg(quality: 95)))
-        #expect(fine.starts(with: [0xff, 0xd8, 0xff]))
-        let webP = try await page.screenshot(Screenshot(format: .webP(quality: 50)))
-        #expect(webP.starts(with: Array("RIFF".utf8)))
+        let image = try await page.screenshot()
+        #expect(image.starts(with: [0xff, 0xd8, 0xff]))
+        // The frame header of a baseline JPEG: 8 bits per sample, 300 lines of 400 pixels.
+        let header: [UInt8] = [0xff, 0xc0, 0x00, 0x11, 0x08, 0x01, 0x2c, 0x01, 0x90]
+        #expect(image.firstRange(of: header) != nil)
       }
     }
   }

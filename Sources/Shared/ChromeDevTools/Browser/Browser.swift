@@ -4,13 +4,8 @@ import WebSocket
 
 /// The settings of a new page.
 package struct PageOptions: Sendable {
-  /// Whether the page gets its own browser context, so that its cookies and storage end with it.
-  package var isIsolated = true
   /// In pixels.
-  package var viewport: (width: Int, height: Int)? = (1280, 800)
-  package var userAgent: String?
-  /// Headers added to every request of the page, including those for subresources.
-  package var headers: [String: String] = [:]
+  package var viewport: (width: Int, height: Int) = (1280, 800)
   /// The time limit for opening the page.
   package var timeout = Duration.seconds(30)
 
@@ -63,23 +58,17 @@ package final class Browser: Sendable {
     try await client.call("Browser.getVersion")["product"]?.string ?? ""
   }
 
-  /// Opens an empty page.
+  /// Opens an empty page in its own browser context, so that its cookies and storage end with it.
   package func openPage(_ options: PageOptions = PageOptions()) async throws(CDPError) -> Page {
     let deadline = NIODeadline.now() + TimeAmount(options.timeout)
-    var context: String?
-    if options.isIsolated {
-      let params: JSONValue = ["disposeOnDetach": true]
-      context = try await callForField(
-        "Target.createBrowserContext", params, "browserContextId", deadline)
-    }
+    let context = try await callForField(
+      "Target.createBrowserContext", ["disposeOnDetach": true], "browserContextId", deadline)
     let page: Page
     do throws(CDPError) {
       page = try await openPage(in: context, deadline)
     } catch {
-      if let context {
-        backgroundCommands.add(
-          "Target.disposeBrowserContext", ["browserContextId": .string(context)], session: nil)
-      }
+      backgroundCommands.add(
+        "Target.disposeBrowserContext", ["browserContextId": .string(context)], session: nil)
       throw error
     }
     // If a command fails, the page is deallocated, which closes it.
@@ -90,10 +79,9 @@ package final class Browser: Sendable {
   }
 
   private func openPage(
-    in context: String?, _ deadline: NIODeadline
+    in context: String, _ deadline: NIODeadline
   ) async throws(CDPError) -> Page {
-    var params: JSONValue = ["url": "about:blank"]
-    if let context { params["browserContextId"] = .string(context) }
+    let params: JSONValue = ["url": "about:blank", "browserContextId": .string(context)]
     let target = try await callForField("Target.createTarget", params, "targetId", deadline)
     do throws(CDPError) {
       let session = try await callForField(
@@ -122,7 +110,11 @@ package final class Browser: Sendable {
 extension PageOptions {
   /// The commands that apply these options to a new page.
   fileprivate var commands: [(String, JSONValue?)] {
-    var commands: [(String, JSONValue?)] = [
+    let metrics: JSONValue = [
+      "width": .number(String(viewport.width)), "height": .number(String(viewport.height)),
+      "deviceScaleFactor": 1, "mobile": false,
+    ]
+    return [
       ("Page.enable", nil), ("Network.enable", nil), ("Inspector.enable", nil),
       ("Page.setLifecycleEventsEnabled", ["enabled": true]),
       // Report downloads, but do not save them.
@@ -131,26 +123,8 @@ extension PageOptions {
       ("Emulation.setScrollbarsHidden", ["hidden": true]),
       // Some pages wait until they have focus.
       ("Emulation.setFocusEmulationEnabled", ["enabled": true]),
+      ("Emulation.setDeviceMetricsOverride", metrics),
     ]
-    if let viewport {
-      commands.append(
-        (
-          "Emulation.setDeviceMetricsOverride",
-          [
-            "width": .number(String(viewport.width)), "height": .number(String(viewport.height)),
-            "deviceScaleFactor": 1, "mobile": false,
-          ]
-        ))
-    }
-    if let userAgent {
-      commands.append(("Emulation.setUserAgentOverride", ["userAgent": .string(userAgent)]))
-    }
-    if !headers.isEmpty {
-      var values = JSONObject()
-      for (name, value) in headers { values[name] = .string(value) }
-      commands.append(("Network.setExtraHTTPHeaders", ["headers": .object(values)]))
-    }
-    return commands
   }
 }
 

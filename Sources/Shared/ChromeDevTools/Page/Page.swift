@@ -10,15 +10,15 @@ package final class Page: Sendable {
   /// Also the ID of the main frame.
   private let targetID: String
   private let sessionID: String
-  /// The page's own browser context, or nil if it uses the default one.
-  private let contextID: String?
+  /// The page's own browser context.
+  private let contextID: String
   private let client: CDPClient
   private let monitor: PageMonitor
   private let backgroundCommands: BackgroundCommands
   private let listenerID: UInt64
 
   init(
-    target: String, session: String, context: String?, client: CDPClient,
+    target: String, session: String, context: String, client: CDPClient,
     backgroundCommands: BackgroundCommands
   ) {
     targetID = target
@@ -85,12 +85,8 @@ package final class Page: Sendable {
   }
 
   private func dispose() {
-    if let contextID {
-      backgroundCommands.add(
-        "Target.disposeBrowserContext", ["browserContextId": .string(contextID)], session: nil)
-    } else {
-      backgroundCommands.add("Target.closeTarget", ["targetId": .string(targetID)], session: nil)
-    }
+    backgroundCommands.add(
+      "Target.disposeBrowserContext", ["browserContextId": .string(contextID)], session: nil)
   }
 
   // MARK: Navigation
@@ -105,13 +101,12 @@ package final class Page: Sendable {
   ///   loading is stopped and the partial page is usable.
   @discardableResult
   package func navigate(
-    to url: String, until readiness: PageReadiness = .loaded, timeout: Duration = .seconds(30)
+    to url: String, timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> Navigation {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
     do throws(CDPError) {
-      let (downloads, navigations) = (
-        monitor.activity.downloads.count, monitor.activity.navigationCount
-      )
+      let downloads = monitor.activity.downloads.count
+      let navigations = monitor.activity.navigationCount
       let reply = try await call("Page.navigate", ["url": .string(url)], timeout: timeout)
       let loader = reply["loaderId"]?.string
       let isDownload = reply["isDownload"]?.bool == true
@@ -122,7 +117,9 @@ package final class Page: Sendable {
         return try navigation(to: url, failedWith: text, loader)
       }
       if let loader {
-        try await wait(for: loader, readiness, until: deadline)
+        try await monitor.first(until: deadline, on: client.eventLoop, "loading") { activity in
+          activity.hasCommitted(loader) && activity.isReady ? () : nil
+        }
       } else {
         // A loader ID identifies a document load. Without one, the navigation is within the
         // document.
@@ -148,7 +145,7 @@ package final class Page: Sendable {
   /// Goes back in the history. Returns nil if there is no previous page.
   @discardableResult
   package func goBack(
-    until readiness: PageReadiness = .loaded, timeout: Duration = .seconds(30)
+    timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> Navigation? {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
     let history = try await call("Page.getNavigationHistory", timeout: timeout)
@@ -159,37 +156,25 @@ package final class Page: Sendable {
     _ = try await call(
       "Page.navigateToHistoryEntry", ["entryId": .number(String(entryID))], timeout: timeout)
     try await monitor.first(until: deadline, on: client.eventLoop, "going back") { activity in
-      activity.navigationCount > navigations && activity.isReady(readiness) ? () : nil
+      activity.navigationCount > navigations && activity.isReady ? () : nil
     }
     return currentNavigation
-  }
-
-  private func wait(
-    for loader: String, _ readiness: PageReadiness, until deadline: NIODeadline
-  ) async throws(CDPError) {
-    try await monitor.first(until: deadline, on: client.eventLoop, "loading") { activity in
-      activity.hasCommitted(loader) && activity.isReady(readiness) ? () : nil
-    }
   }
 
   private var currentNavigation: Navigation {
     let activity = monitor.activity
     let response = activity.responses[activity.document.loader]
-    return Navigation(
-      url: activity.document.url, status: response?.status, mimeType: response?.mimeType,
-      redirects: response?.redirects ?? [], download: nil)
+    return Navigation(url: activity.document.url, status: response?.status, isDownload: false)
   }
 
   private func navigation(
     withDownloadAfter count: Int, until deadline: NIODeadline, _ loader: String?
   ) async throws(CDPError) -> Navigation {
-    let download = try await monitor.first(
+    let url = try await monitor.first(
       until: deadline, on: client.eventLoop, "waiting for the download"
     ) { activity in activity.downloads.count > count ? activity.downloads.last : nil }
     let response = loader.flatMap { monitor.activity.responses[$0] }
-    return Navigation(
-      url: download.url, status: response?.status, mimeType: response?.mimeType,
-      redirects: response?.redirects ?? [], download: download)
+    return Navigation(url: url, status: response?.status, isDownload: true)
   }
 
   /// Handles a reported failure, which may just be an HTTP response without content.
@@ -202,9 +187,7 @@ package final class Page: Sendable {
     else {
       throw CDPError(.navigationFailed(text), "cannot open \(url.redactedURL): \(text)")
     }
-    return Navigation(
-      url: response.url, status: status, mimeType: response.mimeType,
-      redirects: response.redirects, download: nil)
+    return Navigation(url: response.url, status: status, isDownload: false)
   }
 
   /// Waits until the network is idle. Long-lived requests (event streams, WebSockets) are ignored.
@@ -293,15 +276,16 @@ package final class Page: Sendable {
     return frames
   }
 
-  /// Captures a screenshot and returns the bytes of the image file.
+  /// Captures the visible part of the page as a JPEG file.
+  ///
+  /// - Parameter quality: From 0 to 100.
   package func screenshot(
-    _ screenshot: Screenshot = Screenshot(), timeout: Duration = .seconds(30)
+    quality: Int = 80, timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> [UInt8] {
-    let metrics =
-      screenshot.needsLayoutMetrics
-      ? try await call("Page.getLayoutMetrics", timeout: timeout) : nil
-    let reply = try await reply(
-      to: "Page.captureScreenshot", screenshot.parameters(layoutMetrics: metrics), timeout: timeout)
+    let params: JSONValue = [
+      "captureBeyondViewport": false, "format": "jpeg", "quality": .number(String(quality)),
+    ]
+    let reply = try await reply(to: "Page.captureScreenshot", params, timeout: timeout)
     guard let text = reply["data"]?.string, let data = Data(base64Encoded: text) else {
       throw CDPError(.malformed, "Page.captureScreenshot: the result has no data")
     }
@@ -383,6 +367,12 @@ package final class Page: Sendable {
       return "chosen";
     }
     """
+}
+
+extension JSONValue {
+  fileprivate var double: Double? {
+    if case .number(let text) = self { Double(text) } else { nil }
+  }
 }
 
 extension String {

@@ -18,7 +18,8 @@ struct PageActivity: Sendable {
   private(set) var pendingLoader: String?
   /// The loader IDs of requests in flight, keyed by request ID.
   private(set) var requests: [String: String] = [:]
-  private(set) var downloads = RecentEntries<Download>(limit: 16)
+  /// The URLs of recent downloads.
+  private(set) var downloads = RecentEntries<String>(limit: 16)
   private(set) var dialogCount = 0
   /// Why the page ended, or nil while it is open.
   private(set) var end: CDPError?
@@ -26,35 +27,23 @@ struct PageActivity: Sendable {
   struct Document: Sendable, Hashable {
     let loader: String
     var url: String
-    /// Whether the browser shows its own error page instead.
-    var isError = false
-    var isParsed = false
     var isLoaded = false
   }
 
   struct Response: Sendable, Hashable {
     var url = ""
     var status: Int?
-    var mimeType: String?
-    var redirects: [String] = []
   }
 
   private static let maximumRequests = 10_000
-  private static let maximumRedirects = 32
   private static let maximumCommitted = 16
 
   init(frame: String) { self.frame = frame }
 
   func hasCommitted(_ loader: String) -> Bool { committed.contains(loader) }
 
-  /// Whether the document has reached a stage of loading and is not about to be replaced.
-  func isReady(_ readiness: PageReadiness) -> Bool {
-    switch readiness {
-    case .committed: true
-    case .parsed: document.isParsed && pendingLoader == nil
-    case .loaded: document.isLoaded && pendingLoader == nil
-    }
-  }
+  /// Whether the document has loaded, with its images and frames, and is not about to be replaced.
+  var isReady: Bool { document.isLoaded && pendingLoader == nil }
 
   mutating func finish(_ error: CDPError) { end = end ?? error }
 
@@ -89,11 +78,6 @@ struct PageActivity: Sendable {
       // `data:` URLs can be long, and cause no network traffic.
       !request.rawBytes.starts(with: Array(#""data:"#.utf8))
     else { return }
-    if id == loader, isMainFrame(event), let previous = event["redirectResponse"]?["url"]?.string {
-      responses.change(loader, default: Response()) { response in
-        if response.redirects.count < Self.maximumRedirects { response.redirects.append(previous) }
-      }
-    }
     // These requests may never finish.
     if ["EventSource", "WebSocket", "Ping"].contains(event["type"]?.string) { return }
     if requests.count < Self.maximumRequests { requests[id] = loader }
@@ -106,7 +90,6 @@ struct PageActivity: Sendable {
     responses.change(id, default: Response()) { response in
       response.url = details["url"]?.string ?? ""
       response.status = details["status"]?.integer
-      response.mimeType = details["mimeType"]?.string
     }
   }
 
@@ -128,9 +111,7 @@ struct PageActivity: Sendable {
     let url = (new["url"]?.string ?? "") + (new["urlFragment"]?.string ?? "")
     // A page from the back/forward cache fires no load events.
     let isRestored = event["type"]?.string == "BackForwardCacheRestore"
-    document = Document(
-      loader: loader, url: unreachable ?? url, isError: unreachable != nil,
-      isParsed: isRestored, isLoaded: isRestored)
+    document = Document(loader: loader, url: unreachable ?? url, isLoaded: isRestored)
     committed.append(loader)
     navigationCount += 1
     if committed.count > Self.maximumCommitted { committed.removeFirst() }
@@ -139,20 +120,12 @@ struct PageActivity: Sendable {
 
   private mutating func recordLifecycleEvent(_ event: CDPEvent) {
     guard isMainFrame(event), event["loaderId"]?.string == document.loader else { return }
-    switch event["name"]?.string {
-    case "DOMContentLoaded": document.isParsed = true
-    case "load": document.isLoaded = true
-    default: break
-    }
+    if event["name"]?.string == "load" { document.isLoaded = true }
   }
 
   private mutating func beginDownload(_ event: CDPEvent) {
     guard let id = event["guid"]?.string else { return }
-    downloads.change(id, default: Download(url: "", suggestedName: "")) { download in
-      download = Download(
-        url: event["url"]?.string ?? "",
-        suggestedName: event["suggestedFilename"]?.string ?? "")
-    }
+    downloads.change(id, default: "") { $0 = event["url"]?.string ?? "" }
   }
 }
 
