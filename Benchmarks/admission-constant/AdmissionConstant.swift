@@ -24,7 +24,7 @@ struct AdmissionConstant {
     let certificates = try ServingCertificates(
       directory: arguments[2], metrics: PrometheusRegistry(), logger: logger)
     let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: port), option: nil)
-    guard let descriptor = socket.takeDescriptor() else { return }
+    let descriptor = try socket.takeDescriptor()
     let body = ByteBuffer(
       string: #"{"apiVersion":"admission.k8s.io/v1","kind":"AdmissionReview","#
         + #""response":{"uid":"00000000-0000-0000-0000-000000000000","allowed":true}}"#)

@@ -24,9 +24,7 @@ package struct MergerProcess: Sendable {
 
   /// Serves until SIGTERM.
   package func run() async throws {
-    guard let descriptor = socket.takeDescriptor() else {
-      throw FatalError("the merger is already running", code: .serviceFailed)
-    }
+    let descriptor = try socket.takeDescriptor()
     let merger = Merger(
       options.sources, reader: DefaultSourceReader(),
       maximumBytes: options.maximumBodyBytes,

@@ -41,9 +41,7 @@ package struct StoreAPIServer: Service {
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
   package func run() async throws {
-    guard let descriptor = socket.takeDescriptor() else {
-      throw FatalError("the store API is already running", code: .serviceFailed)
-    }
+    let descriptor = try socket.takeDescriptor()
     var limits = HTTPServerLimits()
     // Each sidecar keeps one connection, and a second one while it is next in a wait queue.
     limits.connections = min(8192, OpenFiles.raiseLimit() * 3 / 4)

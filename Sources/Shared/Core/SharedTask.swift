@@ -26,15 +26,7 @@ package final class SharedTask<Value: Sendable>: Sendable {
 
   /// Returns the result, or nil if the timeout passes or the calling task is cancelled first.
   package func value(within timeout: Duration) async -> Value? {
-    await withTaskGroup(of: Value?.self) { group in
-      group.addTask { await self.value() }
-      group.addTask {
-        try? await Task.sleep(for: timeout)
-        return nil
-      }
-      defer { group.cancelAll() }
-      return await group.next() ?? nil
-    }
+    try? await withDeadline(.now + timeout) { await self.value() }
   }
 
   private func value() async -> Value? {

@@ -46,7 +46,10 @@ struct OTLPEncoder {
 
   private mutating func span(_ span: SpanRecord) {
     writer.beginObject()
-    traceFields(span.context)
+    let trace = span.context
+    writer.field("traceId", trace.traceID.description)
+    writer.field("spanId", trace.spanID.description)
+    if !trace.state.isEmpty { writer.field("traceState", trace.state.header) }
     if let parent = span.parent { writer.field("parentSpanId", parent.description) }
     writer.field("name", span.name)
     writer.field("kind", Self.number(of: span.kind))
@@ -56,16 +59,8 @@ struct OTLPEncoder {
     attributes(span.attributes)
     events(span.events)
     if span.droppedEvents > 0 { writer.field("droppedEventsCount", span.droppedEvents) }
-    links(span.links)
-    if span.droppedLinks > 0 { writer.field("droppedLinksCount", span.droppedLinks) }
     if let status = span.status { self.status(status) }
     writer.endObject()
-  }
-
-  private mutating func traceFields(_ trace: TraceContext) {
-    writer.field("traceId", trace.traceID.description)
-    writer.field("spanId", trace.spanID.description)
-    if !trace.state.isEmpty { writer.field("traceState", trace.state.header) }
   }
 
   private mutating func events(_ events: [SpanEvent]) {
@@ -76,19 +71,6 @@ struct OTLPEncoder {
       writer.field("timeUnixNano", event.nanosecondsSinceEpoch.description)
       writer.field("name", event.name)
       attributes(event.attributes)
-      writer.endObject()
-    }
-    writer.endArray()
-  }
-
-  private mutating func links(_ links: [SpanLink]) {
-    guard !links.isEmpty else { return }
-    beginArray("links")
-    for link in links {
-      guard let trace = link.context.traceContext else { continue }
-      writer.beginObject()
-      traceFields(trace)
-      attributes(link.attributes)
       writer.endObject()
     }
     writer.endArray()

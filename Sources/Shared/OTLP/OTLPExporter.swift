@@ -84,11 +84,8 @@ package final class OTLPExporter: Service, CustomStringConvertible {
   /// Waits until a batch is full or the batch delay has passed.
   private func waitForBatch() async {
     if Task.isShuttingDownGracefully { return }
-    await withTaskGroup(of: Void.self) { group in
-      group.addTask { [queue] in try? await queue.batchReady.wait() }
-      group.addTask { [delay = configuration.batchDelay] in try? await Task.sleep(for: delay) }
-      await group.next()
-      group.cancelAll()
+    try? await withDeadline(.now + configuration.batchDelay) { [queue] in
+      try await queue.batchReady.wait()
     }
   }
 

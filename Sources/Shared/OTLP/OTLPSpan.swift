@@ -37,15 +37,8 @@ package struct OTLPSpan: Tracing.Span {
     }
   }
 
-  package func addLink(_ link: SpanLink) {
-    recording?.update { span in
-      if span.links.count < SpanRecord.maximumItems {
-        span.links.append(link)
-      } else {
-        span.droppedLinks += 1
-      }
-    }
-  }
+  /// Does nothing: no program links spans.
+  package func addLink(_ link: SpanLink) {}
 
   /// Records an `exception` event with the error's type and message.
   package func recordError<Instant: TracerInstant>(

@@ -2,7 +2,7 @@ import Tracing
 
 /// The data of a trace span that is exported to the OpenTelemetry collector.
 struct SpanRecord: Sendable {
-  /// The limit on a span's attributes, events and links (the specification's default). The excess
+  /// The limit on a span's attributes and events (the specification's default). The excess
   /// is only counted.
   static let maximumItems = 128
 
@@ -16,7 +16,5 @@ struct SpanRecord: Sendable {
   var attributes: SpanAttributes = [:]
   var events: [SpanEvent] = []
   var droppedEvents = 0
-  var links: [SpanLink] = []
-  var droppedLinks = 0
   var status: SpanStatus?
 }

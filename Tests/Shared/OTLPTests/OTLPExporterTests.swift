@@ -73,7 +73,6 @@ import Tracing
       span.addEvent(
         SpanEvent(
           name: "taken", at: DefaultTracerClock.Timestamp(nanosecondsSinceEpoch: 1500)))
-      span.addLink(SpanLink(context: context, attributes: [:]))
       span.setStatus(SpanStatus(code: .error, message: "no quorum"))
       span.end(at: DefaultTracerClock.Timestamp(nanosecondsSinceEpoch: 2000))
       span.end(at: DefaultTracerClock.Timestamp(nanosecondsSinceEpoch: 3000))
@@ -98,8 +97,7 @@ import Tracing
         {"key":"list","value":{"arrayValue":{"values":[{"stringValue":"x"},{"stringValue":"y"}]}}},
         {"key":"ok","value":{"boolValue":true}},{"key":"ratio","value":{"doubleValue":"NaN"}}],
         "events":[{"timeUnixNano":"1500","name":"taken"}],
-        "links":[{"traceId":"0af7651916cd43dd8448eb211c80319c","spanId":"b7ad6b7169203331",
-        "traceState":"a=1"}],"status":{"code":2,"message":"no quorum"}}]}]}]}
+        "status":{"code":2,"message":"no quorum"}}]}]}]}
         """
       #expect(try JSONValue(parsing: request.body) == JSONValue(parsing: expected))
       #expect(collector.requests.current.count == 1)

@@ -11,8 +11,7 @@ package struct ChromiumProcess: Sendable {
   /// The bound address, with the actual port if port 0 was requested.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
-  private let services: [ServiceRunner.Entry]
-  private let readiness: Readiness
+  private let runner: ServiceRunner
   private let options: ChromiumOptions
   private let logger: Logger
 
@@ -71,9 +70,7 @@ package struct ChromiumProcess: Sendable {
       trustsForwarded: options.trustsForwarded,
       hasSessionPerIP: options.hasSessionPerIP, authority: "\(socket.address)",
       metrics: sessionMetrics, logger: logger)
-    guard let descriptor = socket.takeDescriptor() else {
-      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
-    }
+    let descriptor = try socket.takeDescriptor()
     let server = HTTPServer(
       descriptor: descriptor, limits: Self.serverLimits, eventLoopGroup: eventLoopGroup,
       logger: logger, respond: service.respond)
@@ -94,10 +91,11 @@ package struct ChromiumProcess: Sendable {
         DrainingServer(
           server: server, sessions: sessions,
           timeout: max(.zero, options.gracePeriod - Self.shutdownMargin))))
-    self.services = services
+    runner = ServiceRunner(
+      services, readiness: readiness, lameDuck: options.lameDuck,
+      grace: options.gracePeriod, logger: logger)
     address = socket.address
     monitorAddress = monitor.address
-    self.readiness = readiness
     self.options = options
     self.logger = logger
   }
@@ -110,10 +108,7 @@ package struct ChromiumProcess: Sendable {
         "address": "\(address)", "monitor": "\(monitorAddress)",
         "isolation": "\(options.isolation.rawValue)",
       ])
-    try await ServiceRunner(
-      services, readiness: readiness, lameDuck: options.lameDuck,
-      grace: options.gracePeriod, logger: logger
-    ).run()
+    try await runner.run()
   }
 
   private static var serverLimits: HTTPServerLimits {

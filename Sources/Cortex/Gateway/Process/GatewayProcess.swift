@@ -13,9 +13,7 @@ package struct GatewayProcess: Sendable {
   package let address: ListenAddress
   /// The bound address of the metrics and health endpoints.
   package let monitorAddress: ListenAddress
-  private let services: [ServiceRunner.Entry]
-  private let readiness: Readiness
-  private let options: GatewayOptions
+  private let runner: ServiceRunner
   private let providerNames: [String]
   private let logger: Logger
 
@@ -82,9 +80,7 @@ package struct GatewayProcess: Sendable {
       name: "monitor", address: options.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
     let socket = try ListenSocket(options.address, option: "address")
-    guard let descriptor = socket.takeDescriptor() else {
-      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
-    }
+    let descriptor = try socket.takeDescriptor()
     let streamer = EventStreamer(
       options, streams: streams, generations: generations, unattended: unattended,
       metrics: metrics)
@@ -126,11 +122,11 @@ package struct GatewayProcess: Sendable {
     if let prices { services += [.init(prices), .init(spend.settlements, name: "spend")] }
     if let keys { services.append(.init(keys)) }
     services += [.init(monitor), .init(drainingServer, name: "server")]
-    self.services = services
+    runner = ServiceRunner(
+      services, readiness: readiness, lameDuck: options.shutdown.lameDuck,
+      grace: options.shutdown.gracePeriod, logger: logger)
     address = socket.address
     monitorAddress = monitor.address
-    self.readiness = readiness
-    self.options = options
     self.logger = logger
   }
 
@@ -142,10 +138,7 @@ package struct GatewayProcess: Sendable {
         "address": "\(address)", "monitor": "\(monitorAddress)",
         "providers": "\(providerNames.joined(separator: ", "))",
       ])
-    try await ServiceRunner(
-      services, readiness: readiness, lameDuck: options.shutdown.lameDuck,
-      grace: options.shutdown.gracePeriod, logger: logger
-    ).run()
+    try await runner.run()
   }
 
   private static func limits(_ options: GatewayOptions) -> HTTPServerLimits {

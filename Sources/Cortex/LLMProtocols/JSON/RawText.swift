@@ -36,9 +36,6 @@ package struct RawText: Sendable, Hashable {
   package mutating func append(_ text: RawText) { bytes.append(contentsOf: text.bytes) }
 
   package var decoded: String { JSONString(escaped: bytes).decoded }
-
-  /// The text as a JSON string, with quotes.
-  package var quoted: [UInt8] { [UInt8(ascii: "\"")] + bytes + [UInt8(ascii: "\"")] }
 }
 
 extension JSONNode {

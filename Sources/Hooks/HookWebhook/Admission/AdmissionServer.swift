@@ -13,9 +13,7 @@ struct AdmissionServer: Service {
   let logger: Logger
 
   func run() async throws {
-    guard let descriptor = socket.takeDescriptor() else {
-      throw FatalError("the admission server is already running", code: .serviceFailed)
-    }
+    let descriptor = try socket.takeDescriptor()
     var limits = HTTPServerLimits()
     // An API server has one connection for each request in flight.
     limits.connections = 1024

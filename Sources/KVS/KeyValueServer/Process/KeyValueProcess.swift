@@ -15,8 +15,7 @@ package struct KeyValueProcess: Sendable {
   /// The bound address. A configured port 0 is replaced by the port that the kernel chose.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
-  private let services: [ServiceRunner.Entry]
-  private let readiness: Readiness
+  private let runner: ServiceRunner
   private let options: ServingOptions
   private let logger: Logger
 
@@ -52,7 +51,7 @@ package struct KeyValueProcess: Sendable {
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let server = HTTPServer(
-      descriptor: try Self.descriptor(of: socket), limits: Self.limits(options),
+      descriptor: try socket.takeDescriptor(), limits: Self.limits(options),
       eventLoopGroup: eventLoopGroup, logger: logger,
       onConnections: { metrics.connectionsChanged(by: $0) },
       onRefusal: { metrics.countMalformedRequest($0) },
@@ -65,10 +64,11 @@ package struct KeyValueProcess: Sendable {
     services.append(.init(store, name: "store"))
     if let tokens { services.append(.init(tokens)) }
     services += [.init(monitor), .init(server, name: "server")]
-    self.services = services
+    runner = ServiceRunner(
+      services, readiness: readiness, lameDuck: options.shutdown.lameDuck,
+      grace: options.shutdown.gracePeriod, logger: logger)
     address = socket.address
     monitorAddress = monitor.address
-    self.readiness = readiness
     self.options = options
     self.logger = logger
   }
@@ -82,17 +82,7 @@ package struct KeyValueProcess: Sendable {
         "monitor": "\(monitorAddress)",
       ])
     defer { if case .unix(let path) = address { unlink(path) } }
-    try await ServiceRunner(
-      services, readiness: readiness, lameDuck: options.shutdown.lameDuck,
-      grace: options.shutdown.gracePeriod, logger: logger
-    ).run()
-  }
-
-  private static func descriptor(of socket: ListenSocket) throws(FatalError) -> Int32 {
-    guard let descriptor = socket.takeDescriptor() else {
-      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
-    }
-    return descriptor
+    try await runner.run()
   }
 
   private static func limits(_ options: ServingOptions) -> HTTPServerLimits {

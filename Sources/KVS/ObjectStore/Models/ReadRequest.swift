@@ -66,15 +66,12 @@ package enum ByteRangeRequest: Sendable, Hashable {
 /// `If-Range` (RFC 9110, section 13.1.5).
 package enum RangeValidator: Sendable, Hashable {
   case etag(ETag)
-  /// Matches exactly this modification time, in seconds since 1970.
-  case modified(Int64)
-  /// Matches no version, like a weak tag or an invalid date.
+  /// Matches no version, like a weak tag or a date.
   case never
 
   package func isValid(for info: ObjectInfo) -> Bool {
     switch self {
     case .etag(let tag): tag == info.etag
-    case .modified(let time): time == info.modified
     case .never: false
     }
   }

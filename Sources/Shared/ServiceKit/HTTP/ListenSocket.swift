@@ -27,14 +27,16 @@ package final class ListenSocket: Sendable {
     }
   }
 
-  deinit { if let descriptor = takeDescriptor() { close(descriptor) } }
+  deinit { if let descriptor = descriptor.withLock({ $0 }) { close(descriptor) } }
 
-  /// Transfers ownership of the descriptor to the caller. Returns `nil` after the first call.
-  package func takeDescriptor() -> Int32? {
-    descriptor.withLock { descriptor in
-      defer { descriptor = nil }
-      return descriptor
+  /// Transfers ownership of the descriptor to the caller.
+  ///
+  /// - Throws: After the first call.
+  package func takeDescriptor() throws(FatalError) -> Int32 {
+    guard let descriptor = descriptor.withLock({ $0.take() }) else {
+      throw FatalError("\(address) is already being served", code: .serviceFailed)
     }
+    return descriptor
   }
 
   /// Deletes the file of a Unix socket.

@@ -33,16 +33,15 @@ package struct MonitorRoutes: Sendable {
     return await handler?(request) ?? .text("not found", status: .notFound)
   }
 
-  /// Adds `/healthz`: 200 while all checks are healthy, otherwise 503 with the first reason.
-  ///
-  /// - Parameter checks: Only conditions that a restart would fix; often none.
-  package mutating func addHealth(_ checks: [HealthCheck] = []) {
-    add("/healthz") { _ in Self.response(await HealthCheck.all(checks)) }
-  }
+  /// Adds `/healthz`, which always responds with 200.
+  package mutating func addHealth() { add("/healthz") { _ in .text("ok") } }
 
   /// Adds `/readyz`: 200 while ready, else 503 and the reason.
   package mutating func addReadiness(_ readiness: Readiness) {
-    add("/readyz") { _ in Self.response(await readiness.health()) }
+    add("/readyz") { _ in
+      guard case .unhealthy(let reason) = await readiness.health() else { return .text("ok") }
+      return .text(OneLine.text(of: reason, limit: 500), status: .serviceUnavailable)
+    }
   }
 
   /// Adds `/metrics` for Prometheus.
@@ -63,14 +62,6 @@ package struct MonitorRoutes: Sendable {
       if let readiness { others.append(await readiness.metricFamily()) }
       return MonitorResponse(
         contentType: ExpositionEncoder.contentType, body: registry.expose(with: others))
-    }
-  }
-
-  private static func response(_ health: Health) -> MonitorResponse {
-    switch health {
-    case .healthy: .text("ok")
-    case .unhealthy(let reason):
-      .text(OneLine.text(of: reason, limit: 500), status: .serviceUnavailable)
     }
   }
 }

@@ -76,9 +76,7 @@ package final class MonitorServer: Service, CustomStringConvertible {
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
   package func run() async throws {
-    guard let descriptor = socket.takeDescriptor() else {
-      throw FatalError("the \(name) server is already running", code: .serviceFailed)
-    }
+    let descriptor = try socket.takeDescriptor()
     defer { socket.removeFile() }
     var serverLimits = HTTPServerLimits()
     serverLimits.connections = limits.connections

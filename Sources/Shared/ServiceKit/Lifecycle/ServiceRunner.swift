@@ -1,3 +1,4 @@
+import Core
 import Glibc
 package import Logging
 package import ServiceLifecycle
@@ -160,11 +161,6 @@ package struct ServiceRunner: Sendable {
   }
 
   private func wait(_ duration: Duration, orUntilNextOf events: AsyncStream<Event>) async {
-    await withTaskGroup(of: Void.self) { group in
-      group.addTask { try? await Task.sleep(for: duration) }
-      group.addTask { for await _ in events { return } }
-      await group.next()
-      group.cancelAll()
-    }
+    try? await withDeadline(.now + duration) { for await _ in events { return } }
   }
 }

@@ -102,15 +102,6 @@ extension OptionFormat<Int> {
   }
 }
 
-extension OptionFormat<Double> {
-  /// A number in `range`.
-  package static func number(in range: ClosedRange<Double>) -> Self {
-    Self(allowed: "a number from \(range.lowerBound) to \(range.upperBound)") { text in
-      Double(text).flatMap { range.contains($0) ? $0 : nil }
-    }
-  }
-}
-
 extension OptionFormat<Bool> {
   /// `true`, `false`, `t`, `f`, `1`, `0`, `yes`, `no`, `on` or `off`, in any case.
   package static var boolean: Self {

@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import HTTPClient
 import NIOCore
@@ -57,8 +58,7 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
 
   /// Creates the error for a refused upgrade.
   init(_ response: ErrorResponse, address: String) {
-    let text = response.body.prefix(200).split(whereSeparator: \.isWhitespace).joined(
-      separator: " ")
+    let text = response.body.prefix(200).collapsingWhitespace
     self.init(
       .refused(status: response.status), address: address,
       "responded with status \(response.status)\(text.isEmpty ? "" : ": \(text)")",

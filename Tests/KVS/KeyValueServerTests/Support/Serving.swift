@@ -21,7 +21,8 @@ func response(
     options: options, store: store, tokens: tokens, readiness: Readiness(),
     clock: SystemTime(), metrics: KeyValueMetrics(), logger: logger)
   let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
-  guard let port = socket.address.port, let descriptor = socket.takeDescriptor() else { return "" }
+  guard let port = socket.address.port else { return "" }
+  let descriptor = try socket.takeDescriptor()
   let group = MultiThreadedEventLoopGroup.singleton
   var limits = HTTPServerLimits()
   limits.headTimeout = .seconds(120)

@@ -57,8 +57,7 @@ struct ReadConditionTests {
       let info = try await store.putAndVerify("key", "0123456789")
       let cases: [(RangeValidator, isRange: Bool)] = [
         (.etag(info.etag), true), (.etag(try #require(ETag("other"))), false),
-        (.modified(info.modified), true), (.modified(info.modified + 1), false),
-        (.modified(info.modified - 1), false), (.never, false),
+        (.never, false),
       ]
       for (validator, isRange) in cases {
         let request = ReadRequest(range: .closed(2...3), rangeValidator: validator)

@@ -26,7 +26,7 @@ final class S3Client: Sendable {
     self.configuration = configuration
     var settings = HTTPUpstreamConfiguration(
       origin: endpoint.origin,
-      caFile: configuration.authorityFile ?? environment["AWS_CA_BUNDLE"])
+      caFile: environment["AWS_CA_BUNDLE"])
     settings.maximumConnections = configuration.maximumConnections
     settings.connectTimeout = configuration.connectTimeout
     settings.responseTimeout = configuration.responseTimeout

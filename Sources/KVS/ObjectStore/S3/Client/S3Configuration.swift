@@ -10,8 +10,6 @@ package struct S3Configuration: Sendable {
   /// Whether to use path-style instead of virtual-hosted URLs. By default, they are used with a
   /// custom endpoint, and for bucket names with dots, which AWS's certificate does not cover.
   package var usesPathStyle: Bool?
-  /// The path of a PEM file with trusted CAs. Defaults to `AWS_CA_BUNDLE`, or the system's CAs.
-  package var authorityFile: String?
   /// Defaults to ``CredentialChain``.
   package var credentials: (any AWSCredentialSource)?
   package var environment = AWSEnvironment.process
