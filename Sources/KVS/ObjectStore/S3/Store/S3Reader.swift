@@ -49,7 +49,6 @@ struct S3Reader: Sendable {
     var precondition: ETag?
     switch request.rangeValidator {
     case .etag(let tag)?: precondition = range == nil ? nil : tag
-    case .modified?: return try await tryReadAfterHead(key, request)
     case .never?: range = nil
     case nil: break
     }
