@@ -18,7 +18,7 @@ package struct EtcdConfiguration: Sendable {
   /// How long a connection with outstanding calls may be idle before it is pinged.
   package var keepaliveInterval = Duration.seconds(10)
   /// How long to wait for the ping's acknowledgement before closing the connection.
-  package var keepaliveTimeout = Duration.seconds(5)
+  var keepaliveTimeout = Duration.seconds(5)
   /// The size limit of a request or response. A larger message fails its call.
   package var maximumMessageBytes = 8 << 20
   /// Called after every attempt that was not cancelled. It must not block.

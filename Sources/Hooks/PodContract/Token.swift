@@ -13,6 +13,7 @@ package struct Token: Sendable, Hashable {
     return random(using: &generator)
   }
 
+  /// Creates a token of 128 bits from `generator`.
   package static func random(using generator: inout some RandomNumberGenerator) -> Token {
     Token(hex(generator.next() as UInt64) + hex(generator.next() as UInt64))
   }
@@ -37,6 +38,7 @@ package struct Token: Sendable, Hashable {
     return uuid(using: &generator)
   }
 
+  /// Creates a version 4 UUID from `generator`.
   package static func uuid(using generator: inout some RandomNumberGenerator) -> Token {
     let high = (generator.next() as UInt64) & ~0xF000 | 0x4000
     let low = (generator.next() as UInt64) & ~(0b11 << 62) | 0b10 << 62

@@ -32,6 +32,7 @@ package struct EtcdCompare: Sendable, Hashable {
     EtcdCompare(range, .equal, .createRevision(0))
   }
 
+  /// Holds if the key exists and has this value.
   package static func value(of key: String, is value: [UInt8]) -> EtcdCompare {
     EtcdCompare(.key(key), .equal, .value(value))
   }

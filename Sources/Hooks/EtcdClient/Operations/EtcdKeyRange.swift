@@ -10,6 +10,7 @@ package struct EtcdKeyRange: Sendable, Hashable {
     self.end = end
   }
 
+  /// Exactly one key.
   package static func key(_ key: [UInt8]) -> EtcdKeyRange { EtcdKeyRange(key, []) }
   package static func key(_ key: String) -> EtcdKeyRange { .key(Array(key.utf8)) }
 

@@ -9,6 +9,7 @@ package struct EtcdTransaction: Sendable {
     case delete(EtcdKeyRange)
     case transaction(EtcdTransaction)
 
+    /// Writes a key. With a lease, etcd deletes the key when that expires.
     package static func put(
       _ key: String, _ value: String, lease: EtcdLease? = nil
     ) -> Operation {

@@ -67,6 +67,7 @@ package struct SemaphoreInspection: Sendable {
   ///
   /// - Parameter pod: The name that `status` shows.
   /// - Returns: The permits that were released.
+  /// - Throws: `StoreError`, or `FatalError` if a permit keeps changing.
   package func release(_ key: NamespacedKey, pod: String) async throws -> [Permit] {
     let permits = try await store.permits(key, deadline: time.now + Self.timeout)
     var releases: [Permit] = []

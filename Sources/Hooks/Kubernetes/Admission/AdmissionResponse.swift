@@ -23,12 +23,15 @@ package struct AdmissionResponse: Sendable {
     self.warnings = warnings
   }
 
+  /// Allows the request unchanged.
   package static let allowed = AdmissionResponse()
 
+  /// Denies the request as a policy decision, with status 403.
   package static func denied(_ message: String) -> Self {
     AdmissionResponse(denial: Denial(code: 403, message: message))
   }
 
+  /// Denies the request because of an internal failure, with status 500.
   package static func failed(_ message: String) -> Self {
     AdmissionResponse(denial: Denial(code: 500, message: message))
   }

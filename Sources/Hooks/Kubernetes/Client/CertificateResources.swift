@@ -14,6 +14,7 @@ package struct CertificateResources: Sendable {
     package let data: [String: String]
     fileprivate let object: JSONObject
 
+    /// Returns an annotation's value, or nil if it is not set.
     package func annotation(_ name: String) -> String? {
       object["metadata"]?["annotations"]?[name]?.string
     }
@@ -31,6 +32,9 @@ package struct CertificateResources: Sendable {
   private let secretName: String
   private let configurationName: String
 
+  /// - Parameters:
+  ///   - secret: The name of the Secret in `namespace`.
+  ///   - configuration: The name of the MutatingWebhookConfiguration.
   package init(client: KubernetesClient, namespace: String, secret: String, configuration: String) {
     self.client = client
     self.namespace = namespace
