@@ -96,15 +96,9 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
   /// 0 for all.
   var limit: Int64 = 0
 
-  /// 0 for the latest revision.
-  var revision: Int64 = 0
-
   var sortOrder: Etcdserverpb_RangeRequest.SortOrder = .none
 
   var sortTarget: Etcdserverpb_RangeRequest.SortTarget = .key
-
-  /// Reads the member's local data, which may be stale.
-  var serializable: Bool = false
 
   var keysOnly: Bool = false
 
@@ -116,7 +110,6 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
     typealias RawValue = Int
     case none // = 0
     case ascend // = 1
-    case descend // = 2
     case UNRECOGNIZED(Int)
 
     init() {
@@ -127,7 +120,6 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
       switch rawValue {
       case 0: self = .none
       case 1: self = .ascend
-      case 2: self = .descend
       default: self = .UNRECOGNIZED(rawValue)
       }
     }
@@ -136,7 +128,6 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
       switch self {
       case .none: return 0
       case .ascend: return 1
-      case .descend: return 2
       case .UNRECOGNIZED(let i): return i
       }
     }
@@ -145,7 +136,6 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
     static let allCases: [Etcdserverpb_RangeRequest.SortOrder] = [
       .none,
       .ascend,
-      .descend,
     ]
 
   }
@@ -153,10 +143,7 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
   nonisolated enum SortTarget: SwiftProtobuf.Enum, Swift.CaseIterable {
     typealias RawValue = Int
     case key // = 0
-    case version // = 1
     case create // = 2
-    case mod // = 3
-    case value // = 4
     case UNRECOGNIZED(Int)
 
     init() {
@@ -166,10 +153,7 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
     init?(rawValue: Int) {
       switch rawValue {
       case 0: self = .key
-      case 1: self = .version
       case 2: self = .create
-      case 3: self = .mod
-      case 4: self = .value
       default: self = .UNRECOGNIZED(rawValue)
       }
     }
@@ -177,10 +161,7 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
     var rawValue: Int {
       switch self {
       case .key: return 0
-      case .version: return 1
       case .create: return 2
-      case .mod: return 3
-      case .value: return 4
       case .UNRECOGNIZED(let i): return i
       }
     }
@@ -188,10 +169,7 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
     // The compiler won't synthesize support with the UNRECOGNIZED case.
     static let allCases: [Etcdserverpb_RangeRequest.SortTarget] = [
       .key,
-      .version,
       .create,
-      .mod,
-      .value,
     ]
 
   }
@@ -239,47 +217,9 @@ nonisolated struct Etcdserverpb_PutRequest: Sendable {
 
   var lease: Int64 = 0
 
-  var prevKv: Bool = false
-
-  /// Keeps the current value. The key must exist.
-  var ignoreValue: Bool = false
-
-  var ignoreLease: Bool = false
-
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
-}
-
-nonisolated struct Etcdserverpb_PutResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  var header: Etcdserverpb_ResponseHeader {
-    get {_header ?? Etcdserverpb_ResponseHeader()}
-    set {_header = newValue}
-  }
-  /// Returns true if `header` has been explicitly set.
-  var hasHeader: Bool {self._header != nil}
-  /// Clears the value of `header`. Subsequent reads from it will return its default value.
-  mutating func clearHeader() {self._header = nil}
-
-  var prevKv: Mvccpb_KeyValue {
-    get {_prevKv ?? Mvccpb_KeyValue()}
-    set {_prevKv = newValue}
-  }
-  /// Returns true if `prevKv` has been explicitly set.
-  var hasPrevKv: Bool {self._prevKv != nil}
-  /// Clears the value of `prevKv`. Subsequent reads from it will return its default value.
-  mutating func clearPrevKv() {self._prevKv = nil}
-
-  var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  init() {}
-
-  fileprivate var _header: Etcdserverpb_ResponseHeader? = nil
-  fileprivate var _prevKv: Mvccpb_KeyValue? = nil
 }
 
 nonisolated struct Etcdserverpb_DeleteRangeRequest: Sendable {
@@ -291,36 +231,9 @@ nonisolated struct Etcdserverpb_DeleteRangeRequest: Sendable {
 
   var rangeEnd: Data = Data()
 
-  var prevKv: Bool = false
-
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
-}
-
-nonisolated struct Etcdserverpb_DeleteRangeResponse: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  var header: Etcdserverpb_ResponseHeader {
-    get {_header ?? Etcdserverpb_ResponseHeader()}
-    set {_header = newValue}
-  }
-  /// Returns true if `header` has been explicitly set.
-  var hasHeader: Bool {self._header != nil}
-  /// Clears the value of `header`. Subsequent reads from it will return its default value.
-  mutating func clearHeader() {self._header = nil}
-
-  var deleted: Int64 = 0
-
-  var prevKvs: [Mvccpb_KeyValue] = []
-
-  var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  init() {}
-
-  fileprivate var _header: Etcdserverpb_ResponseHeader? = nil
 }
 
 nonisolated struct Etcdserverpb_RequestOp: Sendable {
@@ -375,6 +288,7 @@ nonisolated struct Etcdserverpb_RequestOp: Sendable {
   init() {}
 }
 
+/// Only the results of reads are decoded.
 nonisolated struct Etcdserverpb_ResponseOp: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -390,37 +304,10 @@ nonisolated struct Etcdserverpb_ResponseOp: Sendable {
     set {response = .responseRange(newValue)}
   }
 
-  var responsePut: Etcdserverpb_PutResponse {
-    get {
-      if case .responsePut(let v)? = response {return v}
-      return Etcdserverpb_PutResponse()
-    }
-    set {response = .responsePut(newValue)}
-  }
-
-  var responseDeleteRange: Etcdserverpb_DeleteRangeResponse {
-    get {
-      if case .responseDeleteRange(let v)? = response {return v}
-      return Etcdserverpb_DeleteRangeResponse()
-    }
-    set {response = .responseDeleteRange(newValue)}
-  }
-
-  var responseTxn: Etcdserverpb_TxnResponse {
-    get {
-      if case .responseTxn(let v)? = response {return v}
-      return Etcdserverpb_TxnResponse()
-    }
-    set {response = .responseTxn(newValue)}
-  }
-
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   nonisolated enum OneOf_Response: Equatable, Sendable {
     case responseRange(Etcdserverpb_RangeResponse)
-    case responsePut(Etcdserverpb_PutResponse)
-    case responseDeleteRange(Etcdserverpb_DeleteRangeResponse)
-    case responseTxn(Etcdserverpb_TxnResponse)
 
   }
 
@@ -439,14 +326,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
   var key: Data = Data()
 
   var targetUnion: Etcdserverpb_Compare.OneOf_TargetUnion? = nil
-
-  var version: Int64 {
-    get {
-      if case .version(let v)? = targetUnion {return v}
-      return 0
-    }
-    set {targetUnion = .version(newValue)}
-  }
 
   var createRevision: Int64 {
     get {
@@ -472,25 +351,15 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
     set {targetUnion = .value(newValue)}
   }
 
-  var lease: Int64 {
-    get {
-      if case .lease(let v)? = targetUnion {return v}
-      return 0
-    }
-    set {targetUnion = .lease(newValue)}
-  }
-
   /// If set, every key in [key, range_end) must satisfy the comparison.
   var rangeEnd: Data = Data()
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   nonisolated enum OneOf_TargetUnion: Equatable, Sendable {
-    case version(Int64)
     case createRevision(Int64)
     case modRevision(Int64)
     case value(Data)
-    case lease(Int64)
 
   }
 
@@ -499,7 +368,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
     case equal // = 0
     case greater // = 1
     case less // = 2
-    case notEqual // = 3
     case UNRECOGNIZED(Int)
 
     init() {
@@ -511,7 +379,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
       case 0: self = .equal
       case 1: self = .greater
       case 2: self = .less
-      case 3: self = .notEqual
       default: self = .UNRECOGNIZED(rawValue)
       }
     }
@@ -521,7 +388,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
       case .equal: return 0
       case .greater: return 1
       case .less: return 2
-      case .notEqual: return 3
       case .UNRECOGNIZED(let i): return i
       }
     }
@@ -531,7 +397,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
       .equal,
       .greater,
       .less,
-      .notEqual,
     ]
 
   }
@@ -542,7 +407,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
     case create // = 1
     case mod // = 2
     case value // = 3
-    case lease // = 4
     case UNRECOGNIZED(Int)
 
     init() {
@@ -555,7 +419,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
       case 1: self = .create
       case 2: self = .mod
       case 3: self = .value
-      case 4: self = .lease
       default: self = .UNRECOGNIZED(rawValue)
       }
     }
@@ -566,7 +429,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
       case .create: return 1
       case .mod: return 2
       case .value: return 3
-      case .lease: return 4
       case .UNRECOGNIZED(let i): return i
       }
     }
@@ -577,7 +439,6 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
       .create,
       .mod,
       .value,
-      .lease,
     ]
 
   }
@@ -633,42 +494,20 @@ nonisolated struct Etcdserverpb_WatchRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var requestUnion: Etcdserverpb_WatchRequest.OneOf_RequestUnion? = nil
-
   var createRequest: Etcdserverpb_WatchCreateRequest {
-    get {
-      if case .createRequest(let v)? = requestUnion {return v}
-      return Etcdserverpb_WatchCreateRequest()
-    }
-    set {requestUnion = .createRequest(newValue)}
+    get {_createRequest ?? Etcdserverpb_WatchCreateRequest()}
+    set {_createRequest = newValue}
   }
-
-  var cancelRequest: Etcdserverpb_WatchCancelRequest {
-    get {
-      if case .cancelRequest(let v)? = requestUnion {return v}
-      return Etcdserverpb_WatchCancelRequest()
-    }
-    set {requestUnion = .cancelRequest(newValue)}
-  }
-
-  var progressRequest: Etcdserverpb_WatchProgressRequest {
-    get {
-      if case .progressRequest(let v)? = requestUnion {return v}
-      return Etcdserverpb_WatchProgressRequest()
-    }
-    set {requestUnion = .progressRequest(newValue)}
-  }
+  /// Returns true if `createRequest` has been explicitly set.
+  var hasCreateRequest: Bool {self._createRequest != nil}
+  /// Clears the value of `createRequest`. Subsequent reads from it will return its default value.
+  mutating func clearCreateRequest() {self._createRequest = nil}
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
-  nonisolated enum OneOf_RequestUnion: Equatable, Sendable {
-    case createRequest(Etcdserverpb_WatchCreateRequest)
-    case cancelRequest(Etcdserverpb_WatchCancelRequest)
-    case progressRequest(Etcdserverpb_WatchProgressRequest)
-
-  }
-
   init() {}
+
+  fileprivate var _createRequest: Etcdserverpb_WatchCreateRequest? = nil
 }
 
 nonisolated struct Etcdserverpb_WatchCreateRequest: Sendable {
@@ -683,73 +522,8 @@ nonisolated struct Etcdserverpb_WatchCreateRequest: Sendable {
   /// Inclusive; 0 for future changes only.
   var startRevision: Int64 = 0
 
-  /// Requests periodic empty responses with the current revision.
-  var progressNotify: Bool = false
-
-  var filters: [Etcdserverpb_WatchCreateRequest.FilterType] = []
-
-  var prevKv: Bool = false
-
-  var watchID: Int64 = 0
-
   /// Allow a revision to be split over several responses.
   var fragment: Bool = false
-
-  var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  nonisolated enum FilterType: SwiftProtobuf.Enum, Swift.CaseIterable {
-    typealias RawValue = Int
-    case noput // = 0
-    case nodelete // = 1
-    case UNRECOGNIZED(Int)
-
-    init() {
-      self = .noput
-    }
-
-    init?(rawValue: Int) {
-      switch rawValue {
-      case 0: self = .noput
-      case 1: self = .nodelete
-      default: self = .UNRECOGNIZED(rawValue)
-      }
-    }
-
-    var rawValue: Int {
-      switch self {
-      case .noput: return 0
-      case .nodelete: return 1
-      case .UNRECOGNIZED(let i): return i
-      }
-    }
-
-    // The compiler won't synthesize support with the UNRECOGNIZED case.
-    static let allCases: [Etcdserverpb_WatchCreateRequest.FilterType] = [
-      .noput,
-      .nodelete,
-    ]
-
-  }
-
-  init() {}
-}
-
-nonisolated struct Etcdserverpb_WatchCancelRequest: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
-
-  var watchID: Int64 = 0
-
-  var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  init() {}
-}
-
-nonisolated struct Etcdserverpb_WatchProgressRequest: Sendable {
-  // SwiftProtobuf.Message conformance is added in an extension below. See the
-  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
-  // methods supported on all messages.
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -769,8 +543,6 @@ nonisolated struct Etcdserverpb_WatchResponse: Sendable {
   var hasHeader: Bool {self._header != nil}
   /// Clears the value of `header`. Subsequent reads from it will return its default value.
   mutating func clearHeader() {self._header = nil}
-
-  var watchID: Int64 = 0
 
   var created: Bool = false
 
@@ -799,9 +571,6 @@ nonisolated struct Etcdserverpb_LeaseGrantRequest: Sendable {
 
   /// Seconds; the server may grant more.
   var ttl: Int64 = 0
-
-  /// 0: the server chooses.
-  var id: Int64 = 0
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -852,20 +621,9 @@ nonisolated struct Etcdserverpb_LeaseRevokeResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var header: Etcdserverpb_ResponseHeader {
-    get {_header ?? Etcdserverpb_ResponseHeader()}
-    set {_header = newValue}
-  }
-  /// Returns true if `header` has been explicitly set.
-  var hasHeader: Bool {self._header != nil}
-  /// Clears the value of `header`. Subsequent reads from it will return its default value.
-  mutating func clearHeader() {self._header = nil}
-
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
-
-  fileprivate var _header: Etcdserverpb_ResponseHeader? = nil
 }
 
 nonisolated struct Etcdserverpb_LeaseKeepAliveRequest: Sendable {
@@ -913,8 +671,6 @@ nonisolated struct Etcdserverpb_LeaseTimeToLiveRequest: Sendable {
 
   var id: Int64 = 0
 
-  var keys: Bool = false
-
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
@@ -925,82 +681,23 @@ nonisolated struct Etcdserverpb_LeaseTimeToLiveResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var header: Etcdserverpb_ResponseHeader {
-    get {_header ?? Etcdserverpb_ResponseHeader()}
-    set {_header = newValue}
-  }
-  /// Returns true if `header` has been explicitly set.
-  var hasHeader: Bool {self._header != nil}
-  /// Clears the value of `header`. Subsequent reads from it will return its default value.
-  mutating func clearHeader() {self._header = nil}
-
-  var id: Int64 = 0
-
   /// Seconds left; -1: the lease has expired.
   var ttl: Int64 = 0
 
   var grantedTtl: Int64 = 0
 
-  var keys: [Data] = []
-
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
-
-  fileprivate var _header: Etcdserverpb_ResponseHeader? = nil
 }
 
+/// An empty request lists the alarms of all members.
 nonisolated struct Etcdserverpb_AlarmRequest: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var action: Etcdserverpb_AlarmRequest.AlarmAction = .get
-
-  /// 0 for all.
-  var memberID: UInt64 = 0
-
-  var alarm: Etcdserverpb_AlarmType = .none
-
   var unknownFields = SwiftProtobuf.UnknownStorage()
-
-  nonisolated enum AlarmAction: SwiftProtobuf.Enum, Swift.CaseIterable {
-    typealias RawValue = Int
-    case get // = 0
-    case activate // = 1
-    case deactivate // = 2
-    case UNRECOGNIZED(Int)
-
-    init() {
-      self = .get
-    }
-
-    init?(rawValue: Int) {
-      switch rawValue {
-      case 0: self = .get
-      case 1: self = .activate
-      case 2: self = .deactivate
-      default: self = .UNRECOGNIZED(rawValue)
-      }
-    }
-
-    var rawValue: Int {
-      switch self {
-      case .get: return 0
-      case .activate: return 1
-      case .deactivate: return 2
-      case .UNRECOGNIZED(let i): return i
-      }
-    }
-
-    // The compiler won't synthesize support with the UNRECOGNIZED case.
-    static let allCases: [Etcdserverpb_AlarmRequest.AlarmAction] = [
-      .get,
-      .activate,
-      .deactivate,
-    ]
-
-  }
 
   init() {}
 }
@@ -1009,8 +706,6 @@ nonisolated struct Etcdserverpb_AlarmMember: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
-
-  var memberID: UInt64 = 0
 
   var alarm: Etcdserverpb_AlarmType = .none
 
@@ -1024,22 +719,11 @@ nonisolated struct Etcdserverpb_AlarmResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var header: Etcdserverpb_ResponseHeader {
-    get {_header ?? Etcdserverpb_ResponseHeader()}
-    set {_header = newValue}
-  }
-  /// Returns true if `header` has been explicitly set.
-  var hasHeader: Bool {self._header != nil}
-  /// Clears the value of `header`. Subsequent reads from it will return its default value.
-  mutating func clearHeader() {self._header = nil}
-
   var alarms: [Etcdserverpb_AlarmMember] = []
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
-
-  fileprivate var _header: Etcdserverpb_ResponseHeader? = nil
 }
 
 nonisolated struct Etcdserverpb_StatusRequest: Sendable {
@@ -1066,20 +750,8 @@ nonisolated struct Etcdserverpb_StatusResponse: Sendable {
   /// Clears the value of `header`. Subsequent reads from it will return its default value.
   mutating func clearHeader() {self._header = nil}
 
-  var version: String = String()
-
-  var dbSize: Int64 = 0
-
   /// The leader's member id; 0 for none.
   var leader: UInt64 = 0
-
-  var raftIndex: UInt64 = 0
-
-  var raftTerm: UInt64 = 0
-
-  var raftAppliedIndex: UInt64 = 0
-
-  var errors: [String] = []
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1107,23 +779,12 @@ nonisolated struct Etcdserverpb_AuthenticateResponse: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var header: Etcdserverpb_ResponseHeader {
-    get {_header ?? Etcdserverpb_ResponseHeader()}
-    set {_header = newValue}
-  }
-  /// Returns true if `header` has been explicitly set.
-  var hasHeader: Bool {self._header != nil}
-  /// Clears the value of `header`. Subsequent reads from it will return its default value.
-  mutating func clearHeader() {self._header = nil}
-
   /// Sent as the `token` metadata of each call.
   var token: String = String()
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
 
   init() {}
-
-  fileprivate var _header: Etcdserverpb_ResponseHeader? = nil
 }
 
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
@@ -1181,7 +842,7 @@ nonisolated extension Etcdserverpb_ResponseHeader: SwiftProtobuf.Message, SwiftP
 
 nonisolated extension Etcdserverpb_RangeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".RangeRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}range_end\0\u{1}limit\0\u{1}revision\0\u{3}sort_order\0\u{3}sort_target\0\u{1}serializable\0\u{3}keys_only\0\u{3}count_only\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}range_end\0\u{1}limit\0\u{4}\u{2}sort_order\0\u{3}sort_target\0\u{4}\u{2}keys_only\0\u{3}count_only\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1192,10 +853,8 @@ nonisolated extension Etcdserverpb_RangeRequest: SwiftProtobuf.Message, SwiftPro
       case 1: try { try decoder.decodeSingularBytesField(value: &self.key) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.rangeEnd) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.limit) }()
-      case 4: try { try decoder.decodeSingularInt64Field(value: &self.revision) }()
       case 5: try { try decoder.decodeSingularEnumField(value: &self.sortOrder) }()
       case 6: try { try decoder.decodeSingularEnumField(value: &self.sortTarget) }()
-      case 7: try { try decoder.decodeSingularBoolField(value: &self.serializable) }()
       case 8: try { try decoder.decodeSingularBoolField(value: &self.keysOnly) }()
       case 9: try { try decoder.decodeSingularBoolField(value: &self.countOnly) }()
       default: break
@@ -1213,17 +872,11 @@ nonisolated extension Etcdserverpb_RangeRequest: SwiftProtobuf.Message, SwiftPro
     if self.limit != 0 {
       try visitor.visitSingularInt64Field(value: self.limit, fieldNumber: 3)
     }
-    if self.revision != 0 {
-      try visitor.visitSingularInt64Field(value: self.revision, fieldNumber: 4)
-    }
     if self.sortOrder != .none {
       try visitor.visitSingularEnumField(value: self.sortOrder, fieldNumber: 5)
     }
     if self.sortTarget != .key {
       try visitor.visitSingularEnumField(value: self.sortTarget, fieldNumber: 6)
-    }
-    if self.serializable != false {
-      try visitor.visitSingularBoolField(value: self.serializable, fieldNumber: 7)
     }
     if self.keysOnly != false {
       try visitor.visitSingularBoolField(value: self.keysOnly, fieldNumber: 8)
@@ -1238,10 +891,8 @@ nonisolated extension Etcdserverpb_RangeRequest: SwiftProtobuf.Message, SwiftPro
     if lhs.key != rhs.key {return false}
     if lhs.rangeEnd != rhs.rangeEnd {return false}
     if lhs.limit != rhs.limit {return false}
-    if lhs.revision != rhs.revision {return false}
     if lhs.sortOrder != rhs.sortOrder {return false}
     if lhs.sortTarget != rhs.sortTarget {return false}
-    if lhs.serializable != rhs.serializable {return false}
     if lhs.keysOnly != rhs.keysOnly {return false}
     if lhs.countOnly != rhs.countOnly {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
@@ -1250,11 +901,11 @@ nonisolated extension Etcdserverpb_RangeRequest: SwiftProtobuf.Message, SwiftPro
 }
 
 nonisolated extension Etcdserverpb_RangeRequest.SortOrder: SwiftProtobuf._ProtoNameProviding {
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0NONE\0\u{1}ASCEND\0\u{1}DESCEND\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0NONE\0\u{1}ASCEND\0")
 }
 
 nonisolated extension Etcdserverpb_RangeRequest.SortTarget: SwiftProtobuf._ProtoNameProviding {
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0KEY\0\u{1}VERSION\0\u{1}CREATE\0\u{1}MOD\0\u{1}VALUE\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0KEY\0\u{2}\u{2}CREATE\0")
 }
 
 nonisolated extension Etcdserverpb_RangeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -1308,7 +959,7 @@ nonisolated extension Etcdserverpb_RangeResponse: SwiftProtobuf.Message, SwiftPr
 
 nonisolated extension Etcdserverpb_PutRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".PutRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}value\0\u{1}lease\0\u{3}prev_kv\0\u{3}ignore_value\0\u{3}ignore_lease\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{1}value\0\u{1}lease\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1319,9 +970,6 @@ nonisolated extension Etcdserverpb_PutRequest: SwiftProtobuf.Message, SwiftProto
       case 1: try { try decoder.decodeSingularBytesField(value: &self.key) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.value) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.lease) }()
-      case 4: try { try decoder.decodeSingularBoolField(value: &self.prevKv) }()
-      case 5: try { try decoder.decodeSingularBoolField(value: &self.ignoreValue) }()
-      case 6: try { try decoder.decodeSingularBoolField(value: &self.ignoreLease) }()
       default: break
       }
     }
@@ -1337,15 +985,6 @@ nonisolated extension Etcdserverpb_PutRequest: SwiftProtobuf.Message, SwiftProto
     if self.lease != 0 {
       try visitor.visitSingularInt64Field(value: self.lease, fieldNumber: 3)
     }
-    if self.prevKv != false {
-      try visitor.visitSingularBoolField(value: self.prevKv, fieldNumber: 4)
-    }
-    if self.ignoreValue != false {
-      try visitor.visitSingularBoolField(value: self.ignoreValue, fieldNumber: 5)
-    }
-    if self.ignoreLease != false {
-      try visitor.visitSingularBoolField(value: self.ignoreLease, fieldNumber: 6)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1353,48 +992,6 @@ nonisolated extension Etcdserverpb_PutRequest: SwiftProtobuf.Message, SwiftProto
     if lhs.key != rhs.key {return false}
     if lhs.value != rhs.value {return false}
     if lhs.lease != rhs.lease {return false}
-    if lhs.prevKv != rhs.prevKv {return false}
-    if lhs.ignoreValue != rhs.ignoreValue {return false}
-    if lhs.ignoreLease != rhs.ignoreLease {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Etcdserverpb_PutResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  static let protoMessageName: String = _protobuf_package + ".PutResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{3}prev_kv\0")
-
-  mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
-      case 2: try { try decoder.decodeSingularMessageField(value: &self._prevKv) }()
-      default: break
-      }
-    }
-  }
-
-  func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._header {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    try { if let v = self._prevKv {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    } }()
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  static func ==(lhs: Etcdserverpb_PutResponse, rhs: Etcdserverpb_PutResponse) -> Bool {
-    if lhs._header != rhs._header {return false}
-    if lhs._prevKv != rhs._prevKv {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1402,7 +999,7 @@ nonisolated extension Etcdserverpb_PutResponse: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension Etcdserverpb_DeleteRangeRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".DeleteRangeRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}range_end\0\u{3}prev_kv\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}range_end\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1412,7 +1009,6 @@ nonisolated extension Etcdserverpb_DeleteRangeRequest: SwiftProtobuf.Message, Sw
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.key) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.rangeEnd) }()
-      case 3: try { try decoder.decodeSingularBoolField(value: &self.prevKv) }()
       default: break
       }
     }
@@ -1425,60 +1021,12 @@ nonisolated extension Etcdserverpb_DeleteRangeRequest: SwiftProtobuf.Message, Sw
     if !self.rangeEnd.isEmpty {
       try visitor.visitSingularBytesField(value: self.rangeEnd, fieldNumber: 2)
     }
-    if self.prevKv != false {
-      try visitor.visitSingularBoolField(value: self.prevKv, fieldNumber: 3)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_DeleteRangeRequest, rhs: Etcdserverpb_DeleteRangeRequest) -> Bool {
     if lhs.key != rhs.key {return false}
     if lhs.rangeEnd != rhs.rangeEnd {return false}
-    if lhs.prevKv != rhs.prevKv {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Etcdserverpb_DeleteRangeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  static let protoMessageName: String = _protobuf_package + ".DeleteRangeResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}deleted\0\u{3}prev_kvs\0")
-
-  mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
-      case 2: try { try decoder.decodeSingularInt64Field(value: &self.deleted) }()
-      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.prevKvs) }()
-      default: break
-      }
-    }
-  }
-
-  func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._header {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    if self.deleted != 0 {
-      try visitor.visitSingularInt64Field(value: self.deleted, fieldNumber: 2)
-    }
-    if !self.prevKvs.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.prevKvs, fieldNumber: 3)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  static func ==(lhs: Etcdserverpb_DeleteRangeResponse, rhs: Etcdserverpb_DeleteRangeResponse) -> Bool {
-    if lhs._header != rhs._header {return false}
-    if lhs.deleted != rhs.deleted {return false}
-    if lhs.prevKvs != rhs.prevKvs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1587,7 +1135,7 @@ nonisolated extension Etcdserverpb_RequestOp: SwiftProtobuf.Message, SwiftProtob
 
 nonisolated extension Etcdserverpb_ResponseOp: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".ResponseOp"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}response_range\0\u{3}response_put\0\u{3}response_delete_range\0\u{3}response_txn\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}response_range\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1608,45 +1156,6 @@ nonisolated extension Etcdserverpb_ResponseOp: SwiftProtobuf.Message, SwiftProto
           self.response = .responseRange(v)
         }
       }()
-      case 2: try {
-        var v: Etcdserverpb_PutResponse?
-        var hadOneofValue = false
-        if let current = self.response {
-          hadOneofValue = true
-          if case .responsePut(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.response = .responsePut(v)
-        }
-      }()
-      case 3: try {
-        var v: Etcdserverpb_DeleteRangeResponse?
-        var hadOneofValue = false
-        if let current = self.response {
-          hadOneofValue = true
-          if case .responseDeleteRange(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.response = .responseDeleteRange(v)
-        }
-      }()
-      case 4: try {
-        var v: Etcdserverpb_TxnResponse?
-        var hadOneofValue = false
-        if let current = self.response {
-          hadOneofValue = true
-          if case .responseTxn(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.response = .responseTxn(v)
-        }
-      }()
       default: break
       }
     }
@@ -1657,25 +1166,9 @@ nonisolated extension Etcdserverpb_ResponseOp: SwiftProtobuf.Message, SwiftProto
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
     // https://github.com/apple/swift-protobuf/issues/1182
-    switch self.response {
-    case .responseRange?: try {
-      guard case .responseRange(let v)? = self.response else { preconditionFailure() }
+    try { if case .responseRange(let v)? = self.response {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    }()
-    case .responsePut?: try {
-      guard case .responsePut(let v)? = self.response else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    }()
-    case .responseDeleteRange?: try {
-      guard case .responseDeleteRange(let v)? = self.response else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    }()
-    case .responseTxn?: try {
-      guard case .responseTxn(let v)? = self.response else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
-    }()
-    case nil: break
-    }
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1688,7 +1181,7 @@ nonisolated extension Etcdserverpb_ResponseOp: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension Etcdserverpb_Compare: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".Compare"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}target\0\u{1}key\0\u{1}version\0\u{3}create_revision\0\u{3}mod_revision\0\u{1}value\0\u{1}lease\0\u{4}8range_end\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}target\0\u{1}key\0\u{4}\u{2}create_revision\0\u{3}mod_revision\0\u{1}value\0\u{4}9range_end\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1699,14 +1192,6 @@ nonisolated extension Etcdserverpb_Compare: SwiftProtobuf.Message, SwiftProtobuf
       case 1: try { try decoder.decodeSingularEnumField(value: &self.result) }()
       case 2: try { try decoder.decodeSingularEnumField(value: &self.target) }()
       case 3: try { try decoder.decodeSingularBytesField(value: &self.key) }()
-      case 4: try {
-        var v: Int64?
-        try decoder.decodeSingularInt64Field(value: &v)
-        if let v = v {
-          if self.targetUnion != nil {try decoder.handleConflictingOneOf()}
-          self.targetUnion = .version(v)
-        }
-      }()
       case 5: try {
         var v: Int64?
         try decoder.decodeSingularInt64Field(value: &v)
@@ -1731,14 +1216,6 @@ nonisolated extension Etcdserverpb_Compare: SwiftProtobuf.Message, SwiftProtobuf
           self.targetUnion = .value(v)
         }
       }()
-      case 8: try {
-        var v: Int64?
-        try decoder.decodeSingularInt64Field(value: &v)
-        if let v = v {
-          if self.targetUnion != nil {try decoder.handleConflictingOneOf()}
-          self.targetUnion = .lease(v)
-        }
-      }()
       case 64: try { try decoder.decodeSingularBytesField(value: &self.rangeEnd) }()
       default: break
       }
@@ -1760,10 +1237,6 @@ nonisolated extension Etcdserverpb_Compare: SwiftProtobuf.Message, SwiftProtobuf
       try visitor.visitSingularBytesField(value: self.key, fieldNumber: 3)
     }
     switch self.targetUnion {
-    case .version?: try {
-      guard case .version(let v)? = self.targetUnion else { preconditionFailure() }
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 4)
-    }()
     case .createRevision?: try {
       guard case .createRevision(let v)? = self.targetUnion else { preconditionFailure() }
       try visitor.visitSingularInt64Field(value: v, fieldNumber: 5)
@@ -1775,10 +1248,6 @@ nonisolated extension Etcdserverpb_Compare: SwiftProtobuf.Message, SwiftProtobuf
     case .value?: try {
       guard case .value(let v)? = self.targetUnion else { preconditionFailure() }
       try visitor.visitSingularBytesField(value: v, fieldNumber: 7)
-    }()
-    case .lease?: try {
-      guard case .lease(let v)? = self.targetUnion else { preconditionFailure() }
-      try visitor.visitSingularInt64Field(value: v, fieldNumber: 8)
     }()
     case nil: break
     }
@@ -1800,11 +1269,11 @@ nonisolated extension Etcdserverpb_Compare: SwiftProtobuf.Message, SwiftProtobuf
 }
 
 nonisolated extension Etcdserverpb_Compare.CompareResult: SwiftProtobuf._ProtoNameProviding {
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0EQUAL\0\u{1}GREATER\0\u{1}LESS\0\u{1}NOT_EQUAL\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0EQUAL\0\u{1}GREATER\0\u{1}LESS\0")
 }
 
 nonisolated extension Etcdserverpb_Compare.CompareTarget: SwiftProtobuf._ProtoNameProviding {
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0VERSION\0\u{1}CREATE\0\u{1}MOD\0\u{1}VALUE\0\u{1}LEASE\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0VERSION\0\u{1}CREATE\0\u{1}MOD\0\u{1}VALUE\0")
 }
 
 nonisolated extension Etcdserverpb_TxnRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -1893,7 +1362,7 @@ nonisolated extension Etcdserverpb_TxnResponse: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension Etcdserverpb_WatchRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".WatchRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}create_request\0\u{3}cancel_request\0\u{3}progress_request\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}create_request\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1901,45 +1370,7 @@ nonisolated extension Etcdserverpb_WatchRequest: SwiftProtobuf.Message, SwiftPro
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try {
-        var v: Etcdserverpb_WatchCreateRequest?
-        var hadOneofValue = false
-        if let current = self.requestUnion {
-          hadOneofValue = true
-          if case .createRequest(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.requestUnion = .createRequest(v)
-        }
-      }()
-      case 2: try {
-        var v: Etcdserverpb_WatchCancelRequest?
-        var hadOneofValue = false
-        if let current = self.requestUnion {
-          hadOneofValue = true
-          if case .cancelRequest(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.requestUnion = .cancelRequest(v)
-        }
-      }()
-      case 3: try {
-        var v: Etcdserverpb_WatchProgressRequest?
-        var hadOneofValue = false
-        if let current = self.requestUnion {
-          hadOneofValue = true
-          if case .progressRequest(let m) = current {v = m}
-        }
-        try decoder.decodeSingularMessageField(value: &v)
-        if let v = v {
-          if hadOneofValue {try decoder.handleConflictingOneOf()}
-          self.requestUnion = .progressRequest(v)
-        }
-      }()
+      case 1: try { try decoder.decodeSingularMessageField(value: &self._createRequest) }()
       default: break
       }
     }
@@ -1950,26 +1381,14 @@ nonisolated extension Etcdserverpb_WatchRequest: SwiftProtobuf.Message, SwiftPro
     // allocates stack space for every if/case branch local when no optimizations
     // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
     // https://github.com/apple/swift-protobuf/issues/1182
-    switch self.requestUnion {
-    case .createRequest?: try {
-      guard case .createRequest(let v)? = self.requestUnion else { preconditionFailure() }
+    try { if let v = self._createRequest {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    }()
-    case .cancelRequest?: try {
-      guard case .cancelRequest(let v)? = self.requestUnion else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 2)
-    }()
-    case .progressRequest?: try {
-      guard case .progressRequest(let v)? = self.requestUnion else { preconditionFailure() }
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 3)
-    }()
-    case nil: break
-    }
+    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_WatchRequest, rhs: Etcdserverpb_WatchRequest) -> Bool {
-    if lhs.requestUnion != rhs.requestUnion {return false}
+    if lhs._createRequest != rhs._createRequest {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1977,7 +1396,7 @@ nonisolated extension Etcdserverpb_WatchRequest: SwiftProtobuf.Message, SwiftPro
 
 nonisolated extension Etcdserverpb_WatchCreateRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".WatchCreateRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}range_end\0\u{3}start_revision\0\u{3}progress_notify\0\u{1}filters\0\u{3}prev_kv\0\u{3}watch_id\0\u{1}fragment\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}range_end\0\u{3}start_revision\0\u{2}\u{5}fragment\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1988,10 +1407,6 @@ nonisolated extension Etcdserverpb_WatchCreateRequest: SwiftProtobuf.Message, Sw
       case 1: try { try decoder.decodeSingularBytesField(value: &self.key) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.rangeEnd) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.startRevision) }()
-      case 4: try { try decoder.decodeSingularBoolField(value: &self.progressNotify) }()
-      case 5: try { try decoder.decodeRepeatedEnumField(value: &self.filters) }()
-      case 6: try { try decoder.decodeSingularBoolField(value: &self.prevKv) }()
-      case 7: try { try decoder.decodeSingularInt64Field(value: &self.watchID) }()
       case 8: try { try decoder.decodeSingularBoolField(value: &self.fragment) }()
       default: break
       }
@@ -2008,18 +1423,6 @@ nonisolated extension Etcdserverpb_WatchCreateRequest: SwiftProtobuf.Message, Sw
     if self.startRevision != 0 {
       try visitor.visitSingularInt64Field(value: self.startRevision, fieldNumber: 3)
     }
-    if self.progressNotify != false {
-      try visitor.visitSingularBoolField(value: self.progressNotify, fieldNumber: 4)
-    }
-    if !self.filters.isEmpty {
-      try visitor.visitPackedEnumField(value: self.filters, fieldNumber: 5)
-    }
-    if self.prevKv != false {
-      try visitor.visitSingularBoolField(value: self.prevKv, fieldNumber: 6)
-    }
-    if self.watchID != 0 {
-      try visitor.visitSingularInt64Field(value: self.watchID, fieldNumber: 7)
-    }
     if self.fragment != false {
       try visitor.visitSingularBoolField(value: self.fragment, fieldNumber: 8)
     }
@@ -2030,64 +1433,7 @@ nonisolated extension Etcdserverpb_WatchCreateRequest: SwiftProtobuf.Message, Sw
     if lhs.key != rhs.key {return false}
     if lhs.rangeEnd != rhs.rangeEnd {return false}
     if lhs.startRevision != rhs.startRevision {return false}
-    if lhs.progressNotify != rhs.progressNotify {return false}
-    if lhs.filters != rhs.filters {return false}
-    if lhs.prevKv != rhs.prevKv {return false}
-    if lhs.watchID != rhs.watchID {return false}
     if lhs.fragment != rhs.fragment {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Etcdserverpb_WatchCreateRequest.FilterType: SwiftProtobuf._ProtoNameProviding {
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0NOPUT\0\u{1}NODELETE\0")
-}
-
-nonisolated extension Etcdserverpb_WatchCancelRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  static let protoMessageName: String = _protobuf_package + ".WatchCancelRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}watch_id\0")
-
-  mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularInt64Field(value: &self.watchID) }()
-      default: break
-      }
-    }
-  }
-
-  func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if self.watchID != 0 {
-      try visitor.visitSingularInt64Field(value: self.watchID, fieldNumber: 1)
-    }
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  static func ==(lhs: Etcdserverpb_WatchCancelRequest, rhs: Etcdserverpb_WatchCancelRequest) -> Bool {
-    if lhs.watchID != rhs.watchID {return false}
-    if lhs.unknownFields != rhs.unknownFields {return false}
-    return true
-  }
-}
-
-nonisolated extension Etcdserverpb_WatchProgressRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  static let protoMessageName: String = _protobuf_package + ".WatchProgressRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap()
-
-  mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    // Load everything into unknown fields
-    while try decoder.nextFieldNumber() != nil {}
-  }
-
-  func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    try unknownFields.traverse(visitor: &visitor)
-  }
-
-  static func ==(lhs: Etcdserverpb_WatchProgressRequest, rhs: Etcdserverpb_WatchProgressRequest) -> Bool {
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2095,7 +1441,7 @@ nonisolated extension Etcdserverpb_WatchProgressRequest: SwiftProtobuf.Message, 
 
 nonisolated extension Etcdserverpb_WatchResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".WatchResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{3}watch_id\0\u{1}created\0\u{1}canceled\0\u{3}compact_revision\0\u{3}cancel_reason\0\u{1}fragment\0\u{2}\u{4}events\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{2}\u{2}created\0\u{1}canceled\0\u{3}compact_revision\0\u{3}cancel_reason\0\u{1}fragment\0\u{2}\u{4}events\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2104,7 +1450,6 @@ nonisolated extension Etcdserverpb_WatchResponse: SwiftProtobuf.Message, SwiftPr
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
-      case 2: try { try decoder.decodeSingularInt64Field(value: &self.watchID) }()
       case 3: try { try decoder.decodeSingularBoolField(value: &self.created) }()
       case 4: try { try decoder.decodeSingularBoolField(value: &self.canceled) }()
       case 5: try { try decoder.decodeSingularInt64Field(value: &self.compactRevision) }()
@@ -2124,9 +1469,6 @@ nonisolated extension Etcdserverpb_WatchResponse: SwiftProtobuf.Message, SwiftPr
     try { if let v = self._header {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
     } }()
-    if self.watchID != 0 {
-      try visitor.visitSingularInt64Field(value: self.watchID, fieldNumber: 2)
-    }
     if self.created != false {
       try visitor.visitSingularBoolField(value: self.created, fieldNumber: 3)
     }
@@ -2150,7 +1492,6 @@ nonisolated extension Etcdserverpb_WatchResponse: SwiftProtobuf.Message, SwiftPr
 
   static func ==(lhs: Etcdserverpb_WatchResponse, rhs: Etcdserverpb_WatchResponse) -> Bool {
     if lhs._header != rhs._header {return false}
-    if lhs.watchID != rhs.watchID {return false}
     if lhs.created != rhs.created {return false}
     if lhs.canceled != rhs.canceled {return false}
     if lhs.compactRevision != rhs.compactRevision {return false}
@@ -2164,7 +1505,7 @@ nonisolated extension Etcdserverpb_WatchResponse: SwiftProtobuf.Message, SwiftPr
 
 nonisolated extension Etcdserverpb_LeaseGrantRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".LeaseGrantRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}TTL\0\u{1}ID\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}TTL\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2173,7 +1514,6 @@ nonisolated extension Etcdserverpb_LeaseGrantRequest: SwiftProtobuf.Message, Swi
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularInt64Field(value: &self.ttl) }()
-      case 2: try { try decoder.decodeSingularInt64Field(value: &self.id) }()
       default: break
       }
     }
@@ -2183,15 +1523,11 @@ nonisolated extension Etcdserverpb_LeaseGrantRequest: SwiftProtobuf.Message, Swi
     if self.ttl != 0 {
       try visitor.visitSingularInt64Field(value: self.ttl, fieldNumber: 1)
     }
-    if self.id != 0 {
-      try visitor.visitSingularInt64Field(value: self.id, fieldNumber: 2)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_LeaseGrantRequest, rhs: Etcdserverpb_LeaseGrantRequest) -> Bool {
     if lhs.ttl != rhs.ttl {return false}
-    if lhs.id != rhs.id {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2278,33 +1614,18 @@ nonisolated extension Etcdserverpb_LeaseRevokeRequest: SwiftProtobuf.Message, Sw
 
 nonisolated extension Etcdserverpb_LeaseRevokeResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".LeaseRevokeResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
-      default: break
-      }
-    }
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._header {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_LeaseRevokeResponse, rhs: Etcdserverpb_LeaseRevokeResponse) -> Bool {
-    if lhs._header != rhs._header {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2386,7 +1707,7 @@ nonisolated extension Etcdserverpb_LeaseKeepAliveResponse: SwiftProtobuf.Message
 
 nonisolated extension Etcdserverpb_LeaseTimeToLiveRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".LeaseTimeToLiveRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}ID\0\u{1}keys\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}ID\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2395,7 +1716,6 @@ nonisolated extension Etcdserverpb_LeaseTimeToLiveRequest: SwiftProtobuf.Message
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularInt64Field(value: &self.id) }()
-      case 2: try { try decoder.decodeSingularBoolField(value: &self.keys) }()
       default: break
       }
     }
@@ -2405,15 +1725,11 @@ nonisolated extension Etcdserverpb_LeaseTimeToLiveRequest: SwiftProtobuf.Message
     if self.id != 0 {
       try visitor.visitSingularInt64Field(value: self.id, fieldNumber: 1)
     }
-    if self.keys != false {
-      try visitor.visitSingularBoolField(value: self.keys, fieldNumber: 2)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_LeaseTimeToLiveRequest, rhs: Etcdserverpb_LeaseTimeToLiveRequest) -> Bool {
     if lhs.id != rhs.id {return false}
-    if lhs.keys != rhs.keys {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2421,7 +1737,7 @@ nonisolated extension Etcdserverpb_LeaseTimeToLiveRequest: SwiftProtobuf.Message
 
 nonisolated extension Etcdserverpb_LeaseTimeToLiveResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".LeaseTimeToLiveResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}ID\0\u{1}TTL\0\u{1}grantedTTL\0\u{1}keys\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{3}TTL\0\u{1}grantedTTL\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2429,45 +1745,26 @@ nonisolated extension Etcdserverpb_LeaseTimeToLiveResponse: SwiftProtobuf.Messag
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
-      case 2: try { try decoder.decodeSingularInt64Field(value: &self.id) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.ttl) }()
       case 4: try { try decoder.decodeSingularInt64Field(value: &self.grantedTtl) }()
-      case 5: try { try decoder.decodeRepeatedBytesField(value: &self.keys) }()
       default: break
       }
     }
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._header {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
-    if self.id != 0 {
-      try visitor.visitSingularInt64Field(value: self.id, fieldNumber: 2)
-    }
     if self.ttl != 0 {
       try visitor.visitSingularInt64Field(value: self.ttl, fieldNumber: 3)
     }
     if self.grantedTtl != 0 {
       try visitor.visitSingularInt64Field(value: self.grantedTtl, fieldNumber: 4)
     }
-    if !self.keys.isEmpty {
-      try visitor.visitRepeatedBytesField(value: self.keys, fieldNumber: 5)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_LeaseTimeToLiveResponse, rhs: Etcdserverpb_LeaseTimeToLiveResponse) -> Bool {
-    if lhs._header != rhs._header {return false}
-    if lhs.id != rhs.id {return false}
     if lhs.ttl != rhs.ttl {return false}
     if lhs.grantedTtl != rhs.grantedTtl {return false}
-    if lhs.keys != rhs.keys {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2475,51 +1772,26 @@ nonisolated extension Etcdserverpb_LeaseTimeToLiveResponse: SwiftProtobuf.Messag
 
 nonisolated extension Etcdserverpb_AlarmRequest: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".AlarmRequest"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}action\0\u{1}memberID\0\u{1}alarm\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap()
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularEnumField(value: &self.action) }()
-      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.memberID) }()
-      case 3: try { try decoder.decodeSingularEnumField(value: &self.alarm) }()
-      default: break
-      }
-    }
+    // Load everything into unknown fields
+    while try decoder.nextFieldNumber() != nil {}
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if self.action != .get {
-      try visitor.visitSingularEnumField(value: self.action, fieldNumber: 1)
-    }
-    if self.memberID != 0 {
-      try visitor.visitSingularUInt64Field(value: self.memberID, fieldNumber: 2)
-    }
-    if self.alarm != .none {
-      try visitor.visitSingularEnumField(value: self.alarm, fieldNumber: 3)
-    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_AlarmRequest, rhs: Etcdserverpb_AlarmRequest) -> Bool {
-    if lhs.action != rhs.action {return false}
-    if lhs.memberID != rhs.memberID {return false}
-    if lhs.alarm != rhs.alarm {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
-nonisolated extension Etcdserverpb_AlarmRequest.AlarmAction: SwiftProtobuf._ProtoNameProviding {
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0GET\0\u{1}ACTIVATE\0\u{1}DEACTIVATE\0")
-}
-
 nonisolated extension Etcdserverpb_AlarmMember: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".AlarmMember"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}memberID\0\u{1}alarm\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{2}alarm\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2527,7 +1799,6 @@ nonisolated extension Etcdserverpb_AlarmMember: SwiftProtobuf.Message, SwiftProt
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.memberID) }()
       case 2: try { try decoder.decodeSingularEnumField(value: &self.alarm) }()
       default: break
       }
@@ -2535,9 +1806,6 @@ nonisolated extension Etcdserverpb_AlarmMember: SwiftProtobuf.Message, SwiftProt
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if self.memberID != 0 {
-      try visitor.visitSingularUInt64Field(value: self.memberID, fieldNumber: 1)
-    }
     if self.alarm != .none {
       try visitor.visitSingularEnumField(value: self.alarm, fieldNumber: 2)
     }
@@ -2545,7 +1813,6 @@ nonisolated extension Etcdserverpb_AlarmMember: SwiftProtobuf.Message, SwiftProt
   }
 
   static func ==(lhs: Etcdserverpb_AlarmMember, rhs: Etcdserverpb_AlarmMember) -> Bool {
-    if lhs.memberID != rhs.memberID {return false}
     if lhs.alarm != rhs.alarm {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -2554,7 +1821,7 @@ nonisolated extension Etcdserverpb_AlarmMember: SwiftProtobuf.Message, SwiftProt
 
 nonisolated extension Etcdserverpb_AlarmResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".AlarmResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}alarms\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{2}alarms\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2562,7 +1829,6 @@ nonisolated extension Etcdserverpb_AlarmResponse: SwiftProtobuf.Message, SwiftPr
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.alarms) }()
       default: break
       }
@@ -2570,13 +1836,6 @@ nonisolated extension Etcdserverpb_AlarmResponse: SwiftProtobuf.Message, SwiftPr
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._header {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
     if !self.alarms.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.alarms, fieldNumber: 2)
     }
@@ -2584,7 +1843,6 @@ nonisolated extension Etcdserverpb_AlarmResponse: SwiftProtobuf.Message, SwiftPr
   }
 
   static func ==(lhs: Etcdserverpb_AlarmResponse, rhs: Etcdserverpb_AlarmResponse) -> Bool {
-    if lhs._header != rhs._header {return false}
     if lhs.alarms != rhs.alarms {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
@@ -2612,7 +1870,7 @@ nonisolated extension Etcdserverpb_StatusRequest: SwiftProtobuf.Message, SwiftPr
 
 nonisolated extension Etcdserverpb_StatusResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".StatusResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}version\0\u{1}dbSize\0\u{1}leader\0\u{1}raftIndex\0\u{1}raftTerm\0\u{1}raftAppliedIndex\0\u{1}errors\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{2}\u{3}leader\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2621,13 +1879,7 @@ nonisolated extension Etcdserverpb_StatusResponse: SwiftProtobuf.Message, SwiftP
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.version) }()
-      case 3: try { try decoder.decodeSingularInt64Field(value: &self.dbSize) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.leader) }()
-      case 5: try { try decoder.decodeSingularUInt64Field(value: &self.raftIndex) }()
-      case 6: try { try decoder.decodeSingularUInt64Field(value: &self.raftTerm) }()
-      case 7: try { try decoder.decodeSingularUInt64Field(value: &self.raftAppliedIndex) }()
-      case 8: try { try decoder.decodeRepeatedStringField(value: &self.errors) }()
       default: break
       }
     }
@@ -2641,39 +1893,15 @@ nonisolated extension Etcdserverpb_StatusResponse: SwiftProtobuf.Message, SwiftP
     try { if let v = self._header {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
     } }()
-    if !self.version.isEmpty {
-      try visitor.visitSingularStringField(value: self.version, fieldNumber: 2)
-    }
-    if self.dbSize != 0 {
-      try visitor.visitSingularInt64Field(value: self.dbSize, fieldNumber: 3)
-    }
     if self.leader != 0 {
       try visitor.visitSingularUInt64Field(value: self.leader, fieldNumber: 4)
-    }
-    if self.raftIndex != 0 {
-      try visitor.visitSingularUInt64Field(value: self.raftIndex, fieldNumber: 5)
-    }
-    if self.raftTerm != 0 {
-      try visitor.visitSingularUInt64Field(value: self.raftTerm, fieldNumber: 6)
-    }
-    if self.raftAppliedIndex != 0 {
-      try visitor.visitSingularUInt64Field(value: self.raftAppliedIndex, fieldNumber: 7)
-    }
-    if !self.errors.isEmpty {
-      try visitor.visitRepeatedStringField(value: self.errors, fieldNumber: 8)
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   static func ==(lhs: Etcdserverpb_StatusResponse, rhs: Etcdserverpb_StatusResponse) -> Bool {
     if lhs._header != rhs._header {return false}
-    if lhs.version != rhs.version {return false}
-    if lhs.dbSize != rhs.dbSize {return false}
     if lhs.leader != rhs.leader {return false}
-    if lhs.raftIndex != rhs.raftIndex {return false}
-    if lhs.raftTerm != rhs.raftTerm {return false}
-    if lhs.raftAppliedIndex != rhs.raftAppliedIndex {return false}
-    if lhs.errors != rhs.errors {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2716,7 +1944,7 @@ nonisolated extension Etcdserverpb_AuthenticateRequest: SwiftProtobuf.Message, S
 
 nonisolated extension Etcdserverpb_AuthenticateResponse: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".AuthenticateResponse"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}header\0\u{1}token\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\u{2}token\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2724,7 +1952,6 @@ nonisolated extension Etcdserverpb_AuthenticateResponse: SwiftProtobuf.Message, 
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularMessageField(value: &self._header) }()
       case 2: try { try decoder.decodeSingularStringField(value: &self.token) }()
       default: break
       }
@@ -2732,13 +1959,6 @@ nonisolated extension Etcdserverpb_AuthenticateResponse: SwiftProtobuf.Message, 
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    try { if let v = self._header {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 1)
-    } }()
     if !self.token.isEmpty {
       try visitor.visitSingularStringField(value: self.token, fieldNumber: 2)
     }
@@ -2746,7 +1966,6 @@ nonisolated extension Etcdserverpb_AuthenticateResponse: SwiftProtobuf.Message, 
   }
 
   static func ==(lhs: Etcdserverpb_AuthenticateResponse, rhs: Etcdserverpb_AuthenticateResponse) -> Bool {
-    if lhs._header != rhs._header {return false}
     if lhs.token != rhs.token {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
