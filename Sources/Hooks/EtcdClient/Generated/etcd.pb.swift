@@ -69,8 +69,6 @@ nonisolated struct Etcdserverpb_ResponseHeader: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  var clusterID: UInt64 = 0
-
   var memberID: UInt64 = 0
 
   /// The revision of the store when the request was applied.
@@ -797,7 +795,7 @@ nonisolated extension Etcdserverpb_AlarmType: SwiftProtobuf._ProtoNameProviding 
 
 nonisolated extension Etcdserverpb_ResponseHeader: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".ResponseHeader"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cluster_id\0\u{3}member_id\0\u{1}revision\0\u{3}raft_term\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{4}\u{2}member_id\0\u{1}revision\0\u{3}raft_term\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -805,7 +803,6 @@ nonisolated extension Etcdserverpb_ResponseHeader: SwiftProtobuf.Message, SwiftP
       // allocates stack space for every case branch when no optimizations are
       // enabled. https://github.com/apple/swift-protobuf/issues/1034
       switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.clusterID) }()
       case 2: try { try decoder.decodeSingularUInt64Field(value: &self.memberID) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.revision) }()
       case 4: try { try decoder.decodeSingularUInt64Field(value: &self.raftTerm) }()
@@ -815,9 +812,6 @@ nonisolated extension Etcdserverpb_ResponseHeader: SwiftProtobuf.Message, SwiftP
   }
 
   func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    if self.clusterID != 0 {
-      try visitor.visitSingularUInt64Field(value: self.clusterID, fieldNumber: 1)
-    }
     if self.memberID != 0 {
       try visitor.visitSingularUInt64Field(value: self.memberID, fieldNumber: 2)
     }
@@ -831,7 +825,6 @@ nonisolated extension Etcdserverpb_ResponseHeader: SwiftProtobuf.Message, SwiftP
   }
 
   static func ==(lhs: Etcdserverpb_ResponseHeader, rhs: Etcdserverpb_ResponseHeader) -> Bool {
-    if lhs.clusterID != rhs.clusterID {return false}
     if lhs.memberID != rhs.memberID {return false}
     if lhs.revision != rhs.revision {return false}
     if lhs.raftTerm != rhs.raftTerm {return false}

@@ -36,9 +36,6 @@ nonisolated struct Mvccpb_KeyValue: Sendable {
 
   var modRevision: Int64 = 0
 
-  /// The number of writes since the key was created, starting at 1.
-  var version: Int64 = 0
-
   var value: Data = Data()
 
   /// The lease that the key is attached to; 0 for none.
@@ -113,7 +110,7 @@ fileprivate nonisolated let _protobuf_package = "mvccpb"
 
 nonisolated extension Mvccpb_KeyValue: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   static let protoMessageName: String = _protobuf_package + ".KeyValue"
-  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}create_revision\0\u{3}mod_revision\0\u{1}version\0\u{1}value\0\u{1}lease\0")
+  static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}key\0\u{3}create_revision\0\u{3}mod_revision\0\u{2}\u{2}value\0\u{1}lease\0")
 
   mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -124,7 +121,6 @@ nonisolated extension Mvccpb_KeyValue: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 1: try { try decoder.decodeSingularBytesField(value: &self.key) }()
       case 2: try { try decoder.decodeSingularInt64Field(value: &self.createRevision) }()
       case 3: try { try decoder.decodeSingularInt64Field(value: &self.modRevision) }()
-      case 4: try { try decoder.decodeSingularInt64Field(value: &self.version) }()
       case 5: try { try decoder.decodeSingularBytesField(value: &self.value) }()
       case 6: try { try decoder.decodeSingularInt64Field(value: &self.lease) }()
       default: break
@@ -142,9 +138,6 @@ nonisolated extension Mvccpb_KeyValue: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.modRevision != 0 {
       try visitor.visitSingularInt64Field(value: self.modRevision, fieldNumber: 3)
     }
-    if self.version != 0 {
-      try visitor.visitSingularInt64Field(value: self.version, fieldNumber: 4)
-    }
     if !self.value.isEmpty {
       try visitor.visitSingularBytesField(value: self.value, fieldNumber: 5)
     }
@@ -158,7 +151,6 @@ nonisolated extension Mvccpb_KeyValue: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.key != rhs.key {return false}
     if lhs.createRevision != rhs.createRevision {return false}
     if lhs.modRevision != rhs.modRevision {return false}
-    if lhs.version != rhs.version {return false}
     if lhs.value != rhs.value {return false}
     if lhs.lease != rhs.lease {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
