@@ -1,11 +1,11 @@
-package import Coordination
-package import Core
+import Coordination
+import Core
 import CoreMetrics
 import GrantFile
-package import Logging
+import Logging
 import Metrics
 import PodContract
-package import ServiceKit
+import ServiceKit
 
 /// Holds one Pod's lock in the store: takes over the *claim* (the lock that the webhook acquired at
 /// admission), renews it and releases it on shutdown.
@@ -20,7 +20,7 @@ package import ServiceKit
 ///      └──────────── claim taken over ──────────┘  ▼
 ///                                               released
 /// ```
-package final class LockSidecar: PodSidecar {
+final class LockSidecar: PodSidecar {
   /// How often the first waiter polls. It is also notified when the lock is released.
   private static let firstWaiterInterval = Duration.milliseconds(500)
   /// How often the other waiters poll. This is about the longest time that the lock stays free if
@@ -41,16 +41,8 @@ package final class LockSidecar: PodSidecar {
   private var time: any TimeSource { runtime.time }
   private var logger: Logger { runtime.logger }
 
-  /// Creates a sidecar, which does nothing until ``run()``.
-  ///
-  /// - Parameters:
-  ///   - configuration: The lock, the claim and the Pod.
-  ///   - timing: When the lock is renewed and when it counts as lost.
-  ///   - store: The store of the lock. The caller must run it.
-  ///   - time: The clock of the store's deadlines.
-  ///   - effects: The effects that ``SidecarProcess`` provides.
-  ///   - logger: Receives the key and the Pod's name as metadata.
-  package init(
+  /// Creates a sidecar, which does nothing until ``run()``. The caller must run the store.
+  init(
     configuration: SidecarConfiguration, timing: LockTiming, store: any LockHolderStore,
     time: any TimeSource = SystemTime(), effects: SidecarEffects, logger: Logger
   ) {
@@ -61,12 +53,12 @@ package final class LockSidecar: PodSidecar {
     self.store = store
   }
 
-  package func run() async throws {
+  func run() async throws {
     try await runtime.run(
       hold: { try await self.hold() }, release: { try await self.release(deadline: $0) })
   }
 
-  package func routes(registry: PrometheusRegistry) -> MonitorRoutes {
+  func routes(registry: PrometheusRegistry) -> MonitorRoutes {
     runtime.routes(registry: registry)
   }
 

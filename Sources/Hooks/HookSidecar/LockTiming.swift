@@ -4,13 +4,13 @@ import GrantFile
 import PodContract
 
 /// Computes when a lock is renewed and when it counts as lost.
-package struct LockTiming: Sendable, Hashable {
+struct LockTiming: Sendable, Hashable {
   /// The time from the last renewal until the lock expires.
   var expiration: Duration
   /// How long before expiry the sidecar gives up, leaving time to stop the application.
   var fenceMargin: Duration
   /// How long the lock stays held after its release. Zero deletes it at once.
-  var releaseDelay: Duration
+  var releaseDelay = Duration.zero
 
   /// Whether the lock must survive every outage of the store that is shorter than
   /// `expiration - interval - fenceMargin`. This is for Kubernetes Leases, whose API server is down
@@ -18,25 +18,7 @@ package struct LockTiming: Sendable, Hashable {
   ///
   /// The TTL then makes up for clock drift, and renewals come a fifth of the interval early. That
   /// fifth is left after the longest such outage, and a last attempt starts within it.
-  var outlastsOutages: Bool
-
-  /// Creates the schedule of one lock.
-  ///
-  /// - Parameters:
-  ///   - expiration: The time from the last renewal until the lock expires.
-  ///   - fenceMargin: How long before expiry the application is stopped; at most a third of
-  ///     `expiration`.
-  ///   - releaseDelay: How long the lock stays held after its release.
-  ///   - outlastsOutages: Whether the store is Kubernetes Leases, which needs earlier renewals.
-  package init(
-    expiration: Duration, fenceMargin: Duration, releaseDelay: Duration = .zero,
-    outlastsOutages: Bool = false
-  ) {
-    self.expiration = expiration
-    self.fenceMargin = fenceMargin
-    self.releaseDelay = releaseDelay
-    self.outlastsOutages = outlastsOutages
-  }
+  var outlastsOutages = false
 
   /// The lock's TTL in the store. Stores deduct 1 % of it for clock drift.
   var ttl: Duration {

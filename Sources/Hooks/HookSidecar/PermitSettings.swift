@@ -1,23 +1,11 @@
 /// The semaphore parameters that the webhook passes to the sidecar that holds a Pod's permit.
-package struct PermitSettings: Sendable, Hashable {
-  /// The number of permits according to this Pod's annotation.
+struct PermitSettings: Sendable, Hashable {
+  /// The number of permits according to this Pod's annotation. It applies only if the store has none.
   var length: Int
   /// The TTL of the lock that protects the queue of free permits, in case its holder crashes.
   var lockTTL: Duration
   /// The time between heartbeats, before jitter.
   var heartbeatInterval: Duration
-
-  /// Creates the settings of one permit.
-  ///
-  /// - Parameters:
-  ///   - length: The number of permits, which applies only if the store has none.
-  ///   - lockTTL: How long the semaphore's lock lives if the sidecar crashes while it holds it.
-  ///   - heartbeatInterval: Must be well below the time after which the store reclaims a permit.
-  package init(length: Int, lockTTL: Duration, heartbeatInterval: Duration) {
-    self.length = length
-    self.lockTTL = lockTTL
-    self.heartbeatInterval = heartbeatInterval
-  }
 
   /// - Parameter jitter: From -1 to 1, for up to 10 % of the interval. It spreads the heartbeats of
   ///   sidecars that started together.

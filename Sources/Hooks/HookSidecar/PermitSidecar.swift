@@ -1,10 +1,10 @@
-package import Coordination
-package import Core
+import Coordination
+import Core
 import CoreMetrics
 import GrantFile
-package import Logging
+import Logging
 import PodContract
-package import ServiceKit
+import ServiceKit
 
 /// Holds one Pod's semaphore permit in the store: takes over the *claim* (the permit that the
 /// webhook acquired at admission), sends heartbeats and releases it on shutdown. It publishes a
@@ -22,7 +22,7 @@ package import ServiceKit
 ///                                       SIGTERM ▼                       waiting
 ///                                            released
 /// ```
-package final class PermitSidecar: PodSidecar {
+final class PermitSidecar: PodSidecar {
   /// How often to poll while no permit is free.
   private static let pollInterval = Duration.seconds(1)
   /// The time from the stop signal until SIGKILL for an application that lost its permit.
@@ -43,16 +43,8 @@ package final class PermitSidecar: PodSidecar {
   private var time: any TimeSource { runtime.time }
   private var logger: Logger { runtime.logger }
 
-  /// Creates a sidecar, which does nothing until ``run()``.
-  ///
-  /// - Parameters:
-  ///   - configuration: The semaphore's key, the claim and the Pod.
-  ///   - settings: The number of permits and the heartbeat interval.
-  ///   - semaphore: The source of permits. The caller must run it.
-  ///   - time: The clock of the store's deadlines.
-  ///   - effects: The effects that ``SidecarProcess`` provides.
-  ///   - logger: Receives the key and the Pod's name as metadata.
-  package init(
+  /// Creates a sidecar, which does nothing until ``run()``. The caller must run the semaphore.
+  init(
     configuration: SidecarConfiguration, settings: PermitSettings, semaphore: Semaphore,
     time: any TimeSource = SystemTime(), effects: SidecarEffects, logger: Logger
   ) {
@@ -63,12 +55,12 @@ package final class PermitSidecar: PodSidecar {
     self.semaphore = semaphore
   }
 
-  package func run() async throws {
+  func run() async throws {
     try await runtime.run(
       hold: { try await self.hold() }, release: { try await self.release(deadline: $0) })
   }
 
-  package func routes(registry: PrometheusRegistry) -> MonitorRoutes {
+  func routes(registry: PrometheusRegistry) -> MonitorRoutes {
     runtime.routes(registry: registry)
   }
 

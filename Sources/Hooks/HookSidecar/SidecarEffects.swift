@@ -1,5 +1,5 @@
 /// The side effects of the lock or permit sidecar on its process and Pod. Tests replace them.
-package struct SidecarEffects: Sendable {
+struct SidecarEffects: Sendable {
   var supervisors: any SupervisorLink
   /// Called when startup is complete and only renewals remain.
   var didStart: @Sendable () -> Void = {}

@@ -1,60 +1,67 @@
-package import Coordination
-package import Core
+import Coordination
+import Core
 import Glibc
 import GrantFile
-package import Logging
-package import NIOCore
-package import ServiceKit
+import Logging
+import NIOPosix
+import PodContract
+import ServiceKit
 import ServiceLifecycle
+import StoreAccess
 
 /// Assembles and runs the `sidecar` command: the store connections, the probe server and the
 /// ``PodSidecar``, which holds the Pod's lock or permit.
-package struct SidecarProcess: Sendable {
-  private let runner: ServiceRunner
+struct SidecarProcess {
+  let configuration: SidecarConfiguration
+  let stores: StoreFactory
+  /// One thread is enough for occasional renewals and one probe per second.
+  let eventLoopGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+  private let probeAddress: ListenAddress
+  private let telemetry: Telemetry
 
-  /// Binds the probe address.
+  var logger: Logger { telemetry.logger }
+
+  /// Bootstraps the process's logs and metrics.
+  init(_ options: SidecarOptions, identity: HookIdentity) {
+    configuration = options.configuration(now: SystemTime().unixSeconds)
+    probeAddress = options.probeAddress(for: identity)
+    telemetry = Telemetry(
+      bootstrap: options.logging.level, component: identity.sidecarName, label: "sidecar",
+      metrics: .sidecar)
+    stores = StoreFactory(
+      clientName: identity.sidecarName, eventLoopGroup: eventLoopGroup, logger: telemetry.logger)
+  }
+
+  /// Runs until SIGTERM, the exit of the applications and the release, in that order.
   ///
   /// - Parameters:
-  ///   - configuration: The shared directories and the grace period.
-  ///   - probeAddress: Where the probes, `/lock` and `/metrics` are served.
   ///   - store: The store that must run while the sidecar does. If it stops, the process exits.
-  ///   - registry: The metrics that `/metrics` serves.
-  ///   - eventLoopGroup: Runs the probe server.
-  ///   - time: The clock of the sidecar that `makeSidecar` creates.
-  ///   - logger: Receives the failures of the services and of the grant file.
   ///   - makeSidecar: Creates the sidecar with the real side effects.
   /// - Throws: `FatalError` if the probe address cannot be bound.
-  package init(
-    configuration: SidecarConfiguration, probeAddress: ListenAddress,
-    store: any RunnableStore, registry: PrometheusRegistry,
-    eventLoopGroup: any EventLoopGroup, time: any TimeSource = SystemTime(), logger: Logger,
-    makeSidecar: (SidecarEffects) -> any PodSidecar
-  ) throws(FatalError) {
+  func run(store: any RunnableStore, makeSidecar: (SidecarEffects) -> any PodSidecar) async throws {
     let directory = SupervisorDirectory(path: configuration.sharedDirectory)
     directory.cancelTermination()
     let supervisors = SupervisorFiles(
       directory: directory,
       prerequisites: configuration.prerequisiteDirectories.map(SupervisorDirectory.init(path:)),
-      time: time, logger: logger)
+      time: SystemTime(), logger: logger)
     let sidecar = makeSidecar(
       SidecarEffects(
         supervisors: supervisors, didStart: ResidentCode.release,
         setTerminationMessage: { Self.writeTerminationMessage($0) }))
-    let routes = sidecar.routes(registry: registry)
+    let routes = sidecar.routes(registry: telemetry.registry)
     let probes = try MonitorServer(
       name: "probes", address: probeAddress, option: "probe-address",
       eventLoopGroup: eventLoopGroup, logger: logger, respond: routes.respond)
     // Services stop in reverse order, so the store and probes still work during the release.
-    runner = ServiceRunner(
+    try await ServiceRunner(
       [
         .init(CriticalService(service: store, name: "store", logger: logger), name: "store"),
         .init(CriticalService(service: probes, name: "probes", logger: logger), name: "probes"),
         .init(sidecar, name: "sidecar", whenFinished: .stop),
-      ], grace: configuration.shutdownLimit, logger: logger)
+      ], grace: configuration.shutdownLimit, logger: logger
+    ).run()
   }
-
-  /// Runs until SIGTERM, the exit of the applications and the release, in that order.
-  package func run() async throws { try await runner.run() }
 
   /// Replaces the container's termination message. Does nothing outside Kubernetes.
   ///

@@ -1,3 +1,4 @@
+import Core
 import Crypto
 
 /// An unguessable value that proves ownership of a lock or a semaphore permit.
@@ -15,21 +16,12 @@ package struct Token: Sendable, Hashable {
 
   /// Creates a token of 128 bits from `generator`.
   package static func random(using generator: inout some RandomNumberGenerator) -> Token {
-    Token(hex(generator.next() as UInt64) + hex(generator.next() as UInt64))
+    Token((generator.next() as UInt64).hexString + (generator.next() as UInt64).hexString)
   }
 
   /// A non-secret ID for Pod labels and the URL paths of kubelet probes: the first 64 bits of the
   /// token's SHA-256.
-  package var publicID: String {
-    let digest = SHA256.hash(data: Array(text.utf8))
-    return Self.hex(digest.withUnsafeBytes { $0.loadUnaligned(as: UInt64.self).bigEndian })
-  }
-
-  /// Sixteen lowercase digits.
-  private static func hex(_ bits: UInt64) -> String {
-    let digits = String(bits, radix: 16)
-    return String(repeating: "0", count: 16 - digits.utf8.count) + digits
-  }
+  package var publicID: String { SHA256.hash(data: Array(text.utf8)).prefix(8).hexString }
 
   /// Creates a version 4 UUID (RFC 9562, section 5.4), the permit format that other implementations
   /// use.
@@ -42,7 +34,7 @@ package struct Token: Sendable, Hashable {
   package static func uuid(using generator: inout some RandomNumberGenerator) -> Token {
     let high = (generator.next() as UInt64) & ~0xF000 | 0x4000
     let low = (generator.next() as UInt64) & ~(0b11 << 62) | 0b10 << 62
-    let digits = Array((hex(high) + hex(low)).utf8)
+    let digits = Array((high.hexString + low.hexString).utf8)
     let groups = [0..<8, 8..<12, 12..<16, 16..<20, 20..<32].map { digits[$0] }
     return Token(String(decoding: Array(groups.joined(separator: "-".utf8)), as: UTF8.self))
   }

@@ -10,6 +10,11 @@ package import ServiceKit
 /// Creates the stores that options select. A store serves requests only while its `run()` is
 /// running.
 package struct StoreFactory: Sendable {
+  /// The help texts of the metrics that every store records.
+  package static let metricHelp = [
+    "lock_store_errors_total": "Failed commands, by store server.",
+    "lock_store_duration_seconds": "Command latency, by store server.",
+  ]
   /// Enough for a few hundred renewals of Leases per second on a slow API server.
   private static let maximumLeaseConnections = 64
 

@@ -1,13 +1,5 @@
 import ArgumentParser
-import Coordination
-import Core
 import HookSidecar
-import HookWebhook
-import NIOPosix
-import PodContract
-import ServiceKit
-import StoreAPI
-import StoreAccess
 
 /// The `sidecar` command, which the webhook injects into each annotated Pod to hold its semaphore
 /// permit. The store keeps the free permits in a queue.
@@ -33,36 +25,6 @@ struct Sidecar: AsyncParsableCommand {
 
     @OptionGroup var options: PermitSidecarOptions
 
-    func run() async throws {
-      let identity = AtLeastSemaphorePodHook.identity
-      let telemetry = Telemetry(
-        bootstrap: options.sidecar.logging.level, component: identity.sidecarName, label: "sidecar",
-        metrics: .hooks)
-      // One thread is enough for occasional heartbeats and one probe per second.
-      let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-      let stores = StoreFactory(
-        clientName: identity.sidecarName, eventLoopGroup: group, logger: telemetry.logger)
-      let queue = options.permit.queue
-      let permits: any PermitHolderStore =
-        if queue.locks.usesLeases {
-          RemoteSemaphoreStore(
-            client: try options.sidecar.remote.makeClient(eventLoopGroup: group),
-            staleAfter: queue.staleAfter)
-        } else {
-          try stores.makePermitStore(queue)
-        }
-      let semaphore = try stores.makeSemaphore(over: permits, queue, name: identity.hookName)
-      let configuration = options.sidecar.configuration(now: SystemTime().unixSeconds)
-      let process = try SidecarProcess(
-        configuration: configuration, probeAddress: options.sidecar.probeAddress(for: identity),
-        store: semaphore, registry: telemetry.registry, eventLoopGroup: group,
-        logger: telemetry.logger
-      ) { effects in
-        PermitSidecar(
-          configuration: configuration, settings: options.settings, semaphore: semaphore,
-          effects: effects, logger: telemetry.logger)
-      }
-      try await process.run()
-    }
+    func run() async throws { try await options.run() }
   }
 }

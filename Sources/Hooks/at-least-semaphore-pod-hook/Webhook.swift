@@ -1,7 +1,7 @@
-import HookStatus
 import ArgumentParser
 import Coordination
 import Core
+import HookStatus
 import HookWebhook
 import Logging
 import NIOPosix
@@ -25,7 +25,7 @@ struct Webhook: AsyncParsableCommand {
     let cluster = try webhook.kubernetes.access(for: identity)
     let telemetry = TracedTelemetry(
       bootstrap: webhook.logging.level, component: identity.hookName, label: "webhook",
-      metrics: .hooks, traces: try OTLPConfiguration(serviceName: identity.hookName))
+      metrics: .webhook, traces: try OTLPConfiguration(serviceName: identity.hookName))
     let stores = StoreFactory(
       clientName: "at-least-semaphore-pod-webhook", cluster: cluster,
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)

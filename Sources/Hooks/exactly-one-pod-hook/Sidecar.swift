@@ -1,13 +1,5 @@
 import ArgumentParser
-import Coordination
-import Core
 import HookSidecar
-import HookWebhook
-import NIOPosix
-import PodContract
-import ServiceKit
-import StoreAPI
-import StoreAccess
 
 /// The `sidecar` command, which the webhook injects into each annotated Pod to hold its lock in the
 /// store.
@@ -34,32 +26,6 @@ struct Sidecar: AsyncParsableCommand {
 
     @OptionGroup var options: LockSidecarOptions
 
-    func run() async throws {
-      let identity = ExactlyOnePodHook.identity
-      let telemetry = Telemetry(
-        bootstrap: options.sidecar.logging.level, component: identity.sidecarName, label: "sidecar",
-        metrics: .hooks)
-      // One thread is enough for occasional renewals and one probe per second.
-      let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-      let stores = StoreFactory(
-        clientName: identity.sidecarName, eventLoopGroup: group, logger: telemetry.logger)
-      let locks: any LockHolderStore =
-        if options.lock.store.usesLeases {
-          RemoteLockStore(client: try options.sidecar.remote.makeClient(eventLoopGroup: group))
-        } else {
-          try stores.makeLockStore(options.lock.store)
-        }
-      let configuration = options.sidecar.configuration(now: SystemTime().unixSeconds)
-      let process = try SidecarProcess(
-        configuration: configuration, probeAddress: options.sidecar.probeAddress(for: identity),
-        store: locks, registry: telemetry.registry, eventLoopGroup: group,
-        logger: telemetry.logger
-      ) { effects in
-        LockSidecar(
-          configuration: configuration, timing: options.timing, store: locks, effects: effects,
-          logger: telemetry.logger)
-      }
-      try await process.run()
-    }
+    func run() async throws { try await options.run() }
   }
 }

@@ -1,6 +1,6 @@
-import HookStatus
 import ArgumentParser
 import Coordination
+import HookStatus
 import HookWebhook
 import NIOPosix
 import OTLP
@@ -23,7 +23,7 @@ struct Webhook: AsyncParsableCommand {
     let cluster = try webhook.kubernetes.access(for: identity)
     let telemetry = TracedTelemetry(
       bootstrap: webhook.logging.level, component: identity.hookName, label: "webhook",
-      metrics: .hooks, traces: try OTLPConfiguration(serviceName: identity.hookName))
+      metrics: .webhook, traces: try OTLPConfiguration(serviceName: identity.hookName))
     let stores = StoreFactory(
       clientName: "exactly-one-pod-webhook", cluster: cluster,
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)

@@ -1,7 +1,9 @@
-package import ArgumentParser
+import ArgumentParser
+import Coordination
 import PodContract
 import ServiceKit
-package import StoreAccess
+import StoreAPI
+import StoreAccess
 
 /// All arguments of the sidecar that holds a Pod's lock.
 package struct LockSidecarOptions: ParsableArguments, Sendable {
@@ -18,16 +20,35 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
       """)
   private var fenceMarginSeconds = 3
 
-  @OptionGroup package var sidecar: SidecarOptions
-  @OptionGroup package var lock: LockOptions
+  @OptionGroup var sidecar: SidecarOptions
+  @OptionGroup var lock: LockOptions
 
   package init() {}
 
   /// When the lock is renewed, and when it counts as lost.
-  package var timing: LockTiming {
+  var timing: LockTiming {
     LockTiming(
       expiration: .seconds(expirationSeconds),
       fenceMargin: .seconds(min(fenceMarginSeconds, expirationSeconds / 3)),
       releaseDelay: lock.releaseDelay, outlastsOutages: lock.store.usesLeases)
+  }
+
+  /// Holds the Pod's lock until SIGTERM and the exit of its applications, and then releases it.
+  ///
+  /// - Throws: `UsageError` if the options do not say how to reach the store, or `FatalError` if
+  ///   the probe address cannot be bound.
+  package func run() async throws {
+    let process = SidecarProcess(sidecar, identity: .exactlyOne(variant: nil))
+    let store: any LockHolderStore =
+      if lock.store.usesLeases {
+        RemoteLockStore(client: try sidecar.remote.makeClient(on: process.eventLoopGroup))
+      } else {
+        try process.stores.makeLockStore(lock.store)
+      }
+    try await process.run(store: store) { effects in
+      LockSidecar(
+        configuration: process.configuration, timing: timing, store: store, effects: effects,
+        logger: process.logger)
+    }
   }
 }

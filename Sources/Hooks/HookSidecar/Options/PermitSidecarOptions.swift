@@ -1,7 +1,9 @@
-package import ArgumentParser
+import ArgumentParser
+import Coordination
 import PodContract
 import ServiceKit
-package import StoreAccess
+import StoreAPI
+import StoreAccess
 
 /// All arguments of the sidecar that holds a Pod's semaphore permit.
 package struct PermitSidecarOptions: ParsableArguments, Sendable {
@@ -15,13 +17,37 @@ package struct PermitSidecarOptions: ParsableArguments, Sendable {
     help: "The TTL of the lock that protects the permit queue in Redis, in seconds.")
   private var lockTTL = Duration.seconds(PermitTerms().lockSeconds)
 
-  @OptionGroup package var sidecar: SidecarOptions
-  @OptionGroup package var permit: PermitOptions
+  @OptionGroup var sidecar: SidecarOptions
+  @OptionGroup var permit: PermitOptions
 
   package init() {}
 
   /// The size of the semaphore, and how often the sidecar sends heartbeats.
-  package var settings: PermitSettings {
+  var settings: PermitSettings {
     PermitSettings(length: length, lockTTL: lockTTL, heartbeatInterval: permit.heartbeatInterval)
+  }
+
+  /// Holds the Pod's permit until SIGTERM and the exit of its applications, and then releases it.
+  ///
+  /// - Throws: `UsageError` if the options do not say how to reach the store, or `FatalError` if
+  ///   the probe address cannot be bound.
+  package func run() async throws {
+    let identity = HookIdentity.atLeastSemaphore(variant: nil)
+    let process = SidecarProcess(sidecar, identity: identity)
+    let queue = permit.queue
+    let store: any PermitHolderStore =
+      if queue.locks.usesLeases {
+        RemoteSemaphoreStore(
+          client: try sidecar.remote.makeClient(on: process.eventLoopGroup),
+          staleAfter: queue.staleAfter)
+      } else {
+        try process.stores.makePermitStore(queue)
+      }
+    let semaphore = try process.stores.makeSemaphore(over: store, queue, name: identity.hookName)
+    try await process.run(store: semaphore) { effects in
+      PermitSidecar(
+        configuration: process.configuration, settings: settings, semaphore: semaphore,
+        effects: effects, logger: process.logger)
+    }
   }
 }

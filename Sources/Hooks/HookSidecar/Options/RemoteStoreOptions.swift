@@ -1,13 +1,13 @@
 import ArgumentParser
-package import Core
-package import NIOCore
+import Core
+import NIOCore
 import NIOSSL
-package import ServiceKit
-package import StoreAPI
+import ServiceKit
+import StoreAPI
 import StoreAccess
 
 /// The `sidecar` options for reaching the webhook's store API. The webhook writes them.
-package struct RemoteStoreOptions: ParsableArguments, Sendable {
+struct RemoteStoreOptions: ParsableArguments, Sendable {
   @Option(
     "store-address", .hostAndPort, help: "With Leases, the host:port of the webhook's store API.")
   private var address: ListenAddress?
@@ -23,14 +23,10 @@ package struct RemoteStoreOptions: ParsableArguments, Sendable {
     help: "With Leases, the Pod's service account token for the webhook.")
   private var tokenFile: String?
 
-  package init() {}
-
   /// Creates a client of the store API.
   ///
   /// - Throws: If an option is missing, or `--store-ca` has no certificates.
-  package func makeClient(eventLoopGroup: any EventLoopGroup, time: any TimeSource = SystemTime())
-    throws(UsageError) -> StoreAPIClient
-  {
+  func makeClient(on eventLoopGroup: any EventLoopGroup) throws(UsageError) -> StoreAPIClient {
     guard case .tcp(let host, let port) = address, let serverName, let authorities, let tokenFile
     else {
       throw UsageError(
@@ -43,7 +39,7 @@ package struct RemoteStoreOptions: ParsableArguments, Sendable {
     }
     return StoreAPIClient(
       .init(host: host, port: port, serverName: serverName, tls: tls, tokenFile: tokenFile),
-      eventLoopGroup: eventLoopGroup, time: time)
+      eventLoopGroup: eventLoopGroup, time: SystemTime())
   }
 
   private static func context(trusting pem: String) throws -> NIOSSLContext {

@@ -1,11 +1,11 @@
-package import ArgumentParser
+import ArgumentParser
 import Coordination
-package import PodContract
-package import ServiceKit
+import PodContract
+import ServiceKit
 import StoreAccess
 
 /// The arguments that the sidecars of both hooks have. `SidecarSettings` writes them.
-package struct SidecarOptions: ParsableArguments, Sendable {
+struct SidecarOptions: ParsableArguments, Sendable {
   @Argument(help: "The lock or semaphore: <namespace>/<key>.", transform: NamespacedKey.argument)
   private var key: NamespacedKey
 
@@ -36,13 +36,11 @@ package struct SidecarOptions: ParsableArguments, Sendable {
     completion: .directory)
   private var prerequisiteDirectories: [String] = []
 
-  @OptionGroup(title: "Store API") package var remote: RemoteStoreOptions
-  @OptionGroup package var logging: LoggingOptions
-
-  package init() {}
+  @OptionGroup(title: "Store API") var remote: RemoteStoreOptions
+  @OptionGroup var logging: LoggingOptions
 
   /// Whitespace would break the stores' record format.
-  package func validate() {
+  func validate() {
     if token.isEmpty || token.contains(where: \.isWhitespace) {
       OptionContext.reject(
         UsageError(argument: "TOKEN", value: nil, allowed: "a token without white space"))
@@ -55,7 +53,7 @@ package struct SidecarOptions: ParsableArguments, Sendable {
   }
 
   /// Where to serve probes. The default is the port of `identity` on all interfaces.
-  package func probeAddress(for identity: HookIdentity) -> ListenAddress {
+  func probeAddress(for identity: HookIdentity) -> ListenAddress {
     explicitProbeAddress ?? .tcp(host: "", port: identity.probePort)
   }
 
@@ -64,7 +62,7 @@ package struct SidecarOptions: ParsableArguments, Sendable {
   /// - Parameters:
   ///   - environment: Provides `POD_UID`, `POD_NAME` and `NODE_NAME` from the downward API.
   ///   - now: Unix time in seconds.
-  package func configuration(
+  func configuration(
     environment: [String: String] = ProcessEnvironment.current, now: Int
   ) -> SidecarConfiguration {
     SidecarConfiguration(

@@ -82,7 +82,7 @@ import Testing
     let options = try LockSidecarOptions.read(["demo/k", "token", "--lock-mode", "kubernetes"])
     #expect(options.timing.outlastsOutages)
     let usage = #expect(throws: UsageError.self) {
-      try options.sidecar.remote.makeClient(eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
+      try options.sidecar.remote.makeClient(on: MultiThreadedEventLoopGroup.singleton)
     }
     #expect(usage?.errors.map { $0.allowed.contains("--store-ca") } == [true])
   }

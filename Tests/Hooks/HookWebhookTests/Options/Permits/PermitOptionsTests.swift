@@ -1,10 +1,10 @@
-import HookSidecar
 import PodContract
 import PodInjection
 import Redis
 import ServiceKit
 import Testing
 
+@testable import HookSidecar
 @testable import HookTestSupport
 @testable import HookWebhook
 @testable import StoreAccess

@@ -1,0 +1,23 @@
+package import ServiceKit
+import StoreAccess
+
+extension MetricCatalog {
+  /// The metrics of both webhooks.
+  package static let webhook = MetricCatalog(
+    help: helpTexts.merging(ReaperMetrics.helpTexts) { $1 }.merging(StoreFactory.metricHelp) { $1 })
+
+  private static let helpTexts = [
+    "admissions_total": "Admission decisions, by outcome.",
+    "admission_duration_seconds": "Time from the request to the decision, by outcome.",
+    "admission_malformed_requests_total": "Requests that were not a valid AdmissionReview.",
+    "image_lookups_total": "Lookups of an image's command in its registry, by outcome.",
+    "store_api_requests_total": "Requests of sidecars to the store API, by operation and outcome.",
+    "at_least_semaphore_queue": "Free permits of a semaphore.",
+    "at_least_semaphore_inflight": "Permits of a semaphore that Pods hold.",
+    "at_least_semaphore_length": "The most recently set number of permits.",
+    "at_least_semaphore_reclaimed_total": "Permits reclaimed after missed heartbeats.",
+    "at_least_semaphore_lost_total": "Holders that sent a heartbeat for a reclaimed permit.",
+    "at_least_semaphore_over_length_seconds_total":
+      "Time that a holder kept running after its permit was reclaimed and reissued.",
+  ]
+}
