@@ -68,7 +68,7 @@ import Testing
       other == "blue"
       ? AdmissionFixture(variant: "blue")
       : AdmissionFixture(identity: .atLeastSemaphore(variant: nil))
-    var pod = Pods.pod(spec: ["initContainers": [Pods.container("init")]])
+    var pod = Pods.pod(spec: ["initContainers": [Pods.container("setup")]])
     for name in ["guard", "key", "expiration"] {
       let value: JSONValue = name == "guard" ? "true" : name == "key" ? "k2" : "60"
       let annotation =
@@ -83,7 +83,7 @@ import Testing
       #expect(again.outcome == .reinvoked && again.response.patch == nil)
     }
     let names = order.map(\.identity.containerName)
-    #expect(settled.names(of: "initContainers") == names.reversed() + ["init"])
+    #expect(settled.names(of: "initContainers") == names.reversed() + ["setup"])
     let ports = names.map {
       settled.container($0)?["readinessProbe"]?["httpGet"]?["port"]?.integer
     }

@@ -53,9 +53,9 @@ import Testing
 
   @Test func initContainersCount() async throws {
     var spec = spec(Self.guaranteed)
-    spec["initContainers"] = [Pods.container("init")]
+    spec["initContainers"] = [Pods.container("setup")]
     #expect(try await resources(spec) == Self.ordinary)
-    spec["initContainers"] = [Pods.container("init", ["resources": Self.guaranteed])]
+    spec["initContainers"] = [Pods.container("setup", ["resources": Self.guaranteed])]
     #expect(try await resources(spec) == Self.limited)
   }
 

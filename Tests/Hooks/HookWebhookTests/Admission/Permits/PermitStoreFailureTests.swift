@@ -128,7 +128,7 @@ import Testing
       "object":{"metadata":{"name":"p","annotations":{"\(domain)/at-least-semaphore-pod":"true",
       "\(domain)/key":"k","\(domain)/length":"1","\(domain)/expiration":"60"}},
       "spec":{"volumes":[],"terminationGracePeriodSeconds":1,"terminationGracePeriodSeconds":2,
-      "containers":[{"name":"app"}]}}}}
+      "containers":[{"name":"app","command":["/app"]}]}}}}
       """
     let verdict = await webhookFixture.hook.review(
       try .init(parsing: Array(text.utf8)), deadline: .seconds(2000))
