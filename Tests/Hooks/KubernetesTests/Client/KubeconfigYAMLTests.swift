@@ -20,6 +20,8 @@ struct KubeconfigYAMLTests {
       ),
       (#"a: "\u0041 #b: c""# + "\r\n'x: y': z", #"{"a":"A #b: c","x: y":"z"}"#),
       ("a: [\"b\",\n  \"c\"]", #"{"a":["b","c"]}"#),
+      ("a: |\n  b\nc: {d: e}", #"{"a":"b\n","c":{"d":"e"}}"#),
+      ("a: &b c\nd: !!str e", #"{"a":"c","d":"e"}"#), ("a: b\n\n  c", #"{"a":"b\nc"}"#),
       ("", "null"), ("---\n", "null"), ("# nothing\n", "null"),
     ])
   func parsesValidInput(_ yaml: String, _ json: String) throws {
@@ -29,13 +31,13 @@ struct KubeconfigYAMLTests {
   @Test(
     "Errors have a line and a reason",
     arguments: [
-      ("a: 1\nb: |\n  c", 2, "block scalars"), ("a: &b c", 1, "anchors"),
+      ("a: &b c\nd: *b", 2, "aliases"), ("a: 1\n<<: {b: c}", 2, "merge keys"),
       ("a: b: c", 1, "mapping values"), ("a:\n\tb: c", 2, "cannot start any token"),
-      ("a: 1\na: 2", 2, "twice"), ("a: !!str b", 1, "tags"),
+      ("a: 1\na: 2", 2, "twice"),
       ("a: 1\nb: \u{1}", 2, "control characters"),
       ("a: 1\n  b: 2", 2, "mapping values"), ("a:\n    b: 1\n  c: 2", 3, "expected key"),
       ("a: 'b", 1, "end of stream"), ("a: 'b' c", 1, "expected key"),
-      ("a: b\n\n  c", 3, "empty line"), ("a: {b: c}", 1, "not JSON"), ("hello", 1, "name: value"),
+      ("hello", 1, "name: value"),
       ("a: 1\n---\nb: 2", 2, "more than one document"),
       (String(repeating: "- ", count: 100) + "a", 1, "nested"),
     ])

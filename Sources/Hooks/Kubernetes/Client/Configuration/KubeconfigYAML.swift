@@ -3,9 +3,8 @@ import JSON
 
 /// Converts the YAML of a kubeconfig file to JSON values, using libyaml's event parser.
 ///
-/// It accepts the subset that tools write. Aliases, anchors, tags, block scalars and flow
-/// collections that are not JSON are rejected, so the result cannot be larger than the input
-/// implies. Plain scalars are strings, except for `true`, `false` and `null`.
+/// Aliases are rejected, so the result cannot be larger than the input implies. Plain scalars are
+/// strings, except for `true`, `false` and `null`.
 final class KubeconfigYAML {
   /// A syntax error or an unsupported construct.
   struct ParseError: Error {
@@ -48,7 +47,7 @@ final class KubeconfigYAML {
     if try advance() == YAML_SCALAR_EVENT, event.data.scalar.length > 0 {
       throw failure("expected `name: value`")
     }
-    let root = try node(depth: 1, isInFlow: false)
+    let root = try node(depth: 1)
     try advance()  // The end of the document.
     guard try advance() == YAML_STREAM_END_EVENT else {
       throw failure("there is more than one document")
@@ -57,32 +56,25 @@ final class KubeconfigYAML {
   }
 
   /// Reads the node that starts at the current event.
-  private func node(depth: Int, isInFlow: Bool) throws(ParseError) -> JSONValue {
-    if event.type == YAML_SCALAR_EVENT { return try scalar(isInFlow: isInFlow) }
+  private func node(depth: Int) throws(ParseError) -> JSONValue {
+    if event.type == YAML_SCALAR_EVENT { return scalar }
     guard depth <= Self.maximumDepth else {
       throw failure("it is nested more than \(Self.maximumDepth) levels deep")
     }
     switch event.type {
     case YAML_SEQUENCE_START_EVENT:
-      let start = event.data.sequence_start
-      try reject(anchor: start.anchor, tag: start.tag)
       var items: [JSONValue] = []
-      while try advance() != YAML_SEQUENCE_END_EVENT {
-        items.append(try node(depth: depth + 1, isInFlow: start.style == YAML_FLOW_SEQUENCE_STYLE))
-      }
+      while try advance() != YAML_SEQUENCE_END_EVENT { items.append(try node(depth: depth + 1)) }
       return .array(items)
     case YAML_MAPPING_START_EVENT:
-      let start = event.data.mapping_start
-      try reject(anchor: start.anchor, tag: start.tag)
-      let isFlow = start.style == YAML_FLOW_MAPPING_STYLE
       var object = JSONObject()
       while try advance() != YAML_MAPPING_END_EVENT {
         guard event.type == YAML_SCALAR_EVENT else { throw failure("a key is not a string") }
-        _ = try scalar(isInFlow: isFlow)
         let key = scalarText
+        guard key != "<<" else { throw failure("merge keys are not supported") }
         guard object[key] == nil else { throw failure("\(key) appears twice") }
         try advance()
-        object[key] = try node(depth: depth + 1, isInFlow: isFlow)
+        object[key] = try node(depth: depth + 1)
       }
       return .object(object)
     default: throw failure("aliases are not supported")
@@ -95,33 +87,14 @@ final class KubeconfigYAML {
       decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
   }
 
-  private func scalar(isInFlow: Bool) throws(ParseError) -> JSONValue {
-    let (style, text) = (event.data.scalar.style, scalarText)
-    try reject(anchor: event.data.scalar.anchor, tag: event.data.scalar.tag)
-    if style == YAML_DOUBLE_QUOTED_SCALAR_STYLE { return .string(text) }
-    if isInFlow {
-      guard style == YAML_PLAIN_SCALAR_STYLE, let value = try? JSONValue(parsing: text) else {
-        throw failure("the text in brackets is not JSON")
-      }
-      return value
-    }
-    if style == YAML_SINGLE_QUOTED_SCALAR_STYLE { return .string(text) }
-    guard style == YAML_PLAIN_SCALAR_STYLE else { throw failure("block scalars are not supported") }
-    guard !text.contains("\n") else {
-      throw ParseError(
-        line: event.end_mark.line + 1, reason: "a value continues after an empty line")
-    }
+  private var scalar: JSONValue {
+    let text = scalarText
+    guard event.data.scalar.style == YAML_PLAIN_SCALAR_STYLE else { return .string(text) }
     switch text {
     case "", "~", "null": return .null
     case "true", "false": return .bool(text == "true")
     default: return .string(text)
     }
-  }
-
-  private func reject(
-    anchor: UnsafeMutablePointer<UInt8>?, tag: UnsafeMutablePointer<UInt8>?
-  ) throws(ParseError) {
-    if anchor != nil || tag != nil { throw failure("anchors and tags are not supported") }
   }
 
   /// Moves to the next event and returns its type.
