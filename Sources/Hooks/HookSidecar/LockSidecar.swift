@@ -232,14 +232,7 @@ final class LockSidecar: PodSidecar {
   }
 
   private func release(_ token: Token, deadline: Duration) async throws(StoreError) -> Bool {
-    guard timing.releaseDelay > .zero else {
-      return try await store.release(key, token: token, podUID: podUID, deadline: deadline)
-    }
-    let result = try await store.extend(
-      key, .init(token: token), as: configuration.holder,
-      ttl: min(timing.releaseDelay, timing.expiration), deadline: deadline)
-    if case .extended = result { return true }
-    return false
+    try await store.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 }
 

@@ -9,8 +9,6 @@ struct LockTiming: Sendable, Hashable {
   var expiration: Duration
   /// How long before expiry the sidecar gives up, leaving time to stop the application.
   var fenceMargin: Duration
-  /// How long the lock stays held after its release. Zero deletes it at once.
-  var releaseDelay = Duration.zero
 
   /// Whether the lock must survive every outage of the store that is shorter than
   /// `expiration - interval - fenceMargin`. This is for Kubernetes Leases, whose API server is down

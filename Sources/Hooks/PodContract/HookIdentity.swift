@@ -9,7 +9,7 @@ package final class HookIdentity: Sendable {
   /// The annotation prefix, without the variant.
   package let domain: String
   /// The name of the opt-in annotation, without the prefix.
-  let guardName: String
+  package let guardName: String
   /// The name of the injected container, without the variant.
   package let sidecarName: String
   /// The path of the executable in the image.

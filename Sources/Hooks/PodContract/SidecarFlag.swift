@@ -1,7 +1,6 @@
 /// The options with a value that ``SidecarSettings`` writes and reads.
 enum SidecarFlag: String, CaseIterable {
   case expiration = "--expiration-seconds"
-  case releaseDelay = "--release-delay-seconds"
   case length = "--length"
   case lockTTL = "--lock-seconds"
   case heartbeatInterval = "--heartbeat-interval-seconds"

@@ -57,7 +57,6 @@ package struct SidecarSettings: Sendable, Hashable {
     switch terms {
     case .lock(let lock):
       add(.expiration, lock.expirationSeconds)
-      if lock.releaseDelaySeconds > 0 { add(.releaseDelay, lock.releaseDelaySeconds) }
     case .permit(let permit):
       add(.length, permit.length)
       add(.lockTTL, permit.lockSeconds)
@@ -112,7 +111,6 @@ package struct SidecarSettings: Sendable, Hashable {
       guard let value = words.next() else { return nil }
       switch (flag, Int(value)) {
       case (.expiration, let seconds?): lock.expirationSeconds = seconds
-      case (.releaseDelay, let seconds?): lock.releaseDelaySeconds = seconds
       case (.length, let length?):
         permit.length = length
         isPermit = true

@@ -1,13 +1,8 @@
 import ArgumentParser
 import Coordination
-import Core
 import HookStatus
 import HookWebhook
-import Logging
-import NIOPosix
-import OTLP
 import PodContract
-import ServiceKit
 import StoreAccess
 
 /// The `webhook` command, a mutating admission webhook. It acquires a semaphore permit in the
@@ -22,29 +17,22 @@ struct Webhook: AsyncParsableCommand {
 
   func run() async throws {
     let identity = HookIdentity.atLeastSemaphore(variant: webhook.variant)
-    let cluster = try webhook.kubernetes.access(for: identity)
-    let telemetry = TracedTelemetry(
-      bootstrap: webhook.logging.level, component: identity.hookName, label: "webhook",
-      metrics: .webhook, traces: try OTLPConfiguration(serviceName: identity.hookName))
-    let stores = StoreFactory(
-      clientName: "at-least-semaphore-pod-webhook", cluster: cluster,
-      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)
+    let process = try WebhookProcess(webhook, identity: identity)
     let queue = permit.queue
     // The reaper's leader election needs a lock store even if the queue does not.
-    let locks = try stores.makeLockStore(queue.locks)
-    let permits = try stores.makePermitStore(queue)
-    queue.warn(telemetry.logger)
-    let gauges = SemaphoreGauges(store: permits, logger: telemetry.logger)
+    let locks = try process.stores.makeLockStore(queue.locks)
+    let permits = try process.stores.makePermitStore(queue)
+    queue.warn(process.logger)
+    let gauges = SemaphoreGauges(store: permits, logger: process.logger)
     let claims = PermitClaimProvider(
       semaphore: Semaphore(
         store: permits, locks: queue.needsLock ? locks : nil, name: identity.hookName),
       stores: [locks, permits], claimTTL: webhook.claimTTL,
-      heartbeatInterval: permit.heartbeatInterval,
-      gauges: gauges, usesLeases: queue.locks.usesLeases)
-    try await WebhookProcess.run(
-      webhook, identity: identity, cluster: cluster, storeAccess: queue.sidecarAccess,
+      heartbeatInterval: permit.heartbeatInterval, gauges: gauges,
+      usesLeases: queue.locks.usesLeases)
+    try await process.run(
       claims: claims, claimTTL: min(webhook.claimTTL, queue.staleAfter),
-      store: .semaphores(permits, locks: locks, history: gauges.history), services: [gauges],
-      telemetry: telemetry)
+      store: .semaphores(permits, locks: locks, history: gauges.history),
+      storeAccess: queue.sidecarAccess, services: [gauges])
   }
 }

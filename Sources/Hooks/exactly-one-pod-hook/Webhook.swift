@@ -1,11 +1,7 @@
 import ArgumentParser
-import Coordination
 import HookStatus
 import HookWebhook
-import NIOPosix
-import OTLP
 import PodContract
-import ServiceKit
 import StoreAccess
 
 /// The `webhook` command, a mutating admission webhook. It acquires a lock in the store for
@@ -16,24 +12,16 @@ struct Webhook: AsyncParsableCommand {
     discussion: "Options can also be set in the environment: --lock-mode is LOCK_MODE.")
 
   @OptionGroup var webhook: WebhookOptions
-  @OptionGroup var lock: LockOptions
+  @OptionGroup(title: "Store") var store: StoreOptions
 
   func run() async throws {
-    let identity = HookIdentity.exactlyOne(variant: webhook.variant)
-    let cluster = try webhook.kubernetes.access(for: identity)
-    let telemetry = TracedTelemetry(
-      bootstrap: webhook.logging.level, component: identity.hookName, label: "webhook",
-      metrics: .webhook, traces: try OTLPConfiguration(serviceName: identity.hookName))
-    let stores = StoreFactory(
-      clientName: "exactly-one-pod-webhook", cluster: cluster,
-      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)
-    let locks = try stores.makeLockStore(lock.store)
-    lock.store.warn(telemetry.logger)
+    let process = try WebhookProcess(webhook, identity: .exactlyOne(variant: webhook.variant))
+    let locks = try process.stores.makeLockStore(store)
+    store.warn(process.logger)
     let claims = LockClaimProvider(
-      store: locks, claimTTL: webhook.claimTTL, releaseDelay: lock.releaseDelay,
-      usesLeases: lock.store.usesLeases)
-    try await WebhookProcess.run(
-      webhook, identity: identity, cluster: cluster, storeAccess: lock.store.sidecarAccess,
-      claims: claims, claimTTL: webhook.claimTTL, store: .locks(locks), telemetry: telemetry)
+      store: locks, claimTTL: webhook.claimTTL, usesLeases: store.usesLeases)
+    try await process.run(
+      claims: claims, claimTTL: webhook.claimTTL, store: .locks(locks),
+      storeAccess: store.sidecarAccess)
   }
 }

@@ -52,28 +52,6 @@ import Testing
     #expect(try await fixture.owner() != nil)
   }
 
-  @Test func withADelayTheLockIsShortenedInstead() async throws {
-    let fixture = try await LockSidecarFixture.claimed(releaseDelay: .seconds(2))
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
-    let owner = try await fixture.owner()
-    #expect(owner?.record.token == fixture.configuration.token)
-    #expect(owner?.timeLeft == .seconds(2))
-    #expect(!fixture.store.calls.contains(.release))
-  }
-
-  @Test(arguments: [60, 90])
-  func releaseDelayIsCappedAtTheExpiration(delay: Int) async throws {
-    let fixture = try await LockSidecarFixture.claimed(releaseDelay: .seconds(delay))
-    try await fixture.run { group async throws in
-      await fixture.time.settle()
-      await group.triggerGracefulShutdown()
-    }
-    #expect(try await fixture.owner()?.timeLeft == .seconds(60))
-  }
-
   @Test func waiterDoesNotReleaseOtherHolders() async throws {
     let fixture = LockSidecarFixture()
     let other = try await fixture.occupy()

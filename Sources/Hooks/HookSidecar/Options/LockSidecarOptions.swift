@@ -21,7 +21,7 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
   private var fenceMarginSeconds = 3
 
   @OptionGroup var sidecar: SidecarOptions
-  @OptionGroup var lock: LockOptions
+  @OptionGroup(title: "Store") var store: StoreOptions
 
   package init() {}
 
@@ -30,7 +30,7 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
     LockTiming(
       expiration: .seconds(expirationSeconds),
       fenceMargin: .seconds(min(fenceMarginSeconds, expirationSeconds / 3)),
-      releaseDelay: lock.releaseDelay, outlastsOutages: lock.store.usesLeases)
+      outlastsOutages: store.usesLeases)
   }
 
   /// Holds the Pod's lock until SIGTERM and the exit of its applications, and then releases it.
@@ -39,15 +39,15 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
   ///   the probe address cannot be bound.
   package func run() async throws {
     let process = SidecarProcess(sidecar, identity: .exactlyOne(variant: nil))
-    let store: any LockHolderStore =
-      if lock.store.usesLeases {
+    let locks: any LockHolderStore =
+      if store.usesLeases {
         RemoteLockStore(client: try sidecar.remote.makeClient(on: process.eventLoopGroup))
       } else {
-        try process.stores.makeLockStore(lock.store)
+        try process.stores.makeLockStore(store)
       }
-    try await process.run(store: store) { effects in
+    try await process.run(store: locks) { effects in
       LockSidecar(
-        configuration: process.configuration, timing: timing, store: store, effects: effects,
+        configuration: process.configuration, timing: timing, store: locks, effects: effects,
         logger: process.logger)
     }
   }

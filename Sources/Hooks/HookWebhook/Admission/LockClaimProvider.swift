@@ -9,8 +9,6 @@ package struct LockClaimProvider: ClaimProvider {
   private let store: any LockStore
   /// How long a claim lasts if no sidecar takes it over.
   private let claimTTL: Duration
-  /// How long a lock stays held after its sidecar releases it.
-  private let releaseDelay: Duration
   private let usesLeases: Bool
   private let time: any TimeSource
 
@@ -21,13 +19,11 @@ package struct LockClaimProvider: ClaimProvider {
 
   /// - Parameter usesLeases: Whether `store` keeps its locks in Kubernetes Leases.
   package init(
-    store: any LockStore, claimTTL: Duration, releaseDelay: Duration = .zero,
-    usesLeases: Bool = false,
+    store: any LockStore, claimTTL: Duration, usesLeases: Bool = false,
     time: any TimeSource = SystemTime()
   ) {
     self.store = store
     self.claimTTL = claimTTL
-    self.releaseDelay = releaseDelay
     self.usesLeases = usesLeases
     self.time = time
   }
@@ -71,10 +67,7 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   package func terms(for annotations: PodAnnotations) -> SidecarSettings.Terms {
-    .lock(
-      LockTerms(
-        expirationSeconds: annotations.expiration,
-        releaseDelaySeconds: Int(releaseDelay.components.seconds)))
+    .lock(LockTerms(expirationSeconds: annotations.expiration))
   }
 
   package func warnings(for annotations: PodAnnotations) -> [String] {

@@ -19,8 +19,7 @@ package struct PermitClaimProvider: ClaimProvider {
   ///   - gauges: Notified of each semaphore for which a permit is requested.
   package init(
     semaphore: Semaphore, stores: [any CoordinationStore], claimTTL: Duration,
-    heartbeatInterval: Duration,
-    gauges: SemaphoreGauges, usesLeases: Bool = false
+    heartbeatInterval: Duration, gauges: SemaphoreGauges, usesLeases: Bool = false
   ) {
     self.semaphore = semaphore
     self.stores = stores

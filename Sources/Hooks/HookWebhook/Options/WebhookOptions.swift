@@ -1,7 +1,7 @@
 package import ArgumentParser
 import HookStatus
-package import ServiceKit
-package import StoreAccess
+import ServiceKit
+import StoreAccess
 
 /// The options that the `webhook` commands of both hooks have.
 package struct WebhookOptions: ParsableArguments, Sendable {
@@ -77,8 +77,8 @@ package struct WebhookOptions: ParsableArguments, Sendable {
     help: "With Leases, the host:port that sidecars connect to (default: the Service's ClusterIP).")
   var storeAddress: ListenAddress?
 
-  @OptionGroup package var kubernetes: KubernetesOptions
-  @OptionGroup package var logging: LoggingOptions
+  @OptionGroup var kubernetes: KubernetesOptions
+  @OptionGroup var logging: LoggingOptions
   @OptionGroup(title: "Sidecar") var injection: InjectionOptions
   @OptionGroup(title: "Images") var registry: RegistryOptions
 

@@ -1,9 +1,9 @@
-package import ServiceKit
+import ServiceKit
 import StoreAccess
 
 extension MetricCatalog {
   /// The metrics of both webhooks.
-  package static let webhook = MetricCatalog(
+  static let webhook = MetricCatalog(
     help: helpTexts.merging(ReaperMetrics.helpTexts) { $1 }.merging(StoreFactory.metricHelp) { $1 })
 
   private static let helpTexts = [

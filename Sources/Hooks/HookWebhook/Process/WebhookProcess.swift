@@ -1,8 +1,9 @@
 import Coordination
 import Core
 package import HookStatus
-import Logging
-package import OTLP
+package import Logging
+import NIOPosix
+import OTLP
 package import PodContract
 import PodInjection
 import ServiceKit
@@ -13,28 +14,46 @@ import TLS
 /// Assembles and runs the `webhook` command: the admission server, metrics, probes, the operator
 /// view (a status web page), the reaper (which releases the locks of stopped Pods) and the store
 /// connections, and with Leases the store API for sidecars.
-package enum WebhookProcess {
+package struct WebhookProcess {
+  /// Opens the stores that the options select.
+  package let stores: StoreFactory
+  private let options: WebhookOptions
+  private let identity: HookIdentity
+  private let cluster: ClusterAccess
+  private let telemetry: TracedTelemetry
+
+  package var logger: Logger { telemetry.logger }
+
+  /// Finds the API server, and bootstraps the process's logs, metrics and traces.
+  ///
+  /// - Throws: `UsageError` if `--kubeconfig` or an OpenTelemetry variable cannot be used.
+  package init(_ options: WebhookOptions, identity: HookIdentity) throws {
+    self.options = options
+    self.identity = identity
+    cluster = try options.kubernetes.access(for: identity)
+    telemetry = TracedTelemetry(
+      bootstrap: options.logging.level, component: identity.hookName, label: "webhook",
+      metrics: .webhook, traces: try OTLPConfiguration(serviceName: identity.hookName))
+    stores = StoreFactory(
+      clientName: "\(identity.guardName)-webhook", cluster: cluster,
+      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)
+  }
+
   /// Loads the certificates, binds the ports, and runs until SIGTERM or until a service fails.
   ///
   /// - Parameters:
-  ///   - options: The command's options.
-  ///   - identity: The names of this installation.
-  ///   - cluster: The way to the API server, for the features that need it.
-  ///   - storeAccess: How the sidecars reach the stores.
   ///   - claims: Acquires locks or permits at admission.
   ///   - claimTTL: How long those last if no sidecar takes them over.
   ///   - store: The stores that `claims` uses.
+  ///   - storeAccess: How the sidecars reach the stores.
   ///   - services: Additional services that run while the stores do.
-  ///   - telemetry: The process's logger, metrics and tracer.
   /// - Throws: `FatalError` if a port or the certificates cannot be used, or `UsageError` if an
   ///   option needs the API server and there is none.
-  package static func run(
-    _ options: WebhookOptions, identity: HookIdentity, cluster: ClusterAccess,
-    storeAccess: SidecarStoreAccess, claims: any ClaimProvider, claimTTL: Duration,
-    store: HookStore, services: [any Service] = [], telemetry: TracedTelemetry
+  package func run(
+    claims: any ClaimProvider, claimTTL: Duration, store: HookStore,
+    storeAccess: SidecarStoreAccess, services: [any Service] = []
   ) async throws {
     let time = SystemTime()
-    let logger = telemetry.logger
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
     let serviceName = options.serviceName ?? identity.serviceName
     let images =
@@ -87,29 +106,27 @@ package enum WebhookProcess {
       entries.append(.init(monitor, name: "store monitor", whenFinished: .keepRunning))
     }
     entries.append(.init(certificateService))
-    entries.append(.init(try metricsServer(options, readiness, certificates, telemetry)))
-    entries.append(.init(try probeServer(options, readiness, view, logger)))
+    entries.append(.init(try metricsServer(readiness, certificates)))
+    entries.append(.init(try probeServer(readiness, view)))
     entries.append(.init(admissionServer, name: "admission"))
     try await ServiceRunner(
       entries, readiness: readiness, lameDuck: options.lameDuck, logger: logger
     ).run()
   }
 
-  private static func metricsServer(
-    _ options: WebhookOptions, _ readiness: Readiness, _ certificates: ServingCertificates,
-    _ telemetry: TracedTelemetry
+  private func metricsServer(
+    _ readiness: Readiness, _ certificates: ServingCertificates
   ) throws -> MonitorServer {
     var routes = MonitorRoutes()
     routes.addMetrics(telemetry.registry, readiness: readiness)
     let tls = options.isMetricsSecure ? try certificates.handlerFactory(server: "metrics") : nil
     return try MonitorServer(
       name: "metrics", address: options.monitorAddress, option: "monitor-address", tls: tls,
-      logger: telemetry.logger, respond: routes.respond)
+      logger: logger, respond: routes.respond)
   }
 
-  private static func probeServer(
-    _ options: WebhookOptions, _ readiness: Readiness, _ view: (any OperatorViewService)?,
-    _ logger: Logger
+  private func probeServer(
+    _ readiness: Readiness, _ view: (any OperatorViewService)?
   ) throws -> MonitorServer {
     var routes = MonitorRoutes()
     routes.addHealth()
@@ -120,7 +137,7 @@ package enum WebhookProcess {
       respond: routes.respond)
   }
 
-  private static func storeCheck(
+  private func storeCheck(
     _ store: any CoordinationStore, _ time: any TimeSource
   ) -> CachedCheck {
     CachedCheck(

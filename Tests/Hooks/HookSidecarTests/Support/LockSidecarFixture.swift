@@ -28,7 +28,7 @@ struct LockSidecarFixture {
   init(
     token: Token? = nil, expiration: Duration = .seconds(60),
     margin: Duration = .seconds(5),
-    grace: Duration = .seconds(10), releaseDelay: Duration = .zero, uid: String = Self.uid,
+    grace: Duration = .seconds(10), uid: String = Self.uid,
     prerequisites: [String] = [], outlastsOutages: Bool = false,
     beside other: LockSidecarFixture? = nil,
     time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
@@ -47,7 +47,7 @@ struct LockSidecarFixture {
     sidecar = LockSidecar(
       configuration: configuration,
       timing: LockTiming(
-        expiration: expiration, fenceMargin: margin, releaseDelay: releaseDelay,
+        expiration: expiration, fenceMargin: margin,
         outlastsOutages: outlastsOutages),
       store: self.store, time: self.time, effects: effects,
       logger: Logger(label: "test") { _ in capture.handler })
@@ -56,8 +56,7 @@ struct LockSidecarFixture {
   /// A sidecar whose claim the webhook has just taken.
   static func claimed(
     expiration: Duration = .seconds(60), margin: Duration = .seconds(5),
-    grace: Duration = .seconds(10),
-    releaseDelay: Duration = .zero
+    grace: Duration = .seconds(10)
   ) async throws -> LockSidecarFixture {
     let time = ManualTime(unixSeconds: LockSidecarFixture.today)
     let store = ScriptedStore(time: time)
@@ -67,7 +66,7 @@ struct LockSidecarFixture {
     guard case .granted(let grant) = result else { throw UnexpectedStoreResult() }
     return LockSidecarFixture(
       token: grant.token, expiration: expiration, margin: margin,
-      grace: grace, releaseDelay: releaseDelay, time: time, store: store)
+      grace: grace, time: time, store: store)
   }
 
   /// Runs the sidecar until `body` has returned and the shutdown that it triggered has ended.

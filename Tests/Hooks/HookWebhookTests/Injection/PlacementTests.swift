@@ -62,7 +62,6 @@ import Testing
     #expect(sidecar["args"]?.array?.contains("--key-prefix=$$x") == true)
     let plain = try await admit().sidecar
     #expect(plain["imagePullPolicy"] == nil && plain["volumeMounts"]?.array?.count == 1)
-    #expect(plain.argument("--release-delay-seconds") == nil)
   }
 
   @Test(

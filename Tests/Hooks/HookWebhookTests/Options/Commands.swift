@@ -10,10 +10,10 @@ import ServiceKit
 /// All options of `exactly-one-pod-hook webhook`.
 struct LockWebhookCommand: ParsableArguments {
   @OptionGroup var webhook: WebhookOptions
-  @OptionGroup var lock: LockOptions
+  @OptionGroup var store: StoreOptions
 
   var template: SidecarTemplate {
-    webhook.injection.template(for: .exactlyOne(variant: nil), access: lock.store.sidecarAccess)
+    webhook.injection.template(for: .exactlyOne(variant: nil), access: store.sidecarAccess)
   }
 }
 

@@ -18,7 +18,7 @@ import Testing
       configuration.holder == Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 5))
     let timing = options.timing
     #expect(timing.expiration == .seconds(60) && timing.fenceMargin == .seconds(3))
-    #expect(timing.releaseDelay == .zero && !timing.outlastsOutages)
+    #expect(!timing.outlastsOutages)
     #expect(
       options.sidecar.probeAddress(for: .exactlyOne(variant: nil)) == .tcp(host: "", port: 65531))
   }
@@ -39,7 +39,6 @@ import Testing
       InvalidOption("expiration-seconds", "31536001", "1 to 31536000"),
       InvalidOption("fence-margin-seconds", "-1", "0 to 31536000"),
       InvalidOption("termination-grace-period-seconds", "x", "0 to 31536000"),
-      InvalidOption("release-delay-seconds", "3601", "0 to 3600"),
       InvalidOption("probe-address", "65531", "unix:@name"),
       InvalidOption("store-address", ":9444", "host:port"),
     ]))

@@ -30,8 +30,7 @@ import Testing
       isLock
       ? .lock(
         LockTerms(
-          expirationSeconds: number(LockTerms.expirationRange),
-          releaseDelaySeconds: number(0...3600)))
+          expirationSeconds: number(LockTerms.expirationRange)))
       : .permit(
         PermitTerms(
           length: number(PermitTerms.lengthRange), lockSeconds: number(PermitTerms.expirationRange),
@@ -57,8 +56,7 @@ import Testing
       let options = try LockSidecarOptions.read(arguments)
       sidecar = options.sidecar
       #expect(options.timing.expiration == .seconds(terms.expirationSeconds))
-      #expect(options.timing.releaseDelay == .seconds(terms.releaseDelaySeconds))
-      #expect(options.lock.store.sidecarAccess.arguments.last == settings.storeArguments.last)
+      #expect(options.store.sidecarAccess.arguments.last == settings.storeArguments.last)
     case .permit(let terms):
       let options = try PermitSidecarOptions.read(arguments)
       sidecar = options.sidecar
@@ -132,12 +130,12 @@ import Testing
       spec: ["hostNetwork": .bool(isHostNetwork), "terminationGracePeriodSeconds": 77],
       variant: "blue")
     let admitted = try await AdmissionFixture(
-      webhook.template, variant: "blue", releaseDelay: .seconds(2)
+      webhook.template, variant: "blue"
     ).admit(pod)
     let settings = try settings(of: admitted.sidecar)
     #expect(settings.key == NamespacedKey(namespace: "demo", key: key))
     #expect(settings.token == admitted.token && settings.gracePeriodSeconds == 77)
-    #expect(settings.terms == .lock(LockTerms(expirationSeconds: 90, releaseDelaySeconds: 2)))
+    #expect(settings.terms == .lock(LockTerms(expirationSeconds: 90)))
     let socket = "exactly-one-pod-sidecar-blue-\(admitted.token.publicID)"
     #expect(
       settings.probeAddress

@@ -52,9 +52,9 @@ import Testing
     let read = try LockWebhookCommand.read(
       ["--redis-addresses", "a:1"], ["REDIS_USERNAME": "me", "REDIS_PASSWORD": "hunter2"])
     #expect(
-      read.lock.store.redis.credentials.username == "me"
-        && read.lock.store.redis.credentials.password?.reveal == "hunter2")
-    #expect(!"\(read.template) \(read.lock.store)".contains("hunter2"))
+      read.store.redis.credentials.username == "me"
+        && read.store.redis.credentials.password?.reveal == "hunter2")
+    #expect(!"\(read.template) \(read.store)".contains("hunter2"))
   }
 
   @Test func aMissingPasswordFileIsNamed() throws {

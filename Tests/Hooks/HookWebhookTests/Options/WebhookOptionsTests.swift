@@ -29,7 +29,6 @@ import Testing
     InvalidOption("sidecar-secret", "My_Secret", "the name of a Secret"),
     InvalidOption("sidecar-secret", "a..b", "the name of a Secret"),
     InvalidOption("sidecar-secret", "-a", "the name of a Secret"),
-    InvalidOption("release-delay-seconds", "3601", "0 to 3600"),
     InvalidOption("lock-mode", "zookeeper", "redlock, etcd, kubernetes, memory"),
     InvalidOption("redis-addresses", "a:1,,b:1", "separated by commas"),
     InvalidOption("redis-addresses", "a:1,a:1", "different servers"),
@@ -88,7 +87,6 @@ import Testing
     #expect(template.cpuRequest == "10m" && template.cpuLimit == nil)
     #expect(template.guaranteedCPU == "250m")
     #expect(template.memoryRequest == "32Mi" && template.memoryLimit == "32Mi")
-    #expect(read.lock.releaseDelay == .zero)
     #expect(
       template.storeArguments == ["--lock-mode", "redlock", "--redis-addresses", "127.0.0.1:6379"])
     #expect(template.storePorts == [6379])

@@ -26,7 +26,7 @@ struct AdmissionFixture {
   ///   - change: Changes `template`.
   init(
     _ template: SidecarTemplate = Self.template, images: StubImages? = nil, variant: String? = nil,
-    identity: HookIdentity? = nil, releaseDelay: Duration = .zero,
+    identity: HookIdentity? = nil,
     change: (inout SidecarTemplate) -> Void = { _ in }
   ) {
     var template = template
@@ -34,8 +34,7 @@ struct AdmissionFixture {
     self.identity = identity ?? .exactlyOne(variant: variant)
     store = ScriptedStore(time: time)
     let claims = LockClaimProvider(
-      store: store, claimTTL: .seconds(120),
-      releaseDelay: releaseDelay, time: time)
+      store: store, claimTTL: .seconds(120), time: time)
     hook = PodAdmission(
       identity: self.identity, template: template, claims: claims, images: images,
       canLabelHolders: true, time: time)
