@@ -1,11 +1,11 @@
 import Coordination
 import JSON
-import Kubernetes
 import PodContract
 import Testing
 
 @testable import HookTestSupport
 @testable import HookWebhook
+@testable import Kubernetes
 @testable import PodInjection
 
 @Suite struct AnnotationTests {
