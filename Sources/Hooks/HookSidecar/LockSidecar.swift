@@ -156,9 +156,7 @@ final class LockSidecar: PodSidecar {
       guard giveUpAt != nil else { return nil }
       runtime.restarts.increment()
       let result = try await runtime.retrier.retry("lock could not be resumed", until: giveUpAt) {
-        try await store.extend(
-          key, .init(token: token), as: holder,
-          ttl: timing.ttl, deadline: $0)
+        try await store.extend(key, .init(token: token), as: holder, ttl: timing.ttl, deadline: $0)
       }
       if case .extended(let grant) = result { return didAcquire(grant, "lock resumed") }
       if case .notHeld = result { supervisors.revoke() }
@@ -179,8 +177,7 @@ final class LockSidecar: PodSidecar {
 
   private func takeOver(_ token: Token, _ holder: Holder) async throws -> LockExtension {
     try await runtime.retrier.retry("claim could not be taken over") {
-      try await store.extend(
-        key, .init(token: token), as: holder, ttl: timing.ttl, deadline: $0)
+      try await store.extend(key, .init(token: token), as: holder, ttl: timing.ttl, deadline: $0)
     }
   }
 

@@ -217,7 +217,8 @@ final class PermitSidecar: PodSidecar {
       await runtime.leaveWaitQueue(deadline: time.now + StoreRetrier.attemptTimeout)
       return .acquired(token)
     }
-    let (inFlight, total) = (result.counts.inFlight, length(result.counts))
+    let inFlight = result.counts.inFlight
+    let total = length(result.counts)
     runtime.reportWaiting(
       "of \(key): \(inFlight) of \(total) in use", ahead: position.ahead,
       metadata: ["inFlight": "\(inFlight)", "length": "\(total)"])

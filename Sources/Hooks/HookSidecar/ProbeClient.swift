@@ -31,8 +31,7 @@ struct ProbeClient: Sendable {
       let reason =
         clock.now - start < timeout ? Self.reason(error) : "timed out after \(timeout.text)"
       throw FatalError(
-        "no response from the sidecar at \(address): \(reason)", code: .addressUnavailable,
-        cause: error)
+        "no response from the sidecar at \(address): \(reason)", code: .addressUnavailable)
     }
   }
 
@@ -113,20 +112,7 @@ private enum AbstractSocket {
     let type = Int32(SOCK_STREAM.rawValue) | O_CLOEXEC | O_NONBLOCK
     let descriptor = socket(AF_UNIX, type, 0)
     guard descriptor >= 0 else { throw failure(name) }
-    var address = sockaddr_un()
-    address.sun_family = sa_family_t(AF_UNIX)
-    let bytes = [0] + Array(name.utf8)
-    guard bytes.count <= MemoryLayout.size(ofValue: address.sun_path) else {
-      close(descriptor)
-      throw FatalError("the name of unix:@\(name) is too long", code: .addressUnavailable)
-    }
-    withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: bytes) }
-    let length = socklen_t(MemoryLayout<sa_family_t>.size + bytes.count)
-    let result = withUnsafePointer(to: &address) { pointer in
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-        Glibc.connect(descriptor, $0, length)
-      }
-    }
+    let result = withUnixAddress([0] + name.utf8) { Glibc.connect(descriptor, $0, $1) }
     guard result == 0 else {
       let error = failure(name)
       close(descriptor)

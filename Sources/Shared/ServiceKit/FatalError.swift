@@ -19,13 +19,9 @@ package struct FatalError: Error, Sendable, CustomStringConvertible {
   /// One sentence that says what failed and how to fix it. It must not contain secrets.
   package let message: String
 
-  /// The underlying error. It is not printed.
-  package let cause: (any Error)?
-
-  package init(_ message: String, code: Code = .other, cause: (any Error)? = nil) {
+  package init(_ message: String, code: Code = .other) {
     self.code = code
     self.message = message
-    self.cause = cause
   }
 
   package var description: String { message }

@@ -30,7 +30,7 @@ struct CertificateFiles: Sendable {
       throw FatalError(
         "cannot read \(path) (\(error.reason)): mount a Secret with tls.crt and tls.key there, "
           + "or name another directory",
-        code: .certificates, cause: error)
+        code: .certificates)
     }
   }
 
@@ -41,8 +41,7 @@ struct CertificateFiles: Sendable {
       bytes = try SmallFile.read(path, limit: maximumBytes)
     } catch {
       throw FatalError(
-        "cannot read the client CA file \(path) (\(error.reason))", code: .certificates,
-        cause: error)
+        "cannot read the client CA file \(path) (\(error.reason))", code: .certificates)
     }
     guard let certificates = try? NIOSSLCertificate.fromPEMBytes(bytes), !certificates.isEmpty
     else {

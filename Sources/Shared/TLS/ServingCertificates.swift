@@ -137,8 +137,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
       return { NIOSSLServerHandler(context: context) }
     } catch {
       throw FatalError(
-        "the \(server) server cannot use its TLS configuration: \(error)", code: .certificates,
-        cause: error)
+        "the \(server) server cannot use its TLS configuration: \(error)", code: .certificates)
     }
   }
 
@@ -223,11 +222,11 @@ package final class ServingCertificates: Service, CustomStringConvertible {
       return FatalError(
         "the key in \(files.key) does not belong to the certificate in \(files.certificate): "
           + "provide a matching pair",
-        code: .certificates, cause: error)
+        code: .certificates)
     }
     return FatalError(
       "\(files.certificate) and \(files.key) are not a certificate chain and an unencrypted "
         + "private key in PEM form",
-      code: .certificates, cause: error)
+      code: .certificates)
   }
 }

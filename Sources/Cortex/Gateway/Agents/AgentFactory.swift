@@ -75,7 +75,7 @@ final class AgentFactory: Sendable {
       let upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: group)
       return SearchTool(upstream, path: path)
     } catch {
-      throw FatalError("search-url: \(error)", cause: error)
+      throw FatalError("search-url: \(error)")
     }
   }
 
@@ -91,7 +91,7 @@ final class AgentFactory: Sendable {
           server, proxy: network.proxies?.proxy(forHost: origin.host, port: origin.port),
           eventLoopGroup: group)
       } catch {
-        throw FatalError("mcp-servers: \(server.name): \(error)", cause: error)
+        throw FatalError("mcp-servers: \(server.name): \(error)")
       }
     }
   }

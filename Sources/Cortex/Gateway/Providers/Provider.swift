@@ -70,7 +70,7 @@ final class Provider: Sendable {
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
     } catch {
-      throw FatalError("\(configuration.name): \(error)", cause: error)
+      throw FatalError("\(configuration.name): \(error)")
     }
   }
 

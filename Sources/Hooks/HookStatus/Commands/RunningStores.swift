@@ -23,6 +23,6 @@ package func withRunningStores<Value: Sendable>(
       throw CancellationError()
     }
   } catch  where error is StoreError || error is SemaphoreError {
-    throw FatalError("\(error)", cause: error)
+    throw FatalError("\(error)")
   }
 }

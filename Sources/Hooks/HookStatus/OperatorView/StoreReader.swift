@@ -19,10 +19,8 @@ extension StoreReader<LockReport> {
       let keys = try await store.keys(deadline: deadline)
       var result = try await StatusResult<Report>.gather(
         keys.prefix(keyLimit), from: store, deadline: deadline
-      ) {
-        key throws(StoreError) in
-        LockReport(
-          key: key, snapshot: try await store.inspect(key, deadline: deadline))
+      ) { key throws(StoreError) in
+        LockReport(key: key, snapshot: try await store.inspect(key, deadline: deadline))
       }
       result.reports.sort(by: LockReport.isBefore)
       return (result, keys.count)
@@ -38,8 +36,7 @@ extension StoreReader<SemaphoreReport> {
       let keys = try await store.keys(deadline: deadline)
       var counted = try await StatusResult<Report>.gather(
         keys.prefix(keyLimit), from: store, deadline: deadline
-      ) {
-        key throws(StoreError) in
+      ) { key throws(StoreError) in
         let counts = try await store.counts(key, deadline: deadline)
         return SemaphoreReport(key: key, counts: counts, permits: counts.oldest.map { [$0] } ?? [])
       }
@@ -53,8 +50,7 @@ extension StoreReader<SemaphoreReport> {
       }
       var result = try await StatusResult<Report>.gather(
         planned[...], from: store, deadline: deadline
-      ) {
-        plan throws(StoreError) in
+      ) { plan throws(StoreError) in
         let key = plan.report.key
         let counts = plan.report.counts
         guard plan.listsHolders else { return plan.report }

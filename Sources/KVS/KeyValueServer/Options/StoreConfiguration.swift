@@ -64,7 +64,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
         return PrefixedObjectStore(bucket, prefix: prefix)
       }
     } catch {
-      throw FatalError("the store \(self) cannot be opened: \(error)", cause: error)
+      throw FatalError("the store \(self) cannot be opened: \(error)")
     }
   }
 

@@ -40,7 +40,7 @@ final class ProxyServer: Service, CustomStringConvertible {
             return NIOLoopBound(worker, eventLoop: eventLoop)
           }.get())
       } catch {
-        throw FatalError("an event loop failed to start", code: .other, cause: error)
+        throw FatalError("an event loop failed to start: \(error)")
       }
     }
     self.group = group
@@ -54,7 +54,7 @@ final class ProxyServer: Service, CustomStringConvertible {
       do {
         tls = try NIOSSLContext(configuration: server)
       } catch {
-        throw FatalError("cannot configure TLS for clients", code: .certificates, cause: error)
+        throw FatalError("cannot configure TLS for clients: \(error)", code: .certificates)
       }
     }
     var bootstrap = Self.bootstrap(group, workers, registry, tls)
@@ -79,7 +79,7 @@ final class ProxyServer: Service, CustomStringConvertible {
       throw FatalError(
         "cannot listen on \(options.address) (\(UpstreamFailure.describe(error))): "
           + "choose another address with --address",
-        code: .addressUnavailable, cause: error)
+        code: .addressUnavailable)
     }
     guard let address = channel.localAddress else {
       throw FatalError("the listening socket has no address", code: .addressUnavailable)

@@ -1,4 +1,4 @@
-import Glibc
+package import Glibc
 import Synchronization
 
 /// A bound, listening socket that no server accepts from yet.
@@ -171,7 +171,7 @@ private struct Binding {
 ///
 /// - Parameter name: A NUL-terminated path, or a NUL followed by an abstract name. At most 108
 ///   bytes (unix(7)).
-func withUnixAddress<Result, Failure: Error>(
+package func withUnixAddress<Result, Failure: Error>(
   _ name: [UInt8], _ body: (UnsafePointer<sockaddr>, socklen_t) throws(Failure) -> Result
 ) throws(Failure) -> Result {
   var address = sockaddr_un()

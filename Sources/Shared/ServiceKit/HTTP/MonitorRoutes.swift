@@ -1,3 +1,4 @@
+import Core
 import NIOHTTP1
 package import Prometheus
 
@@ -40,7 +41,7 @@ package struct MonitorRoutes: Sendable {
   package mutating func addReadiness(_ readiness: Readiness) {
     add("/readyz") { _ in
       guard case .unhealthy(let reason) = await readiness.health() else { return .text("ok") }
-      return .text(OneLine.text(of: reason, limit: 500), status: .serviceUnavailable)
+      return .text(reason.oneLine(to: 500), status: .serviceUnavailable)
     }
   }
 

@@ -33,6 +33,6 @@ final class ServiceOutcome: Sendable {
   private static func failure(of service: String, _ error: any Error) -> FatalError {
     if let error = error as? FatalError { return error }
     return FatalError(
-      "the service '\(service)' failed: \(error)", code: .serviceFailed, cause: error)
+      "the service '\(service)' failed: \(error)", code: .serviceFailed)
   }
 }

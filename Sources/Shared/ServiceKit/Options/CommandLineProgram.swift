@@ -1,5 +1,6 @@
 package import ArgumentParser
 import CLinux
+import Core
 import Glibc
 
 /// Runs a command and maps its result to an exit code and messages on standard error.
@@ -67,7 +68,7 @@ package enum CommandLineProgram {
       for line in context.namingVariables(in: error).errors { errors("error: \(line)\n") }
       return ExitCode.validationFailure.rawValue
     } catch let error as FatalError {
-      errors("error: \(OneLine.text(of: error.message, limit: 4000))\n")
+      errors("error: \(error.message.oneLine(to: 4000))\n")
       return 1
     } catch {
       return report(error, of: root, output: output, errors: errors)
@@ -105,7 +106,7 @@ package enum CommandLineProgram {
     if code == .success {
       if !message.isEmpty { output(message + "\n") }
     } else if !message.isEmpty {
-      errors("error: \(OneLine.text(of: message, limit: 4000))\n")
+      errors("error: \(message.oneLine(to: 4000))\n")
     }
     return code.rawValue
   }

@@ -56,7 +56,7 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
       state = Mutex(State(value: try parse(bytes), stamp: stamp))
     } catch {
       throw FatalError(
-        "the \(name) \(path) cannot be used: \(Self.describe(error))", cause: error)
+        "the \(name) \(path) cannot be used: \(Self.describe(error))")
     }
   }
 

@@ -1,3 +1,5 @@
+import Core
+
 /// An invalid option.
 package struct OptionError: Hashable, Sendable, CustomStringConvertible {
   /// The option including `--`, or `nil` if there is only an environment variable.
@@ -31,9 +33,8 @@ package struct OptionError: Hashable, Sendable, CustomStringConvertible {
       case (let name?, nil), (nil, let name?): name
       case (nil, nil): "options"
       }
-    let shown =
-      value.map { "invalid value '\(OneLine.text(of: $0, limit: 200))'" } ?? "missing or invalid"
-    return OneLine.text(of: "\(source): \(shown); allowed: \(allowed)", limit: 1000)
+    let shown = value.map { "invalid value '\($0.oneLine(to: 200))'" } ?? "missing or invalid"
+    return "\(source): \(shown); allowed: \(allowed)".oneLine(to: 1000)
   }
 }
 
@@ -71,24 +72,5 @@ extension UsageError {
   /// An invalid environment variable that has no option.
   package init(variable: String, value: String?, allowed: String) {
     errors = [OptionError(option: nil, variable: variable, value: value, allowed: allowed)]
-  }
-}
-
-/// Sanitizes untrusted text for a single-line message.
-enum OneLine {
-  /// Replaces control characters with spaces and truncates to `limit` characters.
-  static func text(of text: String, limit: Int) -> String {
-    var result = ""
-    for character in text.prefix(limit) {
-      let isControl = character.unicodeScalars.contains {
-        $0.properties.generalCategory == .control
-      }
-      if isControl || character.isNewline {
-        if result.last != " " { result.append(" ") }
-      } else {
-        result.append(character)
-      }
-    }
-    return text.count > limit ? result + "…" : result
   }
 }
