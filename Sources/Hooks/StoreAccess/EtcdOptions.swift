@@ -106,8 +106,7 @@ extension OptionFormat<[EtcdAddress]> {
   fileprivate static var etcdAddresses: Self {
     Self(
       allowed: "different members as host:port or http(s)://host:port, separated by commas",
-      describe: { $0.text }, parse: { try EtcdAddress.list(parsing: $0) }
-    ).hidingText { $0.contains("@") }
+      describe: { $0.text }, parse: { try EtcdAddress.list(parsing: $0) })
   }
 }
 

@@ -116,7 +116,7 @@ extension OptionFormat<[RedisAddress]> {
       }
     )
     // A URL may contain a password even if it is truncated.
-    .hidingText { $0.contains("@") || $0.contains("://") }
+    .hidingText { $0.contains("://") }
   }
 }
 

@@ -23,7 +23,7 @@ struct AgentAccountOptions: ParsableArguments {
 
   @Option(
     "google-service-account-key",
-    OptionFormat<GoogleServiceAccount>(allowed: "a key file", completion: .file()) { path in
+    OptionFormat(allowed: "a key file", isSensitive: true, completion: .file()) { path in
       try GoogleServiceAccount(parsing: try SmallFile.read(path, limit: 64 << 10))
     }, help: "The key file of a service account for Google Drive.")
   private var serviceAccount: GoogleServiceAccount?

@@ -20,8 +20,10 @@ package struct OptionError: Hashable, Sendable, CustomStringConvertible {
     self.option = option
     self.variable = variable
     self.value = value.flatMap { text in
-      let isURLWithSecret = text.firstRange(of: "://") != nil && text.contains { "@?".contains($0) }
-      return isURLWithSecret || text.hasPrefix("{") || text.hasPrefix("-----") ? nil : text
+      let hasCredentials = text.contains("@") && !text.hasPrefix("unix:")
+      let hasQuery = text.contains("/") && text.contains("?")
+      let isKey = ["{", "-----"].contains { text.trimmingWhitespace().hasPrefix($0) }
+      return hasCredentials || hasQuery || isKey ? nil : text
     }
     self.allowed = allowed
   }

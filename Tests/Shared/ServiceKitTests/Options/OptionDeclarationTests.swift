@@ -109,7 +109,7 @@ private struct Options: ParsableArguments {
 
   @Test(arguments: [
     "https://me:secret@host", "https://host/v1?key=secret", #"{"private_key": "secret"}"#,
-    "-----BEGIN secret",
+    "-----BEGIN secret", "me:secret@host/v1", "host/v1?key=secret", "\n{secret",
   ])
   func errorsOmitValuesThatLookSecret(text: String) {
     #expect(
