@@ -9,8 +9,8 @@ import Synchronization
 /// over to the next if that member times out or is unavailable, until the call's timeout. A failed
 /// member is tried last until a background probe finds it healthy.
 ///
-/// A retried call may be applied by more than one member. See
-/// ``EtcdTransactionResult/mayHaveRunBefore`` and ``EtcdError/mayHaveRun``.
+/// A call that fails or is cancelled throws ``EtcdError``. A retried call may be applied more than
+/// once: see ``EtcdTransactionResult/mayHaveRunBefore`` and ``EtcdError/mayHaveRun``.
 package final class EtcdClient: Service, Sendable {
   package let addresses: [EtcdAddress]
   private let cluster: EtcdCluster

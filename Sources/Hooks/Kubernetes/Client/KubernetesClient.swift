@@ -7,8 +7,8 @@ import NIOHTTP1
 
 /// A minimal Kubernetes API client, with the calls for Pods and pull Secrets.
 ///
-/// Every call has its own timeout. Objects are read in place from the response's JSON, so unused
-/// fields are never decoded.
+/// Every call has its own timeout, and throws ``KubernetesError`` if it fails or is cancelled.
+/// Objects are read in place from the response's JSON, so unused fields are never decoded.
 package final class KubernetesClient: Sendable {
   /// How long a response may be idle before its connection counts as dead. Watches request a
   /// shorter server-side timeout.
