@@ -91,19 +91,18 @@ import Testing
     let numbers = [0, 1, -1, 200, 1_000_000, 70_000_000_000, 1 << 62, Int.max, Int.min]
     let scalars: [JSONValue] =
       numbers.map { .number(String($0)) } + [.null, "", "w2", .number("1e400"), [], true]
-    var values: [JSONValue?] = [nil]
-    for scalar in scalars {
-      // The object is both a waiter and a holder.
-      let object: JSONValue = [
-        "id": "w", "arrival": scalar, "pod": "app-0", "podUID": "uid-0", "since": scalar,
-      ]
-      values += [scalar, object]
+    // Each object is both a waiter and a holder.
+    let objects: [JSONValue] = scalars.map {
+      ["id": "w", "arrival": $0, "pod": "app-0", "podUID": "uid-0", "since": $0]
     }
     let names = ["token", "holder", "ttl", "waiter", "length", "ahead", "timeout"]
     var accepted = 0
     for _ in 0..<Soak.size(3000, soaking: 300_000) {
       var changes: [String: JSONValue?] = [:]
       for name in names.shuffled(using: &random).prefix(2) {
+        let isObject = name == "holder" || name == "waiter"
+        let values: [JSONValue?] =
+          [nil, objects[0]] + (isObject ? objects + [.null, ""] : scalars)
         changes.updateValue(values[Int.random(in: values.indices, using: &random)], forKey: name)
       }
       var bytes = try body(changes)

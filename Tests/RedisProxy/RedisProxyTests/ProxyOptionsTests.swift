@@ -31,28 +31,28 @@ import Testing
       ["--connect-timeout", "2s"],
       [
         "CONNECT_TIMEOUT": "9s", "READER_ROUTING": "true", "READER_REMOTE_ADDRESS": "a:1,b:2",
-        "REMOTE_PASSWORD": "secret", "MAX_LIFETIME": "1h",
+        "REMOTE_PASSWORD": "hunter2", "MAX_LIFETIME": "1h",
       ])
     #expect(options.connectTimeout == .seconds(2))
     #expect(options.splitsReads)
     #expect(options.addresses(.reader).map(\.description) == ["a:1", "b:2"])
     #expect(options.maximumLifetime == .hours(1))
-    #expect(options.security.credentials?.password == "secret")
-    #expect(!"\(options)".contains("secret"))
+    #expect(options.security.credentials?.password == "hunter2")
+    #expect(!"\(options)".contains("hunter2"))
   }
 
   @Test func sentinelsReplaceTheAddressesAndHaveTheirOwnPortAndPassword() throws {
     let options = try read(
       ["--sentinel-address", "a,b:5000", "--sentinel-master-name", "main", "--sentinel-tls"],
-      ["SENTINEL_PASSWORD": "secret"])
+      ["SENTINEL_PASSWORD": "hunter2"])
     let sentinel = try #require(options.sentinel)
     #expect(sentinel.addresses.map(\.description) == ["a:26379", "b:5000"])
     #expect(sentinel.addresses.map(\.usesTLS) == [true, true])
-    #expect(sentinel.credentials?.password == "secret")
+    #expect(sentinel.credentials?.password == "hunter2")
     #expect(options.addresses(.primary).isEmpty)
     #expect(options.security.credentials == nil)
     #expect(options.security.remoteTLS == nil)
-    #expect(!"\(options)".contains("secret"))
+    #expect(!"\(options)".contains("hunter2"))
   }
 
   @Test func theTopologyOfThisPodIsNear() throws {
