@@ -32,7 +32,7 @@ help: ## List the commands
 
 .PHONY: demo
 demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars and supervisors
-	@[ -x .build/release/demo ] || echo "The first build takes 6 to 10 minutes on two cores."
+	@[ -x .build/release/demo ] || echo "The first build takes 6 to 12 minutes on two cores."
 	@echo "The demo itself takes about 40 seconds."
 	@scripts/install redis-server
 	@scripts/build demo
