@@ -1,6 +1,6 @@
 import PodContract
 
-/// The state of one lock: its owner and its wait queue. ``LockStore`` describes the operations.
+/// The state of one lock: its owner and its wait queue. `LockStore` describes the operations.
 package struct LockState: KeyState {
   struct Owner: Sendable, Equatable, Codable {
     let token: Token

@@ -1,7 +1,7 @@
 import PodContract
 
 /// The state of one semaphore. It has `length` permits, each free or in flight (held by a Pod).
-/// ``SemaphoreStore`` describes the operations.
+/// `SemaphoreStore` describes the operations.
 package struct SemaphoreState: KeyState {
   struct InFlightPermit: Sendable, Equatable, Codable {
     let token: Token
