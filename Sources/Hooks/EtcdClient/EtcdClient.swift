@@ -190,7 +190,7 @@ package final class EtcdClient: Service, Sendable {
     await withTaskGroup(of: EtcdMemberStatus?.self) { group in
       for endpoint in cluster.endpoints {
         group.addTask {
-          let response = await endpoint.status(deadline: .now() + TimeAmount(timeout))
+          let response = await endpoint.status(timeout: timeout)
           guard case .success(let status) = response else { return nil }
           return EtcdMemberStatus(
             member: endpoint.address,

@@ -6,8 +6,8 @@ package struct EtcdConfiguration: Sendable {
   /// The TLS files. If nil, `https://` addresses use the system's trust roots and others use plain
   /// TCP.
   package var tls: EtcdTLS?
-  /// The timeout for one member before the next is tried. A single member gets the call's whole
-  /// timeout.
+  /// How long to wait for one member before the request is also sent to the next. A late response
+  /// still counts.
   package var attemptTimeout = Duration.milliseconds(500)
   /// The pause after every member has failed, such as during an election.
   package var retryInterval = Duration.milliseconds(50)

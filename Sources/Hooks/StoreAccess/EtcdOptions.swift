@@ -17,7 +17,7 @@ struct EtcdOptions: ParsableArguments, Sendable {
 
   @Option(
     "etcd-timeout", .duration(in: .milliseconds(1)...(.seconds(30))),
-    help: "The timeout for one etcd member before failover to the next.")
+    help: "How long to wait for one etcd member before also asking the next.")
   var timeout = defaultTimeout
 
   @Option(

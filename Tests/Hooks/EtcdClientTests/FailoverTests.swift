@@ -90,6 +90,25 @@ import Testing
     }
   }
 
+  @Test func aResponseCountsAfterTheOtherMembersHaveBeenAsked() async throws {
+    try await withEtcdServers(count: 3) { servers in
+      let tried = Observed<[Int]>([])
+      func configure(_ configuration: inout EtcdConfiguration) {
+        // No member is ever this fast, as in a cluster with slow disks.
+        configuration.attemptTimeout = .microseconds(1)
+        configuration.observer = { attempt in tried.update { $0.append(attempt.member.port) } }
+      }
+      try await withClient(servers, configure: configure) { client in
+        for server in servers { try await server.pause() }
+        async let written = client.put("key", "1")
+        try await tried.first { Set($0).count == servers.count ? () : nil }
+        for server in servers { try server.resume() }
+        #expect(try await written.mayHaveRunBefore)
+        #expect(try await client.value("key") == "1")
+      }
+    }
+  }
+
   /// Runs `body` with a client that is connected to all members and has made no call yet.
   ///
   /// An earlier call could time out on a busy machine and change the preferred member.

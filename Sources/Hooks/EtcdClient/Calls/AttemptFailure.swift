@@ -7,7 +7,6 @@ struct AttemptFailure: Error {
     /// The member is unreachable or has no leader. Another member may succeed.
     case transient
     case timedOut
-    case cancelled
     /// The member does not know the auth token, or it has expired.
     case tokenRejected
     /// An error that every member would return.
@@ -23,6 +22,20 @@ struct AttemptFailure: Error {
     self.kind = kind
     self.reason = reason
     self.mayHaveRun = mayHaveRun
+  }
+
+  static func timedOut(wasSent: Bool) -> AttemptFailure {
+    AttemptFailure(
+      .timedOut, wasSent ? "the request timed out" : "the connection timed out", mayHaveRun: wasSent
+    )
+  }
+
+  /// Whether the member is at fault, and not the request.
+  var isMemberFailure: Bool {
+    switch kind {
+    case .transient, .timedOut: true
+    case .tokenRejected, .permanent: false
+    }
   }
 
   /// Classifies an error that the gRPC transport threw.
@@ -68,38 +81,5 @@ struct AttemptFailure: Error {
     let isTokenRejected = if case .tokenRejected = kind { true } else { false }
     self.init(
       kind, String(reason.prefix(500)), mayHaveRun: wasSent && !isPermanent && !isTokenRejected)
-  }
-}
-
-/// The failures of a call's attempts so far, by member.
-struct AttemptLog {
-  private var reasons: [String?]
-  private(set) var mayHaveRun = false
-  private(set) var isEmpty = true
-
-  init(count: Int) { reasons = Array(repeating: nil, count: count) }
-
-  mutating func record(_ failure: AttemptFailure, at index: Int) {
-    isEmpty = false
-    mayHaveRun = mayHaveRun || failure.mayHaveRun
-    // A timeout while connecting is less informative than the member's earlier failure.
-    if case .timedOut = failure.kind, !failure.mayHaveRun, reasons[index] != nil { return }
-    reasons[index] = failure.reason
-  }
-
-  func unavailable(_ endpoints: [EtcdEndpoint]) -> EtcdError {
-    error(.unavailable, isEmpty ? "the deadline passed before a request was sent" : "", endpoints)
-  }
-
-  func error(
-    _ kind: EtcdError.Kind, _ message: String, _ endpoints: [EtcdEndpoint],
-    failures: [EtcdError.MemberFailure] = []
-  ) -> EtcdError {
-    EtcdError(
-      kind, message,
-      failures: failures
-        + zip(endpoints, reasons).compactMap { endpoint, reason in
-          reason.map { EtcdError.MemberFailure(member: endpoint.name, reason: $0) }
-        }, mayHaveRun: mayHaveRun)
   }
 }

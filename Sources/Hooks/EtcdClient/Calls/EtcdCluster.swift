@@ -10,6 +10,7 @@ import Synchronization
 final class EtcdCluster: Sendable {
   /// How long a watch is retried while no member responds.
   private static let watchRetryTimeout = TimeAmount.seconds(30)
+  private static let authenticationTimeout = Duration.seconds(5)
 
   private let configuration: EtcdConfiguration
   /// One set of connections for each event loop, so that calls need no thread hop.
@@ -25,13 +26,10 @@ final class EtcdCluster: Sendable {
     self.configuration = configuration
     connections = PerEventLoop(
       eventLoopGroup.makeIterator().map { eventLoop in
-        let deadlines = CallDeadlines(eventLoop: eventLoop)
-        return (
-          eventLoop,
-          configuration.addresses.map {
-            EtcdEndpoint($0, configuration, on: eventLoop, deadlines: deadlines, logger: logger)
-          }
-        )
+        let endpoints = configuration.addresses.map {
+          EtcdEndpoint($0, configuration, on: eventLoop, logger: logger)
+        }
+        return (eventLoop, endpoints)
       })
     let first = configuration.preferredMember ?? Int.random(in: 0..<configuration.addresses.count)
     preferred = Atomic(first % configuration.addresses.count)
@@ -80,92 +78,135 @@ final class EtcdCluster: Sendable {
     let mayHaveRunBefore: Bool
   }
 
+  /// One request of a call, to one member.
+  private struct Attempt: Equatable {
+    /// Counted from 0 within the call.
+    let number: Int
+    let member: Int
+    let token: String?
+    let start: ContinuousClock.Instant
+  }
+
+  private enum Event<Response: Message> {
+    case finished(Attempt, Result<Response, AttemptFailure>)
+    case overdue(Attempt)
+  }
+
   /// Tries the members in turn until one succeeds or the timeout passes.
+  ///
+  /// An overdue attempt keeps running beside the next ones (a hedged request). Its member may be slow
+  /// because the whole cluster is, and then no attempt that starts over would ever succeed.
   func call<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, timeout: Duration,
     isAuthenticated: Bool = true
   ) async throws(EtcdError) -> CallResult<Response> {
-    let deadline = NIODeadline.now() + TimeAmount(timeout)
     let endpoints = endpoints
-    var attempts = AttemptLog(count: endpoints.count)
+    var log = AttemptLog(members: endpoints.map(\.name))
+    let result = await withTaskGroup(of: Event<Response>.self) { group in
+      let result: Result<Response, EtcdError>
+      do throws(EtcdError) {
+        result = .success(
+          try await firstResponse(
+            to: method, request, isAuthenticated: isAuthenticated, from: endpoints,
+            deadline: .now + timeout, &group, &log))
+      } catch {
+        result = .failure(error)
+      }
+      group.cancelAll()
+      for await case .finished(let attempt, let result) in group {
+        log.record(result, at: attempt.member)
+      }
+      return result
+    }
+    switch result {
+    case .success(let response):
+      return CallResult(response: response, mayHaveRunBefore: log.mayHaveRun)
+    case .failure(let error): throw log.completing(error)
+    }
+  }
+
+  /// Adds an attempt to `group` whenever the last one has failed or is overdue.
+  private func firstResponse<Request: Message, Response: Message>(
+    to method: MethodDescriptor, _ request: Request, isAuthenticated: Bool,
+    from endpoints: [EtcdEndpoint], deadline: ContinuousClock.Instant,
+    _ group: inout TaskGroup<Event<Response>>, _ log: inout AttemptLog
+  ) async throws(EtcdError) -> Response {
+    var number = 0
     while true {
-      for index in order(of: endpoints) {
-        var tokenRejections = 0
-        repeat {
-          let now = NIODeadline.now()
-          guard now < deadline else { throw attempts.unavailable(endpoints) }
-          var token: String?
-          if isAuthenticated {
-            do throws(EtcdError) {
-              token = try await authToken(deadline: deadline)
-            } catch {
-              throw attempts.error(error.kind, error.message, endpoints, failures: error.failures)
-            }
-          }
-          let attemptEnd = attemptDeadline(from: now, until: deadline)
-          let result: Result<Response, AttemptFailure> = await endpoints[index].unaryCall(
-            method, request, metadata: .etcd(token: token), deadline: attemptEnd)
-          report(result, of: endpoints[index], since: now)
-          switch result {
-          case .success(let response):
-            endpoints[index].recordSuccess()
-            if !attempts.isEmpty { preferred.store(index, ordering: .relaxed) }
-            return CallResult(response: response, mayHaveRunBefore: attempts.mayHaveRun)
-          case .failure(let failure):
-            attempts.record(failure, at: index)
-            switch failure.kind {
-            case .cancelled: throw attempts.error(.cancelled, "cancelled", endpoints)
-            case .permanent(let kind):
-              endpoints[index].recordSuccess()
-              throw EtcdError(
-                kind, "\(method.method): \(failure.reason)", mayHaveRun: attempts.mayHaveRun)
-            case .tokenRejected:
-              // A restarted member has forgotten all auth tokens.
-              tokenCache.discard(token)
-              tokenRejections += 1
-              if tokenRejections > 2 || configuration.credentials == nil {
-                throw attempts.error(.denied, "\(method.method): \(failure.reason)", endpoints)
-              }
-              continue
-            case .timedOut:
-              // An attempt that the call's deadline shortened says nothing about the member.
-              if attemptEnd - now >= TimeAmount(configuration.attemptTimeout) {
-                endpoints[index].recordFailure(failure.reason)
-              }
-            case .transient: endpoints[index].recordFailure(failure.reason)
-            }
-          }
-          break
-        } while true
+      for member in order(of: endpoints) {
+        guard .now < deadline else { throw EtcdError(.unavailable, "") }
+        let token = isAuthenticated ? try await authToken(within: deadline - .now) : nil
+        let attempt = Attempt(number: number, member: member, token: token, start: .now)
+        number += 1
+        let endpoint = endpoints[member]
+        let due = endpoints.count == 1 ? deadline : attempt.start + configuration.attemptTimeout
+        group.addTask(executorPreference: endpoint.executor) {
+          .finished(attempt, await endpoint.unaryCall(method, request, token: token))
+        }
+        group.addTask {
+          try? await Task.sleep(until: min(due, deadline), clock: .continuous)
+          return .overdue(attempt)
+        }
+        if let response = try await wait(for: attempt, of: method, endpoints, &group, &log) {
+          return response
+        }
       }
       // Every member failed, because of an election or an outage.
-      do {
-        try await Task.sleep(for: configuration.retryInterval)
-      } catch {
-        throw attempts.error(.cancelled, "cancelled", endpoints)
+      guard (try? await Task.sleep(for: configuration.retryInterval)) != nil else {
+        throw .cancelled
       }
     }
   }
 
-  private func report(
-    _ result: Result<some Message, AttemptFailure>, of endpoint: EtcdEndpoint,
-    since start: NIODeadline
-  ) {
-    guard let observer = configuration.observer else { return }
-    var isFailure = false
-    if case .failure(let failure) = result {
-      switch failure.kind {
-      case .cancelled: return
-      case .transient, .timedOut: isFailure = true
-      case .tokenRejected, .permanent: break
+  /// Returns the response to `latest` or an earlier attempt, or nil once `latest` has failed or is
+  /// overdue.
+  private func wait<Response>(
+    for latest: Attempt, of method: MethodDescriptor, _ endpoints: [EtcdEndpoint],
+    _ group: inout TaskGroup<Event<Response>>, _ log: inout AttemptLog
+  ) async throws(EtcdError) -> Response? {
+    for await event in group {
+      switch event {
+      case .finished(let attempt, .success(let response)):
+        if attempt == latest { report(attempt, isFailure: false) }
+        endpoints[attempt.member].recordSuccess()
+        if attempt.number > 0 { preferred.store(attempt.member, ordering: .relaxed) }
+        return response
+      case .finished(let attempt, .failure(let failure)):
+        log.record(failure, at: attempt.member)
+        if Task.isCancelled { throw .cancelled }
+        if attempt == latest { report(attempt, isFailure: failure.isMemberFailure) }
+        switch failure.kind {
+        case .permanent(let kind):
+          endpoints[attempt.member].recordSuccess()
+          throw EtcdError(kind, "\(method.method): \(failure.reason)")
+        case .tokenRejected:
+          // A restarted member has forgotten all auth tokens.
+          tokenCache.discard(attempt.token)
+          if log.tokenRejections > 2 || configuration.credentials == nil {
+            throw EtcdError(.denied, "\(method.method): \(failure.reason)")
+          }
+        case .transient, .timedOut: endpoints[attempt.member].recordFailure(failure.reason)
+        }
+        if attempt == latest { return nil }
+      case .overdue(let attempt):
+        if Task.isCancelled { throw .cancelled }
+        guard attempt == latest else { continue }
+        report(attempt, isFailure: true)
+        // An attempt that the call's deadline shortened says nothing about the member.
+        if .now - attempt.start >= configuration.attemptTimeout {
+          endpoints[attempt.member].recordFailure("no response in time")
+        }
+        return nil
       }
     }
-    let duration = Duration.nanoseconds((.now() - start).nanoseconds)
-    observer(EtcdAttempt(member: endpoint.address, duration: duration, isFailure: isFailure))
+    return nil
   }
 
-  private func attemptDeadline(from now: NIODeadline, until deadline: NIODeadline) -> NIODeadline {
-    endpoints.count == 1 ? deadline : min(deadline, now + TimeAmount(configuration.attemptTimeout))
+  private func report(_ attempt: Attempt, isFailure: Bool) {
+    configuration.observer?(
+      EtcdAttempt(
+        member: configuration.addresses[attempt.member], duration: .now - attempt.start,
+        isFailure: isFailure))
   }
 
   // MARK: Watches
@@ -178,16 +219,15 @@ final class EtcdCluster: Sendable {
   ) async throws {
     let progress = WatchProgress(next: revision)
     let endpoints = endpoints
-    var attempts = AttemptLog(count: endpoints.count)
+    var log = AttemptLog(members: endpoints.map(\.name))
     while true {
       for index in order(of: endpoints) {
-        try Task.checkCancellation()
         let failure = try await watch(
           range, at: endpoints[index], progress, onStart: onStart, handle: handle)
         guard let failure else { return }
-        attempts.record(failure, at: index)
+        try Task.checkCancellation()
+        log.record(failure, at: index)
         switch failure.kind {
-        case .cancelled: throw CancellationError()
         case .permanent(let kind): throw EtcdError(kind, "Watch: \(failure.reason)")
         case .tokenRejected where configuration.credentials == nil:
           throw EtcdError(.denied, "Watch: \(failure.reason)")
@@ -195,7 +235,7 @@ final class EtcdCluster: Sendable {
         case .transient, .timedOut: endpoints[index].recordFailure(failure.reason)
         }
         guard .now() - progress.lastResponse < Self.watchRetryTimeout else {
-          throw attempts.unavailable(endpoints)
+          throw log.completing(EtcdError(.unavailable, ""))
         }
       }
       try await Task.sleep(for: configuration.retryInterval)
@@ -208,12 +248,11 @@ final class EtcdCluster: Sendable {
     onStart: @escaping @Sendable () -> Void,
     handle: @escaping @Sendable ([EtcdEvent]) async -> Bool
   ) async throws -> AttemptFailure? {
-    let deadline = NIODeadline.now() + TimeAmount(configuration.attemptTimeout)
     // A stream has no deadline, so first check that the member responds.
-    if case .failure(let failure) = await endpoint.status(deadline: deadline) {
+    if case .failure(let failure) = await endpoint.status(timeout: configuration.attemptTimeout) {
       if case .permanent = failure.kind {} else { return failure }
     }
-    let token = try await authToken(deadline: deadline + .seconds(5))
+    let token = try await authToken(within: Self.authenticationTimeout)
     var create = Etcdserverpb_WatchCreateRequest()
     create.key = Data(range.start)
     create.rangeEnd = Data(range.end)
@@ -222,7 +261,7 @@ final class EtcdCluster: Sendable {
     var request = Etcdserverpb_WatchRequest()
     request.createRequest = create
     let failure = try await endpoint.stream(
-      Etcdserverpb_Watch.Method.Watch.descriptor, request, metadata: .etcd(token: token),
+      Etcdserverpb_Watch.Method.Watch.descriptor, request, token: token,
       as: Etcdserverpb_WatchResponse.self
     ) { response in
       switch progress.process(response) {
@@ -243,9 +282,8 @@ final class EtcdCluster: Sendable {
   // MARK: Authentication
 
   /// Returns the auth token, or nil if there are no credentials or authentication is disabled.
-  private func authToken(deadline: NIODeadline) async throws(EtcdError) -> String? {
+  private func authToken(within timeout: Duration) async throws(EtcdError) -> String? {
     guard let credentials = configuration.credentials else { return nil }
-    let timeout = Duration.nanoseconds((deadline - .now()).nanoseconds)
     return try await tokenCache.token(within: timeout) { [self] in
       // All waiting callers share this request, so it has its own timeout.
       await authenticate(credentials)
@@ -258,7 +296,8 @@ final class EtcdCluster: Sendable {
     request.password = credentials.password
     do throws(EtcdError) {
       let response: Etcdserverpb_AuthenticateResponse = try await call(
-        Etcdserverpb_Auth.Method.Authenticate.descriptor, request, timeout: .seconds(5),
+        Etcdserverpb_Auth.Method.Authenticate.descriptor, request,
+        timeout: Self.authenticationTimeout,
         isAuthenticated: false
       ).response
       return .success(response.token)

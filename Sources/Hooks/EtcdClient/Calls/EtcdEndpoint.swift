@@ -20,11 +20,10 @@ final class EtcdEndpoint: Sendable {
 
   let address: EtcdAddress
   let name: String
+  /// Runs this connection's tasks on its event loop, which avoids thread hops.
+  let executor: EventLoopTaskExecutor
   private let configuration: EtcdConfiguration
   private let eventLoop: any EventLoop
-  /// Runs this connection's tasks on its event loop, which avoids thread hops.
-  private let executor: EventLoopTaskExecutor
-  private let deadlines: CallDeadlines
   private let logger: Logger
   private let state: Mutex<State>
   /// Signals the health probe to start. Signals coalesce.
@@ -32,13 +31,12 @@ final class EtcdEndpoint: Sendable {
 
   init(
     _ address: EtcdAddress, _ configuration: EtcdConfiguration, on eventLoop: any EventLoop,
-    deadlines: CallDeadlines, logger: Logger
+    logger: Logger
   ) {
     self.address = address
     self.configuration = configuration
     self.eventLoop = eventLoop
     executor = EventLoopTaskExecutor(eventLoop)
-    self.deadlines = deadlines
     name = address.description
     var logger = logger
     logger[metadataKey: "etcd.member"] = "\(address)"
@@ -140,7 +138,7 @@ final class EtcdEndpoint: Sendable {
 
   /// Marks the member healthy if it responds and has a leader.
   private func probe() async {
-    switch await status(deadline: .now() + TimeAmount(configuration.attemptTimeout)) {
+    switch await status(timeout: configuration.attemptTimeout) {
     case .success(let status): if status.leader != 0 { recordSuccess() }
     case .failure(let failure):
       // A member that rejects the request is still responding.
@@ -159,47 +157,31 @@ final class EtcdEndpoint: Sendable {
   }
 
   /// Requests the member's status. The call needs no authentication.
-  func status(deadline: NIODeadline) async -> Result<Etcdserverpb_StatusResponse, AttemptFailure> {
-    await unaryCall(
-      Etcdserverpb_Maintenance.Method.Status.descriptor, Etcdserverpb_StatusRequest(),
-      metadata: .etcd(token: nil), deadline: deadline)
+  func status(timeout: Duration) async -> Result<Etcdserverpb_StatusResponse, AttemptFailure> {
+    let result = try? await withDeadline(.now + timeout) {
+      () -> Result<Etcdserverpb_StatusResponse, AttemptFailure> in
+      await self.unaryCall(
+        Etcdserverpb_Maintenance.Method.Status.descriptor, Etcdserverpb_StatusRequest(), token: nil)
+    }
+    return result ?? .failure(.timedOut(wasSent: false))
   }
 
-  /// Sends one request and waits for its response, until the deadline or cancellation.
+  /// Sends one request and waits for its response. The caller enforces its deadline by cancellation.
   func unaryCall<Request: Message, Response: Message>(
-    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, deadline: NIODeadline
+    _ method: MethodDescriptor, _ request: Request, token: String?
   ) async -> Result<Response, AttemptFailure> {
-    let current: Transport
-    switch transport {
-    case .success(let transport): current = transport
-    case .failure(let error):
-      return .failure(AttemptFailure(.transient, error.message, mayHaveRun: false))
-    }
-    let options = callOptions
-    // An unstructured task gives the deadline timer something to cancel. This function awaits it.
-    let task = Task<Result<Response, AttemptFailure>, Never>(executorPreference: executor) {
-      await Self.unaryCall(
-        method, request, metadata: metadata, over: current, options: options)
-    }
-    let deadlineID = deadlines.add(deadline) { task.cancel() }
-    let result = await withTaskCancellationHandler {
-      await task.value
-    } onCancel: {
-      task.cancel()
-    }
-    deadlines.remove(deadlineID)
-    guard case .failure(let failure) = result, task.isCancelled else { return result }
-    return .failure(
-      Task.isCancelled
-        ? AttemptFailure(.cancelled, "cancelled", mayHaveRun: failure.mayHaveRun)
-        : AttemptFailure(
-          .timedOut, failure.mayHaveRun ? "the request timed out" : "the connection timed out",
-          mayHaveRun: failure.mayHaveRun))
+    let result: Result<Response, AttemptFailure> =
+      switch transport {
+      case .success(let transport):
+        await unaryCall(method, request, metadata: .etcd(token: token), over: transport)
+      case .failure(let error):
+        .failure(AttemptFailure(.transient, error.message, mayHaveRun: false))
+      }
+    return result.mapError { Task.isCancelled ? .timedOut(wasSent: $0.mayHaveRun) : $0 }
   }
 
-  private static func unaryCall<Request: Message, Response: Message>(
-    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, over transport: Transport,
-    options: CallOptions
+  private func unaryCall<Request: Message, Response: Message>(
+    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, over transport: Transport
   ) async -> Result<Response, AttemptFailure> {
     func malformed(_ reason: String) -> Result<Response, AttemptFailure> {
       .failure(
@@ -209,7 +191,7 @@ final class EtcdEndpoint: Sendable {
     var wasSent = false
     do {
       let bytes: Transport.Bytes = try ProtobufSerializer<Request>().serialize(request)
-      return try await transport.withStream(descriptor: method, options: options) {
+      return try await transport.withStream(descriptor: method, options: callOptions) {
         stream, _ -> Result<Response, AttemptFailure> in
         wasSent = true
         try await stream.outbound.write(contentsOf: [.metadata(metadata), .message(bytes)])
@@ -247,7 +229,7 @@ final class EtcdEndpoint: Sendable {
   ///
   /// - Returns: The failure that ended the stream, or nil if `handle` stopped it.
   func stream<Request: Message, Response: Message>(
-    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, as response: Response.Type,
+    _ method: MethodDescriptor, _ request: Request, token: String?, as response: Response.Type,
     handle: @escaping @Sendable (Response) async -> Bool
   ) async throws -> AttemptFailure? {
     let current: Transport
@@ -259,7 +241,9 @@ final class EtcdEndpoint: Sendable {
     do {
       return try await current.withStream(descriptor: method, options: callOptions) {
         stream, _ -> AttemptFailure? in
-        try await stream.outbound.write(contentsOf: [.metadata(metadata), .message(bytes)])
+        try await stream.outbound.write(contentsOf: [
+          .metadata(.etcd(token: token)), .message(bytes),
+        ])
         for try await part in stream.inbound {
           switch part {
           case .metadata: break
@@ -284,7 +268,7 @@ final class EtcdEndpoint: Sendable {
 extension Metadata {
   /// The metadata of a request. `hasleader` makes a member without a leader fail at once instead of
   /// waiting for an election.
-  static func etcd(token: String?) -> Metadata {
+  fileprivate static func etcd(token: String?) -> Metadata {
     var metadata: Metadata = ["hasleader": "true"]
     if let token { metadata.addString(token, forKey: "token") }
     return metadata
