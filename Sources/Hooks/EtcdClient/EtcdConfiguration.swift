@@ -19,6 +19,8 @@ package struct EtcdConfiguration: Sendable {
   package var keepaliveInterval = Duration.seconds(10)
   /// How long to wait for the ping's acknowledgement before closing the connection.
   var keepaliveTimeout = Duration.seconds(5)
+  /// Resolves a member's name, at first and while the member is failing.
+  var lookup = RefreshingResolver.dns
   /// The size limit of a request or response. A larger message fails its call.
   package var maximumMessageBytes = 8 << 20
   /// Called after every attempt that was not cancelled. It must not block.

@@ -13,7 +13,7 @@ final class EtcdEndpoint: Sendable {
 
   private struct State {
     var settings: TransportSettings?
-    var transport: Result<Transport, EtcdError>
+    var transport = Result<Transport, EtcdError>.failure(EtcdError(.configuration, ""))
     /// When the member last failed, or nil while it is healthy.
     var failedAt: NIODeadline?
   }
@@ -25,7 +25,8 @@ final class EtcdEndpoint: Sendable {
   private let configuration: EtcdConfiguration
   private let eventLoop: any EventLoop
   private let logger: Logger
-  private let state: Mutex<State>
+  private let resolver: RefreshingResolver
+  private let state = Mutex(State())
   /// Signals the health probe to start. Signals coalesce.
   private let failures: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation)
 
@@ -42,9 +43,8 @@ final class EtcdEndpoint: Sendable {
     logger[metadataKey: "etcd.member"] = "\(address)"
     self.logger = logger
     failures = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
-    var state = State(settings: nil, transport: .failure(EtcdError(.configuration, "")))
-    Self.reloadTransport(&state, configuration, address, eventLoop)
-    self.state = Mutex(state)
+    resolver = RefreshingResolver(lookup: configuration.lookup)
+    state.withLock { _ = reloadTransport(&$0) }
   }
 
   /// When the member last failed, or nil while it is healthy.
@@ -83,6 +83,7 @@ final class EtcdEndpoint: Sendable {
       }
       for await _ in failures.stream {
         repeat {
+          resolver.refresh()
           // Only cancellation interrupts the sleep, and it also ends the stream.
           try? await Task.sleep(for: configuration.probeInterval)
           if Task.isCancelled { break }
@@ -103,8 +104,7 @@ final class EtcdEndpoint: Sendable {
   private func replaceTransport() -> Transport? {
     let (old, new) = state.withLock { state in
       let old = try? state.transport.get()
-      return Self.reloadTransport(&state, configuration, address, eventLoop)
-        ? (old, try? state.transport.get()) : (nil, nil)
+      return reloadTransport(&state) ? (old, try? state.transport.get()) : (nil, nil)
     }
     old?.beginGracefulShutdown()
     if old != nil { logger.info("TLS files changed; reconnecting") }
@@ -114,15 +114,12 @@ final class EtcdEndpoint: Sendable {
   /// Reads the TLS files, and creates a transport if they have changed or there is none.
   ///
   /// - Returns: Whether a new transport was created.
-  @discardableResult
-  private static func reloadTransport(
-    _ state: inout State, _ configuration: EtcdConfiguration, _ address: EtcdAddress,
-    _ eventLoop: any EventLoop
-  ) -> Bool {
+  private func reloadTransport(_ state: inout State) -> Bool {
     do throws(EtcdError) {
       let settings = try TransportSettings(configuration, for: address)
       if settings == state.settings, case .success = state.transport { return false }
-      let transport = try settings.transport(configuration, to: address, on: eventLoop)
+      let transport = try settings.transport(
+        configuration, to: address, on: eventLoop, resolver: resolver)
       state.settings = settings
       state.transport = .success(transport)
       return true

@@ -43,13 +43,18 @@ struct TransportSettings: Sendable, Equatable {
     }
   }
 
-  private static func isIPAddress(_ name: String) -> Bool {
-    (try? SocketAddress(ipAddress: name, port: 0)) != nil
+  private static func target(_ address: EtcdAddress) -> any ResolvableTarget {
+    switch try? NIOCore.SocketAddress(ipAddress: address.host, port: 0) {
+    case .v4: .ipv4(address: address.host, port: address.port)
+    case .v6: .ipv6(address: address.host, port: address.port)
+    default: .dns(host: address.host, port: address.port)
+    }
   }
 
   /// Creates a transport, which connects when it is run.
   func transport(
-    _ configuration: EtcdConfiguration, to address: EtcdAddress, on eventLoop: any EventLoop
+    _ configuration: EtcdConfiguration, to address: EtcdAddress, on eventLoop: any EventLoop,
+    resolver: RefreshingResolver
   ) throws(EtcdError) -> HTTP2ClientTransport.Posix {
     let delays = configuration.reconnectDelays
     let settings = HTTP2ClientTransport.Posix.Config.defaults { settings in
@@ -67,20 +72,12 @@ struct TransportSettings: Sendable, Equatable {
         }
       }
     }
+    var resolvers = NameResolverRegistry.defaults
+    resolvers.registerFactory(resolver)
     do {
-      if !Self.isIPAddress(address.host) {
-        return try HTTP2ClientTransport.Posix(
-          target: .dns(host: address.host, port: address.port), transportSecurity: security,
-          config: settings, eventLoopGroup: eventLoop)
-      } else if address.host.contains(":") {
-        return try HTTP2ClientTransport.Posix(
-          target: .ipv6(address: address.host, port: address.port), transportSecurity: security,
-          config: settings, eventLoopGroup: eventLoop)
-      } else {
-        return try HTTP2ClientTransport.Posix(
-          target: .ipv4(address: address.host, port: address.port), transportSecurity: security,
-          config: settings, eventLoopGroup: eventLoop)
-      }
+      return try HTTP2ClientTransport.Posix(
+        target: Self.target(address), transportSecurity: security, config: settings,
+        resolverRegistry: resolvers, eventLoopGroup: eventLoop)
     } catch {
       let paths = configuration.tls(for: address).map {
         [$0.authorityFile, $0.certificateFile, $0.keyFile].compactMap(\.self)

@@ -106,3 +106,20 @@ def etcd_leader_killed(case):
     figures = case.expect_handover()
     case.cluster.hooks.members()
     return f"0 restarts; then {figures}"
+
+
+@scenario(alone=True, store="etcd", limit=600)
+def etcd_members_move(case):
+    """Each member crashes and comes back at another address. The sidecars follow."""
+    case.start_pair()
+    for member in case.cluster.hooks.members():
+        name, namespace = member["metadata"]["name"], member["metadata"]["namespace"]
+        case.note(f"kill and delete {name}")
+        case.cluster.processes(member, "etcd")[0].signal()
+        case.cluster.kubectl("delete", "pod", name, f"--namespace={namespace}")
+        addresses = [pod["status"]["podIP"] for pod in case.cluster.hooks.members()]
+        require(member["status"]["podIP"] not in addresses, f"{name} kept its address")
+        case.sleep(EXPIRATION)
+    case.require_undisturbed("holder")
+    case.delete("holder")
+    return f"0 restarts; then {case.expect_handover()}"
