@@ -111,7 +111,7 @@ package final class EtcdClient: Service, Sendable {
     ttl: Duration, timeout: Duration
   ) async throws(EtcdError) -> EtcdLeaseGrant {
     var request = Etcdserverpb_LeaseGrantRequest()
-    request.ttl = seconds(ttl)
+    request.ttl = max(1, Int64((ttl / .seconds(1)).rounded(.up)))
     let term = lastRaftTerm.load(ordering: .relaxed)
     let response: Etcdserverpb_LeaseGrantResponse = try await cluster.call(
       Etcdserverpb_Lease.Method.LeaseGrant.descriptor, request, timeout: timeout
@@ -176,11 +176,6 @@ package final class EtcdClient: Service, Sendable {
     return EtcdLeaseState(
       timeLeft: response.ttl >= 0 ? .seconds(response.ttl) : nil,
       grantedTTL: .seconds(max(0, response.grantedTtl)))
-  }
-
-  private func seconds(_ duration: Duration) -> Int64 {
-    let (seconds, attoseconds) = duration.components
-    return max(1, seconds + (attoseconds > 0 ? 1 : 0))
   }
 
   // MARK: Maintenance

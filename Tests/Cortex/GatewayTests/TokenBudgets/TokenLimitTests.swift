@@ -43,3 +43,8 @@ import Testing
     #expect(SHA256Hash(of: String(repeating: "x", count: 1 << 20)).text.utf8.count == 64)
   }
 }
+
+extension TokenLimit {
+  /// The length of one bucket.
+  var granularity: Duration { .milliseconds(bucketMilliseconds) }
+}

@@ -2,7 +2,7 @@
 ///
 /// Usage is counted in buckets, so memory does not grow with the number of requests. A bucket
 /// expires when all of it has left the window. A token therefore counts for `interval` plus at most
-/// `granularity`: the rounding never admits more than the limit.
+/// one bucket: the rounding never admits more than the limit.
 struct TokenLimit: Sendable, Hashable {
   /// The number of buckets per interval.
   static let bucketCount = 60
@@ -17,9 +17,6 @@ struct TokenLimit: Sendable, Hashable {
     self.tokens = min(max(tokens, 0), Tokens.maximum)
     self.interval = .milliseconds(interval.clampedMilliseconds)
   }
-
-  /// The length of one bucket.
-  var granularity: Duration { .milliseconds(bucketMilliseconds) }
 
   var windowMilliseconds: Int64 { interval.millisecondsRoundedUp }
   var bucketMilliseconds: Int64 {

@@ -17,8 +17,9 @@ package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
     case .store(let error): return error.description
     case .lockHeld(let key, let record, let timeLeft):
       let holder = record.holder?.owner ?? "another implementation"
+      let seconds = timeLeft.map { Int(($0 / .seconds(1)).rounded(.up)) }
       let advice =
-        timeLeft.map { "if it has crashed, the lock expires in \($0.secondsRoundedUp) s" }
+        seconds.map { "if it has crashed, the lock expires in \($0) s" }
         ?? "the lock has no TTL: delete it if its holder has crashed"
       return "\(key): \(holder) holds the lock around the semaphore; try again (\(advice))"
     case .foreignLock(let key, let holder):
@@ -29,11 +30,5 @@ package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
     case .busy(let key):
       return "\(key): earlier requests for the semaphore used up the timeout; try again"
     }
-  }
-}
-
-extension Duration {
-  fileprivate var secondsRoundedUp: Int64 {
-    components.seconds + (components.attoseconds > 0 ? 1 : 0)
   }
 }

@@ -147,6 +147,5 @@ struct RedlockNode: Sendable {
 
 /// Rounds up, so that a lock never expires earlier than requested.
 private func milliseconds(_ duration: Duration) -> String {
-  let (seconds, attoseconds) = duration.components
-  return String(seconds * 1000 + (attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000)
+  String((duration.attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000)
 }

@@ -50,13 +50,3 @@ package struct AWSCredentialError: Error, Sendable, CustomStringConvertible {
 
   package var description: String { cause.map { "\(message): \($0)" } ?? message }
 }
-
-/// A source of fixed credentials.
-package struct StaticCredentials: AWSCredentialSource {
-  package let name = "settings"
-  private let credentials: AWSCredentials
-
-  package init(_ credentials: AWSCredentials) { self.credentials = credentials }
-
-  package func fetch() async throws(AWSCredentialError) -> AWSCredentials? { credentials }
-}

@@ -1,0 +1,11 @@
+import ObjectStore
+
+/// A source of fixed credentials.
+struct StaticCredentials: AWSCredentialSource {
+  let name = "settings"
+  private let credentials: AWSCredentials
+
+  init(_ credentials: AWSCredentials) { self.credentials = credentials }
+
+  func fetch() async throws(AWSCredentialError) -> AWSCredentials? { credentials }
+}
