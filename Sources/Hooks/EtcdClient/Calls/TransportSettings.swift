@@ -73,6 +73,7 @@ struct TransportSettings: Sendable, Equatable {
       }
     }
     var resolvers = NameResolverRegistry.defaults
+    resolvers.removeFactory(ofType: NameResolvers.DNS.self)
     resolvers.registerFactory(resolver)
     do {
       return try HTTP2ClientTransport.Posix(
