@@ -32,10 +32,17 @@ final class RefreshingResolver: NameResolverFactory, Sendable {
     addresses.withLock { $0 = [] }
     refresh()
     let changes = stream.compactMap { [self] () -> NameResolutionResult? in
-      guard let result = try await lookup(target) else { return nil }
-      // Every reported result restarts the connection attempt, so report only changes.
-      let current = Set(result.endpoints.flatMap(\.addresses))
-      return addresses.withLock { exchange(&$0, with: current) } == current ? nil : result
+      do {
+        guard let result = try await lookup(target) else { return nil }
+        // Every reported result restarts the connection attempt, so report only changes.
+        let current = Set(result.endpoints.flatMap(\.addresses))
+        return addresses.withLock { exchange(&$0, with: current) } == current ? nil : result
+      } catch {
+        // gRPC pauses after an error, which it only needs to fail calls that have no address.
+        guard addresses.withLock({ $0.isEmpty }) else { return nil }
+        refresh()
+        throw error
+      }
     }
     return NameResolver(
       names: RPCAsyncSequence(wrapping: changes), updateMode: .push,
