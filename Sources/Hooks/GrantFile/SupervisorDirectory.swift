@@ -38,6 +38,8 @@ package struct SupervisorDirectory: Sendable {
   package var programPath: String { "\(path)/\(Self.programName)" }
   /// The file that the sidecar writes and the supervisors read.
   package var grantFile: GrantStorage { GrantStorage(path: "\(path)/grant") }
+  /// The file in which a sidecar tells its successor what it holds. Supervisors do not read it.
+  package var historyPath: String { "\(path)/history" }
   private var statePath: String { "\(path)/state" }
   private var terminationPath: String { "\(path)/terminating" }
 

@@ -66,13 +66,12 @@ final class LockSidecar: PodSidecar {
 
   /// Acquires and renews the lock, and starts over after a loss. Ends only by throwing.
   private func hold() async throws {
-    var token = configuration.token
     var holder = configuration.holder
-    var resumed = try await recover(&token, &holder)
+    holder.claimID = configuration.token.publicID
+    var resumed = try await resume(&holder)
     while true {
-      let grant = if let resumed { resumed } else { try await acquire(token, &holder) }
+      let grant = if let resumed { resumed } else { try await acquire(&holder) }
       resumed = nil
-      token = grant.token
       runtime.openGate()
       handleLoss(try await renewUntilLost(grant, holder))
     }
@@ -106,7 +105,10 @@ final class LockSidecar: PodSidecar {
     }
   }
 
-  private func didAcquire(_ grant: LockGrant, _ message: Logger.Message) -> LockGrant {
+  private func didAcquire(
+    _ grant: LockGrant, as holder: Holder, _ message: Logger.Message
+  ) -> LockGrant {
+    supervisors.remember(LockRecord(token: grant.token, holder: holder))
     runtime.recordAcquisition()
     logger.notice(message, metadata: ["fencingToken": "\(grant.fencingToken)"])
     publish(grant)
@@ -132,53 +134,64 @@ final class LockSidecar: PodSidecar {
     runtime.effects.setTerminationMessage("lock \(key) lost: \(reason.message)")
   }
 
-  // MARK: - Recovering after a restart
+  // MARK: - Acquiring
 
   /// Resumes the lock if an earlier sidecar of this Pod left a grant file.
   ///
-  /// Updates `token` and `holder` from the store's record if that belongs to this Pod.
-  ///
-  /// - Returns: The resumed grant, or `nil` if there is none to resume.
-  private func recover(_ token: inout Token, _ holder: inout Holder) async throws -> LockGrant? {
+  /// - Returns: `nil` if there is none, or the lock is lost.
+  private func resume(_ holder: inout Holder) async throws -> LockGrant? {
     // No other Pod can acquire the previous sidecar's lock before this instant.
-    let giveUpAt = supervisors.grant?.deadlines?.stop
-    let snapshot = try await runtime.retrier.retry("lock could not be read", until: giveUpAt) {
-      try await store.inspect(key, deadline: $0)
-    }
-    if let snapshot {
-      if let record = snapshot.owner?.record,
-        record.holder?.podUID == podUID || record.token == token
-      {
-        token = record.token
-        holder.since = record.holder?.since ?? holder.since
-        holder.owner = record.holder?.owner
-      }
-      guard giveUpAt != nil else { return nil }
-      runtime.restarts.increment()
+    guard let giveUpAt = supervisors.grant?.deadlines?.stop else { return nil }
+    runtime.restarts.increment()
+    if case .acquired(let record) = supervisors.history {
+      holder = record.holder ?? holder
       let result = try await runtime.retrier.retry("lock could not be resumed", until: giveUpAt) {
-        try await store.extend(key, .init(token: token), as: holder, ttl: timing.ttl, deadline: $0)
+        try await store.extend(
+          key, .init(token: record.token), as: holder, ttl: timing.ttl, deadline: $0)
       }
-      if case .extended(let grant) = result { return didAcquire(grant, "lock resumed") }
+      if case .extended(let grant) = result { return didAcquire(grant, as: holder, "lock resumed") }
       if case .notHeld = result { supervisors.revoke() }
     }
     handleLoss(.absent)
     return nil
   }
 
-  // MARK: - Acquiring
-
-  /// Takes over the claim. If that fails, waits in the wait queue for the lock.
-  private func acquire(_ token: Token, _ holder: inout Holder) async throws -> LockGrant {
-    if case .extended(let grant) = try await takeOver(token, holder) {
-      return didAcquire(grant, "lock taken over")
+  /// Takes over the claim or this Pod's last lock. If that fails, waits in the wait queue.
+  private func acquire(_ holder: inout Holder) async throws -> LockGrant {
+    if let token = try await usableToken(&holder) {
+      let result = try await runtime.retrier.retry("lock could not be taken over") {
+        try await store.extend(key, .init(token: token), as: holder, ttl: timing.ttl, deadline: $0)
+      }
+      if case .extended(let grant) = result {
+        return didAcquire(grant, as: holder, "lock taken over")
+      }
     }
     return try await runtime.waitInQueue { try await poll(&$0, &holder) }
   }
 
-  private func takeOver(_ token: Token, _ holder: Holder) async throws -> LockExtension {
-    try await runtime.retrier.retry("claim could not be taken over") {
-      try await store.extend(key, .init(token: token), as: holder, ttl: timing.ttl, deadline: $0)
+  /// Returns a token for which no release can be in flight, and completes `holder` from its record.
+  private func usableToken(_ holder: inout Holder) async throws -> Token? {
+    switch supervisors.history {
+    case .revoked: return nil
+    case .acquired(let record): return record.token
+    case .initial:
+      let record = try await runtime.retrier.retry("lock could not be read") {
+        try await store.inspect(key, deadline: $0).owner?.record
+      }
+      // A bound claim means that the history is incomplete, as after a reboot of the node.
+      guard record?.token == configuration.token, let claim = record?.holder, claim.podUID == nil
+      else { return nil }
+      holder.since = claim.since
+      holder.owner = claim.owner
+      return configuration.token
     }
+  }
+
+  /// Whether a lock is this Pod's claim, or this sidecar or an earlier one acquired it.
+  private func isOwn(_ record: LockRecord) -> Bool {
+    guard let holder = record.holder else { return false }
+    if holder.podUID == nil { return record.token == configuration.token }
+    return holder.podUID == podUID && holder.claimID == configuration.token.publicID
   }
 
   private func poll(
@@ -189,13 +202,14 @@ final class LockSidecar: PodSidecar {
       return try await store.acquire(key, as: holder, ttl: timing.ttl, waiter: waiter, deadline: $0)
     }
     switch result {
-    case .granted(let grant): return .acquired(didAcquire(grant, "lock acquired"))
+    case .granted(let grant): return .acquired(didAcquire(grant, as: holder, "lock acquired"))
     case .taken(let owner):
-      // If this Pod is the holder, an earlier attempt succeeded but its response was lost.
-      if !owner.isWaiting, owner.record.holder?.podUID == holder.podUID,
-        case .extended(let grant) = try await takeOver(owner.record.token, holder)
-      {
-        return .acquired(didAcquire(grant, "lock acquired"))
+      // A response was lost, so a release of this token may be in flight. Start over with a new one.
+      if !owner.isWaiting, isOwn(owner.record), await runtime.supervision.revokeAndConfirm() {
+        _ = try await runtime.retrier.retry("lock could not be released") {
+          try await release(owner.record.token, deadline: $0)
+        }
+        return .queued(retryAfter: Self.minimumInterval, isNearFront: false)
       }
       let podName = owner.record.holder?.displayName ?? "(no name)"
       let ahead = owner.position?.ahead ?? 0
@@ -218,13 +232,14 @@ final class LockSidecar: PodSidecar {
 
   // MARK: - Releasing
 
-  /// Releases the lock. A sidecar that never held it releases the webhook's claim, or else the lock
-  /// that an earlier sidecar of this Pod acquired.
+  /// Releases the last known lock, or the webhook's claim if there was none. Failing that, looks for
+  /// a lock that an earlier sidecar or an interrupted request acquired.
   private func release(deadline: Duration) async throws(StoreError) -> Bool {
-    if let token = status.lastToken { return try await release(token, deadline: deadline) }
-    if try await release(configuration.token, deadline: deadline) { return true }
+    if try await release(status.lastToken ?? configuration.token, deadline: deadline) {
+      return true
+    }
     let owner = try await store.inspect(key, deadline: deadline).owner
-    guard let record = owner?.record, record.holder?.podUID == podUID else { return false }
+    guard let record = owner?.record, isOwn(record) else { return false }
     return try await release(record.token, deadline: deadline)
   }
 

@@ -96,9 +96,10 @@ final class PermitSidecar: PodSidecar {
     }
   }
 
-  /// Takes over the webhook's claim, or the permit that an earlier sidecar of this Pod acquired.
+  /// Takes over the webhook's claim, or the permit under which the application is running. Any other
+  /// permit of this Pod is released, because an earlier release of it may be in flight.
   ///
-  /// - Returns: `nil` if the Pod has neither.
+  /// - Returns: `nil` if the Pod has no permit now.
   private func resume(isApplicationRunning: Bool, _ holder: inout Holder) async throws -> Token? {
     let claim = try await runtime.retrier.retry("permit could not be read") {
       try await store.permit(key, token: configuration.token, deadline: $0)
@@ -107,15 +108,23 @@ final class PermitSidecar: PodSidecar {
       holder.since = recorded.since
       holder.owner = recorded.owner
     }
-    if try await takeOver(configuration.token, holder) { return configuration.token }
-    guard isApplicationRunning else { return nil }
+    let isUnbound = claim?.holder?.podUID == nil
+    let isUsable = supervisors.history == .initial && (isUnbound || isApplicationRunning)
+    if isUsable, try await takeOver(configuration.token, holder) { return configuration.token }
     let permits = try await runtime.retrier.retry("permits could not be read") {
       try await store.permits(key, deadline: $0)
     }
-    if let own = permits.first(where: isOwn), try await takeOver(own.token, own.holder ?? holder) {
-      return own.token
+    let own = permits.first(where: isOwn)
+    if isApplicationRunning {
+      if let own, try await takeOver(own.token, own.holder ?? holder) { return own.token }
+      metrics.lost.increment()
+    } else if let unused = own ?? (isUnbound ? claim : nil),
+      await runtime.supervision.revokeAndConfirm()
+    {
+      _ = try await runtime.retrier.retry("permit could not be released") {
+        try await store.release(key, token: unused.token, podUID: holder.podUID, deadline: $0)
+      }
     }
-    metrics.lost.increment()
     return nil
   }
 

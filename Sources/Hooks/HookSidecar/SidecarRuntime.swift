@@ -60,6 +60,8 @@ struct SidecarRuntime: Sendable {
     releases = Counter(label: "\(resource)_released_total")
   }
 
+  var supervision: Supervision { Supervision(supervisors: effects.supervisors, time: time) }
+
   // MARK: - Holding
 
   /// Runs `hold` until graceful shutdown has begun and the applications have exited. Then releases,
@@ -76,7 +78,6 @@ struct SidecarRuntime: Sendable {
     release attempt: @escaping @Sendable (_ deadline: Duration) async throws -> Bool
   ) async throws {
     held.record(0)
-    let supervision = Supervision(supervisors: effects.supervisors, time: time)
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {

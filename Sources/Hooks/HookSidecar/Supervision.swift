@@ -64,7 +64,7 @@ struct Supervision: Sendable {
   }
 
   /// Revokes the grant, and returns whether no application runs or can start.
-  private func revokeAndConfirm() async -> Bool {
+  func revokeAndConfirm() async -> Bool {
     guard supervisors.revoke() else { return false }
     try? await waitForApplications(until: time.now + Self.revocationTimeout)
     return !supervisors.hasRunningApplication

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import FoundationEssentials
 import GrantFile
 import Logging
 
@@ -15,10 +16,24 @@ struct SupervisorFiles: SupervisorLink {
     return grant.shifted(by: time.now - LocalGrant.now)
   }
 
+  var history: GrantHistory {
+    guard FileManager.default.fileExists(atPath: directory.historyPath) else { return .initial }
+    let text = (try? String(contentsOfFile: directory.historyPath, encoding: .utf8)) ?? ""
+    return text.isEmpty ? .revoked : .acquired(LockRecord(parsing: text))
+  }
+
   var hasRunningApplication: Bool { directory.hasRunningApplication }
   var isTerminating: Bool { directory.isTerminating }
   var hasPrerequisites: Bool {
     prerequisites.allSatisfy { $0.grantFile.read()?.isValid(at: LocalGrant.now) == true }
+  }
+
+  func remember(_ record: LockRecord) {
+    do {
+      try record.text.write(toFile: directory.historyPath, atomically: true, encoding: .utf8)
+    } catch {
+      logger.error("lock could not be saved for a restart", metadata: ["reason": "\(error)"])
+    }
   }
 
   func publish(_ grant: LocalGrant) {
@@ -35,6 +50,7 @@ struct SupervisorFiles: SupervisorLink {
   func revoke() -> Bool {
     do {
       try directory.grantFile.remove()
+      try "".write(toFile: directory.historyPath, atomically: true, encoding: .utf8)
       return true
     } catch {
       logger.error("grant could not be revoked", metadata: ["reason": "\(error)"])

@@ -1,3 +1,4 @@
+import Coordination
 import GrantFile
 
 /// The sidecar's side of the fence: it tells the supervisors in the Pod's other
@@ -7,6 +8,7 @@ import GrantFile
 protocol SupervisorLink: Sendable {
   /// The grant that this sidecar, or an earlier one of this Pod, published and did not revoke.
   var grant: LocalGrant? { get }
+  var history: GrantHistory { get }
   /// Whether any application may be running.
   var hasRunningApplication: Bool { get }
   /// Whether the Pod is known to be terminating. This can precede the sidecar's SIGTERM.
@@ -14,12 +16,15 @@ protocol SupervisorLink: Sendable {
   /// Whether the grants of the sidecars that start before this one are all valid.
   var hasPrerequisites: Bool { get }
 
+  /// Sets ``history`` to a lock that was just acquired.
+  func remember(_ record: LockRecord)
+
   /// Lets applications run under `grant`. If that fails, the previous grant stays in force.
   func publish(_ grant: LocalGrant)
 
-  /// Makes the supervisors kill their applications and start no others.
+  /// Makes the supervisors kill their applications and start no others, and sets ``history``.
   ///
-  /// - Returns: `false` if the grant is still in force.
+  /// - Returns: `false` if the grant may still be in force, or be resumed.
   @discardableResult
   func revoke() -> Bool
 }

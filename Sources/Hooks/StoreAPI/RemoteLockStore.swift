@@ -4,8 +4,8 @@ package import PodContract
 
 /// The lock store of a sidecar with `--lock-mode kubernetes`, which is the webhook's store API.
 ///
-/// If the response to an acquisition is lost, the lock stays with this Pod, and the sidecar takes it
-/// over at its next poll. Snapshots have no waiters.
+/// If the response to an acquisition is lost, the lock stays with this Pod until the sidecar finds
+/// it at its next poll. Snapshots have no waiters.
 package struct RemoteLockStore: LockHolderStore {
   private let client: StoreAPIClient
 

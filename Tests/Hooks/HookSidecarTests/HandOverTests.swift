@@ -105,8 +105,8 @@ import Testing
     }
   }
 
-  /// The acquisition succeeded but its response was lost, so this Pod is the holder.
-  @Test func acquisitionWithALostResponseIsRecovered() async throws {
+  /// The acquisition succeeded but its response was lost, so the store may be releasing it.
+  @Test func acquisitionWithALostResponseIsReplaced() async throws {
     let fixture = LockSidecarFixture()
     fixture.store.loseResponses(to: .acquire)
     try await fixture.run { group async throws in
@@ -114,10 +114,10 @@ import Testing
       #expect(!fixture.isHeld)
       let token = try #require(try await fixture.owner()?.record.token)
       fixture.store.recover()
-      await fixture.time.step()
+      await fixture.time.step(2)
       #expect(fixture.isReady)
-      #expect(try await fixture.owner()?.record.token == token)
-      #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 1)
+      #expect(try await fixture.owner()?.record.token != token)
+      #expect(fixture.sidecar.status.grant(at: fixture.time.now)?.fencingToken == 2)
       await group.triggerGracefulShutdown()
     }
     #expect(try await fixture.owner() == nil)

@@ -3,6 +3,7 @@ import Core
 import GrantFile
 import LocalServers
 import Logging
+import PodContract
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -95,7 +96,7 @@ import Testing
   /// The store recovers between two release attempts.
   @Test func previousSidecarsLockIsReleasedOnceTheStoreResponds() async throws {
     let fixture = try await crashed()
-    fixture.store.fail(.inspect)
+    fixture.store.fail(.inspect, .extend)
     try await fixture.run { group async throws in
       await fixture.time.settle()
       await group.triggerGracefulShutdown()
@@ -122,7 +123,11 @@ import Testing
       let left = try #require(other.grant?.deadlines).stop - .seconds(1_000_000)
       // The file rounds down to milliseconds.
       #expect(left <= .seconds(12) && left >= .milliseconds(11_999) - (.now - start))
-      #expect(other.revoke() && other.grant == nil)
+      #expect(other.history == .initial)
+      let record = LockRecord(token: Token("t"), holder: Holder(pod: "p", podUID: "u", since: 1))
+      files(.zero).remember(record)
+      #expect(other.history == .acquired(record))
+      #expect(other.revoke() && other.grant == nil && files(.zero).history == .revoked)
     }
   }
 }

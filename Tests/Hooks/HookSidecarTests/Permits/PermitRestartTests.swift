@@ -59,6 +59,22 @@ import Testing
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
 
+  /// Nothing says whether the permit was being released, and it must not block its own Pod.
+  @Test(arguments: [true, false])
+  func replacesItsPermitAfterARebootOfTheNode(isClaimed: Bool) async throws {
+    let before = isClaimed ? try await PermitSidecarFixture.claimed(length: 1) : .init(length: 1)
+    await before.crash()
+    let token = try #require(try await before.own().first?.token)
+    before.supervisors.reboot()
+    let fixture = successor(of: before, length: 1)
+    try await fixture.run { group async throws in
+      try await fixture.sidecar.status.waitForGate()
+      let own = try await fixture.own()
+      #expect(own.count == 1 && own[0].token != token)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
   /// Two sidecars of one Pod, such as those of two variants, may share a key.
   @Test func ignoresOtherSidecarsPermits() async throws {
     let before = PermitSidecarFixture()

@@ -1,3 +1,4 @@
+import Coordination
 import Core
 import GrantFile
 
@@ -7,6 +8,7 @@ import GrantFile
 final class MemorySupervisors: SupervisorLink {
   private struct State {
     var grant: LocalGrant?
+    var history = GrantHistory.initial
     var published: [LocalGrant] = []
     var revocations = 0
     var isRunning = false
@@ -19,6 +21,7 @@ final class MemorySupervisors: SupervisorLink {
   private let state = Observed(State())
 
   var grant: LocalGrant? { state.current.grant }
+  var history: GrantHistory { state.current.history }
   var published: [LocalGrant] { state.current.published }
   var revocations: Int { state.current.revocations }
   var hasRunningApplication: Bool {
@@ -35,6 +38,11 @@ final class MemorySupervisors: SupervisorLink {
     set { state.update { $0.hasPrerequisites = newValue } }
   }
 
+  func remember(_ record: LockRecord) { state.update { $0.history = .acquired(record) } }
+
+  /// Forgets everything, as the Pod's memory volumes do when its node reboots.
+  func reboot() { state.update { $0 = State() } }
+
   func publish(_ grant: LocalGrant) {
     state.current.beforePublishing()
     state.update {
@@ -46,6 +54,7 @@ final class MemorySupervisors: SupervisorLink {
   func revoke() -> Bool {
     state.update {
       $0.grant = nil
+      $0.history = .revoked
       $0.revocations += 1
       if $0.startsAtRevocation { $0.isRunning = true }
     }

@@ -6,6 +6,10 @@ package import PodContract
 /// Every call takes a deadline on the store's `TimeSource` and returns or throws ``StoreError``
 /// by then. A lock that a failed call may have taken is released in the background. A lock that is
 /// already taken is a result, whereas an unavailable store is an error.
+///
+/// A request that has failed can still take effect, at any later time. That is harmless, except for
+/// a release. So never extend a token whose release you have requested, nor one that a failed call
+/// acquired: release it, and acquire the lock again.
 package protocol LockHolderStore: WaitQueueStore {
   /// Acquires the lock if it is free and no earlier waiter is queued.
   ///

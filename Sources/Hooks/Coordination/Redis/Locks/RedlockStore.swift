@@ -26,11 +26,11 @@ package final class RedlockStore: LockStore {
     /// The initial backoff after a split vote. It doubles up to eight times this value, with
     /// jitter.
     package var retryDelay = Duration.milliseconds(40)
+    /// An attempt to acquire a lock that takes longer is not granted, because another process may
+    /// have replaced its votes. It must be the same in all processes.
+    var maximumAttemptDuration = Duration.seconds(5)
 
     package init() {}
-
-    /// An upper bound on the duration of an attempt, even by a process with a longer `nodeTimeout`.
-    var maximumAttemptDuration: Duration { nodeTimeout * 10 }
   }
 
   private let configuration: Configuration
@@ -39,7 +39,6 @@ package final class RedlockStore: LockStore {
   private let time: any TimeSource
   private let logger: Logger
   private let strayTokens = Mutex(StrayTokens())
-  let abandonedTokens = AbandonedTokens()
   private let releaser = BackgroundReleaser(concurrency: 1024)
 
   /// The servers, through the first event loop's connections.
@@ -132,14 +131,13 @@ package final class RedlockStore: LockStore {
       let grant = fencingToken.map {
         LockGrant(token: token, fencingToken: $0, validUntil: start + ttl.minusClockDrift)
       }
-      if let grant, grant.validUntil > time.now { return (.granted(grant), tally) }
+      let limit = min(ttl, configuration.maximumAttemptDuration).minusClockDrift
+      if let grant, time.now - start < limit { return (.granted(grant), tally) }
     }
     // Any server may hold the token, unless it reported another owner or never got the request.
     let unreached = tally.failures.filter { !$0.mayHaveRun }.map(\.node)
     let clean = Set(tally.others.map(\.node) + unreached)
     let possiblyLocked = nodes.indices.filter { !clean.contains($0) }
-    // Only a lock that is bound to a Pod can be found and adopted by its sidecar.
-    if holder.podUID != nil, !possiblyLocked.isEmpty { abandonedTokens.add(token, now: time.now) }
     // Do not wake a waiter. A token without a quorum never held the lock, so nothing becomes free.
     scheduleRelease(
       key, token: token, podUID: holder.podUID, on: possiblyLocked, loop: loop, wakesWaiter: false)
@@ -220,11 +218,6 @@ package final class RedlockStore: LockStore {
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
-    if abandonedTokens.contains(grant.token, now: time.now) {
-      // The token's release was lost or is still in flight.
-      releaseInBackground(key, token: grant.token, podUID: holder.podUID)
-      return .notHeld(nil)
-    }
     let record = LockRecord(token: grant.token, holder: holder)
     let keys = keys(of: key)
     let start = time.now

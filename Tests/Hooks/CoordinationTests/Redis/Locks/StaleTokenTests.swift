@@ -84,6 +84,24 @@ import Testing
     }
   }
 
+  /// Its votes may have been replaced as stale by then.
+  @Test func anAttemptThatTookTooLongIsNotGranted() async throws {
+    try await withRedisServers(count: 3) { servers in
+      try await withStores(on: servers, clock: clock) { cluster in
+        for server in servers.dropFirst() { try await server.pause() }
+        async let attempt = cluster.store.acquire(
+          key, as: .pod("b", uid: "u2"), ttl: .seconds(3600), deadline: clock.now + .seconds(3600))
+        try await waitUntil("the first server has voted") {
+          try await cluster.direct[0].command("GET", key.description).string != nil
+        }
+        advancePastAttempts()
+        for server in servers.dropFirst() { try server.resume() }
+        #expect((try? await attempt) == nil)
+        try await cluster.waitUntilNothingIsLeft(of: key)
+      }
+    }
+  }
+
   @Test func aTokenIsStaleOnceItIsKnownForLongEnough() {
     var strays = StrayTokens()
     func observe(_ tokens: String..., at now: Duration) -> Set<String> {

@@ -90,6 +90,7 @@ extension RedlockStore.Configuration {
   static func nodeTimeout(_ timeout: Duration) -> Self {
     var configuration = Self()
     configuration.nodeTimeout = timeout
+    configuration.maximumAttemptDuration = .seconds(120)
     return configuration
   }
 

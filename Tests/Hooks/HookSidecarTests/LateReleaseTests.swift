@@ -1,0 +1,57 @@
+import Coordination
+import Core
+import PodContract
+import ServiceLifecycle
+import TestSupport
+import Testing
+
+@testable import HookSidecar
+@testable import HookTestSupport
+
+/// A sidecar's release gets no response, and reaches the store after the next sidecar has started.
+@Suite(.timeLimit(.minutes(2))) struct LateReleaseTests {
+  @Test(arguments: [(true, false), (true, true), (false, false)])
+  func itFreesNoLockThatIsInUse(wasTakenOver: Bool, reboots: Bool) async throws {
+    let first = try await LockSidecarFixture.claimed(grace: .seconds(10))
+    let token = first.configuration.token
+    if !wasTakenOver { first.store.fail(.inspect) }
+    try await first.run { group async throws in
+      await first.time.settle()
+      first.store.fail(.release)
+      await group.triggerGracefulShutdown()
+      await first.store.called(.release)
+      await first.time.settle()
+      first.time.advance(by: .seconds(10))
+    }
+    #expect(try await first.owner()?.record.token == token)
+    first.store.recover()
+    if reboots { first.supervisors.reboot() }
+
+    let second = LockSidecarFixture(token: token, beside: first)
+    try await second.run { group async throws in
+      await second.time.step()
+      try await second.sidecar.status.waitForGate()
+      let isReleased = try await second.store.memory.release(
+        LockSidecarFixture.key, token: token, podUID: LockSidecarFixture.uid, deadline: .zero)
+      #expect(!isReleased && second.supervisors.grant?.fencingToken == 2)
+      #expect(try await second.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  /// Two installations of the hook can give one Pod two sidecars with the same key.
+  @Test func aSidecarLeavesTheLockOfAnotherSidecarInItsPodAlone() async throws {
+    let first = try await LockSidecarFixture.claimed()
+    let second = LockSidecarFixture(token: Token("other"), time: first.time, store: first.store)
+    try await first.run { group async throws in
+      await first.time.settle()
+      try await second.run { secondGroup async throws in
+        await first.time.settle(2)
+        #expect(!second.isHeld)
+        await secondGroup.triggerGracefulShutdown()
+      }
+      #expect(try await first.owner()?.record.token == first.configuration.token)
+      await group.triggerGracefulShutdown()
+    }
+  }
+}
