@@ -8,6 +8,8 @@ package protocol LeaseState: KeyState {
   func leaseHolder(in namespace: String) -> KubernetesLease.Holder?
   /// Drops everything that has expired, and returns whether the rest can be deleted.
   mutating func cleanUp(_ context: ChangeContext) -> Bool
+  /// Begins or ends the wait queue's roll call. Every change ends with this.
+  mutating func updateRollCall(_ context: ChangeContext)
   /// Whether a holder is late whose expiry an outage of the API server would postpone.
   func hasLateHeartbeat(now: Duration) -> Bool
 }
@@ -22,6 +24,10 @@ extension LockState: LeaseState {
   package mutating func cleanUp(_ context: ChangeContext) -> Bool {
     removeExpired(now: context.now)
     return isEmpty
+  }
+
+  package mutating func updateRollCall(_ context: ChangeContext) {
+    waitQueue.updateRollCall(isFree: ownership(now: context.now) == nil, context)
   }
 
   package func hasLateHeartbeat(now: Duration) -> Bool { false }
@@ -41,6 +47,10 @@ extension SemaphoreState: LeaseState {
     reclaim(context)
     waitQueue.removeExpired(now: context.now)
     return inFlight.isEmpty && waitQueue.ids.isEmpty
+  }
+
+  package mutating func updateRollCall(_ context: ChangeContext) {
+    waitQueue.updateRollCall(isFree: hasFreePermit(now: context.now), context)
   }
 
   package func hasLateHeartbeat(now: Duration) -> Bool {

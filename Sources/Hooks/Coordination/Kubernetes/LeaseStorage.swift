@@ -62,8 +62,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     undo: @escaping @Sendable (Result) -> StateChange<State, Bool>?
   ) async throws(StoreError) -> Result {
     if allowsCached, let entry = cache[key] {
-      var state = entry.state
-      let result = change(&state, context(entry))
+      let (state, result) = apply(change, to: entry)
       if state == entry.state { return result }
     }
     return try await request(key, deadline: deadline) {
@@ -113,8 +112,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     var isCurrent = false
     while true {
       let old = entry?.state ?? State()
-      var new = old
-      let result = change(&new, context(entry))
+      let (new, result) = apply(change, to: entry)
       if new == old, !alwaysWrites || entry == nil {
         if isCurrent { return result }
       } else if let lease = entry?.lease {
@@ -166,11 +164,21 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     }
   }
 
+  private func apply<Result>(
+    _ change: StateChange<State, Result>, to entry: Entry?
+  ) -> (State, Result) {
+    var state = entry?.state ?? State()
+    let context = context(entry)
+    let result = change(&state, context)
+    state.updateRollCall(context)
+    return (state, result)
+  }
+
   private func context(_ entry: Entry?) -> ChangeContext {
     ChangeContext(
       now: time.now, version: entry?.lease.version ?? 0,
       waiterLifetime: configuration.waiterLifetime,
-      waiterRenewalInterval: configuration.waiterLifetime / 3,
+      rollCallTimeout: configuration.rollCallTimeout,
       maximumWaiters: LeaseStoreConfiguration.maximumWaiters,
       maximumPermits: LeaseStoreConfiguration.maximumPermits,
       maximumTombstones: LeaseStoreConfiguration.maximumPermits,

@@ -6,8 +6,9 @@ package struct ChangeContext: Sendable {
   var version: UInt64 = 0
   /// How long an entry of the wait queue lives without a renewal.
   var waiterLifetime = Waiter.lifetime
-  /// An entry of the wait queue is not rewritten while it is younger than this.
-  var waiterRenewalInterval = Duration.zero
+  /// How long such an entry lives while something is free, if the storage must save writes. Entries
+  /// are then rewritten only after a third of their lifetime.
+  var rollCallTimeout: Duration?
   var maximumWaiters = Int.max
   var maximumPermits = Int.max
   /// The number of reclaimed permits that a semaphore remembers.

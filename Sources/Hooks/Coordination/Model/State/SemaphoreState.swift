@@ -40,6 +40,11 @@ package struct SemaphoreState: KeyState {
 
   var isInUse: Bool { available > 0 || !inFlight.isEmpty }
 
+  /// Whether a permit is free, or would be after a reconciliation.
+  func hasFreePermit(now: Duration) -> Bool {
+    inFlight.count { $0.renewal.expiresAt >= now } < Int(length ?? .max)
+  }
+
   mutating func reconcile(length: Int, _ context: ChangeContext) {
     reclaim(context)
     let length = min(length, context.maximumPermits)

@@ -1,6 +1,8 @@
 /// The FIFO queue of Pods that wait for one lock or semaphore, as part of its ``KeyState``.
 ///
-/// A waiter is dropped unless it renews its entry by joining again in time.
+/// A waiter is dropped unless it renews its entry by joining again in time. Where writes are
+/// expensive, entries live long. A *roll call* then finds dead waiters when they begin to matter:
+/// while something is free, every entry must be renewed within a short timeout.
 struct WaitQueueState: Sendable, Equatable, Codable {
   private struct Entry: Sendable, Equatable, Codable {
     let id: String
@@ -12,13 +14,15 @@ struct WaitQueueState: Sendable, Equatable, Codable {
 
   /// In arrival order.
   private var entries: [Entry] = []
+  /// When the roll call began, and its timeout.
+  private var rollCall: Renewal?
 
   /// The IDs of all entries, whether or not they have expired.
   var ids: [String] { entries.map(\.id) }
 
   /// Returns the Pods whose entries have not expired, in arrival order.
   func waitingPods(now: Duration) -> [Holder] {
-    entries.filter { $0.renewal.expiresAt > now }.map(\.pod)
+    entries.filter { expiry(of: $0) > now }.map(\.pod)
   }
 
   /// Adds the waiter or renews its entry, and returns its position. If the queue is full, the waiter
@@ -27,9 +31,9 @@ struct WaitQueueState: Sendable, Equatable, Codable {
     removeExpired(now: context.now)
     let renewal = Renewal(now: context.now, ttl: context.waiterLifetime)
     if let index = entries.firstIndex(where: { $0.id == waiter.id }) {
-      if context.now - entries[index].renewal.at.observedAt >= context.waiterRenewalInterval {
-        entries[index].renewal = renewal
-      }
+      let lifetime = rollCall?.ttl ?? context.waiterLifetime
+      let isDue = expiry(of: entries[index]) - context.now <= lifetime * 2 / 3
+      if isDue || context.rollCallTimeout == nil { entries[index].renewal = renewal }
       return QueuePosition(ahead: index, arrival: entries[index].arrival)
     }
     let arrival = waiter.arrival ?? min(entries.last?.arrival ?? 0, .max - 1) + 1
@@ -43,5 +47,21 @@ struct WaitQueueState: Sendable, Equatable, Codable {
 
   mutating func leave(_ waiter: Waiter) { entries.removeAll { $0.id == waiter.id } }
 
-  mutating func removeExpired(now: Duration) { entries.removeAll { $0.renewal.expiresAt <= now } }
+  mutating func removeExpired(now: Duration) { entries = entries.filter { expiry(of: $0) > now } }
+
+  /// Begins or ends the roll call.
+  ///
+  /// - Parameter isFree: Whether the first waiter could acquire now.
+  mutating func updateRollCall(isFree: Bool, _ context: ChangeContext) {
+    guard isFree, !entries.isEmpty, let timeout = context.rollCallTimeout else {
+      return rollCall = nil
+    }
+    if rollCall == nil { rollCall = Renewal(now: context.now, ttl: timeout) }
+  }
+
+  private func expiry(of entry: Entry) -> Duration {
+    guard let rollCall else { return entry.renewal.expiresAt }
+    let lastSeen = max(entry.renewal.at.observedAt, rollCall.at.observedAt)
+    return min(entry.renewal.expiresAt, lastSeen + rollCall.ttl)
+  }
 }
