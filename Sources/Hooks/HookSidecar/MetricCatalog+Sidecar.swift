@@ -10,6 +10,7 @@ extension MetricCatalog {
     "lock_acquired_total": "Locks taken over or acquired.",
     "lock_renewed_total": "Renewals that succeeded.",
     "lock_renewal_failures_total": "Renewals that failed with a store error.",
+    "lock_direct_renewals_total": "Renewals at the API server, because the webhook failed.",
     "lock_released_total": "Locks released.",
     "lock_lost_total": "Locks lost, by reason.",
     "lock_sidecar_crashes_total": "Sidecar restarts while the application was running.",

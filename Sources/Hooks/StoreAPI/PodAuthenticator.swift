@@ -1,7 +1,6 @@
 import Coordination
 import Core
 import Crypto
-import Kubernetes
 import Synchronization
 
 /// Finds the Pod that a service account token belongs to, and caches the API server's verdicts.
@@ -10,7 +9,7 @@ import Synchronization
 /// limited in total and per client address, so that invalid tokens can neither flood the API server
 /// nor, from one address, lock out other Pods.
 final class PodAuthenticator: Sendable {
-  typealias Review = @Sendable (_ token: String) async throws -> PodIdentity?
+  typealias Review = @Sendable (_ token: String) async throws -> AdmittedPod?
 
   struct Limits: Sendable {
     var entries = 20_000
@@ -32,11 +31,11 @@ final class PodAuthenticator: Sendable {
   private static let revocationDelay = Duration.seconds(30)
   private static let rejectionLifetime = Duration.seconds(1)
 
-  private typealias Verdict = Result<PodIdentity?, StoreAPIError>
+  private typealias Verdict = Result<AdmittedPod?, StoreAPIError>
 
   private struct Entry {
     /// Nil if the token was rejected.
-    let pod: PodIdentity?
+    let pod: AdmittedPod?
     var freshUntil: Duration
     var usableUntil: Duration
   }
@@ -60,12 +59,12 @@ final class PodAuthenticator: Sendable {
   /// - Parameter address: The client's IP address.
   func authenticate(
     _ token: String, from address: String, deadline: Duration
-  ) async throws(StoreAPIError) -> PodIdentity {
+  ) async throws(StoreAPIError) -> AdmittedPod {
     guard (1...Self.maximumTokenBytes).contains(token.utf8.count),
       let pod = try await verdict(token, address, deadline).get()
     else {
       throw StoreAPIError(
-        .unauthenticated, "a service account token of an existing Pod, for this Service, is needed")
+        .unauthenticated, "a token for this Service is needed, of a Pod that the hook has admitted")
     }
     return pod
   }
@@ -117,7 +116,7 @@ final class PodAuthenticator: Sendable {
   }
 
   /// Caches the result of a review, and returns the Pod that the token now stands for.
-  private func remember(_ pod: PodIdentity?, for digest: SHA256.Digest) -> PodIdentity? {
+  private func remember(_ pod: AdmittedPod?, for digest: SHA256.Digest) -> AdmittedPod? {
     let now = time.now
     let fresh = pod == nil ? Self.rejectionLifetime : Self.lifetime.jittered
     let usable = pod == nil ? Self.rejectionLifetime : Self.staleLifetime

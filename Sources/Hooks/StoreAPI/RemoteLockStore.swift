@@ -1,15 +1,27 @@
 package import Coordination
 import Core
+import CoreMetrics
+package import Kubernetes
+import Metrics
 package import PodContract
 
 /// The lock store of a sidecar with `--lock-mode kubernetes`, which is the webhook's store API.
 ///
 /// If the response to an acquisition is lost, the lock stays with this Pod until the sidecar finds
-/// it at its next poll. Snapshots have no waiters.
+/// it at its next poll. Snapshots have only the first waiter.
 package struct RemoteLockStore: LockHolderStore {
-  private let client: StoreAPIClient
+  /// How long a renewal waits for the webhook before it is also sent to the API server.
+  private static let directRenewalDelay = Duration.seconds(1)
 
-  package init(client: StoreAPIClient) { self.client = client }
+  private let client: StoreAPIClient
+  private let apiServer: KubernetesClient?
+  private let directRenewals = Counter(label: "lock_direct_renewals_total")
+
+  /// - Parameter apiServer: A client without credentials, for renewals while the webhook fails.
+  package init(client: StoreAPIClient, apiServer: KubernetesClient? = nil) {
+    self.client = client
+    self.apiServer = apiServer
+  }
 
   package func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
@@ -39,6 +51,63 @@ package struct RemoteLockStore: LockHolderStore {
     _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
+    guard let apiServer, client.credentials.canRenew else {
+      return try await extendAtWebhook(key, grant, as: holder, ttl: ttl, deadline: deadline)
+    }
+    let time = client.time
+    let delay = min(Self.directRenewalDelay, (deadline - time.now) / 3)
+    let webhookFailed = WakeupSignal()
+    let result = await withTaskGroup(of: Result<LockExtension, StoreError>.self) { group in
+      defer { group.cancelAll() }
+      group.addTask {
+        do throws(StoreError) {
+          return .success(
+            try await extendAtWebhook(key, grant, as: holder, ttl: ttl, deadline: deadline))
+        } catch {
+          webhookFailed.signal()
+          return .failure(error)
+        }
+      }
+      group.addTask {
+        try? await webhookFailed.wait(timeout: delay, time: time)
+        return await renewDirectly(key, grant.token, at: apiServer, deadline: deadline)
+      }
+      var failures: [StoreError.MemberFailure] = []
+      for await result in group {
+        guard case .failure(let error) = result, !Task.isCancelled else { return result }
+        failures += error.failures
+      }
+      return .failure(StoreError(.noQuorum, key: key, quorum: 1, members: 2, failures: failures))
+    }
+    return try result.get()
+  }
+
+  /// A refusal is an error here, because only the webhook can tell that the lock is lost.
+  private func renewDirectly(
+    _ key: NamespacedKey, _ token: Token, at apiServer: KubernetesClient, deadline: Duration
+  ) async -> Result<LockExtension, StoreError> {
+    guard !Task.isCancelled, let next = client.credentials.nextRenewal() else {
+      return .failure(.cancelled(key))
+    }
+    let start = client.time.now
+    do {
+      let (fencingToken, ttl) = try await withDeadline(.now + (deadline - start)) {
+        try await next.lease.renew(token, at: next.time, token: next.token, client: apiServer)
+      }
+      directRenewals.increment()
+      let validUntil = start + ttl.minusClockDrift
+      return .success(
+        .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil)))
+    } catch {
+      let reason = error is DeadlineExceededError ? "no response before the deadline" : "\(error)"
+      return .failure(.unavailable(key, member: "the API server", reason: reason))
+    }
+  }
+
+  private func extendAtWebhook(
+    _ key: NamespacedKey, _ grant: LockGrant.Reference, as holder: Holder, ttl: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> LockExtension {
     let validUntil = client.time.now + ttl.minusClockDrift
     let request = StoreRequest(
       key: key, token: grant.token, holder: holder, ttl: ttl.inMilliseconds)
@@ -58,7 +127,10 @@ package struct RemoteLockStore: LockHolderStore {
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
     try await client.call(.inspect, .init(key: key), deadline: deadline) { response in
-      response.fencingToken.map { LockSnapshot(owner: response.owner?.value, fencingToken: $0) }
+      let waiters = response.firstWaiter.map { [$0] } ?? []
+      return response.fencingToken.map {
+        LockSnapshot(owner: response.owner?.value, fencingToken: $0, waiters: waiters)
+      }
     }
   }
 

@@ -24,20 +24,24 @@ package final class StoreAPIClient: Sendable {
     let serverName: String
     let tls: NIOSSLContext
     let tokenFile: String
+    let stateFile: String?
 
     /// - Parameters:
     ///   - serverName: The name in the serving certificate.
     ///   - tls: Trusts the webhook's CAs.
     ///   - tokenFile: The Pod's service account token. It is read for each request, because the
     ///     kubelet rotates it.
+    ///   - stateFile: Where to keep the token that the webhook issues.
     package init(
-      host: String, port: Int, serverName: String, tls: NIOSSLContext, tokenFile: String
+      host: String, port: Int, serverName: String, tls: NIOSSLContext, tokenFile: String,
+      stateFile: String? = nil
     ) {
       self.host = host
       self.port = port
       self.serverName = serverName
       self.tls = tls
       self.tokenFile = tokenFile
+      self.stateFile = stateFile
     }
   }
 
@@ -58,6 +62,7 @@ package final class StoreAPIClient: Sendable {
   private static let reconnectInterval = Duration.seconds(2)
 
   let time: any TimeSource
+  let credentials: CredentialCache
   private let settings: Settings
   private let eventLoopGroup: any EventLoopGroup
   private let state = Mutex(State())
@@ -72,6 +77,7 @@ package final class StoreAPIClient: Sendable {
     self.settings = settings
     self.eventLoopGroup = eventLoopGroup
     self.time = time
+    credentials = CredentialCache(path: settings.stateFile, time: time)
   }
 
   /// Whether the next request can reuse a connection.
@@ -132,9 +138,11 @@ package final class StoreAPIClient: Sendable {
     }
     let response = try? StoreResponse(decoding: Array(body.readableBytesView))
     guard status == 200 else {
+      if status == 401 { credentials.recordRejection() }
       if status >= 500 { leaveReplica() }
       throw failure(request.key, "returned \(status): \(response?.message ?? "no reason")")
     }
+    if let received = response?.credentials { credentials.update(with: received) }
     guard let value = response.flatMap(decode) else {
       throw failure(request.key, "the response to \(operation.path) is malformed")
     }
@@ -181,6 +189,7 @@ package final class StoreAPIClient: Sendable {
   }
 
   private func token(_ key: NamespacedKey) throws(StoreError) -> String {
+    if let token = credentials.token { return token }
     do throws(SmallFile.Failure) {
       let bytes = try SmallFile.read(settings.tokenFile, limit: 8 << 10)
       return String(decoding: bytes.filter { $0 > 0x20 && $0 < 0x7f }, as: UTF8.self)

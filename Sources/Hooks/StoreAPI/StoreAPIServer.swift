@@ -2,7 +2,7 @@ import Coordination
 package import Core
 import CoreMetrics
 package import HTTPServer
-package import Kubernetes
+import Kubernetes
 package import Logging
 import NIOCore
 import NIOHTTP1
@@ -13,30 +13,30 @@ import ServiceLifecycle
 /// The webhook's HTTPS server for the store API, through which sidecars use the Lease stores
 /// without any rights of their own.
 package struct StoreAPIServer: Service {
-  /// The most calls of `review` that run at once.
+  /// The most token reviews that run at once.
   package static let maximumReviews = PodAuthenticator.Limits().reviews
 
   private let socket: ListenSocket
   private let tls: HTTPServer.TLSHandlerFactory
+  private let tokens: any TokenAuthority
   private let authenticator: PodAuthenticator
   private let endpoint: StoreEndpoint
   private let time: any TimeSource
   private let logger: Logger
   private let quota = PodQuota()
 
-  /// - Parameter review: Returns the Pod that a service account token is bound to, or `nil` if the
-  ///   token is invalid. It throws if that cannot be decided. Its results are cached.
+  /// - Parameter tokens: Its reviews are cached.
   package init(
     socket: ListenSocket, tls: @escaping HTTPServer.TLSHandlerFactory, endpoint: StoreEndpoint,
-    time: any TimeSource, logger: Logger,
-    review: @escaping @Sendable (_ token: String) async throws -> PodIdentity?
+    tokens: any TokenAuthority, time: any TimeSource, logger: Logger
   ) {
     self.socket = socket
     self.tls = tls
     self.endpoint = endpoint
     self.time = time
     self.logger = logger
-    authenticator = PodAuthenticator(time: time, review: review)
+    self.tokens = tokens
+    authenticator = PodAuthenticator(time: time) { try await tokens.review($0) }
   }
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
@@ -80,8 +80,8 @@ package struct StoreAPIServer: Service {
       header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : "",
       from: exchange.channel.remoteAddress?.ipAddress ?? "",
       deadline: start + StoreAPIClient.attemptTimeout * 0.9)
-    try quota.beginRequest(of: pod.uid, now: start)
-    defer { quota.endRequest(of: pod.uid) }
+    try quota.beginRequest(of: pod.reference.uid)
+    defer { quota.endRequest(of: pod.reference.uid) }
     var body: [UInt8] = []
     while let chunk = try await exchange.nextBodyChunk() {
       guard body.count + chunk.readableBytes <= StoreRequest.maximumBytes else {
@@ -90,12 +90,18 @@ package struct StoreAPIServer: Service {
       body += chunk.readableBytesView
     }
     let request = try StoreRequest(validating: body)
-    try quota.use(request.key, by: pod.uid)
+    let credentials =
+      operation.isWatch
+      ? SidecarCredentials()
+      : await tokens.credentials(for: pod, deadline: start + request.timeLimit / 3)
     let reply = try await endpoint.respond(
-      to: operation, request, from: pod, deadline: start + request.timeLimit)
+      to: operation, request, from: pod, tokenIDs: credentials.tokenIDs,
+      deadline: start + request.timeLimit)
     Self.count(operation, outcome: "ok")
     switch reply {
-    case .body(let response): try await Self.send(.ok, response, exchange)
+    case .body(var response):
+      response.credentials = credentials
+      try await Self.send(.ok, response, exchange)
     case .wakeups(let watch): try await stream(watch, exchange)
     }
   }

@@ -6,7 +6,7 @@ import PodContract
 /// Authorizes store API requests of authenticated Pods and runs them on a hook's store. This is the
 /// API's logic without HTTP.
 ///
-/// A Pod can use only keys in its own namespace, and can act only under its own UID.
+/// A Pod can use only the key that it was admitted with, and can act only under its own UID.
 package enum StoreEndpoint: Sendable {
   case locks(any LockHolderStore)
   case permits(any PermitHolderStore)
@@ -17,13 +17,16 @@ package enum StoreEndpoint: Sendable {
     case wakeups(@Sendable (_ onWakeup: @escaping @Sendable () -> Void) async -> Void)
   }
 
+  /// - Parameter tokenIDs: The tokens with which the Pod may renew a lock that it gets.
   /// - Throws: `StoreAPIError`, or `StoreError` if the store fails.
   func respond(
-    to operation: StoreOperation, _ request: StoreRequest, from pod: PodIdentity, deadline: Duration
+    to operation: StoreOperation, _ request: StoreRequest, from caller: AdmittedPod,
+    tokenIDs: [String] = [], deadline: Duration
   ) async throws -> Reply {
     let key = request.key
-    guard key.namespace.utf8.elementsEqual(pod.namespace.utf8) else {
-      throw StoreAPIError(.forbidden, "this Pod can use only keys in namespace \(pod.namespace)")
+    let pod = caller.reference
+    guard key == caller.key else {
+      throw StoreAPIError(.forbidden, "this Pod can use only the key \(caller.key)")
     }
     for case let uid? in [request.podUID, request.holder?.podUID] where uid != pod.uid {
       throw StoreAPIError(.forbidden, "this Pod can act only under its own UID, \(pod.uid)")
@@ -34,7 +37,10 @@ package enum StoreEndpoint: Sendable {
     var length: Int { get throws { try Self.require(request.length, "length") } }
     var holder: Holder {
       get throws {
-        try Self.require(request.holder?.podUID == nil ? nil : request.holder, "holder with a UID")
+        var holder = try Self.require(request.holder, "holder")
+        _ = try Self.require(holder.podUID, "holder with a UID")
+        holder.tokenIDs = tokenIDs
+        return holder
       }
     }
 
@@ -63,6 +69,7 @@ package enum StoreEndpoint: Sendable {
       let snapshot = try await store.inspect(key, deadline: deadline)
       response.owner = snapshot.owner.map { .init($0) }
       response.fencingToken = snapshot.fencingToken
+      response.firstWaiter = snapshot.waiters.first
     case (.leaveLockQueue, .locks(let store)):
       try await store.leaveWaitQueue(key, waiter, deadline: deadline)
     case (.watchLockQueue, .locks(let store)):

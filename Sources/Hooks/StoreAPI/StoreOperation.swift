@@ -26,5 +26,6 @@ enum StoreOperation: String, CaseIterable, Sendable {
     self.init(rawValue: String(path.dropFirst(Self.prefix.count)))
   }
 
+  var isWatch: Bool { self == .watchLockQueue || self == .watchPermitQueue }
   var path: String { Self.prefix + rawValue }
 }

@@ -17,10 +17,12 @@ struct StoreResponse: StoreMessage {
   var token: Token?
   var fencingToken: UInt64?
   var owner: Owner?
+  var firstWaiter: Holder?
   var position: Position?
   var counts: Counts?
   var permits: [InFlightPermit]?
   var overLength: Int64?
+  var credentials: SidecarCredentials?
 
   func grant(validUntil: Duration) -> LockGrant? {
     guard let token, let fencingToken else { return nil }

@@ -17,7 +17,8 @@ package struct ClusterAccess: Sendable {
     let description: String
   }
 
-  static let readFile: FileReader = { path in
+  /// Reads the small files that a client needs.
+  package static let readFile: FileReader = { path in
     do throws(SmallFile.Failure) {
       return try SmallFile.read(path, limit: 4 << 20)
     } catch {

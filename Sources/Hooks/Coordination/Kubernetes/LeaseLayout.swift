@@ -13,6 +13,8 @@ struct LeaseLayout<State: LeaseState>: Sendable {
   static var label: String { "hippocampus.kaidotio.github.io/store" }
   static var keyAnnotation: String { "hippocampus.kaidotio.github.io/key" }
   static var stateAnnotation: String { "hippocampus.kaidotio.github.io/state" }
+  /// The credential IDs from which the admission policy accepts a renewal, separated by commas.
+  static var renewersAnnotation: String { "hippocampus.kaidotio.github.io/renewers" }
   /// Gets a random value when a write must change the version although the state is the same.
   static var nonceAnnotation: String { "hippocampus.kaidotio.github.io/nonce" }
   /// Keeps a held Lease from being deleted, which would make it look free.
@@ -45,6 +47,8 @@ struct LeaseLayout<State: LeaseState>: Sendable {
     lease.labels[Self.label] = State.kind
     lease.annotations[Self.keyAnnotation] = key.description
     lease.annotations[Self.stateAnnotation] = String(decoding: json, as: UTF8.self)
+    lease.annotations[Self.renewersAnnotation] =
+      state.tokenIDs.isEmpty ? nil : state.tokenIDs.map { "JTI=\($0)" }.joined(separator: ",")
     lease.holder = state.leaseHolder(in: key.namespace)
     // A webhook's own lock is held until the webhook is deleted. With a finalizer, it would keep the
     // namespace from being deleted.
@@ -70,12 +74,13 @@ struct LeaseLayout<State: LeaseState>: Sendable {
     var userInfo: [CodingUserInfoKey: any Sendable] = [:]
     if let key = TimestampObserver.key { userInfo[key] = observer }
     let json = try? JSONValue(parsing: lease.annotations[Self.stateAnnotation] ?? "")
-    guard let state = try? json?.decode(State.self, userInfo: userInfo) else {
+    guard var state = try? json?.decode(State.self, userInfo: userInfo) else {
       throw KubernetesError(
         .malformed,
         "the annotation \(Self.stateAnnotation) of the Lease \(lease.name) cannot be read: stop the "
           + "Pods that use this key, remove the Lease's finalizer and delete it")
     }
+    if let renewedAt = lease.renewedAt { state.observeRenewal(at: renewedAt, observer) }
     return state
   }
 }

@@ -6,6 +6,10 @@ package protocol LeaseState: KeyState {
   static var kind: String { get }
   /// Describes the holders for `kubectl get leases`. Nil if nothing is held.
   func leaseHolder(in namespace: String) -> KubernetesLease.Holder?
+  /// The IDs of the tokens that may renew the Lease directly.
+  var tokenIDs: [String] { get }
+  /// Counts a `renewTime` that the holder has set directly as a renewal.
+  mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver)
   /// Drops everything that has expired, and returns whether the rest can be deleted.
   mutating func cleanUp(_ context: ChangeContext) -> Bool
   /// Begins or ends the wait queue's roll call. Every change ends with this.
@@ -19,6 +23,14 @@ extension LockState: LeaseState {
 
   package func leaseHolder(in namespace: String) -> KubernetesLease.Holder? {
     owner.map { .init("\(namespace)/\($0.holder.displayName)", $0.renewal) }
+  }
+
+  package var tokenIDs: [String] { owner?.tokenIDs ?? [] }
+
+  /// The admission policy lets `renewTime` only increase, so each renewal is a new event.
+  package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {
+    guard let last = owner?.renewal.at else { return }
+    owner?.renewal.at = Timestamp(last, movedTo: unixMilliseconds, observer: observer)
   }
 
   package mutating func cleanUp(_ context: ChangeContext) -> Bool {
@@ -42,6 +54,11 @@ extension SemaphoreState: LeaseState {
       return .init("\(namespace)/\(last.holder.displayName)\(others)", last.renewal)
     }
   }
+
+  /// Permits share their Lease, so they are renewed only through the webhook.
+  package var tokenIDs: [String] { [] }
+
+  package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {}
 
   package mutating func cleanUp(_ context: ChangeContext) -> Bool {
     reclaim(context)

@@ -26,9 +26,9 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
   }
 
-  private let client: LeaseClient
-  private let configuration: LeaseStoreConfiguration
-  private let layout: LeaseLayout<State>
+  let client: LeaseClient
+  let configuration: LeaseStoreConfiguration
+  let layout: LeaseLayout<State>
   let cache: LeaseCache<State>
   private let time: any TimeSource
   private let logger: Logger
@@ -320,9 +320,14 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   }
 
   private func writeProbe() async throws {
+    try await compareAndSwap(probeKey(), alwaysWrites: true) { _, _ in }
+  }
+
+  /// Returns the key of an empty Lease for test writes, and creates that if necessary.
+  func probeKey() async throws(KubernetesError) -> NamespacedKey {
     let key = NamespacedKey(namespace: NamespacedKey.probe.namespace, key: "writes")
     if cache[key] == nil { _ = try await createEmpty(key) }
-    try await compareAndSwap(key, alwaysWrites: true) { _, _ in }
+    return key
   }
 
   private func cleanUpPeriodically() async throws {

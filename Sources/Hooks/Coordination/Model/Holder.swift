@@ -18,6 +18,9 @@ package struct Holder: Sendable, Hashable {
   package var claimID: String?
   /// When the lock or permit was taken, in Unix seconds by the holder's clock.
   package var since: Int
+  /// The IDs of the tokens with which the sidecar may renew a lock directly. Only the webhook sets
+  /// them, and they are not part of the stored or transmitted description.
+  package var tokenIDs: [String] = []
 
   package init(
     pod: String, isGeneratedName: Bool = false, podUID: String? = nil, node: String? = nil,
@@ -69,6 +72,10 @@ package struct Holder: Sendable, Hashable {
 }
 
 extension Holder: Codable {
+  private enum CodingKeys: CodingKey {
+    case pod, isGeneratedName, podUID, node, owner, claimID, since
+  }
+
   package init(from decoder: any Decoder) throws {
     let fields = try decoder.container(keyedBy: CodingKeys.self)
     self.init(

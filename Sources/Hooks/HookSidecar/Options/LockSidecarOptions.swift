@@ -41,7 +41,9 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
     let process = SidecarProcess(sidecar, identity: .exactlyOne(variant: nil))
     let locks: any LockHolderStore =
       if store.usesLeases {
-        RemoteLockStore(client: try sidecar.remote.makeClient(on: process.eventLoopGroup))
+        RemoteLockStore(
+          client: try sidecar.remote.makeClient(on: process.eventLoopGroup),
+          apiServer: sidecar.remote.makeAPIServerClient(on: process.eventLoopGroup))
       } else {
         try process.stores.makeLockStore(store)
       }

@@ -1,5 +1,6 @@
 import ArgumentParser
 import Core
+import Kubernetes
 import NIOCore
 import NIOSSL
 import ServiceKit
@@ -23,6 +24,26 @@ struct RemoteStoreOptions: ParsableArguments, Sendable {
     help: "With Leases, the Pod's service account token for the webhook.")
   private var tokenFile: String?
 
+  @Option(
+    "store-state-file", .file,
+    help: "With Leases, where to keep the token that the webhook issues, for a restart.")
+  private var stateFile: String?
+
+  @Option(
+    "api-server-ca-file", .file,
+    help: "With Leases, the API server's CAs. A lock is renewed there while the webhook fails.")
+  private var apiServerAuthorityFile: String?
+
+  /// Creates a client of the API server without credentials; `nil` outside a cluster.
+  func makeAPIServerClient(on eventLoopGroup: any EventLoopGroup) -> KubernetesClient? {
+    guard let apiServerAuthorityFile,
+      var configuration = KubernetesConfiguration(environment: ProcessEnvironment.current)
+    else { return nil }
+    configuration.authorities = .file(apiServerAuthorityFile)
+    return KubernetesClient(
+      configuration, eventLoopGroup: eventLoopGroup, readFile: ClusterAccess.readFile)
+  }
+
   /// Creates a client of the store API.
   ///
   /// - Throws: If an option is missing, or `--store-ca` has no certificates.
@@ -38,7 +59,9 @@ struct RemoteStoreOptions: ParsableArguments, Sendable {
       throw UsageError("store-ca", value: nil, allowed: "certificates in PEM form")
     }
     return StoreAPIClient(
-      .init(host: host, port: port, serverName: serverName, tls: tls, tokenFile: tokenFile),
+      .init(
+        host: host, port: port, serverName: serverName, tls: tls, tokenFile: tokenFile,
+        stateFile: stateFile),
       eventLoopGroup: eventLoopGroup, time: SystemTime())
   }
 

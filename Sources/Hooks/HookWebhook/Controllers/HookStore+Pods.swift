@@ -8,6 +8,11 @@ extension HookStore {
     if case .locks = self { .lock } else { .permit }
   }
 
+  /// The store of the Pods' locks, if it keeps them in Leases.
+  var lockLeases: LeaseLockStore? {
+    if case .locks(let store) = self { store as? LeaseLockStore } else { nil }
+  }
+
   /// Releases what the stopped `pods` hold under `key`, and never what another Pod holds.
   ///
   /// - Returns: The Pods that still held a lock or permit.

@@ -68,7 +68,7 @@ final class PodReaper: Service {
       tracker.withLock { $0 = PodTracker(identity) }
     }
     let releases = ReleaseQueue(
-      store, isGone: { try await !self.client.hasPod($0.reference) }, time: time, logger: logger
+      store, isGone: { try await self.client.pod($0.reference) == nil }, time: time, logger: logger
     ) { pod, wasHolding in
       // Usually the sidecar or a previous leader has already released it.
       if wasHolding { self.didRelease(pod) }

@@ -77,6 +77,14 @@ package struct WebhookOptions: ParsableArguments, Sendable {
     help: "With Leases, the host:port that sidecars connect to (default: the Service's ClusterIP).")
   var storeAddress: ListenAddress?
 
+  @Option(
+    "sidecar-token-lifetime", .duration(in: .seconds(600)...(.seconds(30 * 86_400))),
+    help: """
+      With Leases, how long the tokens last that sidecars get from the webhook. Locks survive an \
+      outage of the webhook for three quarters of this.
+      """)
+  var tokenLifetime = Duration.seconds(86_400)
+
   @OptionGroup var kubernetes: KubernetesOptions
   @OptionGroup var logging: LoggingOptions
   @OptionGroup(title: "Sidecar") var injection: InjectionOptions

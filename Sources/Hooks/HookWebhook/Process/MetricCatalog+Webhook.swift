@@ -12,6 +12,8 @@ extension MetricCatalog {
     "admission_malformed_requests_total": "Requests that were not a valid AdmissionReview.",
     "image_lookups_total": "Lookups of an image's command in its registry, by outcome.",
     "store_api_requests_total": "Requests of sidecars to the store API, by operation and outcome.",
+    "sidecar_tokens_available":
+      "With Leases, 0 if sidecars get no tokens, or none that can renew a lock directly.",
     "at_least_semaphore_queue": "Free permits of a semaphore.",
     "at_least_semaphore_inflight": "Permits of a semaphore that Pods hold.",
     "at_least_semaphore_length": "The most recently set number of permits.",

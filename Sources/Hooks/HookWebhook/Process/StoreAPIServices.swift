@@ -3,6 +3,7 @@ import Coordination
 import Core
 import Kubernetes
 import Logging
+import PodContract
 import ServiceKit
 import StoreAPI
 import StoreAccess
@@ -20,7 +21,8 @@ struct StoreAPIServices: Sendable {
   ///
   /// - Parameter name: The name of the webhook's Service.
   init(
-    _ options: WebhookOptions, service name: String, cluster: ClusterAccess, store: HookStore,
+    _ options: WebhookOptions, identity: HookIdentity, service name: String, cluster: ClusterAccess,
+    store: HookStore,
     checking stores: [any CoordinationStore], certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) throws {
@@ -31,7 +33,9 @@ struct StoreAPIServices: Sendable {
           + "use --certificate-mode self-managed", code: .certificates)
     }
     let namespace = cluster.namespace
-    let serverName = "\(name).\(namespace).svc"
+    let settings = SidecarTokens.Settings(
+      identity: identity, namespace: namespace, service: name, lifetime: options.tokenLifetime)
+    let serverName = settings.serverName
     // A client of its own, so that reviews of invalid tokens cannot delay renewals.
     guard let client = cluster.makeClient(maximumConnections: StoreAPIServer.maximumReviews) else {
       throw cluster.missingAccess(for: "lock-mode", value: "kubernetes")
@@ -41,18 +45,21 @@ struct StoreAPIServices: Sendable {
       case .locks(let locks): .locks(locks)
       case .semaphores(let permits, _, _): .permits(permits)
       }
+    let tokens = SidecarTokens(
+      settings, client: client, locks: store.lockLeases, time: time, logger: logger)
     server = StoreAPIServer(
       socket: try ListenSocket(
         .tcp(host: options.host, port: options.storePort), option: "store-port"),
       tls: try certificates.handlerFactory(server: "store API"),
-      endpoint: endpoint, time: time, logger: logger,
-      review: { try await client.review(token: $0, audience: serverName) })
+      endpoint: endpoint, tokens: tokens, time: time, logger: logger)
     monitor = StoreRouteMonitor(
       serverName: serverName,
       check: {
         for store in stores { try await store.check(deadline: time.now + .seconds(5)) }
         _ = try await client.review(token: "startup-check", audience: serverName)
-      },
+        // Sidecars are authenticated by reading their Pods.
+        _ = try await client.pod(PodReference(namespace: namespace, name: "startup-check", uid: ""))
+      }, probeTokens: { await tokens.probe() },
       findAddress: {
         if let address = options.storeAddress { return address }
         let service = try await client.serviceAddress(name, in: namespace, portName: Self.portName)

@@ -20,6 +20,8 @@ struct StoreRouteMonitor: Service {
   let serverName: String
   /// Verifies the rights that the stores and the authentication need.
   let check: @Sendable () async throws -> Void
+  /// Finds out which tokens sidecars can get. Admission does not depend on that.
+  var probeTokens: @Sendable () async -> Void = {}
   let findAddress: @Sendable () async throws -> ListenAddress
   let trustBundle: @Sendable () -> String?
   let time: any TimeSource
@@ -50,6 +52,7 @@ struct StoreRouteMonitor: Service {
       }
       // A Service that is created again gets another ClusterIP.
       while (try? await time.sleep(for: .seconds(30))) != nil {
+        await probeTokens()
         if let found = try? await findAddress() { address.update { $0 = .success(found) } }
       }
     }
@@ -60,6 +63,7 @@ struct StoreRouteMonitor: Service {
     do {
       try await check()
       let found = try await findAddress()
+      await probeTokens()
       address.update { $0 = .success(found) }
       logger.notice("Leases can be used", metadata: ["storeAddress": "\(found)"])
       return true

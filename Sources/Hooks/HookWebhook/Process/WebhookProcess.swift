@@ -67,7 +67,8 @@ package struct WebhookProcess {
     let api =
       storeAccess.usesStoreAPI
       ? try StoreAPIServices(
-        options, service: serviceName, cluster: cluster, store: store, checking: stores,
+        options, identity: identity, service: serviceName, cluster: cluster, store: store,
+        checking: stores,
         certificates: certificates, time: time, logger: logger) : nil
     let reaper =
       options.isReaperEnabled

@@ -44,17 +44,29 @@ package final class KubernetesClient: Sendable {
     return try !ObjectPage(parsing: body).items.isEmpty
   }
 
-  /// Whether the Pod with this UID exists.
-  package func hasPod(_ pod: PodReference) async throws(KubernetesError) -> Bool {
+  /// Returns the Pod with this UID, or nil if it does not exist.
+  package func pod(_ pod: PodReference) async throws(KubernetesError) -> KubernetesPod? {
     let request = Request(
-      target: Self.path("pods", pod.name, in: pod.namespace),
-      accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json",
-      maximumResponseBytes: 8 << 20, timeout: .seconds(5))
-    guard let body = try await performIfFound(request) else { return false }
-    guard let root = try? JSONDocument(parsing: body).root,
-      let uid = (try? root.field("metadata", "uid"))?.string
-    else { throw KubernetesError(.malformed, "the response is not a Pod") }
-    return uid == pod.uid
+      target: Self.path("pods", pod.name, in: pod.namespace), maximumResponseBytes: 8 << 20,
+      timeout: .seconds(5))
+    guard let body = try await performIfFound(request) else { return nil }
+    guard let root = try? JSONDocument(parsing: body).root else {
+      throw KubernetesError(.malformed, "the response is not a Pod")
+    }
+    let found = try KubernetesPod(decoding: root)
+    return found.reference == pod ? found : nil
+  }
+
+  /// Deletes the Pod with this UID. Does nothing if it is gone, and fails if its name was reused.
+  ///
+  /// - Parameter isForced: Removes the Pod without waiting for its kubelet to confirm.
+  package func delete(_ pod: PodReference, isForced: Bool) async throws(KubernetesError) {
+    var options: JSONValue = ["preconditions": ["uid": .string(pod.uid)]]
+    if isForced { options["gracePeriodSeconds"] = 0 }
+    _ = try await performIfFound(
+      Request(
+        method: .DELETE, target: Self.path("pods", pod.name, in: pod.namespace),
+        body: options.encoded, maximumResponseBytes: 8 << 20, timeout: .seconds(5)))
   }
 
   /// Sets a label of the Pod with this UID, or removes it if `value` is nil. Does nothing if the
@@ -140,6 +152,8 @@ package final class KubernetesClient: Sendable {
     var contentType = "application/json"
     var maximumResponseBytes = 1 << 20
     var timeout = KubernetesClient.requestTimeout
+    /// A bearer token to use instead of the client's own.
+    var token: String?
   }
 
   /// The path of an object in the core API group. `resource` is a plural such as `pods`.
@@ -179,6 +193,9 @@ package final class KubernetesClient: Sendable {
   /// Sends a request and returns a 2xx response whose body has not been read.
   func open(_ request: Request) async throws(KubernetesError) -> HTTPUpstreamResponse {
     var headers = try connections.headers()
+    if let token = request.token {
+      headers.replaceOrAdd(name: "Authorization", value: "Bearer \(token)")
+    }
     headers.add(name: "Accept", value: request.accept)
     if request.body != nil { headers.add(name: "Content-Type", value: request.contentType) }
     let upstream = try connections.upstream()

@@ -108,7 +108,7 @@ struct SidecarContainer {
   private var mounts: [JSONValue] {
     var mounts: [JSONValue] = []
     if template.secret != nil { mounts.append(volumes.secretMount) }
-    if template.storeRoute != nil { mounts.append(volumes.tokenMount) }
+    if template.storeRoute != nil { mounts += [volumes.tokenMount, volumes.stateMount] }
     mounts.append(volumes.writableGrantMount)
     mounts += plan.prerequisites.map(SidecarVolumes.grantMount(ofSidecar:))
     if plan.resolverConfiguration != nil { mounts.append(volumes.resolverMount) }

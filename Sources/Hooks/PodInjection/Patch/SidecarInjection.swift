@@ -267,7 +267,7 @@ package struct SidecarInjection {
   private var requiredVolumes: [JSONValue] {
     var required: [JSONValue] = []
     if let secret = template.secret { required.append(volumes.secret(secret)) }
-    if let route = template.storeRoute { required.append(volumes.token(for: route)) }
+    if let route = template.storeRoute { required += [volumes.token(for: route), volumes.state] }
     required.append(volumes.grant)
     if plan.resolverConfiguration != nil { required.append(volumes.resolver) }
     return required

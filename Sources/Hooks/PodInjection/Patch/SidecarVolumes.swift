@@ -10,10 +10,11 @@ struct SidecarVolumes {
   var grantName: String { Self.grantName(ofSidecar: identity.containerName) }
   var secretName: String { "\(identity.containerName)-secret" }
   private var tokenName: String { "\(identity.containerName)-token" }
+  private var stateName: String { "\(identity.containerName)-state" }
   private var resolverName: String { "\(identity.containerName)-dns" }
 
   /// The names of the volumes that are removed from a Pod that no longer needs them.
-  var removableNames: [String] { [resolverName, tokenName] }
+  var removableNames: [String] { [resolverName, tokenName, stateName] }
 
   // MARK: - Volumes
 
@@ -38,17 +39,24 @@ struct SidecarVolumes {
     ["name": .string(secretName), "secret": ["secretName": .string(name)]]
   }
 
-  /// The volume with the service account token for the store API.
+  /// The volume with the service account token for the store API, and the API server's CAs.
   func token(for route: StoreRoute) -> JSONValue {
     // The kubelet cannot renew the token during an outage of the API server, so it lasts long.
     let token: JSONValue = [
       "audience": .string(route.serverName), "expirationSeconds": 86_400,
       "path": .string(StoreRoute.tokenFileName),
     ]
-    return [
-      "name": .string(tokenName),
-      "projected": ["defaultMode": 0o644, "sources": [["serviceAccountToken": token]]],
+    let authorities: JSONValue = [
+      "name": "kube-root-ca.crt", "optional": true,
+      "items": [["key": "ca.crt", "path": .string(StoreRoute.authorityFileName)]],
     ]
+    let sources: JSONValue = [["serviceAccountToken": token], ["configMap": authorities]]
+    return ["name": .string(tokenName), "projected": ["defaultMode": 0o644, "sources": sources]]
+  }
+
+  /// The volume for the token that the webhook issues. Only the sidecar mounts it.
+  var state: JSONValue {
+    ["name": .string(stateName), "emptyDir": ["medium": "Memory", "sizeLimit": "1Mi"]]
   }
 
   // MARK: - Mounts
@@ -57,6 +65,9 @@ struct SidecarVolumes {
     Self.readOnlyMount(of: secretName, at: SidecarSettings.secretDirectory)
   }
   var tokenMount: JSONValue { Self.readOnlyMount(of: tokenName, at: StoreRoute.tokenDirectory) }
+  var stateMount: JSONValue {
+    ["name": .string(stateName), "mountPath": .string(StoreRoute.stateDirectory)]
+  }
 
   var resolverMount: JSONValue {
     [

@@ -12,6 +12,9 @@ package struct StoreRoute: Sendable {
   /// Where the projected service account token is mounted in the sidecar.
   static let tokenDirectory = "/var/run/secrets/hippocampus-store"
   static let tokenFileName = "token"
+  static let authorityFileName = "ca.crt"
+  /// Where the sidecar keeps the token that the webhook issues.
+  static let stateDirectory = "/var/run/secrets/hippocampus-state"
 
   package init(address: ListenAddress, serverName: String, trustBundle: String) {
     self.address = address
@@ -23,6 +26,8 @@ package struct StoreRoute: Sendable {
     [
       "--store-address", address.description, "--store-server-name", serverName,
       "--store-token-file", "\(Self.tokenDirectory)/\(Self.tokenFileName)",
+      "--store-state-file", "\(Self.stateDirectory)/credentials",
+      "--api-server-ca-file", "\(Self.tokenDirectory)/\(Self.authorityFileName)",
     ]
   }
 }

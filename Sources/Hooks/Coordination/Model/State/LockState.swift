@@ -6,12 +6,25 @@ package struct LockState: KeyState {
     let token: Token
     var holder: Holder
     var renewal: Renewal
+    /// The IDs of the tokens that may renew the lock directly, the newest last.
+    var tokenIDs: [String]?
+
+    /// - Parameter earlierIDs: A few are kept. The sidecar may have missed the response that brought
+    ///   its next token, and a request with its previous one may arrive late.
+    init(token: Token, holder: Holder, renewal: Renewal, earlierIDs: [String]? = nil) {
+      self.token = token
+      self.holder = holder
+      self.holder.tokenIDs = []
+      self.renewal = renewal
+      let all = (earlierIDs ?? []).filter { !holder.tokenIDs.contains($0) } + holder.tokenIDs
+      tokenIDs = all.isEmpty ? nil : all.suffix(4)
+    }
   }
 
   /// Nil if the lock is free. It may have expired.
-  private(set) var owner: Owner?
+  var owner: Owner?
   /// The last fencing token that was issued.
-  private var fencingToken: UInt64 = 0
+  private(set) var fencingToken: UInt64 = 0
   var waitQueue = WaitQueueState()
 
   package init() {}
@@ -53,7 +66,9 @@ package struct LockState: KeyState {
   ) -> LockExtension {
     removeExpired(now: now)
     guard isOwned(by: token, podUID: holder.podUID) else { return .notHeld(ownership(now: now)) }
-    owner = Owner(token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl))
+    owner = Owner(
+      token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl),
+      earlierIDs: owner?.tokenIDs)
     return .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
   }
 

@@ -1,6 +1,6 @@
 /// The last renewal of a stored entry, and how long the entry lives after it.
 struct Renewal: Sendable, Equatable, Codable {
-  let at: Timestamp
+  var at: Timestamp
   let ttlMilliseconds: Int
 
   /// - Parameter ttl: Rounded up to whole milliseconds.

@@ -17,6 +17,12 @@ struct Timestamp: Sendable, Equatable, Codable {
     observedAt = now
   }
 
+  /// The event that `earlier` became when its time of day was moved forward.
+  init(_ earlier: Timestamp, movedTo unixMilliseconds: Int, observer: TimestampObserver) {
+    id = "\(unixMilliseconds)\(earlier.id.drop { $0 != "-" })"
+    observedAt = observer.observe(id)
+  }
+
   /// Needs a ``TimestampObserver`` in the decoder's `userInfo`.
   init(from decoder: any Decoder) throws {
     id = try decoder.singleValueContainer().decode(String.self)

@@ -1,7 +1,7 @@
 import Synchronization
 
 /// Assigns a local time to each ``Timestamp`` of a state that is being decoded.
-final class TimestampObserver: Sendable {
+package final class TimestampObserver: Sendable {
   /// The observer's key in a decoder's `userInfo`.
   static let key = CodingUserInfoKey(rawValue: "observer")
 

@@ -46,6 +46,14 @@ extension KubernetesConfiguration {
   /// The directory in which the kubelet mounts a Pod's service account credentials.
   package static let serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
 
+  /// Takes the API server's address from a Pod's environment. Returns nil outside a cluster.
+  package init?(environment: [String: String]) {
+    guard let host = environment["KUBERNETES_SERVICE_HOST"], !host.isEmpty,
+      let port = environment["KUBERNETES_SERVICE_PORT"].flatMap({ Int($0) })
+    else { return nil }
+    self.init(server: HTTPOrigin(usesTLS: true, host: host, port: port))
+  }
+
   /// Returns the in-cluster configuration, with `token` and `ca.crt` from `directory`
   /// (https://kubernetes.io/docs/tasks/run-application/access-api-from-pod).
   ///
@@ -53,12 +61,9 @@ extension KubernetesConfiguration {
   package static func inCluster(
     environment: [String: String], directory: String = serviceAccount, readFile: FileReader
   ) -> KubernetesConfiguration? {
-    guard let host = environment["KUBERNETES_SERVICE_HOST"], !host.isEmpty,
-      let port = environment["KUBERNETES_SERVICE_PORT"].flatMap({ Int($0) }),
+    guard var configuration = KubernetesConfiguration(environment: environment),
       (try? readFile("\(directory)/token")) != nil
     else { return nil }
-    var configuration = KubernetesConfiguration(
-      server: HTTPOrigin(usesTLS: true, host: host, port: port))
     configuration.authorities = .file("\(directory)/ca.crt")
     configuration.token = .file("\(directory)/token")
     return configuration

@@ -21,10 +21,7 @@ package struct PodEventRecorder: Sendable {
   private static let burst = 50
   private static let interval = Duration.milliseconds(100)
 
-  /// The current time as a Kubernetes `MicroTime`, which needs exactly six fractional digits.
-  private var eventTime: String {
-    RFC3339Timestamp.text(unixMilliseconds: time.unixMilliseconds).dropLast() + "000Z"
-  }
+  private var eventTime: String { KubernetesLease.microTime(time.unixMilliseconds) }
 
   /// - Parameters:
   ///   - controller: The reporting controller's name, such as `example.com/controller`.

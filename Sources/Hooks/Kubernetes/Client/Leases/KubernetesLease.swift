@@ -1,19 +1,20 @@
+import Core
 import FoundationEssentials
 import JSON
 
 /// A `coordination.k8s.io/v1` Lease
 /// (https://kubernetes.io/docs/reference/kubernetes-api/cluster-resources/lease-v1/).
 package struct KubernetesLease: Sendable {
-  /// The `spec` of a held Lease. It is written for `kubectl get leases`, and never read.
+  /// The `spec` of a held Lease. Only its `renewTime` is read back.
   package struct Holder: Sendable {
     let identity: String
     let durationSeconds: Int
-    let renewedAt: Date
+    let renewedAt: Int
 
     package init(identity: String, durationSeconds: Int, renewedAtUnixMilliseconds: Int) {
       self.identity = identity
       self.durationSeconds = min(max(durationSeconds, 1), Int(Int32.max))
-      renewedAt = Date(timeIntervalSince1970: Double(renewedAtUnixMilliseconds) / 1000)
+      renewedAt = renewedAtUnixMilliseconds
     }
   }
 
@@ -25,6 +26,8 @@ package struct KubernetesLease: Sendable {
   package private(set) var version: UInt64 = 0
   /// Whether the Lease was deleted and only waits for its finalizers.
   package private(set) var isTerminating = false
+  /// The stored `spec.renewTime`, in Unix milliseconds.
+  package private(set) var renewedAt: Int?
   package var labels: [String: String] = [:]
   package var annotations: [String: String] = [:]
   package var finalizers: [String] = []
@@ -46,6 +49,20 @@ package struct KubernetesLease: Sendable {
     labels = Self.strings(metadata["labels"])
     annotations = Self.strings(metadata["annotations"])
     finalizers = metadata["finalizers"]?.array?.compactMap(\.string) ?? []
+    renewedAt = (try? node.field("spec", "renewTime")?.string).flatMap(Self.unixMilliseconds)
+  }
+
+  /// Formats Unix milliseconds as a `MicroTime`, which needs exactly six fractional digits.
+  static func microTime(_ unixMilliseconds: Int) -> String {
+    RFC3339Timestamp.text(unixMilliseconds: unixMilliseconds).dropLast() + "000Z"
+  }
+
+  /// Parses a `MicroTime` in UTC. A `Date` cannot hold its fraction exactly.
+  private static func unixMilliseconds(_ text: String) -> Int? {
+    guard let date = try? Date(text.prefix(19) + "Z", strategy: .iso8601),
+      let fraction = Int(text.dropFirst(20).prefix(3))
+    else { return nil }
+    return max(Int(date.timeIntervalSince1970) * 1000 + fraction, 0)
   }
 
   private static func strings(_ value: JSONValue?) -> [String: String] {
@@ -79,10 +96,7 @@ package struct KubernetesLease: Sendable {
       lease.object("spec") { spec in
         spec.field("holderIdentity", holder.identity)
         spec.field("leaseDurationSeconds", holder.durationSeconds)
-        // A MicroTime needs exactly six fractional digits.
-        let time = Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(
-          holder.renewedAt)
-        spec.field("renewTime", time.dropLast() + "000Z")
+        spec.field("renewTime", Self.microTime(holder.renewedAt))
       }
     }
     return writer.bytes

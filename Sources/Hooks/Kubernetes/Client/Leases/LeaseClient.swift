@@ -12,7 +12,7 @@ package struct LeaseClient: Sendable {
   private let selector: ObjectSelector
 
   /// - Parameter label: The label selector of lists and watches.
-  package init(_ client: KubernetesClient, namespace: String, label: String) {
+  package init(_ client: KubernetesClient, namespace: String, label: String = "") {
     self.client = client
     path = "/apis/coordination.k8s.io/v1/namespaces/\(PercentEncoding.encode(namespace))/leases"
     selector = ObjectSelector(path: path, label: label)
@@ -35,6 +35,23 @@ package struct LeaseClient: Sendable {
   package func update(_ lease: KubernetesLease) async throws(KubernetesError) -> KubernetesLease {
     try decode(
       await client.perform(.init(method: .PUT, target: path(of: lease.name), body: lease.encoded)))
+  }
+
+  /// Sets only `spec.renewTime`, with `token` instead of the client's own credentials.
+  ///
+  /// - Parameter unixMilliseconds: From 0 to the year 9999.
+  /// - Returns: The Lease after the change.
+  package func renew(
+    _ name: String, at unixMilliseconds: Int, token: String, isDryRun: Bool = false
+  ) async throws(KubernetesError) -> KubernetesLease {
+    let patch: JSONValue = [
+      "spec": ["renewTime": .string(KubernetesLease.microTime(unixMilliseconds))]
+    ]
+    return try decode(
+      await client.perform(
+        .init(
+          method: .PATCH, target: path(of: name) + (isDryRun ? "?dryRun=All" : ""),
+          body: patch.encoded, contentType: "application/merge-patch+json", token: token)))
   }
 
   /// Deletes a Lease. The error is `conflict` or `notFound` if it changed since it was read.

@@ -2,40 +2,15 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// The Pod that a service account token is bound to.
-package struct PodIdentity: Sendable, Hashable {
-  package let namespace: String
-  package let uid: String
-
-  package init(namespace: String, uid: String) {
-    self.namespace = namespace
-    self.uid = uid
-  }
-
-  /// Reads the status of a TokenReview. Returns nil unless the token is valid for `audience` and
-  /// bound to a Pod.
-  init?(reviewStatus status: JSONValue, audience: String) {
-    // An authenticator that does not know audiences accepts a token without confirming them.
-    guard status["authenticated"]?.bool == true,
-      status["audiences"]?.array?.contains(.string(audience)) == true,
-      let name = status["user"]?["username"]?.string?.split(separator: ":"), name.count == 4,
-      name.starts(with: ["system", "serviceaccount"]),
-      let uid = status["user"]?["extra"]?["authentication.kubernetes.io/pod-uid"]?.array?.first?
-        .string
-    else { return nil }
-    self.init(namespace: String(name[2]), uid: uid)
-  }
-}
-
 /// The calls with which a webhook tells Pods where it is, and learns which Pod is calling.
 extension KubernetesClient {
   /// Verifies a service account token with a TokenReview
   /// (https://kubernetes.io/docs/reference/kubernetes-api/authentication-resources/token-review-v1).
   ///
-  /// - Returns: Nil unless the token is valid for `audience` and bound to a Pod.
+  /// - Returns: Nil unless the token is valid for `audience`.
   package func review(
     token: String, audience: String
-  ) async throws(KubernetesError) -> PodIdentity? {
+  ) async throws(KubernetesError) -> TokenUser? {
     let review: JSONValue = [
       "apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview",
       "spec": ["token": .string(token), "audiences": [.string(audience)]],
@@ -47,7 +22,33 @@ extension KubernetesClient {
     guard let status = (try? JSONValue(parsing: body))?["status"] else {
       throw KubernetesError(.malformed, "the response is not a TokenReview")
     }
-    return PodIdentity(reviewStatus: status, audience: audience)
+    return TokenUser(reviewStatus: status, audience: audience)
+  }
+
+  /// Requests a token of a service account
+  /// (https://kubernetes.io/docs/reference/kubernetes-api/authentication-resources/token-request-v1).
+  ///
+  /// - Parameters:
+  ///   - audiences: If empty, those of the API server.
+  ///   - lifetime: At least 10 minutes. The API server may shorten it.
+  package func requestToken(
+    of serviceAccount: String, in namespace: String, audiences: [String], lifetime: Duration
+  ) async throws(KubernetesError) -> ServiceAccountToken {
+    let request: JSONValue = [
+      "spec": [
+        "audiences": .array(audiences.map(JSONValue.string)),
+        "expirationSeconds": .number(String(lifetime.components.seconds)),
+      ]
+    ]
+    let body = try await perform(
+      Request(
+        method: .POST, target: Self.path("serviceaccounts", serviceAccount, in: namespace) + "/token",
+        body: request.encoded, timeout: .seconds(3)))
+    let text = (try? JSONValue(parsing: body))?["status"]?["token"]?.string
+    guard let token = text.flatMap(ServiceAccountToken.init) else {
+      throw KubernetesError(.malformed, "the response is not a TokenRequest with a JWT")
+    }
+    return token
   }
 
   /// Reads a Service's primary ClusterIP and the number of one of its ports.

@@ -1,0 +1,34 @@
+package import Kubernetes
+package import PodContract
+
+/// The Lease of one lock, as its holder knows it. With it, the holder renews the lock directly at
+/// the API server while the webhook is out of reach.
+///
+/// The webhook stores the ID of the holder's token in the Lease, and replaces it in the write that
+/// changes the holder. An admission policy accepts from that token only a later `renewTime`.
+package struct LockLease: Sendable, Hashable, Codable {
+  let namespace: String
+  let name: String
+
+  /// Renews the lock for the TTL of its last extension.
+  ///
+  /// - Parameters:
+  ///   - lock: The token of the lock that the caller holds.
+  ///   - unixMilliseconds: Must be later than the previous renewal.
+  ///   - token: The service account token that the webhook issued.
+  ///   - client: Needs no credentials.
+  /// - Returns: The fencing token and the TTL.
+  /// - Throws: If the lock was not renewed, or the outcome is unknown.
+  package func renew(
+    _ lock: Token, at unixMilliseconds: Int, token: String, client: KubernetesClient
+  ) async throws(KubernetesError) -> (fencingToken: UInt64, ttl: Duration) {
+    let lease = try await LeaseClient(client, namespace: namespace)
+      .renew(name, at: unixMilliseconds, token: token)
+    let state = try LeaseLayout<LockState>(keyPrefix: "")
+      .state(of: lease, observer: TimestampObserver { _ in .zero })
+    guard let owner = state.owner, owner.token == lock else {
+      throw KubernetesError(.conflict, "the Lease \(name) has another holder")
+    }
+    return (state.fencingToken, owner.renewal.ttl)
+  }
+}

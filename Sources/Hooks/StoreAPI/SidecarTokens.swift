@@ -1,0 +1,185 @@
+package import Coordination
+package import Core
+import CoreMetrics
+package import Kubernetes
+package import Logging
+import Metrics
+package import PodContract
+import Synchronization
+
+/// Authenticates sidecars with service account tokens.
+///
+/// A sidecar starts with a token of its Pod's service account, which fails if that account is
+/// deleted. So it gets one of the webhook's *sidecar account*, whose audience names the Pod. With
+/// locks, the API server accepts that token too, for ``LockLease`` renewals. Only an admission policy
+/// keeps it from changing every Lease, so each such token is tried against the policy first.
+package final class SidecarTokens: TokenAuthority {
+  /// Who the webhook is, and how long its tokens last.
+  package struct Settings: Sendable {
+    let identity: HookIdentity
+    let namespace: String
+    let service: String
+    let lifetime: Duration
+
+    /// - Parameter service: The webhook's Service. The sidecar account is `<service>-sidecar`.
+    package init(identity: HookIdentity, namespace: String, service: String, lifetime: Duration) {
+      self.identity = identity
+      self.namespace = namespace
+      self.service = service
+      self.lifetime = lifetime
+    }
+
+    /// The audience of the tokens that the kubelet projects.
+    package var serverName: String { "\(service).\(namespace).svc" }
+    var account: String { "\(service)-sidecar" }
+  }
+
+  /// Which tokens can be issued.
+  private struct Status: Equatable {
+    var canIssue = false
+    /// The API server's audiences, or none unless the policy is enforced.
+    var apiAudiences: [String] = []
+    /// Why tokens lack an ability.
+    var problem: String?
+  }
+
+  private let settings: Settings
+  private let client: KubernetesClient
+  private let locks: LeaseLockStore?
+  private let time: any TimeSource
+  private let logger: Logger
+  private let status = Mutex(Status())
+  private let isHealthy = Gauge(label: "sidecar_tokens_available")
+
+  /// Issues no tokens until ``probe()`` has run.
+  ///
+  /// - Parameter locks: The store whose holders may renew directly; nil for permits.
+  package init(
+    _ settings: Settings, client: KubernetesClient, locks: LeaseLockStore?, time: any TimeSource,
+    logger: Logger
+  ) {
+    self.settings = settings
+    self.client = client
+    self.locks = locks
+    self.time = time
+    self.logger = logger
+  }
+
+  // MARK: Verifying
+
+  package func review(_ text: String) async throws -> AdmittedPod? {
+    let token = ServiceAccountToken(text)
+    let prefix = settings.serverName + "/"
+    let podAudience = token?.audiences.first { $0.hasPrefix(prefix) }
+    guard
+      let user = try await client.review(token: text, audience: podAudience ?? settings.serverName)
+    else { return nil }
+    guard let podAudience else {
+      guard let reference = user.pod, let pod = try await client.pod(reference),
+        try pod.annotation(settings.identity.guardAnnotation) == "true"
+      else { return nil }
+      return try admitted(pod)
+    }
+    // Any tenant can request any audience for its own service accounts.
+    let parts = podAudience.dropFirst(prefix.count).split(separator: "/").map(String.init)
+    guard user.namespace == settings.namespace, user.serviceAccount == settings.account,
+      parts.count == 3,
+      let pod = try await client.pod(.init(namespace: parts[0], name: parts[1], uid: parts[2]))
+    else { return nil }
+    var result = try admitted(pod)
+    result?.issuedToken = token
+    return result
+  }
+
+  /// Reads the key from the sidecar's arguments, which cannot change. If another webhook has wrapped
+  /// them, the annotation is used.
+  private func admitted(_ pod: KubernetesPod) throws -> AdmittedPod? {
+    guard let arguments = try pod.arguments(ofContainer: settings.identity.containerName),
+      let key = try SidecarSettings(containerArguments: arguments)?.key.key
+        ?? pod.annotation(settings.identity.keyAnnotation)
+    else { return nil }
+    return AdmittedPod(pod.reference, key: .init(namespace: pod.reference.namespace, key: key))
+  }
+
+  // MARK: Issuing
+
+  package func credentials(for pod: AdmittedPod, deadline: Duration) async -> SidecarCredentials {
+    let status = status.withLock { $0 }
+    var new: ServiceAccountToken?
+    if status.canIssue, !isGood(pod.issuedToken, status) {
+      new = try? await withDeadline(.now + (deadline - time.now)) {
+        try await self.issue(for: pod.reference, apiAudiences: status.apiAudiences)
+      }
+    }
+    var credentials = SidecarCredentials()
+    credentials.token = new?.text
+    // A token with a single audience is not for the API server.
+    let renewers = [pod.issuedToken, new].compactMap(\.self).filter { $0.audiences.count > 1 }
+    if !renewers.isEmpty {
+      credentials.tokenIDs = renewers.compactMap(\.id)
+      credentials.lease = locks?.lease(of: pod.key)
+      credentials.time = time.unixMilliseconds
+    }
+    return credentials
+  }
+
+  /// A token is replaced after a quarter of its lifetime, so that the rest covers an outage.
+  private func isGood(_ token: ServiceAccountToken?, _ status: Status) -> Bool {
+    guard let token, status.apiAudiences.allSatisfy(token.audiences.contains) else { return false }
+    let issuedAt = token.validity.lowerBound
+    return time.unixSeconds < issuedAt + (token.validity.upperBound - issuedAt) / 4
+  }
+
+  private func issue(
+    for pod: PodReference, apiAudiences: [String]
+  ) async throws(KubernetesError) -> ServiceAccountToken? {
+    let audience = "\(settings.serverName)/\(pod.namespace)/\(pod.name)/\(pod.uid)"
+    let token = try await requestToken(audiences: [audience] + apiAudiences)
+    guard !apiAudiences.isEmpty, let problem = try await locks?.policyProblem(for: token) else {
+      return token
+    }
+    update(Status(canIssue: true, problem: problem))
+    return nil
+  }
+
+  private func requestToken(
+    audiences: [String]
+  ) async throws(KubernetesError) -> ServiceAccountToken {
+    try await client.requestToken(
+      of: settings.account, in: settings.namespace, audiences: audiences,
+      lifetime: settings.lifetime)
+  }
+
+  /// Finds out which tokens can be issued, and logs a change. An outage changes nothing.
+  package func probe() async {
+    do throws(KubernetesError) {
+      let token = try await requestToken(audiences: [])
+      guard let locks else { return update(Status(canIssue: true)) }
+      let problem =
+        token.id == nil
+        ? "the API server's tokens have no ID (the feature ServiceAccountTokenJTI)"
+        : try await locks.policyProblem(for: token)
+      update(
+        Status(
+          canIssue: true, apiAudiences: problem == nil ? token.audiences : [], problem: problem))
+    } catch {
+      let isRefusal = error.kind == .forbidden || error.kind == .notFound
+      if isRefusal { update(Status(problem: error.message)) }
+    }
+  }
+
+  private func update(_ new: Status) {
+    isHealthy.record(new.problem == nil ? 1 : 0)
+    let old = status.withLock { status in
+      defer { status = new }
+      return status
+    }
+    guard new != old else { return }
+    guard let problem = new.problem else { return logger.notice("sidecar tokens can be issued") }
+    logger.error(
+      new.canIssue
+        ? "holders cannot renew their locks without the webhook"
+        : "sidecar tokens cannot be issued",
+      metadata: ["reason": "\(problem)"])
+  }
+}
