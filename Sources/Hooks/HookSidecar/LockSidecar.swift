@@ -55,7 +55,9 @@ final class LockSidecar: PodSidecar {
 
   func run() async throws {
     try await runtime.run(
-      hold: { try await self.hold() }, release: { try await self.release(deadline: $0) })
+      hold: { try await self.hold() },
+      hasWaiter: { try await !self.store.inspect(self.key, deadline: $0).waiters.isEmpty },
+      release: { try await self.release(deadline: $0) })
   }
 
   func routes(registry: PrometheusRegistry) -> MonitorRoutes {

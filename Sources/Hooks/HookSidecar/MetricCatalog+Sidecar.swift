@@ -12,6 +12,7 @@ extension MetricCatalog {
     "lock_renewal_failures_total": "Renewals that failed with a store error.",
     "lock_direct_renewals_total": "Renewals at the API server, because the webhook failed.",
     "lock_released_total": "Locks released.",
+    "lock_given_up_total": "Locks passed to a waiting Pod, because the application could not run.",
     "lock_lost_total": "Locks lost, by reason.",
     "lock_sidecar_crashes_total": "Sidecar restarts while the application was running.",
     "lock_time_left_seconds": "Time until the lock would have expired, at each renewal.",
@@ -21,6 +22,8 @@ extension MetricCatalog {
     "permit_heartbeat_failures_total": "Heartbeats that failed with a store error.",
     "permit_lost_total": "Permits lost because they were reclaimed.",
     "permit_released_total": "Permits released.",
+    "permit_given_up_total":
+      "Permits passed to a waiting Pod, because the application could not run.",
     "permit_sidecar_crashes_total": "Sidecar restarts while the application was running.",
   ]
 }

@@ -57,7 +57,9 @@ final class PermitSidecar: PodSidecar {
 
   func run() async throws {
     try await runtime.run(
-      hold: { try await self.hold() }, release: { try await self.release(deadline: $0) })
+      hold: { try await self.hold() },
+      hasWaiter: { try await self.store.counts(self.key, deadline: $0).waiting > 0 },
+      release: { try await self.release(deadline: $0) })
   }
 
   func routes(registry: PrometheusRegistry) -> MonitorRoutes {

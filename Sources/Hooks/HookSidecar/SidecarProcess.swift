@@ -47,7 +47,10 @@ struct SidecarProcess {
       time: SystemTime(), logger: logger)
     let sidecar = makeSidecar(
       SidecarEffects(
-        supervisors: supervisors, didStart: ResidentCode.release,
+        supervisors: supervisors,
+        readPodInfo: { file in
+          (try? SmallFile.read(file.path, limit: 1024)).map { String(decoding: $0, as: UTF8.self) }
+        }, didStart: ResidentCode.release,
         setTerminationMessage: { Self.writeTerminationMessage($0) }))
     let routes = sidecar.routes(registry: telemetry.registry)
     let probes = try MonitorServer(

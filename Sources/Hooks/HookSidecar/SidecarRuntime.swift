@@ -39,6 +39,7 @@ struct SidecarRuntime: Sendable {
   private let store: any WaitQueueStore
   private let acquisitions: Counter
   private let releases: Counter
+  private let timesGivenWay: Counter
 
   init(
     _ resource: ResourceKind, configuration: SidecarConfiguration, store: any WaitQueueStore,
@@ -58,6 +59,7 @@ struct SidecarRuntime: Sendable {
     held = Gauge(label: "\(resource)_held")
     acquisitions = Counter(label: "\(resource)_acquired_total")
     releases = Counter(label: "\(resource)_released_total")
+    timesGivenWay = Counter(label: "\(resource)_given_up_total")
   }
 
   var supervision: Supervision { Supervision(supervisors: effects.supervisors, time: time) }
@@ -72,17 +74,33 @@ struct SidecarRuntime: Sendable {
   ///
   /// - Parameters:
   ///   - hold: Acquires and renews the lock or permit until it is cancelled.
+  ///   - hasWaiter: Whether another Pod is in the wait queue.
   ///   - attempt: One attempt to release it. Returns `false` if it was not held.
   func run(
     hold: @escaping @Sendable () async throws -> Void,
+    hasWaiter: @escaping @Sendable (_ deadline: Duration) async throws -> Bool,
     release attempt: @escaping @Sendable (_ deadline: Duration) async throws -> Bool
   ) async throws {
     held.record(0)
+    // A copy of a guarded Pod has its sidecar, but the webhook has not seen it.
+    if let guarded = effects.readPodInfo(.guarded), guarded != "true",
+      effects.supervisors.grant == nil
+    {
+      logger.warning(
+        "the \(resource) is not requested, because the Pod lacks the hook's annotations")
+      try? await gracefulShutdown()
+      return status.beginShutdown()
+    }
+    let turns: @Sendable () async throws -> Void = {
+      // Only the kubelet can tell that the application is failing.
+      guard effects.readPodInfo(.condition) != nil else { return try await hold() }
+      try await takeTurns(hold, hasWaiter: hasWaiter, release: attempt)
+    }
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
-          if configuration.prerequisiteDirectories.isEmpty { return try await hold() }
-          try await supervision.run(hold) { mayRelease in
+          if configuration.prerequisiteDirectories.isEmpty { return try await turns() }
+          try await supervision.run(turns) { mayRelease in
             if mayRelease { await release(attempt) } else { recordNotHeld() }
             let reason = "another hook's lock or permit"
             reportWaiting("after \(reason)", ahead: 0, metadata: ["after": "\(reason)"])
@@ -101,6 +119,37 @@ struct SidecarRuntime: Sendable {
       return logger.warning("\(resource) not released, because an application may still be running")
     }
     await release(attempt)
+  }
+
+  /// Runs `hold`, but gives way to a waiting Pod whenever the application cannot run. Ends only by
+  /// throwing.
+  private func takeTurns(
+    _ hold: @escaping @Sendable () async throws -> Void,
+    hasWaiter: @escaping @Sendable (_ deadline: Duration) async throws -> Bool,
+    release attempt: (_ deadline: Duration) async throws -> Bool
+  ) async throws {
+    let detector = FailureDetector(
+      effects: effects, status: status, time: time, hasWaiter: hasWaiter)
+    var backoff = FailureDetector.backoff
+    while true {
+      let turn = try await withThrowingTaskGroup(of: Duration.self) { group in
+        defer { group.cancelAll() }
+        group.addTask {
+          try await hold()
+          return .zero
+        }
+        group.addTask { try await detector.waitForFailure() }
+        return try await group.next() ?? .zero
+      }
+      if turn >= FailureDetector.backoffResetTime { backoff.reset() }
+      let pause = backoff.next()
+      timesGivenWay.increment()
+      logger.warning("giving way to a waiting Pod, because the application cannot run")
+      if await supervision.revokeAndConfirm() { await release(attempt) } else { recordNotHeld() }
+      reportWaiting(
+        "in \(pause.text), after giving way", ahead: 0, metadata: ["pause": "\(pause.text)"])
+      try await time.sleep(for: pause)
+    }
   }
 
   /// Updates the metrics and clears the termination message that was set while waiting.

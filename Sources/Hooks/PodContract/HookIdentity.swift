@@ -44,6 +44,10 @@ package final class HookIdentity: Sendable {
   package let fencingTokenAnnotation: String
   /// Whether a Pod that waits reports Ready: `ready` or `unready`.
   package let standbyAnnotation: String
+  /// Lets the webhook force-delete the Pod when its node is unreachable and its lock has expired.
+  package let forceDeleteAnnotation: String
+  /// Contains a ``PodCondition``, if the Pod has one.
+  package let conditionLabel: String
   /// Is `true` on a Pod with `standby: ready` while it holds its lock or permit.
   package let holderLabel: String
   /// Marks the admitted Pods, so that the webhook can watch only those.
@@ -76,6 +80,8 @@ package final class HookIdentity: Sendable {
     resolverAnnotation = prefix + "resolv-conf"
     fencingTokenAnnotation = prefix + "fencing-token"
     standbyAnnotation = prefix + "standby"
+    forceDeleteAnnotation = prefix + "force-delete"
+    conditionLabel = prefix + "condition"
     holderLabel = prefix + "holder"
     managedLabel = prefix + "managed"
     lockIDLabel = prefix + "lock-id"
@@ -104,12 +110,13 @@ package final class HookIdentity: Sendable {
   /// Every annotation that this hook reads or writes.
   package var annotations: Set<String> {
     let isLock = guardName == Self.exactlyOne(variant: nil).guardName
-    return [
+    let common: Set = [
       guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
-      unguardedContainersAnnotation, imageCommandsAnnotation,
-      resolvedCommandsAnnotation, resolverAnnotation,
-      isLock ? fencingTokenAnnotation : lengthAnnotation,
+      unguardedContainersAnnotation, imageCommandsAnnotation, resolvedCommandsAnnotation,
+      resolverAnnotation,
     ]
+    return common.union(
+      isLock ? [fencingTokenAnnotation, forceDeleteAnnotation] : [lengthAnnotation])
   }
 
   /// The full name of an annotation or label.

@@ -20,10 +20,12 @@ struct ClusterServices: Sendable {
   /// - Parameters:
   ///   - claimTTL: How long a claim (a lock or permit acquired at admission) lasts if no sidecar
   ///     takes it over.
+  ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
   init?(
     _ cluster: ClusterAccess, identity: HookIdentity,
-    claims: any ClaimProvider, claimTTL: Duration, store: HookStore, replica: String,
+    claims: any ClaimProvider, claimTTL: Duration, store: HookStore, storePorts: [Int],
+    replica: String,
     time: any TimeSource, logger: Logger
   ) {
     guard let client = cluster.makeClient() else {
@@ -34,7 +36,8 @@ struct ClusterServices: Sendable {
     }
     let metrics = ReaperMetrics()
     let reaper = PodReaper(
-      client: client, identity: identity, store: store, replica: replica, metrics: metrics,
+      client: client, identity: identity, store: store, storePorts: storePorts, replica: replica,
+      metrics: metrics,
       time: time, logger: logger)
     let label = identity.lockIDLabel
     claimCollector = OrphanedClaimCollector(

@@ -21,7 +21,17 @@ struct ManagedPod: Sendable, Hashable {
     case stopped
   }
 
+  /// How the Pod can be replaced while its node is unreachable.
+  enum Eviction: Sendable, Hashable {
+    case never
+    /// Its controller replaces it as soon as it is terminating.
+    case graceful
+    /// It must be removed without its kubelet's confirmation.
+    case forced
+  }
+
   let reference: PodReference
+  let node: String?
   let key: NamespacedKey
   /// The public ID of the token that the webhook gave to the sidecar.
   let claimID: String
@@ -32,6 +42,14 @@ struct ManagedPod: Sendable, Hashable {
   let isBeingDeleted: Bool
   /// The container runs that a supervisor ended because the lock or permit was lost.
   let fencedRuns: [ContainerStatus.Termination]
+  let isSidecarRunning: Bool
+  /// Whether another hook's sidecar starts first, and so can keep this one out of the wait queue.
+  let hasPrerequisite: Bool
+  /// Whether its status shows that the application cannot run.
+  let isFailing: Bool
+  /// The value of its condition label.
+  let condition: PodCondition?
+  let eviction: Eviction
 
   /// Returns `nil` if the Pod lacks the hook's key annotation or label.
   init?(_ pod: KubernetesPod, of identity: HookIdentity) throws(JSONError) {
@@ -39,6 +57,7 @@ struct ManagedPod: Sendable, Hashable {
       let claimID = try pod.label(identity.lockIDLabel)
     else { return nil }
     reference = pod.reference
+    node = pod.node
     self.key = NamespacedKey(namespace: pod.reference.namespace, key: key)
     self.claimID = claimID
     isStandbyReady = try pod.annotation(identity.standbyAnnotation) == "ready"
@@ -63,6 +82,24 @@ struct ManagedPod: Sendable, Hashable {
     fencedRuns = pod.containers.compactMap(\.latestTermination).filter {
       $0.exitCode == SupervisorDirectory.fencedExitCode && directory.isFencedMessage($0.message)
     }
+    isSidecarRunning = sidecar?.state == .running
+    let arguments = try pod.arguments(ofContainer: identity.containerName) ?? []
+    hasPrerequisite =
+      SidecarSettings(containerArguments: arguments)?.prerequisiteDirectories.isEmpty == false
+    isFailing = try pod.cannotRun(under: identity.supervisorPath)
+    condition = try pod.label(identity.conditionLabel).flatMap(PodCondition.init)
+    eviction = try Self.eviction(of: pod, identity)
+  }
+
+  private static func eviction(
+    of pod: KubernetesPod, _ identity: HookIdentity
+  ) throws(JSONError) -> Eviction {
+    guard let controller = try pod.controllerKind(),
+      try !pod.toleratesForever(KubernetesNode.unreachableTaint)
+    else { return .never }
+    if try pod.annotation(identity.forceDeleteAnnotation) == "true" { return .forced }
+    // A StatefulSet waits until the Pod is gone.
+    return controller == "StatefulSet" || pod.isBeingDeleted ? .never : .graceful
   }
 
   /// Whether a lock or permit in the store belongs to this Pod.
@@ -72,41 +109,4 @@ struct ManagedPod: Sendable, Hashable {
     // The holder has a UID, so the sidecar has run. A stage that says otherwise is outdated.
     return podUID == reference.uid && stage != .rejected && stage != .unscheduled
   }
-}
-
-extension KubernetesPod {
-  /// Whether the kubelet has terminated the Pod and no container can run again.
-  ///
-  /// A terminal phase alone is no proof. The Pod garbage collector sets `Failed` for Pods on
-  /// unreachable nodes (`markFailedAndDeletePodWithCondition` in Kubernetes), where a container may
-  /// have restarted since the last status. However, it leaves the conditions unchanged, whereas the
-  /// kubelet updates them.
-  var hasStopped: Bool {
-    guard phase == .succeeded || phase == .failed, !hasNeverRun else { return false }
-    if let readinessReason, readinessReason != "PodCompleted", readinessReason != "PodFailed" {
-      return false
-    }
-    return containers.allSatisfy { container in
-      switch container.state {
-      case .terminated: true
-      case .running: false
-      case .waiting(let hasRun): !hasRun
-      }
-    }
-  }
-
-  /// Whether the kubelet rejected the Pod before any container ran, as for `OutOfcpu`,
-  /// `NodeAffinity` or `UnexpectedAdmissionError`.
-  ///
-  /// `Failed` is terminal, and such a Pod is not rescheduled
-  /// (https://kubernetes.io/docs/tasks/administer-cluster/topology-manager). Only the kubelet sets
-  /// a reason; the Pod garbage collector does not. However, a restarted kubelet reports the same
-  /// status for running Pods while it terminates them
-  /// (https://github.com/kubernetes/kubernetes/issues/123859). This therefore proves that nothing
-  /// runs only if the claim was never taken over, which `ManagedPod.holds(_:_:)` checks.
-  var wasRejectedByKubelet: Bool {
-    phase == .failed && node != nil && reason?.isEmpty == false && hasNeverRun
-  }
-
-  private var hasNeverRun: Bool { containers.allSatisfy { $0.state == .waiting(hasRun: false) } }
 }

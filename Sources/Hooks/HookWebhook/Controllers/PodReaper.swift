@@ -10,7 +10,8 @@ import ServiceLifecycle
 import Synchronization
 
 /// Watches Pods and releases their locks or permits as soon as they have provably stopped. It also
-/// maintains the holder label. Only the elected replica does this.
+/// maintains their labels, publishes Events, and evicts them from dead nodes. Only the elected replica
+/// does this.
 ///
 /// Sidecars normally release on their own. The reaper covers those that were killed or never
 /// started. A forced deletion, a lost node or Pod garbage collection does not prove that a Pod has
@@ -20,18 +21,21 @@ final class PodReaper: Service {
   private let identity: HookIdentity
   private let store: HookStore
   private let election: LeaderElection
-  private let events: PodEventRecorder
+  private let events: PodEventReporter
   private let metrics: ReaperMetrics
   private let time: any TimeSource
   private let logger: Logger
   /// Empty unless this replica is the leader.
   private let tracker: Mutex<PodTracker>
 
-  private static let waitingCheckInterval = Duration.seconds(1)
+  private static let storeTimeout = Duration.seconds(2)
 
-  /// - Parameter replica: The name of this webhook Pod.
+  /// - Parameters:
+  ///   - storePorts: The TCP ports at which sidecars reach the store.
+  ///   - replica: The name of this webhook Pod.
   init(
-    client: KubernetesClient, identity: HookIdentity, store: HookStore, replica: String,
+    client: KubernetesClient, identity: HookIdentity, store: HookStore, storePorts: [Int],
+    replica: String,
     metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
     self.client = client
@@ -43,8 +47,9 @@ final class PodReaper: Service {
     election = LeaderElection(
       store.lockStore, of: identity.name("reaper"), candidate: replica, now: time.unixSeconds,
       time: time, logger: logger)
-    events = PodEventRecorder(
+    let recorder = PodEventRecorder(
       client, controller: identity.name("webhook"), instance: replica, time: time, logger: logger)
+    events = PodEventReporter(recorder: recorder, resource: store.resource, storePorts: storePorts)
     tracker = Mutex(PodTracker(identity))
   }
 
@@ -52,7 +57,7 @@ final class PodReaper: Service {
     metrics.leading.record(0)
     try? await cancelWhenGracefulShutdown {
       try await withThrowingTaskGroup(of: Void.self) { group in
-        group.addTask { try await self.events.run() }
+        group.addTask { try await self.events.recorder.run() }
         group.addTask { try await self.election.run { try await self.lead() } }
         defer { group.cancelAll() }
         try await group.next()
@@ -77,7 +82,12 @@ final class PodReaper: Service {
       group.addTask { try await self.watch(releasingTo: releases) }
       group.addTask { try await releases.run() }
       group.addTask { try await self.labelHolders() }
-      group.addTask { try await self.reportWaitingPods() }
+      group.addTask { try await self.every(.seconds(1)) { _ in await self.reportWaitingPods() } }
+      group.addTask { try await self.every(.seconds(1)) { await self.labelFailingPods($0) } }
+      if case .locks = store { group.addTask { try await self.evictFromDeadNodes() } }
+      if let leases = store.lockLeases {
+        group.addTask { try await self.every(.seconds(5)) { await self.revokeTokens(leases, $0) } }
+      }
       defer { group.cancelAll() }
       try await group.next()
     }
@@ -96,7 +106,7 @@ final class PodReaper: Service {
         for action in actions {
           switch action {
           case .release(let pod): releases.add(pod)
-          case .report(let pod, let kind): report(kind, pod)
+          case .report(let pod, let kind): events.report(kind, pod)
           }
         }
       } catch {
@@ -110,7 +120,7 @@ final class PodReaper: Service {
     logger.notice(
       "released the lock or permit of a stopped Pod",
       metadata: ["key": "\(pod.key)", "pod": "\(pod.reference.name)"])
-    report(.released, pod)
+    events.report(.released, pod)
   }
 
   private func labelHolders() async throws {
@@ -122,30 +132,78 @@ final class PodReaper: Service {
     try await labeler.run { tracker.withLock { $0.labelCandidates(now: time.now) } }
   }
 
-  private func reportWaitingPods() async throws {
+  /// Passes all Pods to `body` at intervals, until the task is cancelled.
+  private func every(_ interval: Duration, _ body: ([ManagedPod]) async -> Void) async throws {
     while true {
-      try await time.sleep(for: Self.waitingCheckInterval)
-      for pod in tracker.withLock({ $0.waiting(now: time.now) }) { report(.waiting, pod) }
+      try await time.sleep(for: interval)
+      if let pods = tracker.withLock({ $0.pods }) { await body(pods) }
     }
   }
 
-  /// Publishes a Kubernetes Event for the Pod.
-  private func report(_ kind: PodTracker.EventKind, _ pod: ManagedPod) {
-    let noun = store.resource.rawValue
-    let name = noun.prefix(1).uppercased() + noun.dropFirst()
-    let subject = "\(noun) for \(pod.key)"
-    let (reason, action, note) =
-      switch kind {
-      case .acquired:
-        ("\(name)Acquired", "Start", "Acquired the \(subject); starting the application.")
-      case .released: ("\(name)Released", "Release", "Released the \(subject).")
-      case .lost: ("\(name)Lost", "Restart", "Lost the \(subject); stopping containers.")
-      case .waiting:
-        ("WaitingFor\(name)", "Wait", "Waiting for a \(subject) before starting the application.")
+  private func reportWaitingPods() async {
+    await concurrentForEach(tracker.withLock { $0.waiting(now: time.now) }) { [self] pod in
+      // `StoreMonitor` reports an outage, and the Pod is checked again.
+      guard let role = try? await store.role(of: pod, deadline: time.now + Self.storeTimeout),
+        let kind = tracker.withLock({ $0.explainWait(of: pod, role: role) })
+      else { return }
+      events.report(kind, pod)
+    }
+  }
+
+  /// Tells sidecars whether their applications cannot run, so that holders can give way.
+  private func labelFailingPods(_ pods: [ManagedPod]) async {
+    let mislabeled = pods.filter {
+      ($0.stage == .starting || $0.stage == .started) && !$0.isBeingDeleted
+        && $0.isFailing != ($0.condition == .failing)
+    }
+    await concurrentForEach(mislabeled) { [self] pod in
+      do {
+        try await label(pod, pod.isFailing ? .failing : nil)
+      } catch {
+        metrics.labelFailures.increment()
+        logger.warning(
+          "could not update the condition label",
+          metadata: ["pod": "\(pod.reference.name)", "reason": "\(error)"])
       }
-    events.report(
-      PodEvent(
-        pod.reference, reason: reason, action: action,
-        severity: kind == .lost ? .warning : .normal, note: note))
+    }
+  }
+
+  private func label(_ pod: ManagedPod, _ condition: PodCondition?) async throws {
+    try await client.setLabel(identity.conditionLabel, to: condition?.rawValue, of: pod.reference)
+  }
+
+  private func evictFromDeadNodes() async throws {
+    let evictor = DeadNodeEvictor(store, time: time, logger: logger) { [self] pod in
+      // The admission policy reads the Nodes only for Pods with this label, and requires it.
+      try await label(pod, .unreachable)
+      try await client.delete(pod.reference, isForced: pod.eviction == .forced)
+      metrics.evicted.increment()
+      logger.notice(
+        "evicted a Pod from an unreachable node",
+        metadata: ["key": "\(pod.key)", "pod": "\(pod.reference.name)"])
+      events.report(.evicted, pod)
+    }
+    let nodes = Reflector<KubernetesNode>(client, time: time, logger: logger) {
+      self.metrics.watchFailures.increment()
+    }
+    async let watching: Void = nodes.run { evictor.apply($0) }
+    try await every(.seconds(2)) { await evictor.evictExpired(of: $0) }
+    try await watching
+  }
+
+  /// Keeps a force-deleted Pod whose containers still run from renewing its lock at the API server.
+  private func revokeTokens(_ leases: LeaseLockStore, _ pods: [ManagedPod]) async {
+    let known = Set(pods.map(\.reference.uid))
+    let unknown = leases.directRenewers.filter { !known.contains($0.pod.uid) }
+    await concurrentForEach(unknown) { [self] key, pod in
+      do {
+        guard try await client.pod(pod) == nil else { return }
+        try await leases.revokeTokens(key, podUID: pod.uid, deadline: time.now + Self.storeTimeout)
+      } catch {
+        logger.warning(
+          "could not revoke the tokens of a deleted Pod",
+          metadata: ["key": "\(key)", "reason": "\(error)"])
+      }
+    }
   }
 }

@@ -1,4 +1,5 @@
 import Coordination
+import HookStatus
 import JSON
 import Kubernetes
 import PodContract
@@ -18,14 +19,24 @@ struct PodTracker: Sendable {
     case acquired
     case lost
     case waiting
+    /// The sidecar runs, but the store does not know it.
+    case cutOff
+    /// The Pod has passed its lock or permit on, because its application could not run.
+    case gaveWay
     case released
+    case evicted
   }
 
   private struct TrackedPod {
     var pod: ManagedPod
-    /// When this replica first saw the Pod in its current stage.
+    /// When this replica first saw the Pod in its current stage, or last looked for it in the store.
     var since: Duration
+    /// Whether the reason why it waits has been found.
     var isReported = false
+    /// How often in a row the store did not know the Pod.
+    var absences = 0
+    /// Whether the application has failed by itself since the Pod last got its lock or permit.
+    var hasCrashed = false
     /// When this replica last saw the Pod change.
     var changedAt: Duration
     /// When the containers exited after the most recent loss, as the kubelet reported it.
@@ -37,9 +48,14 @@ struct PodTracker: Sendable {
     mutating func update(_ next: ManagedPod, now: Duration) -> Bool {
       defer { pod = next }
       if next != pod { changedAt = now }
-      if next.stage != pod.stage {
+      if next.stage != pod.stage || next.isSidecarRunning != pod.isSidecarRunning {
         since = now
         isReported = false
+        absences = 0
+      }
+      if next.stage == .started {
+        hasCrashed =
+          next.fencedRuns.isEmpty && (next.isFailing || hasCrashed && pod.stage == .started)
       }
       // One loss stops several containers, which the kubelet may report one by one. Only a run that
       // started after the previous loss shows a new one.
@@ -58,10 +74,14 @@ struct PodTracker: Sendable {
   private var podsByUID: [String: TrackedPod] = [:]
   /// During a relist, the UIDs that have not been seen yet.
   private var missing: Set<String>?
+  private var isListed = false
 
   init(_ identity: HookIdentity) { self.identity = identity }
 
   var count: Int { podsByUID.count }
+
+  /// All Pods, or `nil` until a list is complete.
+  var pods: [ManagedPod]? { isListed ? podsByUID.values.map(\.pod) : nil }
 
   /// Applies one watch event and returns the actions to perform.
   mutating func apply(_ change: PodWatch.Change, now: Duration) throws(JSONError) -> [Action] {
@@ -74,6 +94,7 @@ struct PodTracker: Sendable {
       // their grants expire.
       for uid in missing ?? [] { podsByUID[uid] = nil }
       missing = nil
+      isListed = true
       return []
     case .upserted(let pod):
       missing?.remove(pod.reference.uid)
@@ -105,17 +126,39 @@ struct PodTracker: Sendable {
     return actions
   }
 
-  /// The Pods that are waiting for a lock or permit. Each is returned only once.
+  /// The Pods whose sidecars have been waiting for a while, for an unknown reason. Pass what the
+  /// store says about each to ``explainWait(of:role:)``.
   mutating func waiting(now: Duration) -> [ManagedPod] {
     var pods: [ManagedPod] = []
     for (uid, tracked) in podsByUID
-    where tracked.pod.stage == .starting && !tracked.isReported
+    where tracked.pod.stage == .starting && tracked.pod.isSidecarRunning && !tracked.isReported
       && !tracked.pod.isBeingDeleted && now - tracked.since >= Self.waitingThreshold
     {
-      podsByUID[uid]?.isReported = true
+      podsByUID[uid]?.since = now
       pods.append(tracked.pod)
     }
     return pods
+  }
+
+  /// Returns the Event to publish for a waiting Pod, if any.
+  mutating func explainWait(of pod: ManagedPod, role: HookStore.Role) -> EventKind? {
+    guard var tracked = podsByUID[pod.reference.uid], tracked.pod.stage == .starting else {
+      return nil
+    }
+    defer { podsByUID[pod.reference.uid] = tracked }
+    switch role {
+    case .holder: return nil
+    case .absent where tracked.hasCrashed:
+      tracked.isReported = true
+      return .gaveWay
+    case .absent where !pod.hasPrerequisite, .claimant where !pod.hasPrerequisite:
+      // A sidecar on a busy node can be slow to start.
+      tracked.absences += 1
+      return tracked.absences > 1 ? .cutOff : nil
+    case .waiter, .absent, .claimant:
+      tracked.isReported = true
+      return .waiting
+    }
   }
 
   /// The Pods that have the holder label or may get it. Empty during a list, when a Pod whose label

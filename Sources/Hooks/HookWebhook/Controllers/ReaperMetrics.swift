@@ -26,6 +26,7 @@ struct ReaperMetrics: Sendable {
   let pods = Gauge(label: "reaper_pods")
   let watchFailures = Counter(label: "reaper_watch_failures_total")
   let labelFailures = Counter(label: "reaper_label_failures_total")
+  let evicted = Counter(label: "reaper_evicted_total")
   private let released = Dictionary(
     uniqueKeysWithValues: Cause.allCases.map {
       ($0, Counter(label: "reaper_released_total", dimensions: [("cause", $0.rawValue)]))
@@ -36,8 +37,9 @@ struct ReaperMetrics: Sendable {
   static let helpTexts = [
     "reaper_leading": "1 while this replica is the reaper's leader.",
     "reaper_pods": "Pods with the sidecar that this replica tracks.",
-    "reaper_watch_failures_total": "Failed Pod list and watch requests.",
-    "reaper_label_failures_total": "Failed requests to add or remove a Pod's holder label.",
+    "reaper_watch_failures_total": "Failed requests to list or watch Pods and Nodes.",
+    "reaper_label_failures_total": "Failed requests to change a Pod's holder or condition label.",
+    "reaper_evicted_total": "Pods deleted from unreachable nodes after their locks had expired.",
     "reaper_released_total": "Locks and permits that the reaper released before expiry, by cause.",
   ]
 }

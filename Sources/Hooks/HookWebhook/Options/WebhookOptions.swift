@@ -57,8 +57,8 @@ package struct WebhookOptions: ParsableArguments, Sendable {
   @Flag(
     "enable-reaper",
     help: """
-      Watch Pods. This releases the locks and permits of stopped Pods early, records Events and \
-      labels holders.
+      Watch Pods. This releases the locks and permits of stopped Pods early, records Events, \
+      labels holders, lets failing holders give way, and evicts Pods from dead nodes.
       """)
   var isReaperEnabled = false
 

@@ -74,7 +74,8 @@ package struct WebhookProcess {
       options.isReaperEnabled
       ? ClusterServices(
         cluster, identity: identity, claims: claims, claimTTL: claimTTL, store: store,
-        replica: replica, time: time, logger: logger) : nil
+        storePorts: api == nil ? template.storePorts : [options.storePort], replica: replica,
+        time: time, logger: logger) : nil
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,
       claimCollector: reaper?.claimCollector, images: images, canLabelHolders: reaper != nil,

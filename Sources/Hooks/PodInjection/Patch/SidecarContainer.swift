@@ -109,7 +109,7 @@ struct SidecarContainer {
     var mounts: [JSONValue] = []
     if template.secret != nil { mounts.append(volumes.secretMount) }
     if template.storeRoute != nil { mounts += [volumes.tokenMount, volumes.stateMount] }
-    mounts.append(volumes.writableGrantMount)
+    mounts += [volumes.writableGrantMount, volumes.podInfoMount]
     mounts += plan.prerequisites.map(SidecarVolumes.grantMount(ofSidecar:))
     if plan.resolverConfiguration != nil { mounts.append(volumes.resolverMount) }
     return mounts

@@ -268,7 +268,7 @@ package struct SidecarInjection {
     var required: [JSONValue] = []
     if let secret = template.secret { required.append(volumes.secret(secret)) }
     if let route = template.storeRoute { required += [volumes.token(for: route), volumes.state] }
-    required.append(volumes.grant)
+    required += [volumes.grant, volumes.podInfo]
     if plan.resolverConfiguration != nil { required.append(volumes.resolver) }
     return required
   }

@@ -11,6 +11,7 @@ struct SidecarVolumes {
   var secretName: String { "\(identity.containerName)-secret" }
   private var tokenName: String { "\(identity.containerName)-token" }
   private var stateName: String { "\(identity.containerName)-state" }
+  private var podInfoName: String { "\(identity.containerName)-pod" }
   private var resolverName: String { "\(identity.containerName)-dns" }
 
   /// The names of the volumes that are removed from a Pod that no longer needs them.
@@ -27,11 +28,26 @@ struct SidecarVolumes {
   /// The volume that provides the sidecar's `/etc/resolv.conf` from an annotation.
   var resolver: JSONValue {
     let field = "metadata.annotations['\(identity.resolverAnnotation)']"
-    let item: JSONValue = [
-      "path": .string(Self.resolverFileName),
-      "fieldRef": ["apiVersion": "v1", "fieldPath": .string(field)],
-    ]
-    return ["name": .string(resolverName), "downwardAPI": ["defaultMode": 0o644, "items": [item]]]
+    return Self.downwardAPI(resolverName, [(Self.resolverFileName, field)])
+  }
+
+  /// The volume with each ``PodInfoFile``.
+  var podInfo: JSONValue {
+    Self.downwardAPI(
+      podInfoName,
+      [
+        (PodInfoFile.guarded.rawValue, "metadata.annotations['\(identity.guardAnnotation)']"),
+        (PodInfoFile.condition.rawValue, "metadata.labels['\(identity.conditionLabel)']"),
+      ])
+  }
+
+  private static func downwardAPI(_ name: String, _ files: [(name: String, field: String)])
+    -> JSONValue
+  {
+    let items: [JSONValue] = files.map {
+      ["path": .string($0.name), "fieldRef": ["apiVersion": "v1", "fieldPath": .string($0.field)]]
+    }
+    return ["name": .string(name), "downwardAPI": ["defaultMode": 0o644, "items": .array(items)]]
   }
 
   /// The volume with the store's credentials from the Secret `name`.
@@ -64,6 +80,7 @@ struct SidecarVolumes {
   var secretMount: JSONValue {
     Self.readOnlyMount(of: secretName, at: SidecarSettings.secretDirectory)
   }
+  var podInfoMount: JSONValue { Self.readOnlyMount(of: podInfoName, at: PodInfoFile.directory) }
   var tokenMount: JSONValue { Self.readOnlyMount(of: tokenName, at: StoreRoute.tokenDirectory) }
   var stateMount: JSONValue {
     ["name": .string(stateName), "mountPath": .string(StoreRoute.stateDirectory)]

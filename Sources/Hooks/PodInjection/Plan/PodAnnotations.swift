@@ -98,6 +98,9 @@ package struct PodAnnotations: Sendable, Hashable {
       throw PodRefusal(.invalidStandby, "standby must be \"ready\" or \"unready\"")
     }
     self.standby = standby
+    guard Bool(try text(identity.forceDeleteAnnotation) ?? "false") != nil else {
+      throw PodRefusal(.invalidAnnotation, "force-delete must be \"true\" or \"false\"")
+    }
     policy = try Self.policy(text(identity.policyAnnotation), standby: standby)
     let names = try text(identity.unguardedContainersAnnotation) ?? ""
     unguardedContainers = Set(names.split { $0 == "," || $0.isWhitespace }.map(String.init))

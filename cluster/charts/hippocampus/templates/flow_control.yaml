@@ -47,5 +47,10 @@ spec:
           resources: [tokenreviews]
           verbs: [create]
           clusterScope: true
+        # A sidecar is authenticated by its token and its Pod.
+        - apiGroups: [""]
+          resources: [pods, serviceaccounts/token]
+          verbs: [get, create]
+          namespaces: ["*"]
 {{- end }}
 {{- end }}

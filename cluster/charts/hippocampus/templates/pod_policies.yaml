@@ -66,7 +66,7 @@ spec:
         command for the current image: replace the Pod, or set command in its manifest
       reason: Forbidden
 ---
-# RBAC cannot limit `patch` to one label. Without this policy, the webhook's service account could
+# RBAC cannot limit `patch` to two labels. Without this policy, the webhook's service account could
 # change the image of any Pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -93,8 +93,8 @@ spec:
       expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
   variables:
-    - name: holder
-      expression: "'{{ .name }}.kaidotio.github.io/holder'"
+    - name: allowed
+      expression: "['{{ .name }}.kaidotio.github.io/holder', '{{ .name }}.kaidotio.github.io/condition']"
     - name: metadata
       expression: dyn(object.metadata)
     - name: oldMetadata
@@ -114,10 +114,10 @@ spec:
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
-        name == variables.holder ||
+        name in variables.allowed ||
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name])))
-      message: {{ .name }} may change only the label {{ .name }}.kaidotio.github.io/holder
+      message: {{ .name }} may change only the labels holder and condition of {{ .name }}.kaidotio.github.io
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

@@ -16,10 +16,19 @@ metadata:
   name: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
 rules:
-  # The reaper watches Pods that have the sidecar. A policy limits `patch` to the holder label.
+  # The reaper watches Pods that have the sidecar. A policy limits `patch` to two labels.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
+  {{- if eq .key "exactlyOne" }}
+  # Policies limit `delete` to guarded Pods on unreachable nodes.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [delete]
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list, watch]
+  {{- end }}
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
@@ -68,6 +77,10 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [get, list, watch, create, update, delete]
+  - apiGroups: [""]
+    resources: [serviceaccounts/token]
+    resourceNames: [{{ .name }}-sidecar]
+    verbs: [create]
   # Sidecars get the Service's ClusterIP, so that they do not depend on DNS.
   - apiGroups: [""]
     resources: [services]

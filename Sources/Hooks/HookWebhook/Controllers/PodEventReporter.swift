@@ -1,0 +1,47 @@
+import Kubernetes
+import PodContract
+
+/// Words the reaper's Kubernetes Events about Pods.
+struct PodEventReporter: Sendable {
+  let recorder: PodEventRecorder
+  let resource: ResourceKind
+  /// The TCP ports at which sidecars reach the store.
+  let storePorts: [Int]
+
+  func report(_ kind: PodTracker.EventKind, _ pod: ManagedPod) {
+    let noun = resource.rawValue
+    let name = noun.prefix(1).uppercased() + noun.dropFirst()
+    let subject = "\(noun) for \(pod.key)"
+    let ports = storePorts.map(String.init).joined(separator: " and ")
+    let (reason, action, note) =
+      switch kind {
+      case .acquired:
+        ("\(name)Acquired", "Start", "Acquired the \(subject); starting the application.")
+      case .released: ("\(name)Released", "Release", "Released the \(subject).")
+      case .lost: ("\(name)Lost", "Restart", "Lost the \(subject); stopping containers.")
+      case .waiting:
+        ("WaitingFor\(name)", "Wait", "Waiting for a \(subject) before starting the application.")
+      case .cutOff:
+        (
+          "StoreUnreachable", "Wait",
+          "The sidecar cannot reach the store to request a \(subject). Allow egress from this Pod "
+            + "to TCP port \(ports), or see the sidecar's log for another cause."
+        )
+      case .gaveWay:
+        (
+          "\(name)GivenUp", "Release",
+          "Passed the \(subject) to a waiting Pod, because the application could not run."
+        )
+      case .evicted:
+        (
+          "NodeUnreachable", "Delete",
+          "Deleted the Pod, because its node is unreachable and the \(subject) has expired."
+        )
+      }
+    let isNormal = [.acquired, .released, .waiting].contains(kind)
+    recorder.report(
+      PodEvent(
+        pod.reference, reason: reason, action: action, severity: isNormal ? .normal : .warning,
+        note: note))
+  }
+}

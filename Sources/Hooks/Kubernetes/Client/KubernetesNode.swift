@@ -1,0 +1,45 @@
+package import Core
+import JSON
+package import Logging
+
+/// The fields of a Node that show whether Kubernetes has given up on it.
+package struct KubernetesNode: Sendable {
+  /// The taint of a node whose kubelet has stopped reporting.
+  package static let unreachableTaint = "node.kubernetes.io/unreachable"
+
+  package let name: String
+  /// Whether it has ``unreachableTaint`` with the effect `NoExecute`. Kubernetes adds that slowly, and
+  /// not at all if most nodes fail together
+  /// (https://kubernetes.io/docs/concepts/architecture/nodes/#rate-limits-on-eviction).
+  package let isUnreachable: Bool
+
+  package init(name: String, isUnreachable: Bool) {
+    self.name = name
+    self.isUnreachable = isUnreachable
+  }
+
+  init(decoding node: JSONNode) throws(KubernetesError) {
+    guard let name = try? node.field("metadata", "name")?.string else {
+      throw KubernetesError(.malformed, "a Node has no name")
+    }
+    let taints = (try? node.field("spec", "taints").map(JSONValue.init))?.array ?? []
+    self.name = name
+    isUnreachable = taints.contains {
+      $0["key"]?.string == Self.unreachableTaint && $0["effect"]?.string == "NoExecute"
+    }
+  }
+}
+
+extension Reflector<KubernetesNode> {
+  /// Creates a watch of all Nodes that calls `onFailure` after each failed list or watch request.
+  package init(
+    _ client: KubernetesClient, time: any TimeSource, logger: Logger,
+    onFailure: @escaping @Sendable () -> Void
+  ) {
+    self.init(
+      client: client, selector: ObjectSelector(path: "/api/v1/nodes", label: ""), resource: "Nodes",
+      time: time, logger: logger,
+      decode: { node throws(KubernetesError) in try KubernetesNode(decoding: node) },
+      onFailure: onFailure)
+  }
+}

@@ -1,0 +1,91 @@
+{{- include "hippocampus.forEachHook" (list . "hippocampus.eviction_policies") }}
+{{- define "hippocampus.eviction_policies" -}}
+{{- if eq .key "exactlyOne" }}
+{{- $domain := print .name ".kaidotio.github.io" }}
+# RBAC cannot limit `delete` to some Pods. Without these two policies, the webhook's service account
+# could delete any Pod.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ .name }}-eviction
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [pods]
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
+  validations:
+    - expression: >-
+        oldObject.metadata.?labels[?'{{ $domain }}/managed'].hasValue() &&
+        oldObject.metadata.?labels[?'{{ $domain }}/condition'].orValue('') == 'unreachable' &&
+        oldObject.spec.?nodeName.orValue('') != '' &&
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller)
+      message: {{ .name }} may delete only guarded Pods that have a controller and are labelled as unreachable
+      reason: Forbidden
+    - expression: >-
+        !has(request.options.gracePeriodSeconds) ||
+        request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds ||
+        oldObject.metadata.?annotations[?'{{ $domain }}/force-delete'].orValue('') == 'true'
+      message: {{ .name }} may force-delete only Pods with the annotation {{ $domain }}/force-delete
+      reason: Forbidden
+---
+# This one is evaluated once for each Node, so it selects only the Pods that are about to be evicted.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ .name }}-eviction-node
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: v1
+    kind: Node
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        {{ $domain }}/condition: unreachable
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [pods]
+  matchConditions:
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
+  validations:
+    - expression: >-
+        params.metadata.name != oldObject.spec.nodeName ||
+        params.spec.?taints.orValue([]).exists(taint,
+        taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
+      message: {{ .name }} may delete only Pods on unreachable nodes
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}-eviction
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}-eviction
+  validationActions: [Deny]
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: {{ .name }}-eviction-node
+  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+spec:
+  policyName: {{ .name }}-eviction-node
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+{{- end }}
+{{- end }}
