@@ -8,6 +8,7 @@ import typing
 # Options whose environment variable is missing or irregular, keyed by "[command] option".
 _VARIABLES = {
     **dict.fromkeys(("version", "help", "watch", "output", "value", "force", "pod", "path", "system"), ""),
+    "uninstall remove-finalizers": "",
     "check probe-address": "",
     "chat url": "CORTEX_URL",
     "chat model": "CORTEX_MODEL",

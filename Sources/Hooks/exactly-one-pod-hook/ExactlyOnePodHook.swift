@@ -13,7 +13,7 @@ struct ExactlyOnePodHook: AsyncParsableCommand {
     commandName: "exactly-one-pod-hook",
     abstract: "Runs at most one Pod per key.",
     version: CommandLineProgram.version,
-    subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self])
+    subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self, Uninstall.self])
 
   static let identity = HookIdentity.exactlyOne(variant: nil)
 }

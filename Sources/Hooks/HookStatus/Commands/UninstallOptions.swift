@@ -1,0 +1,87 @@
+import ArgumentParser
+import Glibc
+import Kubernetes
+package import PodContract
+import ServiceKit
+import StoreAccess
+
+/// The options and the work of the `uninstall` command, which the chart's Helm hooks run.
+///
+/// `scripts/installer` applies the same rules for `make uninstall`.
+package struct UninstallOptions: ParsableArguments, Sendable {
+  /// The command's help text.
+  package static let discussion = """
+    The chart runs this command during `helm uninstall`. It deletes nothing. The exit code is 1 \
+    while guarded Pods or workloads exist.
+    """
+  private static let prefix = "hippocampus.kaidotio.github.io"
+  /// Keeps the message within the 2 KiB that the kubelet copies into a termination message.
+  private static let maximumNames = 20
+
+  @Flag(help: "Instead of checking, remove the hook's finalizer from its Leases.")
+  private var removeFinalizers = false
+
+  @OptionGroup(title: "Cluster") private var kubernetes: KubernetesOptions
+
+  package init() {}
+
+  /// Checks that nothing relies on the hook, or removes its finalizers.
+  ///
+  /// - Throws: If guarded Pods or workloads exist, or if any request fails.
+  package func run(for identity: HookIdentity) async throws {
+    let fallback = ProcessEnvironment.current["HOME"].map { "\($0)/.kube/config" }
+    let access = try kubernetes.access(for: identity, fallback: fallback)
+    guard let client = access.makeClient() else {
+      throw FatalError("cannot reach the API server: \(access.unavailableReason)")
+    }
+    let cluster = UninstallClient(client, namespace: access.namespace)
+    if removeFinalizers {
+      let leases = LeaseClient(client, namespace: access.namespace, label: "\(Self.prefix)/store")
+      try await removeFinalizers(of: leases, in: cluster)
+    } else {
+      try await check(identity, in: cluster, namespace: access.namespace)
+    }
+  }
+
+  private func check(
+    _ identity: HookIdentity, in cluster: UninstallClient, namespace: String
+  ) async throws {
+    let force = "\(Self.prefix)/force-uninstall=true"
+    if try await cluster.hasDeployment(label: force) { return }
+    let names = try await cluster.workloads {
+      !$0.hasEnded && !$0.isDependent
+        && ($0.podAnnotation(identity.guardAnnotation) == "true"
+          || $0.podLabel(identity.managedLabel) != nil)
+    }
+    if names.isEmpty { return }
+    var lines = Array(names.prefix(Self.maximumNames))
+    if names.count > lines.count { lines.append("and \(names.count - lines.count) more") }
+    let message = """
+      error: nothing was removed, because these rely on \(identity.hookName):
+        \(lines.joined(separator: "\n  "))
+      Without the hook, lock holders can be stopped, and new Pods start unguarded.
+      Delete them or remove their annotations, and uninstall again. To continue anyway, first run:
+        kubectl label deployment \(identity.hookName) --namespace \(namespace) \(force)
+      To keep the release, run `helm rollback` to its current revision, or it cannot be upgraded.
+
+      """
+    StandardStream.write(message, to: STDERR_FILENO)
+    throw ExitCode.failure
+  }
+
+  private func removeFinalizers(of leases: LeaseClient, in cluster: UninstallClient) async throws {
+    let variant = "app.kubernetes.io/component=webhook,!\(Self.prefix)/installation"
+    if try await cluster.hasDeployment(label: variant) {
+      print("The finalizers stay, because another webhook in this namespace may use the Leases.")
+      return
+    }
+    let finalizer = "\(Self.prefix)/held"
+    // A write that was in flight can add a finalizer, so repeat until none is left.
+    for _ in 1...5 {
+      let held = try await leases.list().filter { $0.finalizers.contains(finalizer) }
+      if held.isEmpty { return }
+      for lease in held { try await cluster.removeFinalizer(finalizer, fromLease: lease.name) }
+    }
+    throw FatalError("the finalizer \(finalizer) keeps returning: stop the webhook first")
+  }
+}

@@ -1,0 +1,60 @@
+import Core
+import JSON
+import NIOHTTP1
+
+/// The calls that precede and follow the removal of a hook. Reads are consistent.
+package struct UninstallClient: Sendable {
+  /// The kinds that are Pods or create them, each with the path of its API group.
+  private static let kinds: KeyValuePairs = [
+    "Deployment": "/apis/apps/v1", "StatefulSet": "/apis/apps/v1", "DaemonSet": "/apis/apps/v1",
+    "ReplicaSet": "/apis/apps/v1", "CronJob": "/apis/batch/v1", "Job": "/apis/batch/v1",
+    "ReplicationController": "/api/v1", "Pod": "/api/v1",
+  ]
+
+  private let client: KubernetesClient
+  /// The hook's namespace, percent-encoded.
+  private let namespace: String
+
+  /// - Parameter namespace: The hook's namespace.
+  package init(_ client: KubernetesClient, namespace: String) {
+    self.client = client
+    self.namespace = PercentEncoding.encode(namespace)
+  }
+
+  /// Returns the display names of the matching workloads and Pods in all namespaces, Pods last.
+  package func workloads(
+    where isIncluded: (Workload) -> Bool
+  ) async throws(KubernetesError) -> [String] {
+    var names: [String] = []
+    for (kind, group) in Self.kinds {
+      let selector = ObjectSelector(path: "\(group)/\(kind.lowercased())s", label: "")
+      _ = try await client.list(selector) { node throws(KubernetesError) in
+        let workload = try Workload(kind: kind, decoding: node)
+        if isIncluded(workload) { names.append(workload.displayName) }
+      }
+    }
+    return names
+  }
+
+  /// Whether a Deployment in the hook's namespace matches the label selector.
+  package func hasDeployment(label: String) async throws(KubernetesError) -> Bool {
+    let path = "/apis/apps/v1/namespaces/\(namespace)/deployments"
+    var isFound = false
+    _ = try await client.list(ObjectSelector(path: path, label: label)) { _ in isFound = true }
+    return isFound
+  }
+
+  /// Removes one finalizer from a Lease in the hook's namespace, unless the Lease is gone.
+  package func removeFinalizer(
+    _ finalizer: String, fromLease name: String
+  ) async throws(KubernetesError) {
+    let path = "/apis/coordination.k8s.io/v1/namespaces/\(namespace)/leases/"
+    let patch: JSONValue = [
+      "metadata": ["$deleteFromPrimitiveList/finalizers": [.string(finalizer)]]
+    ]
+    _ = try await client.performIfFound(
+      .init(
+        method: .PATCH, target: path + PercentEncoding.encode(name), body: patch.encoded,
+        contentType: "application/strategic-merge-patch+json"))
+  }
+}
