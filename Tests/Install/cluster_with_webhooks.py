@@ -23,7 +23,7 @@ class ClusterWithWebhooks(contextlib.ExitStack):
     """Each hook has one process, with its first Pod's variables and its service account's token.
 
     The API server reaches the Services through a proxy, so the chart's objects are used unchanged.
-    A Pod whose image has the tag `missing` reports a pull error.
+    A Pod whose image has the tag `missing` reports a pull error. The Pod of a Job runs to its end.
     """
 
     def __init__(self):
@@ -41,7 +41,7 @@ class ClusterWithWebhooks(contextlib.ExitStack):
             "egressSelections": [{"name": "cluster", "connection": {
                 "proxyProtocol": "HTTPConnect", "transport": {"uds": {"udsName": proxy.server_address}}}}]}))
         self.api = self.enter_context(ControlPlane(
-            ["deployment", "replicaset", "namespace", "garbagecollector"],
+            ["deployment", "replicaset", "job", "namespace", "garbagecollector"],
             [f"--egress-selector-config-file={self.folder}/egress.json", "--enable-priority-and-fairness=true"]))
         self.callback(self.stop_webhooks)
         threading.Thread(target=self._run_pods, daemon=True).start()
@@ -75,12 +75,20 @@ class ClusterWithWebhooks(contextlib.ExitStack):
             if container["image"].endswith(":missing"):
                 status = {"containerStatuses": [{"name": "webhook", "state": {"waiting": {
                     "reason": "ErrImagePull", "message": "manifest unknown"}}}]}
+            elif pod["spec"]["restartPolicy"] == "Never":
+                status = self._run_job(hook, pod["spec"]["serviceAccountName"], container)
             else:
                 if hook not in self._processes:
                     self._start_webhook(hook, container)
                 status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
             self.api.request("PATCH", f"/api/v1/namespaces/{hook}/pods/{pod['metadata']['name']}/status",
                              {"status": status})
+
+    def _run_job(self, hook, account, container):
+        """Runs the container of a Job, and returns the Pod's final status."""
+        done = self.run(PROGRAMS / hook, *container["args"], "--kubeconfig", self.kubeconfig(hook, account))
+        return {"phase": "Failed" if done.returncode else "Succeeded", "containerStatuses": [{
+            "name": container["name"], "state": {"terminated": {"exitCode": done.returncode, "message": done.stdout}}}]}
 
     def _start_webhook(self, hook, container):
         probes = f"127.0.0.1:{free_port()}"

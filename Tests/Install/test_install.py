@@ -18,6 +18,8 @@ HOOK, SEMAPHORE = HOOKS
 CHART = "cluster/charts/hippocampus"
 CONFIGURATION = f"{ADMISSION}/mutatingwebhookconfigurations/{HOOK}"
 LEASES = f"/apis/coordination.k8s.io/v1/namespaces/{HOOK}/leases"
+FORCE = ("kubectl", "label", "deployment", HOOK, "--namespace", HOOK,
+         "hippocampus.kaidotio.github.io/force-uninstall=true")
 PODS = "/api/v1/namespaces/default/pods"
 POD = {"metadata": {"name": "writer", "annotations": readiness.annotations(HOOK, "writer")},
        "spec": {"containers": [{"name": "app", "image": "registry.example/app:1", "command": ["/app"]}]}}
@@ -52,6 +54,9 @@ class Installation(unittest.TestCase):
     def held_lease(self):
         return next(lease for lease in self.read(LEASES)["items"] if lease["metadata"].get("finalizers")
                     and "default/writer" in lease["metadata"]["annotations"]["hippocampus.kaidotio.github.io/key"])
+
+    def assert_no_finalizers(self):
+        self.assertEqual([lease for lease in self.read(LEASES)["items"] if lease["metadata"].get("finalizers")], [])
 
     def assert_removed(self):
         self.cluster.stop_webhooks()
@@ -90,15 +95,41 @@ class Installation(unittest.TestCase):
         release = ("hooks", CHART, "--set=semaphore.enabled=false,replicas=1")
         self.succeed("helm", "install", *release)
         eventually(lambda: self.api.request("POST", PODS, POD)[0] == 201, "a guarded Pod is admitted")
-        endpoint = self.endpoint()
+        endpoint, lease = self.endpoint(), self.held_lease()["metadata"]["name"]
         self.succeed("helm", "upgrade", *release, "--set=image.tag=2")
         self.assertEqual(self.endpoint(), endpoint)
         self.refuse("KEY_PREFIX .* while the guarded Pod default/writer exists",
                     "helm", "upgrade", *release, "--set=exactlyOne.env.KEY_PREFIX=a")
         self.refuse("use `helm upgrade hooks", "make", "install", "REGISTRY=registry.example/a", "BUILD=0")
 
+        self.refuse(f"{HOOK}-pre-delete", "helm", "uninstall", "hooks")
+        self.assertIn("Pod default/writer", self.succeed(
+            "kubectl", "get", "pods", "--namespace", HOOK, "--output=jsonpath={..terminated.message}"))
+        self.assertEqual(self.endpoint(), endpoint)
+        # Helm leaves the release in the status `uninstalling`. The current revision is 2.
+        self.succeed("helm", "rollback", "hooks", "2")
+        self.succeed("helm", "upgrade", *release, "--set=image.tag=2")
+
+        self.succeed(*FORCE)
         self.succeed("helm", "uninstall", "hooks")
-        self.assertNotIn("deletionTimestamp", self.held_lease()["metadata"])
+        self.assertNotIn("deletionTimestamp", self.read(f"{LEASES}/{lease}")["metadata"])
+        self.assert_no_finalizers()
+        self.succeed("make", "uninstall", "FORCE=1")
+        self.assert_removed()
+        self.api.request("DELETE", f"{PODS}/writer")
+
+    def test_helm_upgrade_that_disables_a_hook_is_an_uninstall(self):
+        release = ("hooks", CHART, "--set=replicas=1")
+        self.succeed("helm", "install", *release)
+        eventually(lambda: self.api.request("POST", PODS, POD)[0] == 201, "a guarded Pod is admitted")
+        disable = ("helm", "upgrade", *release, "--set=exactlyOne.enabled=false")
+        self.refuse(f"these rely on {HOOK}: Pod default/writer", *disable)
+        self.held_lease()
+
+        self.succeed(*FORCE)
+        self.succeed(*disable)
+        self.assert_no_finalizers()
+        self.succeed("helm", "uninstall", "hooks")
         self.succeed("make", "uninstall", "FORCE=1")
         self.assert_removed()
         self.api.request("DELETE", f"{PODS}/writer")

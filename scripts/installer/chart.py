@@ -31,7 +31,7 @@ def render(registry: str, overrides: list = ()) -> str:
     image = _image(registry)
     find("helm")  # A missing program is not an error in the values.
     try:
-        text = output("helm", "template", "hippocampus", CHART, "--kube-version=1.30.0", *arguments,
+        text = output("helm", "template", "hippocampus", CHART, "--kube-version=1.30.0", "--no-hooks", *arguments,
                       stdin=json.dumps({"image": image}))
     except Failure as failure:
         reason = re.sub(r"execution error at \(.*?\): |\nUse --debug.*|values don't meet .*\nhippocampus:", "",

@@ -118,7 +118,10 @@ def pods_with_sidecar(hook: str) -> list:
 
 
 def guarded(hooks: list) -> list:
-    """Returns the names of the Pods and workloads that rely on any of the hooks."""
+    """Returns the names of the Pods and workloads that rely on any of the hooks.
+
+    The hooks' `uninstall` command and templates/checks.yaml have the same rules for Helm.
+    """
     found = []
     for item in get(",".join(("pods", *WORKLOADS)), "--all-namespaces"):
         spec = item["spec"].get("jobTemplate", item)["spec"]

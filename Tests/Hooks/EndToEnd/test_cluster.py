@@ -8,11 +8,13 @@ import leases
 import outages
 import rollouts
 import stopped_pods
+import uninstall
 import workloads
 
 # The order matters. The tests between NewClaim and ExpiredClaim use the minute for which that claim is held.
 # HolderLabel and Outages come after them because they restart the webhooks, which forget their claims.
-CASES = (stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
+# Uninstall is first, because it needs a cluster without guarded Pods.
+CASES = (uninstall.Uninstall, stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
          rollouts.Rollouts, leases.Leases, stopped_pods.ExpiredClaim, holder_label.HolderLabel, outages.Outages)
 
 

@@ -4,11 +4,13 @@ import shutil
 import tempfile
 import time
 
-from case import require, scenario
+from case import container_status, require, scenario
 from installation import HOOKS, LOCK, STALE_SECONDS
 from workloads import EXPIRATION, LOCK_SIDECAR, application, deployment, lock, permit
 
 INSTALL_LIMIT = 60
+# The shortest expiration that is recommended with Leases.
+LEASE_EXPIRATION = 60
 
 
 def start_deployment(case, key):
@@ -39,6 +41,15 @@ def require_nothing_left(case):
                                  "--all-namespaces", "--output=name").stdout.split()
     left = [name for name in names if any(word in name for word in (*HOOKS, "hippocampus"))]
     require(not left, f"these objects are left: {left}")
+
+
+def helm_install(case):
+    """Installs or upgrades the chart with Helm. A failed scenario leaves no release behind."""
+    cluster = case.cluster
+    case.cleanup.callback(cluster.client, "helm", "uninstall", "hippocampus", "--no-hooks", "--ignore-not-found")
+    cluster.client("helm", "upgrade", "--install", "hippocampus", cluster.hooks.checkout / "cluster/charts/hippocampus",
+                   "--wait", f"--set=image.registry={cluster.registry}/hippocampus:dev")
+    cluster.hooks.wait_until_ready()
 
 
 @scenario(alone=True, store="leases", limit=420)
@@ -162,14 +173,10 @@ def helm_and_install_yaml(case):
     registry = f"{cluster.registry}/hippocampus:dev"
     hooks.make("uninstall")
 
-    cluster.client("helm", "install", "hippocampus", hooks.checkout / "cluster/charts/hippocampus", "--wait",
-                   f"--set=image.registry={registry}")
-    try:
-        hooks.wait_until_ready()
-        start_deployment(case, "helm")
-        delete_deployment(case)
-    finally:
-        cluster.client("helm", "uninstall", "hippocampus", "--wait")
+    helm_install(case)
+    start_deployment(case, "helm")
+    delete_deployment(case)
+    cluster.client("helm", "uninstall", "hippocampus", "--wait")
     hooks.make("uninstall")
     require_nothing_left(case)
 
@@ -178,3 +185,61 @@ def helm_and_install_yaml(case):
     hooks.wait_until_ready()
     start_deployment(case, "manifest")
     return "both run a guarded Deployment"
+
+
+@scenario(alone=True, store="leases", limit=720)
+def helm_uninstall(case):
+    """Without the webhook, a refused replica would start beside the holder, and holders would be stopped."""
+    cluster, hooks = case.cluster, case.cluster.hooks
+
+    def delete_workloads():
+        case.kubectl("delete", "deployments", "--all", "--cascade=foreground")
+
+    def uninstall_and_delete_namespaces():
+        cluster.client("helm", "uninstall", "hippocampus", "--wait")
+        cluster.kubectl("delete", "namespaces", *HOOKS, "--timeout=100s")
+        require_nothing_left(case)
+
+    case.cleanup.callback(hooks.install)
+    case.cleanup.callback(delete_workloads)
+    hooks.make("uninstall")
+    helm_install(case)
+    holders = {}
+    for name, replicas in (("pair", 2), ("single", 1)):
+        template = case.template(application(key=name), annotations=lock(name, "deny", LEASE_EXPIRATION))
+        template["metadata"]["labels"] = {"app": name}
+        workload = deployment(template, replicas)
+        workload["metadata"]["name"] = name
+        workload["spec"]["selector"] = {"matchLabels": {"app": name}}
+        case.apply(workload)
+        holders[name] = case.wait_for_heartbeat(key=name).pod
+    case.wait("the refusal of the second replica",
+              lambda: any(event["reason"] == "FailedCreate" for event in case.list("events")))
+
+    case.note("helm uninstall")
+    done = cluster.client("helm", "uninstall", "hippocampus", check=False)
+    require(done.returncode, "helm uninstall succeeded although guarded Pods exist")
+    pods = cluster.list("pods", LOCK, "app.kubernetes.io/component=uninstall")
+    message = container_status(pods[0], "uninstall")["state"]["terminated"]["message"]
+    for text in (done.stdout + done.stderr, message):
+        require(all(f"Deployment {case.namespace}/{name}" in text and pod in text for name, pod in holders.items()),
+                f"the refusal does not name all workloads and Pods: {text}")
+    case.sleep(LEASE_EXPIRATION + 5)
+    # Helm leaves the release in the status `uninstalling`, in which it refuses upgrades.
+    cluster.client("helm", "rollback", "hippocampus", "1")
+    helm_install(case)
+    for name, pod in holders.items():
+        case.require_undisturbed(pod, key=name)
+    require(len(case.list("pods")) == len(holders), "the refused replica was admitted")
+
+    delete_workloads()
+    uninstall_and_delete_namespaces()
+
+    # Only a forced uninstall is certain to meet held Leases.
+    helm_install(case)
+    start_deployment(case, "forced")
+    for hook in HOOKS:
+        cluster.kubectl("label", "deployment", hook, f"--namespace={hook}",
+                        "hippocampus.kaidotio.github.io/force-uninstall=true")
+    uninstall_and_delete_namespaces()
+    return "refused with no holder stopped; the namespaces were deleted after a normal and a forced uninstall"

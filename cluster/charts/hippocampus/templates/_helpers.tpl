@@ -13,6 +13,25 @@ The template gets .name, .guard, .hook (that hook's values) and .Values.
 {{- end }}
 {{- end }}
 
+{{/*
+Like forEachHook, for each hook that this upgrade removes from the release. The template also gets
+.installed, the hook's Deployment. `helm template` skips lookups, and so renders nothing.
+*/}}
+{{- define "hippocampus.forEachRemovedHook" -}}
+{{- $root := first . }}
+{{- range $key, $guard := dict "exactlyOne" "exactly-one-pod" "semaphore" "at-least-semaphore-pod" }}
+{{- $name := print $guard "-hook" }}
+{{- if not (index $root.Values $key).enabled }}
+{{- $installed := lookup "apps/v1" "Deployment" $name $name }}
+{{- $owner := dig "metadata" "annotations" dict $installed }}
+{{- if and (eq (get $owner "meta.helm.sh/release-name") $root.Release.Name) (eq (get $owner "meta.helm.sh/release-namespace") $root.Release.Namespace) }}
+---
+{{ include (last $) (dict "key" $key "name" $name "guard" $guard "installed" $installed "Values" $root.Values) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- define "hippocampus.selector" -}}
 app.kubernetes.io/name: {{ .name }}
 app.kubernetes.io/component: webhook

@@ -31,3 +31,32 @@
 {{- end }}
 {{- end }}
 {{- $_ := include "hippocampus.forEachHook" (list . "hippocampus.checkStore") }}
+
+{{- /* Disabling a hook uninstalls it, so the rules of the `uninstall` command apply. */}}
+{{- define "hippocampus.checkRemoval" }}
+{{- $force := "hippocampus.kaidotio.github.io/force-uninstall" }}
+{{- if ne (dig "metadata" "labels" $force "" .installed) "true" }}
+  {{- $prefix := print .name ".kaidotio.github.io/" }}
+  {{- $found := list }}
+  {{- range $kind, $version := dict "Deployment" "apps/v1" "StatefulSet" "apps/v1" "DaemonSet" "apps/v1" "ReplicaSet" "apps/v1" "CronJob" "batch/v1" "Job" "batch/v1" "ReplicationController" "v1" "Pod" "v1" }}
+    {{- range $item := (lookup $version $kind "" "").items }}
+      {{- $pod := dig "spec" "jobTemplate" $item $item | dig "spec" "template" $item }}
+      {{- $relies := or (eq (dig "metadata" "annotations" (print $prefix $.guard) "" $pod) "true") (hasKey (dig "metadata" "labels" dict $pod) (print $prefix "managed")) }}
+      {{- $skipped := has (dig "status" "phase" "" $item) (list "Succeeded" "Failed") }}
+      {{- range dig "status" "conditions" list $item }}
+        {{- $skipped = or $skipped (and (eq $kind "Job") (has .type (list "Complete" "Failed")) (eq .status "True")) }}
+      {{- end }}
+      {{- range $item.metadata.ownerReferences }}
+        {{- $skipped = or $skipped (and (ne $kind "Pod") (has .kind (list "Deployment" "CronJob"))) }}
+      {{- end }}
+      {{- if and $relies (not $skipped) }}
+        {{- $found = append $found (printf "%s %s/%s" $kind $item.metadata.namespace $item.metadata.name) }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- if $found }}
+    {{- fail (printf "nothing was removed, because these rely on %s: %s. Keep %s.enabled, or delete them or remove their annotations. To continue anyway, first run: kubectl label deployment %s --namespace %s %s=true" .name (join ", " $found | abbrev 2000) .key .name .name $force) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+{{- $_ := include "hippocampus.forEachRemovedHook" (list . "hippocampus.checkRemoval") }}

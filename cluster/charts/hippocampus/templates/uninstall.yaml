@@ -1,0 +1,179 @@
+{{- /* Helm hooks. `make install` and the Kustomize bases leave them out. */}}
+{{- include "hippocampus.forEachHook" (list . "hippocampus.uninstall") }}
+{{- include "hippocampus.forEachRemovedHook" (list . "hippocampus.uninstall.removed") }}
+
+{{- define "hippocampus.uninstall" -}}
+{{- $shared := dict "name" .name "Values" .Values "image" (include "hippocampus.image" .) }}
+{{- include "hippocampus.uninstall.job" (merge (dict "event" "pre-delete") $shared) }}
+{{- if eq .Values.store.type "kubernetes" }}
+---
+{{ include "hippocampus.uninstall.job" (merge (dict "event" "post-delete") $shared) }}
+{{- end }}
+{{- end }}
+
+{{- /* The new values may name an image that was never pushed for a disabled hook. */}}
+{{- define "hippocampus.uninstall.removed" -}}
+{{- $webhook := first .installed.spec.template.spec.containers }}
+{{- if has (dict "name" "LOCK_MODE" "value" "kubernetes") $webhook.env }}
+{{- include "hippocampus.uninstall.job" (dict "event" "post-upgrade" "name" .name "Values" .Values "image" $webhook.image) }}
+{{- end }}
+{{- end }}
+
+{{- /* The component differs from the webhook's, so that its Service does not select these Pods. */}}
+{{- define "hippocampus.uninstall.labels" -}}
+app.kubernetes.io/name: {{ .name }}
+app.kubernetes.io/component: uninstall
+app.kubernetes.io/part-of: hippocampus
+hippocampus.kaidotio.github.io/installation: {{ .name }}
+{{- end }}
+
+{{- define "hippocampus.uninstall.metadata" -}}
+labels: {{- include "hippocampus.uninstall.labels" . | nindent 2 }}
+annotations:
+  helm.sh/hook: {{ .event }}
+  helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end }}
+
+{{- /* A Job and its rights. For the event pre-delete it checks; otherwise it removes finalizers. */}}
+{{- define "hippocampus.uninstall.job" -}}
+{{- $name := print .name "-" .event }}
+{{- $checks := eq .event "pre-delete" }}
+{{- $role := $checks | ternary "ClusterRole" "Role" -}}
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: {{ $name }}
+  namespace: {{ .name }}
+  {{- include "hippocampus.uninstall.metadata" . | nindent 2 }}
+automountServiceAccountToken: false
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $role }}
+metadata:
+  name: {{ $name }}
+  {{- if not $checks }}
+  namespace: {{ .name }}
+  {{- end }}
+  {{- include "hippocampus.uninstall.metadata" . | nindent 2 }}
+rules:
+  {{- if $checks }}
+  - apiGroups: [""]
+    resources: [pods, replicationcontrollers]
+    verbs: [list]
+  - apiGroups: [apps]
+    resources: [daemonsets, deployments, replicasets, statefulsets]
+    verbs: [list]
+  - apiGroups: [batch]
+    resources: [cronjobs, jobs]
+    verbs: [list]
+  {{- else }}
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    verbs: [list, patch]
+  # Finds another installation in this namespace, whose Leases must keep their finalizer.
+  - apiGroups: [apps]
+    resources: [deployments]
+    verbs: [list]
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: {{ $role }}Binding
+metadata:
+  name: {{ $name }}
+  {{- if not $checks }}
+  namespace: {{ .name }}
+  {{- end }}
+  {{- include "hippocampus.uninstall.metadata" . | nindent 2 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: {{ $role }}
+  name: {{ $name }}
+subjects:
+  - kind: ServiceAccount
+    name: {{ $name }}
+    namespace: {{ .name }}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}
+  namespace: {{ .name }}
+  {{- include "hippocampus.uninstall.metadata" . | nindent 2 }}
+    helm.sh/hook-weight: "1"
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  # A refusal is final, but a failed removal is worth repeating.
+  backoffLimit: {{ $checks | ternary 0 3 }}
+  # Shorter than Helm's default timeout of five minutes.
+  activeDeadlineSeconds: 240
+  # Helm keeps a failed Job, so that its message can be read.
+  ttlSecondsAfterFinished: 3600
+  template:
+    metadata:
+      labels:
+        {{- include "hippocampus.uninstall.labels" . | nindent 8 }}
+        # A proxy that is an ordinary container would keep the Job from completing.
+        sidecar.istio.io/inject: "false"
+    spec:
+      restartPolicy: Never
+      serviceAccountName: {{ $name }}
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      {{- range $field := list "nodeSelector" "tolerations" }}
+      {{- with index $.Values $field }}
+      {{ $field }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      {{- with (.Values.affinity | default dict).nodeAffinity }}
+      affinity:
+        nodeAffinity: {{- toYaml . | nindent 10 }}
+      {{- end }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ quote . }}
+        {{- end }}
+      {{- end }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      containers:
+        - name: uninstall
+          image: {{ .image }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args:
+            - uninstall
+            {{- if not $checks }}
+            - --remove-finalizers
+            {{- end }}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
+            capabilities:
+              drop:
+                - ALL
+          volumeMounts:
+            - name: api-access
+              mountPath: /var/run/secrets/kubernetes.io/serviceaccount
+              readOnly: true
+      volumes:
+        - name: api-access
+          projected:
+            defaultMode: 0440
+            sources:
+              - serviceAccountToken:
+                  path: token
+                  expirationSeconds: 600
+              - configMap:
+                  name: kube-root-ca.crt
+                  items:
+                    - key: ca.crt
+                      path: ca.crt
+{{- end }}
