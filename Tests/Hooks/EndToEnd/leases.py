@@ -40,7 +40,8 @@ class Leases(Case):
             "metadata": {"name": self.service},
             "spec": {"ports": [{"name": "https-store", "port": 9444}]}})["spec"]["clusterIP"]
         for group, resource, verbs in (("coordination.k8s.io", "leases", "get list watch create update delete"),
-                                       ("authentication.k8s.io", "tokenreviews", "create"), ("", "services", "get")):
+                                       ("authentication.k8s.io", "tokenreviews", "create"), ("", "pods", "get"),
+                                       ("", "services", "get")):
             self.hook.wait_until(lambda: any("Leases cannot be used yet" in line and resource in line.partition("resource ")[2]
                                              for line in self.hook.output.splitlines()), f"it reports the right to {resource}")
             self.assertRaises(OSError, self.hook.is_ready)
@@ -127,9 +128,17 @@ class Leases(Case):
         stranger = self.create(self.guarded(), self.namespace_b)
         token = self.token(stranger)
         self.assertEqual(self.call("locks/inspect", token, key=f"{self.namespace_b}/k"), 200)
-        self.assertEqual(self.call("locks/inspect", token, key=key), 403)
+        for other in (key, f"{self.namespace_b}/other"):
+            self.assertEqual(self.call("locks/inspect", token, key=other), 403)
+        # As `kubectl debug --copy-to` makes it.
+        copy = self.create({"kind": "Pod", "apiVersion": "v1", "metadata": {"name": self.unique("copy")},
+                            "spec": holder["spec"]})
+        # A tenant can request any audience, also the one of a token that the webhook issues.
+        forged = self.token(stranger, audience="/".join(
+            [self.audience, *(holder["metadata"][name] for name in ("namespace", "name", "uid"))]))
         self.assertEqual(self.call("locks/inspect", token, key=f"{self.namespace_b}/k", podUID=holder["metadata"]["uid"]), 403)
-        for wrong in ("garbage", self.token(holder, audience="other"), self.token(holder, is_bound=False)):
+        for wrong in ("garbage", self.token(holder, audience="other"), self.token(holder, is_bound=False),
+                      self.token(copy), forged):
             self.assertEqual(self.call("locks/inspect", wrong, key=key), 401)
         self.assertRegex(self.command("release", key, "--force"), rf"(?s){holder['metadata']['name']}.*\nreleased\n")
 

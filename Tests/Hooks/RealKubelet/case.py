@@ -180,8 +180,13 @@ class Case:
         return self.wait_for_pod(name, "to end", lambda pod: pod["status"]["phase"] in ("Succeeded", "Failed"))
 
     def wait_for_event(self, name, reason):
-        self.wait(f"the event {reason} of {name}", lambda: any(
-            event["reason"] == reason and event["involvedObject"]["name"] == name for event in self.list("events")))
+        """Returns the event's message."""
+        return self.wait(f"the event {reason} of {name}", lambda: self.events(name).get(reason))
+
+    def events(self, name):
+        """Returns the message of each event of an object, by reason."""
+        return {event["reason"]: event["message"] for event in self.list("events")
+                if event["involvedObject"]["name"] == name}
 
     def logs(self, name, container="app"):
         return self.kubectl("logs", name, f"--container={container}").stdout
@@ -265,9 +270,9 @@ class Case:
     # Faults
 
     @contextlib.contextmanager
-    def partitioned(self, name):
+    def partitioned(self, name, ports=None):
         """Cuts a Pod off from the store for a `with` block, which receives the time of the cut."""
-        with self.cluster.partitioned(self.pod(name)):
+        with self.cluster.partitioned(self.pod(name), ports):
             yield self.note(f"cut {name} off")
         self.note(f"reconnect {name}")
 

@@ -190,40 +190,38 @@ class Cluster(abc.ABC):
 
     # Network faults
 
-    def cut_off(self, pod):
-        """Drops the packets that a Pod sends to the store, until `restore`. Container restarts do not end it.
-
-        Waits for the Pod's sandbox. A hostNetwork Pod is cut off with all other hostNetwork Pods of its node.
-        """
-        sandbox = wait_until(f"the sandbox of {pod['metadata']['name']}", lambda: self._sandbox(pod))
-        self._store_rule("--insert", pod, sandbox)
-
-    def restore(self, pod):
-        """Undoes `cut_off`. Does nothing if the Pod is gone or is not cut off."""
-        self._store_rule("--delete", pod, self._sandbox(pod), check=False)
-
     @contextlib.contextmanager
-    def partitioned(self, pod):
-        """Cuts a Pod off for the duration of a `with` block."""
-        self.cut_off(pod)
+    def partitioned(self, pod, ports=None):
+        """Drops the packets that a Pod sends to `ports` for a `with` block. Container restarts do not end it.
+
+        The default is all routes to the store. It waits for the Pod's sandbox. A hostNetwork Pod is cut off with all
+        other hostNetwork Pods of its node.
+        """
+        ports = ports or (self.hooks.store_port, *self.hooks.fallback_ports)
+        sandbox = wait_until(f"the sandbox of {pod['metadata']['name']}", lambda: self._sandbox(pod))
         try:
+            for port in ports:
+                self._drop_rule("--insert", pod, sandbox, port)
             yield
         finally:
-            self.restore(pod)
+            # The Pod may be gone.
+            sandbox = self._sandbox(pod)
+            for port in ports:
+                self._drop_rule("--delete", pod, sandbox, port, check=False)
 
     def _sandbox(self, pod):
         return next(iter(self._processes(pod, 'labels."io.cri-containerd.kind"==sandbox')), None)
 
-    def _store_rule(self, action, pod, sandbox, check=True):
-        # The rule of a hostNetwork Pod is in the node's namespace, and outlives the sandbox.
+    def _drop_rule(self, action, pod, sandbox, port, check=True):
+        # The rule of a hostNetwork Pod is in the node's namespace, after kube-proxy's, and outlives the sandbox.
         if pod["spec"].get("hostNetwork"):
-            enter = []
+            enter, match = [], ["--match", "conntrack", "--ctdir", "ORIGINAL", "--ctorigdstport"]
         elif sandbox:
-            enter = ["nsenter", "--target", sandbox.pid, "--net"]
+            enter, match = ["nsenter", "--target", sandbox.pid, "--net"], ["--dport"]
         else:
             return
         self.on_node(pod["spec"]["nodeName"], *enter, "iptables", "--wait", action, "OUTPUT", "--protocol", "tcp",
-                     "--dport", self.hooks.store_port, "--jump", "DROP", check=check)
+                     *match, port, "--jump", "DROP", check=check)
 
 
 def _scope(namespace):

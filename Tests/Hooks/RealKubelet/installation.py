@@ -17,6 +17,8 @@ LOCK, SEMAPHORE = HOOKS = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook"
 ETCD = "hippocampus-etcd"
 # By default a permit is stale after two minutes.
 STALE_SECONDS = 12
+# Of the Service `kubernetes`.
+API_PORT = 443
 
 
 class Installation(abc.ABC):
@@ -26,6 +28,8 @@ class Installation(abc.ABC):
     store: str
     #: The TCP port at which sidecars reach the store.
     store_port: int
+    #: The TCP ports of other routes on which a lock can be renewed.
+    fallback_ports = ()
 
     def __init__(self, cluster, programs, checkout):
         self.cluster = cluster
@@ -118,6 +122,7 @@ class LeaseInstallation(ChartInstallation):
 
     store = "leases"
     store_port = 9444
+    fallback_ports = (API_PORT,)
     store_values = {"type": "kubernetes"}
 
 

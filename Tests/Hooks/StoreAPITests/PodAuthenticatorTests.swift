@@ -1,5 +1,5 @@
 import Core
-import JSON
+import PodContract
 import TestSupport
 import Testing
 
@@ -15,7 +15,9 @@ import Testing
     var isRevoked = false
   }
 
-  private static let pod = PodIdentity(namespace: "demo", uid: "uid-0")
+  private static let pod = AdmittedPod(
+    PodReference(namespace: "demo", name: "app-0", uid: "uid-0"),
+    key: NamespacedKey(namespace: "demo", key: "k"))
   private let time = ManualTime()
   private let reviewer = Observed(Reviewer())
   private let authenticator: PodAuthenticator
@@ -103,23 +105,5 @@ import Testing
     reviewer.update { $0.isBlocked = false }
     #expect(await [first, same, second, otherAddress] == [nil, nil, .unauthenticated, nil])
     #expect(reviewer.current.reviews == 3)
-  }
-
-  @Test func needsTheAudienceAndAPod() {
-    let status: JSONValue = [
-      "authenticated": true, "audiences": ["hook"],
-      "user": [
-        "username": "system:serviceaccount:demo:default",
-        "extra": ["authentication.kubernetes.io/pod-uid": ["uid-0"]],
-      ],
-    ]
-    #expect(PodIdentity(reviewStatus: status, audience: "hook") == Self.pod)
-    var variants = [JSONValue](repeating: status, count: 5)
-    variants[0]["authenticated"] = false
-    variants[1]["audiences"] = nil
-    variants[2]["audiences"] = ["other"]
-    variants[3]["user"]?["extra"] = nil
-    variants[4]["user"]?["username"] = "oidc:serviceaccount:demo:default"
-    for variant in variants { #expect(PodIdentity(reviewStatus: variant, audience: "hook") == nil) }
   }
 }

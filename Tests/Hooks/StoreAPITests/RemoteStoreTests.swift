@@ -26,6 +26,25 @@ import Testing
   private let locks: ScriptedStore
   private let permits: ScriptedQueue
 
+  private let tokens = Tokens()
+
+  /// Accepts the tokens in `valid`, and issues `next`.
+  private struct Tokens: TokenAuthority {
+    let valid = Observed<Set<String>>(["good"])
+    let next = Observed<String?>(nil)
+
+    func review(_ token: String) -> AdmittedPod? {
+      guard valid.current.contains(token) else { return nil }
+      return AdmittedPod(PodReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: key)
+    }
+
+    func credentials(for pod: AdmittedPod, deadline: Duration) -> SidecarCredentials {
+      var credentials = SidecarCredentials()
+      credentials.token = next.update { $0.take() }
+      return credentials
+    }
+  }
+
   init() {
     time = ManualTime()
     locks = ScriptedStore(time: time)
@@ -47,9 +66,8 @@ import Testing
       socket: socket,
       tls: try ServingCertificates(
         directory: directory, metrics: PrometheusRegistry(), logger: logger
-      ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks), time: time,
-      logger: logger,
-      review: { $0 == "good" ? PodIdentity(namespace: "demo", uid: "uid-0") : nil })
+      ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks), tokens: tokens,
+      time: time, logger: logger)
     let tokenFile = "\(directory)/token"
     try "good\n".write(toFile: tokenFile, atomically: true, encoding: .utf8)
     let port = try #require(socket.address.port)
@@ -99,7 +117,7 @@ import Testing
         }
         return error?.description ?? ""
       }
-      #expect(await failure("other").contains("403: this Pod can use only keys in namespace demo"))
+      #expect(await failure("other").contains("403: this Pod can use only the key demo/k"))
       locks.fail(.inspect)
       #expect(await failure("demo").contains("redis-1:6379: connection refused"))
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
@@ -121,26 +139,28 @@ import Testing
     }
   }
 
-  @Test func limitsTheKeysOfOnePod() async throws {
-    try await withServer { client, _ async throws in
-      func inspect(_ number: Int) async throws {
-        _ = try await RemoteLockStore(client: client)
-          .inspect(.init(namespace: "demo", key: "\(number)"), deadline: deadline)
+  @Test func usesAnIssuedTokenAndFallsBackToThePods() async throws {
+    try await withServer { client, tokenFile async throws in
+      func works() async -> Bool {
+        (try? await RemoteLockStore(client: client).inspect(Self.key, deadline: deadline)) != nil
       }
-      for number in 1...PodQuota.maximumKeys { try await inspect(number) }
-      let error = await #expect(throws: StoreError.self) { try await inspect(0) }
-      #expect(error?.description.contains("403: a Pod can use at most 16 keys") == true)
-      try await inspect(1)
+      tokens.next.update { $0 = "revoked" }
+      #expect(await [works(), works(), works()] == [true, false, true])
+      tokens.valid.update { _ = $0.insert("issued") }
+      tokens.next.update { $0 = "issued" }
+      #expect(await works())
+      try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
+      #expect(await works())
     }
   }
 
   @Test func limitsTheConcurrentRequestsOfOnePod() throws {
     let quota = PodQuota()
-    for _ in 1...PodQuota.maximumRequests { try quota.beginRequest(of: "a", now: .zero) }
-    #expect(throws: StoreAPIError.self) { try quota.beginRequest(of: "a", now: .zero) }
-    try quota.beginRequest(of: "b", now: .zero)
+    for _ in 1...PodQuota.maximumRequests { try quota.beginRequest(of: "a") }
+    #expect(throws: StoreAPIError.self) { try quota.beginRequest(of: "a") }
+    try quota.beginRequest(of: "b")
     quota.endRequest(of: "a")
-    try quota.beginRequest(of: "a", now: .zero)
+    try quota.beginRequest(of: "a")
   }
 
   @Test func wakesAWaiterAndEndsTheWatchOnShutdown() async throws {

@@ -8,7 +8,8 @@ import Testing
 @testable import StoreAPI
 
 @Suite struct StoreEndpointTests {
-  private static let pod = PodIdentity(namespace: "demo", uid: "uid-0")
+  private static let pod = AdmittedPod(
+    PodReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: request.key)
   private static let holder = Holder(pod: "app-0", podUID: "uid-0", since: 1)
   /// Has every field, so that it is valid for every operation.
   private static let request = StoreRequest(
@@ -42,15 +43,21 @@ import Testing
   }
 
   @Test(arguments: StoreOperation.allCases)
-  func aPodUsesOnlyItsNamespaceAndUID(operation: StoreOperation) async throws {
+  func aPodUsesOnlyItsKeyAndUID(operation: StoreOperation) async throws {
     #expect(try await refusal(operation, Self.request.encoded()) == nil)
     let forgeries: [[String: JSONValue?]] = [
-      ["key": "other/k"], ["key": "_reaper/k"], ["key": "demo2/k"], ["podUID": "uid-1"],
+      ["key": "other/k/é"], ["key": "demo/other"], ["key": "_reaper/k"], ["key": "demo2/k"],
+      ["podUID": "uid-1"],
       ["holder": ["pod": "app-0", "podUID": "uid-1", "since": 1]],
     ]
     for changes in forgeries {
       #expect(try await refusal(operation, body(changes)) == .forbidden, "\(changes)")
     }
+  }
+
+  @Test func aPodCannotNameTheTokensThatMayRenew() throws {
+    let holder: JSONValue = ["pod": "app-0", "podUID": "uid-0", "since": 1, "tokenIDs": ["mine"]]
+    #expect(try StoreRequest(validating: body(["holder": holder])).holder?.tokenIDs == [])
   }
 
   @Test(arguments: StoreOperation.allCases)

@@ -77,21 +77,97 @@ extension LeaseTests {
 
     @Test func aWaiterIsServedFromTheCacheUntilItsEntryIsDueAndThenExpires() async throws {
       try await LeaseCluster.with { cluster in
-        let replica = try await cluster.addReplica { $0.waiterLifetime = ttl }
-        let grant = try await replica.locks.take(key, as: holder, ttl: ttl * 10)
+        let replica = try await cluster.addReplica()
+        _ = try await replica.locks.take(key, as: holder, ttl: .seconds(3600))
         var writes: Int { replica.proxy.requests.count(where: \.isWrite) }
         let before = writes
-        for _ in 0..<5 { _ = try await replica.contend(as: Waiter(id: "w1")) }
+        for _ in 0..<5 {
+          _ = try await replica.contend(as: Waiter(id: "w1"))
+          replica.clock.advance(by: .seconds(25))
+        }
         #expect(writes == before + 1)
-        replica.clock.advance(by: ttl * 0.5)
         _ = try await replica.contend(as: Waiter(id: "w1"))
         #expect(writes == before + 2)
+        replica.clock.advance(by: .seconds(360))
+        #expect(try await replica.locks.inspect(key, deadline: later).waiters.isEmpty)
+      }
+    }
 
-        _ = try await replica.locks.release(key, token: grant.token, podUID: "u1", deadline: later)
+    @Test(arguments: [true, false])
+    func deadWaitersTogetherDelayAHandoverByTenSeconds(isReleased: Bool) async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica { $0.waiterLifetime = ttl * 10 }
+        let grant = try await replica.locks.take(key, as: holder)
+        for id in ["dead1", "dead2", "alive"] { _ = try await replica.contend(as: Waiter(id: id)) }
+        if isReleased {
+          _ = try await replica.locks.release(
+            key, token: grant.token, podUID: "u1", deadline: later)
+        } else {
+          replica.clock.advance(by: ttl)
+        }
+        #expect(try await replica.contend(as: Waiter(id: "alive")).owner?.position?.ahead == 2)
+        replica.clock.advance(by: .seconds(4))
+        #expect(try await replica.contend(as: Waiter(id: "alive")).owner?.isWaiting == true)
+        replica.clock.advance(by: .seconds(6))
+        #expect(try await replica.contend(as: Waiter(id: "alive")).grant != nil)
+      }
+    }
+
+    @Test func aDeadWaiterDoesNotKeepTheStalePermitOfADeadHolder() async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica { $0.waiterLifetime = .seconds(86_400) }
+        func ahead(of id: String) async throws -> Int {
+          try await replica.permits.joinWaitQueue(key, Waiter(id: id), as: holder, deadline: later)
+            .position.ahead
+        }
+        _ = try await replica.permits.permit(key, of: 1)
+        #expect(try await [ahead(of: "dead"), ahead(of: "alive")] == [0, 1])
+        replica.clock.advance(by: replica.permits.staleAfter * 1.1)
+        #expect(try await ahead(of: "alive") == 1)
+        replica.clock.advance(by: .seconds(10))
+        #expect(try await ahead(of: "alive") == 0)
+      }
+    }
+
+    @Test func aDirectRenewalCountsEvenIfTheWatchHasMissedIt() async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica()
+        let grant = try await replica.locks.take(key, as: holder)
+        replica.proxy.holdEvents()
+        replica.clock.advance(by: ttl)
+        try await cluster.server.send(
+          .PATCH, cluster.path(ofLock: key), ["spec": ["renewTime": "2100-01-01T00:00:00.123000Z"]])
+        #expect(try await replica.contend().owner?.record.token == grant.token)
+        // Another write neither undoes it nor counts as a renewal.
         replica.clock.advance(by: ttl * 0.6)
-        #expect(try await replica.contend().owner?.isWaiting == true)
+        #expect(try await replica.contend(as: Waiter(id: "w")).grant == nil)
+        let lease = try await cluster.server.send(.GET, cluster.path(ofLock: key))
+        #expect(lease["spec"]?["renewTime"] == "2100-01-01T00:00:00.123000Z")
         replica.clock.advance(by: ttl * 0.4)
+        #expect(try await replica.contend(as: Waiter(id: "w")).grant != nil)
+      }
+    }
+
+    @Test func onlyTheHoldersRecentTokensAreNamedInTheLease() async throws {
+      try await LeaseCluster.with { cluster in
+        let replica = try await cluster.addReplica()
+        func renewers() async throws -> String? {
+          let lease = try await cluster.server.send(.GET, cluster.path(ofLock: key))
+          return lease["metadata"]?["annotations"]?[LeaseLayout<LockState>.renewersAnnotation]?
+            .string
+        }
+        var holder = holder
+        let grant = try await replica.locks.take(key, as: holder)
+        for next in ["b", "c", "d", "e"] {
+          holder.tokenIDs = ["a", next]
+          #expect(try await replica.locks.extend(key, grant.token, as: holder).grant != nil)
+        }
+        #expect(try await renewers() == "JTI=c,JTI=d,JTI=a,JTI=e")
+        try await replica.locks.revokeTokens(key, podUID: "other", deadline: later)
+        #expect(replica.locks.directRenewers.map(\.pod.uid) == ["u1"])
+        replica.clock.advance(by: ttl)
         #expect(try await replica.contend().grant != nil)
+        #expect(try await renewers() == nil)
       }
     }
 

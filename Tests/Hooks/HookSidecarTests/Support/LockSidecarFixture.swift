@@ -24,12 +24,14 @@ struct LockSidecarFixture {
 
   /// - Parameters:
   ///   - token: The claim; `nil` uses a token that the store does not know.
+  ///   - podInfo: The Pod's metadata; empty outside Kubernetes.
   ///   - other: A fixture whose store and clock to share, and also its Pod if the UID is the same.
   init(
     token: Token? = nil, expiration: Duration = .seconds(60),
     margin: Duration = .seconds(5),
     grace: Duration = .seconds(10), uid: String = Self.uid,
     prerequisites: [String] = [], outlastsOutages: Bool = false,
+    podInfo: Observed<[PodInfoFile: String]> = Observed([:]),
     beside other: LockSidecarFixture? = nil,
     time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
     store: ScriptedStore? = nil
@@ -43,7 +45,7 @@ struct LockSidecarFixture {
     let capture = logs
     let samePod = other?.configuration.podUID == uid ? other : nil
     supervisors = samePod?.supervisors ?? MemorySupervisors()
-    let effects = SidecarEffects(supervisors: supervisors)
+    let effects = SidecarEffects(supervisors: supervisors, readPodInfo: { podInfo.current[$0] })
     sidecar = LockSidecar(
       configuration: configuration,
       timing: LockTiming(

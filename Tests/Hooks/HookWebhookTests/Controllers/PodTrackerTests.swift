@@ -1,4 +1,5 @@
 import Coordination
+import HookStatus
 import JSON
 import Kubernetes
 import PodContract
@@ -109,8 +110,30 @@ struct PodTrackerTests {
     var tracker = try tracker(pod)
     #expect(tracker.waiting(now: .seconds(4)) == [])
     #expect(tracker.waiting(now: .seconds(5)) == [try WatchedPods.managed(pod)])
+    #expect(try tracker.explainWait(of: WatchedPods.managed(pod), role: .waiter) == .waiting)
     _ = try follow(&tracker, .upserted(pod), at: .seconds(6))
     #expect(tracker.waiting(now: .seconds(20)) == [])
+  }
+
+  @Test(
+    "A Pod that stays unknown to the store is cut off, until it joins the queue",
+    arguments: [HookStore.Role.absent, .claimant])
+  func cutOff(role: HookStore.Role) throws {
+    var tracker = try tracker(WatchedPods.pod(), WatchedPods.pod("pulling", sidecar: .unstarted))
+    var kinds: [PodTracker.EventKind?] = []
+    for (second, role) in [(5, role), (10, role), (15, .waiter), (20, role)] {
+      for pod in tracker.waiting(now: .seconds(second)) {
+        kinds.append(tracker.explainWait(of: pod, role: role))
+      }
+    }
+    #expect(kinds == [nil, .cutOff, .waiting])
+  }
+
+  @Test("A holder that left the store after its application failed has given way")
+  func gaveWay() throws {
+    let waiting = try WatchedPods.initialized(application: .crashing, isReady: false)
+    var tracker = try tracker(WatchedPods.initialized(application: .crashing), waiting)
+    #expect(try tracker.explainWait(of: WatchedPods.managed(waiting), role: .absent) == .gaveWay)
   }
 
   @Test(

@@ -13,6 +13,7 @@ enum WatchedPods {
   enum Report {
     case unstarted
     case crashing
+    case waiting(String)
     case running
     case terminated(Int)
 
@@ -20,6 +21,7 @@ enum WatchedPods {
       switch self {
       case .unstarted: ["waiting": ["reason": "PodInitializing"]]
       case .crashing: ["waiting": ["reason": "CrashLoopBackOff"]]
+      case .waiting(let reason): ["waiting": ["reason": .string(reason)]]
       case .running: ["running": ["startedAt": "2026-11-21T09:00:00Z"]]
       case .terminated(let code): ["terminated": ["exitCode": .number(String(code))]]
       }
@@ -44,12 +46,14 @@ enum WatchedPods {
   ///   - others: The statuses of further containers.
   ///   - isReady: Whether the sidecar is ready.
   ///   - isLabeled: Whether the Pod has the holder label.
+  ///   - edit: Changes the Pod's JSON.
   static func pod(
     _ name: String = "app-0", claim: Token = Token("t"), node: String? = "node-1",
     phase: String = "Running", reason: String? = nil, readiness: String? = nil,
     sidecar: Report? = .running, application: Report? = .running, others: [JSONValue] = [],
     standby: String = "unready", isReady: Bool = false, isLabeled: Bool = false,
-    isBeingDeleted: Bool = false, usesNativeSidecar: Bool = true
+    isBeingDeleted: Bool = false, usesNativeSidecar: Bool = true,
+    edit: (inout JSONValue) -> Void = { _ in }
   ) throws -> KubernetesPod {
     var metadata: JSONValue = [
       "namespace": "demo", "name": .string(name), "uid": .string("uid-\(name)"),
@@ -80,7 +84,22 @@ enum WatchedPods {
     status["containerStatuses"] = .array(containers)
     var pod: JSONValue = ["metadata": metadata, "status": status]
     pod["spec"] = node.map { ["nodeName": .string($0)] } ?? [:]
+    edit(&pod)
     return try KubernetesPod(JSONDocument(parsing: pod.encoded).root)
+  }
+
+  /// A Pod whose init containers have ended, and whose containers `app` and `second` are guarded.
+  static func initialized(
+    application: Report, others: [JSONValue] = [], isReady: Bool = true
+  ) throws -> KubernetesPod {
+    try pod(application: application, others: others, isReady: isReady) { pod in
+      let command: JSONValue = [.string(identity.supervisorPath), "run"]
+      pod["spec"]?["containers"] = [
+        ["name": "app", "command": command], ["name": "second", "command": command],
+        ["name": "unguarded"],
+      ]
+      pod["status"]?["conditions"] = [["type": "Initialized", "status": "True"]]
+    }
   }
 
   /// A Pod that the kubelet has terminated.

@@ -30,7 +30,7 @@ struct RequestTests {
   @Test("A refusal has the API server's message")
   func forbidden() async throws {
     try await StubAPIServer.with([.json(403, #"{"message":"no"}"#)]) { client, api in
-      let error = await #expect(throws: KubernetesError.self) { try await client.hasPod(pod) }
+      let error = await #expect(throws: KubernetesError.self) { try await client.pod(pod) }
       #expect(error?.kind == .forbidden)
       #expect(error?.message.hasSuffix("returned 403: no") == true)
       #expect(api.requests[0].line == "GET /api/v1/namespaces/shop/pods/a")
@@ -39,15 +39,15 @@ struct RequestTests {
 
   @Test("A Pod with the same name and another UID does not match")
   func matchesByUID() async throws {
-    let other = #"{"metadata":{"uid":"uid-b"}}"#
+    let other = #"{"metadata":{"namespace":"shop","name":"a","uid":"uid-b"}}"#
     try await StubAPIServer.with([
       .json(Pods.pod("a")), .json(other), .json(404, "{}"), .json("[]"),
     ]) {
       client, _ in
       var found: [Bool] = []
-      for _ in 0..<3 { found.append(try await client.hasPod(pod)) }
+      for _ in 0..<3 { found.append(try await client.pod(pod) != nil) }
       #expect(found == [true, false, false])
-      await #expect(throws: KubernetesError.self) { try await client.hasPod(pod) }
+      await #expect(throws: KubernetesError.self) { try await client.pod(pod) }
     }
   }
 

@@ -54,12 +54,11 @@ class Chaos:
         self._faults_of_pod = collections.Counter()
         self._numbers = itertools.count()
         # Faults of the cluster, and what they need. At most one kubelet, store server and webhook is down at a time.
-        # Webhooks are not replaced while the API server restarts, because kube-proxy would miss that: see leases.md.
         kubelet, store, webhook = threading.Lock(), threading.Lock(), threading.Lock()
         self._busy = {self.stop_kubelet: kubelet, self.delete_webhook: webhook} | {
             "redis": {self.kill_redis: store},
             "etcd": {self.kill_etcd_leader: store, self.kill_etcd_follower: store},
-            "leases": {self.kill_webhook: webhook, self.pause_api_server: webhook, self.kill_api_server: webhook},
+            "leases": {self.kill_webhook: webhook, self.pause_api_server: store, self.kill_api_server: store},
         }[self.cluster.hooks.store]
 
     def add_contender(self, key, node):
@@ -191,7 +190,6 @@ class Chaos:
         self.log.store_outage(start, time.time())
         # A slow restart excuses every stop, so it must be rare.
         self.case.sleep(4 * EXPIRATION)
-        self.cluster.hooks.wait_for_routing()
 
     def delete_webhook(self, draw):
         self._replace_webhook(draw.pick(self.cluster.hooks.webhooks()))
@@ -219,6 +217,7 @@ def random_faults(case):
     for key, number in itertools.product(KEYS, range(CONTENDERS)):
         chaos.add_contender(key, case.cluster.nodes[number % 2])
     chaos.run()
+    case.cleanup.callback(case.cluster.hooks.wait_for_routing)
     # A fault can stop a holder for up to an expiration after it began.
     case.sleep(EXPIRATION)
     ended = time.time()

@@ -4,7 +4,7 @@ import json
 
 from case import require, scenario
 from installation import LOCK
-from workloads import EXPIRATION, KEY, LOCK_SIDECAR, application
+from workloads import EXPIRATION, KEY, LOCK_SIDECAR, application, pod
 
 SERVER_NAME = f"{LOCK}.{LOCK}.svc"
 STORE_TOKEN = "var/run/secrets/hippocampus-store/token"
@@ -35,13 +35,12 @@ def deleted_lease(case):
 
 @scenario(store="leases")
 def tokens(case):
-    """The store token is only in the sidecar, and is good only for its own Pod's use of its own namespace."""
+    """The store token is only in the sidecar, and is good only for its own Pod's use of its own key."""
     other = f"{case.namespace}-b"
     case.cluster.kubectl("create", "namespace", other)
     case.cleanup.callback(case.cluster.kubectl, "delete", "namespace", other, "--wait=false")
     case.wait("the other ServiceAccount", lambda: case.cluster.get("serviceaccount", "default", other))
-    case.cluster.kubectl("run", "intruder", "--image=unused", f"--namespace={other}",
-                         '--overrides={"spec": {"schedulerName": "none"}}')
+    case.cluster.apply(pod("intruder", case.template(schedulerName="none")), namespace=other)
     intruder = case.cluster.kubectl("create", "token", "default", f"--namespace={other}", f"--audience={SERVER_NAME}",
                                     "--bound-object-kind=Pod", "--bound-object-name=intruder").stdout.strip()
     case.start_pair()
@@ -60,11 +59,12 @@ def tokens(case):
     expect(200, intruder, "inspect", key=f"{other}/{KEY}")
     for operation in ("inspect", "acquire", "extend", "release", "watch"):
         expect(403, intruder, operation, token="any")
-    expect(403, own, "inspect", key=f"{other}/{KEY}")
+    for key in (f"{other}/{KEY}", f"{case.namespace}/other"):
+        expect(403, own, "inspect", key=key)
     expect(403, own, "release", token="any", podUID=case.pod("standby")["metadata"]["uid"])
     expect(401, case.execute("holder", f"cat /{API_TOKEN}"), "inspect")
 
-    search = "find / -path /proc -prune -o -path /sys -prune -o -name token -type l -print"
+    search = "find / -path /proc -prune -o -path /sys -prune -o -name token -type l -print -o -name credentials -print"
     files = case.execute("holder", search).split()
     require(files == [f"/{API_TOKEN}"], f"the application can see the tokens {files}")
     refusal = case.cluster.kubectl("get", "--raw=/api", f"--token={own}", check=False).stderr

@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
 rules:
-  # The reaper watches Pods that have the sidecar. A policy limits `patch` to the holder label.
+  # The reaper watches Pods that have the sidecar. A policy limits `patch` to two labels.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]

@@ -68,7 +68,7 @@ spec:
         command for the current image: replace the Pod, or set command in its manifest
       reason: Forbidden
 ---
-# RBAC cannot limit `patch` to one label. Without this policy, the webhook's service account could
+# RBAC cannot limit `patch` to two labels. Without this policy, the webhook's service account could
 # change the image of any Pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -98,8 +98,8 @@ spec:
       expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:at-least-semaphore-pod-hook$')
   variables:
-    - name: holder
-      expression: "'at-least-semaphore-pod-hook.kaidotio.github.io/holder'"
+    - name: allowed
+      expression: "['at-least-semaphore-pod-hook.kaidotio.github.io/holder', 'at-least-semaphore-pod-hook.kaidotio.github.io/condition']"
     - name: metadata
       expression: dyn(object.metadata)
     - name: oldMetadata
@@ -119,8 +119,8 @@ spec:
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
-        name == variables.holder ||
+        name in variables.allowed ||
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name])))
-      message: at-least-semaphore-pod-hook may change only the label at-least-semaphore-pod-hook.kaidotio.github.io/holder
+      message: at-least-semaphore-pod-hook may change only the labels holder and condition of at-least-semaphore-pod-hook.kaidotio.github.io
       reason: Forbidden

@@ -8,10 +8,17 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
 rules:
-  # The reaper watches Pods that have the sidecar. A policy limits `patch` to the holder label.
+  # The reaper watches Pods that have the sidecar. A policy limits `patch` to two labels.
   - apiGroups: [""]
     resources: [pods]
     verbs: [get, list, watch, patch]
+  # Policies limit `delete` to guarded Pods on unreachable nodes.
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [delete]
+  - apiGroups: [""]
+    resources: [nodes]
+    verbs: [list, watch]
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]

@@ -42,9 +42,12 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       topologySpreadConstraints:
+        # The scheduler ignores all soft constraints on nodes that lack one of their keys, such as the zone.
+        # Nodes that are cordoned, unreachable or otherwise tainted do not count, so one node is enough.
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
           matchLabelKeys:
             - pod-template-hash
           labelSelector:

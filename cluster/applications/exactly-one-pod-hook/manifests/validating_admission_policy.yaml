@@ -1,4 +1,75 @@
 # Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
+# RBAC cannot limit `delete` to some Pods. Without these two policies, the webhook's service account
+# could delete any Pod.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-eviction
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [pods]
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  validations:
+    - expression: >-
+        oldObject.metadata.?labels[?'exactly-one-pod-hook.kaidotio.github.io/managed'].hasValue() &&
+        oldObject.metadata.?labels[?'exactly-one-pod-hook.kaidotio.github.io/condition'].orValue('') == 'unreachable' &&
+        oldObject.spec.?nodeName.orValue('') != '' &&
+        dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner, has(owner.controller) && owner.controller)
+      message: exactly-one-pod-hook may delete only guarded Pods that have a controller and are labelled as unreachable
+      reason: Forbidden
+    - expression: >-
+        !has(request.options.gracePeriodSeconds) ||
+        request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds ||
+        oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/force-delete'].orValue('') == 'true'
+      message: exactly-one-pod-hook may force-delete only Pods with the annotation exactly-one-pod-hook.kaidotio.github.io/force-delete
+      reason: Forbidden
+---
+# This one is evaluated once for each Node, so it selects only the Pods that are about to be evicted.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-eviction-node
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  paramKind:
+    apiVersion: v1
+    kind: Node
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        exactly-one-pod-hook.kaidotio.github.io/condition: unreachable
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [pods]
+  matchConditions:
+    - name: by-the-webhook
+      expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  validations:
+    - expression: >-
+        params.metadata.name != oldObject.spec.nodeName ||
+        params.spec.?taints.orValue([]).exists(taint,
+        taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
+      message: exactly-one-pod-hook may delete only Pods on unreachable nodes
+      reason: Forbidden
+---
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
 # removed it or this webhook's configuration is missing. Also rejects a new image for a container
 # whose command the webhook took from the old image.
@@ -68,7 +139,7 @@ spec:
         command for the current image: replace the Pod, or set command in its manifest
       reason: Forbidden
 ---
-# RBAC cannot limit `patch` to one label. Without this policy, the webhook's service account could
+# RBAC cannot limit `patch` to two labels. Without this policy, the webhook's service account could
 # change the image of any Pod.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -98,8 +169,8 @@ spec:
       expression: >-
         request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
   variables:
-    - name: holder
-      expression: "'exactly-one-pod-hook.kaidotio.github.io/holder'"
+    - name: allowed
+      expression: "['exactly-one-pod-hook.kaidotio.github.io/holder', 'exactly-one-pod-hook.kaidotio.github.io/condition']"
     - name: metadata
       expression: dyn(object.metadata)
     - name: oldMetadata
@@ -119,8 +190,8 @@ spec:
         (name in variables.metadata && name in variables.oldMetadata &&
         variables.metadata[name] == variables.oldMetadata[name]))) &&
         [variables.labels, variables.oldLabels].all(labels, labels.all(name,
-        name == variables.holder ||
+        name in variables.allowed ||
         (name in variables.labels && name in variables.oldLabels &&
         variables.labels[name] == variables.oldLabels[name])))
-      message: exactly-one-pod-hook may change only the label exactly-one-pod-hook.kaidotio.github.io/holder
+      message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io
       reason: Forbidden

@@ -1,0 +1,112 @@
+import Coordination
+import Core
+import PodContract
+import ServiceLifecycle
+import TestSupport
+import Testing
+
+@testable import HookSidecar
+@testable import HookTestSupport
+
+/// A holder whose application cannot run passes the lock to a waiting Pod.
+@Suite(.timeLimit(.minutes(2))) struct GivingWayTests {
+  private let podInfo = Observed<[PodInfoFile: String]>([.guarded: "true", .condition: "failing"])
+
+  /// Advances the clock by one second, in which another Pod keeps its place in the queue.
+  private func tick(_ fixture: LockSidecarFixture, isAwaited: Bool = true) async throws {
+    // A holder has two sleeping tasks: one renews, and one watches the application.
+    await fixture.time.settle(2)
+    if isAwaited {
+      _ = try await fixture.store.memory.acquire(
+        LockSidecarFixture.key, as: Holder(pod: "standby", podUID: "uid-1", since: 0),
+        ttl: .seconds(60), waiter: Waiter(id: "standby"), deadline: .zero)
+    }
+    fixture.time.advance(by: .seconds(1))
+  }
+
+  private func expectHolding(
+    _ fixture: LockSidecarFixture, for seconds: Int, isAwaited: Bool = true
+  ) async throws {
+    for _ in 0..<seconds { try await tick(fixture, isAwaited: isAwaited) }
+    await fixture.time.settle(2)
+    #expect(fixture.isHeld)
+  }
+
+  private func expectReleaseAfter15Seconds(_ fixture: LockSidecarFixture) async throws {
+    try await expectHolding(fixture, for: 14)
+    try await tick(fixture)
+    try await waitUntil("the sidecar gives way") { fixture.sidecar.status.waitReason != nil }
+    #expect(try await fixture.owner() == nil)
+  }
+
+  @Test func givesWayAfterRevokingAndBacksOff() async throws {
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    fixture.store.before { operation in
+      if operation == .release { #expect(fixture.supervisors.grant == nil) }
+    }
+    try await fixture.run { group async throws in
+      for pause in [30, 60, 120] {
+        try await fixture.sidecar.status.waitForGate()
+        try await expectReleaseAfter15Seconds(fixture)
+        await fixture.time.settle()
+        #expect(fixture.time.nextAlarm == fixture.time.now + .seconds(pause))
+        await fixture.time.step()
+      }
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  enum Reason: CaseIterable { case aContainerRuns, theImageIsSlow, nobodyWaits }
+
+  @Test(arguments: Reason.allCases)
+  func keepsTheLock(because reason: Reason) async throws {
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    if reason == .theImageIsSlow { podInfo.update { $0[.condition] = "" } }
+    fixture.supervisors.hasRunningApplication = reason == .aContainerRuns
+    try await fixture.run { group async throws in
+      try await expectHolding(fixture, for: 100, isAwaited: reason != .nobodyWaits)
+      #expect(fixture.supervisors.revocations == 0)
+      fixture.supervisors.hasRunningApplication = false
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func aRunOfTheApplicationRestartsTheWait() async throws {
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    try await fixture.run { group async throws in
+      try await expectHolding(fixture, for: 14)
+      fixture.supervisors.hasRunningApplication = true
+      try await expectHolding(fixture, for: 1)
+      fixture.supervisors.hasRunningApplication = false
+      try await expectReleaseAfter15Seconds(fixture)
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  /// `kubectl debug --copy-to` copies the containers, but not the annotations.
+  @Test func aPodThatWasNotAdmittedNeverUsesTheStore() async throws {
+    let claimed = try await LockSidecarFixture.claimed()
+    podInfo.update { $0[.guarded] = "" }
+    let copy = LockSidecarFixture(
+      token: claimed.configuration.token, uid: "uid-copy", podInfo: podInfo, beside: claimed)
+    try await copy.run { group async throws in
+      try await waitUntil("the sidecar says why") {
+        copy.logs.lines.contains { $0.contains("lacks the hook's annotations") }
+      }
+      await group.triggerGracefulShutdown()
+    }
+    #expect(copy.store.calls.isEmpty && copy.supervisors.published.isEmpty)
+  }
+
+  @Test func aHolderThatLostItsAnnotationsResumesAfterARestart() async throws {
+    let before = LockSidecarFixture()
+    await before.crash()
+    podInfo.update { $0[.guarded] = "" }
+    let fixture = LockSidecarFixture(podInfo: podInfo, beside: before)
+    try await fixture.run { group async throws in
+      try await fixture.sidecar.status.waitForGate()
+      #expect(fixture.supervisors.revocations == 0)
+      await group.triggerGracefulShutdown()
+    }
+  }
+}

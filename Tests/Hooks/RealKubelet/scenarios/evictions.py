@@ -1,0 +1,102 @@
+"""A dead node's Pods are replaced as soon as their locks allow, and no others are."""
+
+import contextlib
+import time
+
+from case import require, scenario
+from workloads import LABELS, application, deployment, lock, permit, pod, stateful_set
+
+EXPIRATION = 60
+LIMIT = 90
+
+
+def start(case, workloads):
+    """Starts workloads, given as {name: (builder, annotations)}, on the holder's node. Returns their Pods' UIDs."""
+    case.cluster.kubectl("cordon", case.standby_node)
+    try:
+        for name, (build, annotations) in workloads.items():
+            template = case.template(application(key=name), annotations=annotations)
+            template["metadata"]["labels"] = labels = LABELS | {"workload": name}
+            workload = build(template, 1) if build else pod(name, template)
+            workload["metadata"]["name"] = name
+            if build:
+                workload["spec"]["selector"] = {"matchLabels": labels}
+            case.apply(workload)
+        for name in workloads:
+            case.wait_for_heartbeat(key=name)
+    finally:
+        case.cluster.kubectl("uncordon", case.standby_node)
+    return remaining(case)
+
+
+def remaining(case):
+    return {each["metadata"]["labels"]["workload"]: each["metadata"]["uid"] for each in case.list("pods")
+            if "deletionTimestamp" not in each["metadata"]}
+
+
+@contextlib.contextmanager
+def fault(case, text, begin, end):
+    """Provides the time at which a fault of the holder's node began, and waits until that node is usable again."""
+    began = case.note(text)
+    begin(case.holder_node)
+    try:
+        yield began
+    finally:
+        end(case.holder_node)
+        case.wait("the node to recover", lambda: not case.cluster.get("node", case.holder_node)["spec"].get("taints"))
+
+
+@scenario(alone=True, limit=600)
+def dead_node(case):
+    replaced = {"wait": (deployment, lock("wait", "wait", EXPIRATION)),
+                "deny": (deployment, lock("deny", None, EXPIRATION)),
+                "forced": (stateful_set, lock("forced", None, EXPIRATION, force_delete="true"))}
+    left = {"stateful": (stateful_set, lock("stateful", None, EXPIRATION)), "bare": (None, lock("bare")),
+            "permit": (deployment, permit(length=1)), "unguarded": (deployment, {})}
+    before = start(case, replaced | left)
+    with fault(case, "kill the node", case.cluster.kill_node, case.cluster.start_node) as killed:
+        def seconds(name, timeout):
+            return case.wait_for_heartbeat(key=name, since=killed + 5, timeout=timeout).start - killed
+
+        guarded = {name: seconds(name, 2 * LIMIT) for name in replaced}
+        case.sleep(20)
+        after = remaining(case)
+        require(all(after.get(name) == before[name] for name in left), f"Pods were evicted too early: {before} {after}")
+        unguarded = seconds("unguarded", 400)
+    case.sleep(10)
+    for name in replaced:
+        runs = case.history(name).runs
+        require(len(runs) == 2 and runs[0].end < runs[1].start, f"{name} has the runs {runs}")
+    figures = ", ".join(f"{name} {value:.0f} s" for name, value in (guarded | {"unguarded": unguarded}).items())
+    require(max(guarded.values()) <= min(LIMIT, unguarded / 3), f"too slow: {figures}")
+    return f"ran again after: {figures}; overlap 0"
+
+
+@scenario(alone=True, limit=300)
+def kubelet_outage(case):
+    """Its node is unreachable, but the holder still renews its lock."""
+    before = start(case, {"holder": (deployment, lock("holder"))})
+    with fault(case, "stop the kubelet", case.cluster.stop_kubelet, case.cluster.start_kubelet):
+        case.sleep(120)
+        taints = case.cluster.get("node", case.holder_node)["spec"].get("taints", [])
+        require(any(taint["effect"] == "NoExecute" for taint in taints), f"the node has only the taints {taints}")
+    require(remaining(case) == before, "the holder was evicted")
+    case.require_undisturbed(case.history("holder").pods[0], key="holder")
+    return "the holder kept running for 120 s"
+
+
+@scenario(alone=True, store="leases", limit=600)
+def control_plane_outage(case):
+    """All locks expire, and Kubernetes hears from no node for longer than its grace period."""
+    names = [f"holder-{number}" for number in range(3)]
+    before = start(case, {name: (deployment, lock(name)) for name in names})
+    with case.api_server_killed():
+        case.sleep(75)
+    back = time.time()
+    for name in names:
+        case.wait_for_heartbeat(key=name, timeout=120)
+    seconds = time.time() - back
+    case.cluster.hooks.wait_for_routing()
+    case.sleep(30)
+    require(remaining(case) == before, "Pods were evicted")
+    return f"no eviction; all ran again {seconds:.0f} s after the outage"

@@ -1,0 +1,215 @@
+"""What the chart's service accounts can do on a real API server, and how a holder uses its right to renew."""
+
+import contextlib
+import http.client
+import json
+import pathlib
+import ssl
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import yaml
+
+from control_plane import MERGE_PATCH, ControlPlane, ca_bundle, self_signed_certificate, write_kubeconfig
+from local_process import Process
+from testbed import PROGRAMS, ROOT, TIMEOUT, eventually, free_port
+
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "EndToEnd"))
+
+from manifests import LOCK, hook_annotations, pod  # noqa: E402
+from servers import Hook  # noqa: E402
+
+DOMAIN = f"{LOCK}.kaidotio.github.io"
+SERVER_NAME = f"{LOCK}.{LOCK}.svc"
+LEASES = f"/apis/coordination.k8s.io/v1/namespaces/{LOCK}/leases"
+PODS = "/api/v1/namespaces/default/pods"
+BINDING = f"/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/{LOCK}-renewal"
+LATER = {"spec": {"renewTime": "2200-01-01T00:00:00.000000Z"}}
+
+
+def setUpModule():
+    global cluster, folder, certificate
+    cluster = unittest.enterModuleContext(ControlPlane())
+    folder = pathlib.Path(unittest.enterModuleContext(tempfile.TemporaryDirectory(prefix="rights-")))
+    certificate = self_signed_certificate(folder, "127.0.0.1", SERVER_NAME)
+    (folder / "ca.crt").write_text(certificate)
+    (folder / "api.crt").write_text(cluster.certificate)
+    rendered = subprocess.run(["helm", "template", ROOT / "cluster/charts/hippocampus", "--kube-version=1.30.0",
+                               "--no-hooks", "--set=semaphore.enabled=false"],
+                              stdout=subprocess.PIPE, text=True, timeout=TIMEOUT, check=True)
+    objects = [item for item in yaml.safe_load_all(rendered.stdout)
+               if item and item["kind"] not in ("Deployment", "MutatingWebhookConfiguration")]
+    subprocess.run(["kubectl", "--kubeconfig", cluster.kubeconfig, "--cache-dir", folder, "create", "--validate=false",
+                    "--filename=-"], input=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}),
+                   stdout=subprocess.DEVNULL, text=True, timeout=TIMEOUT, check=True)
+
+
+def token_of(namespace, account, **spec):
+    return cluster.create(f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token",
+                          {"spec": spec})["status"]["token"]
+
+
+def request(token, method, path, body=None):
+    """Returns the status of a request with a token, and the message of a refusal."""
+    connection = http.client.HTTPSConnection("127.0.0.1", cluster.port, timeout=TIMEOUT,
+                                             context=ssl.create_default_context(cadata=cluster.certificate))
+    with contextlib.closing(connection):
+        connection.request(method, path, None if body is None else json.dumps(body), {
+            "Authorization": f"Bearer {token}", "Content-Type": MERGE_PATCH if method == "PATCH" else "application/json"})
+        response = connection.getresponse()
+        return response.status, json.load(response).get("message", "")
+
+
+class Holder:
+    """A stored Pod whose sidecar can be started, and the files that outlast that process."""
+
+    def __init__(self, case, key):
+        self.case, self.key = case, key
+        self.folder = pathlib.Path(tempfile.mkdtemp(dir=folder))
+        name = self.folder.name.replace("_", "x").lower()
+        self.account = cluster.create("/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": name}})
+        self.arguments = ["sidecar", f"default/{key}", name]
+        self.pod = cluster.create(PODS, pod(name, hook_annotations(LOCK, key), serviceAccountName=name, initContainers=[
+            {"name": "exactly-one-pod-sidecar", "image": "sidecar", "args": self.arguments}]))["metadata"]
+        (self.folder / "token").write_text(token_of("default", name, audiences=[SERVER_NAME], boundObjectRef={
+            "apiVersion": "v1", "kind": "Pod", "name": name, "uid": self.pod["uid"]}))
+
+    def start(self, until):
+        """Starts the sidecar, and waits until its log has a text."""
+        self.sidecar = Process(
+            PROGRAMS / LOCK, *self.arguments, "--expiration-seconds=30", "--lock-mode=kubernetes",
+            f"--probe-address=127.0.0.1:{free_port()}", "--shared-directory", self.folder,
+            f"--store-address=127.0.0.1:{self.case.store_port}", "--store-server-name", SERVER_NAME,
+            "--store-token-file", self.folder / "token", "--store-state-file", self.folder / "credentials",
+            "--api-server-ca-file", folder / "api.crt",
+            environment={"POD_UID": self.pod["uid"], "POD_NAME": self.pod["name"], "STORE_CA": certificate,
+                         "KUBERNETES_SERVICE_HOST": "127.0.0.1", "KUBERNETES_SERVICE_PORT": str(cluster.port)})
+        self.case.addCleanup(self.sidecar.stop)
+        self.wait_for(until)
+        return self
+
+    def wait_for(self, text):
+        self.sidecar.wait_until(lambda: text in self.sidecar.output, f"the sidecar logs: {text}")
+
+    def issued_token(self):
+        return json.loads((self.folder / "credentials").read_text())["token"]
+
+    def lease(self):
+        return next(item for item in cluster.request("GET", LEASES)[1]["items"]
+                    if item["metadata"]["annotations"]["hippocampus.kaidotio.github.io/key"] == f"default/{self.key}")
+
+    def lease_path(self):
+        return f"{LEASES}/{self.lease()['metadata']['name']}"
+
+
+class Renewals(unittest.TestCase):
+    def setUp(self):
+        self.store_port = free_port()
+        write_kubeconfig(folder / "kubeconfig", LOCK, token_of(LOCK, LOCK), {
+            "server": f"https://127.0.0.1:{cluster.port}", "certificate-authority-data": ca_bundle(cluster.certificate)})
+        self.wait_for_policy(True)
+        self.start_webhook()
+
+    def wait_for_policy(self, is_enforced):
+        cluster.request("POST", LEASES, {"metadata": {"name": "canary", "annotations": {
+            "hippocampus.kaidotio.github.io/key": ""}}})
+        token = token_of(LOCK, f"{LOCK}-sidecar")
+
+        def has_verdict():
+            status, message = request(token, "PATCH", f"{LEASES}/canary?dryRun=All", LATER)
+            return "only the lock's holder" in message if is_enforced else status == 200
+
+        eventually(has_verdict, f"the policy is enforced: {is_enforced}")
+
+    def start_webhook(self, *arguments):
+        self.webhook = Hook(LOCK, [
+            "webhook", "--lock-mode=kubernetes", "--kubeconfig", folder / "kubeconfig", "--host=127.0.0.1", "--lameduck=0s",
+            f"--port={free_port()}", f"--store-port={self.store_port}", "--certDir", folder, *arguments], {})
+        self.addCleanup(self.webhook.stop)
+
+    def test_a_holder_and_its_restarted_sidecar_renew_without_the_webhook(self):
+        holder = Holder(self, "direct").start("lock acquired")
+        self.assertEqual(self.webhook.metric("sidecar_tokens_available"), 1)
+        self.webhook.stop()
+        before = holder.lease()["spec"]["renewTime"]
+        eventually(lambda: holder.lease()["spec"]["renewTime"] > before, "the sidecar renews the Lease")
+        holder.sidecar.stop()
+        holder.start("lock resumed")
+        self.start_webhook()
+        standby = Holder(self, "direct").start("waiting for the lock")
+        self.assertNotIn("lock lost", holder.sidecar.output)
+        self.assertEqual(holder.sidecar.terminate(), 0)
+        standby.wait_for("lock acquired")
+        # As if a renewal arrived after the takeover.
+        self.assertEqual(request(holder.issued_token(), "PATCH", standby.lease_path(), LATER)[0], 403)
+
+    def test_a_token_can_only_move_the_time_of_its_own_lease_forward(self):
+        holder, other = Holder(self, "own").start("lock acquired"), Holder(self, "other").start("lock acquired")
+        token, path = holder.issued_token(), holder.lease_path()
+        self.assertEqual(request(token, "PATCH", f"{path}?dryRun=All", LATER)[0], 200)
+        self.assertEqual(request(token, "PATCH", other.lease_path(), LATER)[0], 403)
+        for spec in ({"renewTime": "2000-01-01T00:00:00.000000Z"}, {"renewTime": None}, {"holderIdentity": "x"},
+                     {"leaseDurationSeconds": 999}, {"leaseTransitions": 1}):
+            self.assertEqual(request(token, "PATCH", path, {"spec": LATER["spec"] | spec})[0], 403, spec)
+        for metadata in ({"annotations": {"a": "b"}}, {"labels": None}, {"finalizers": None}):
+            self.assertEqual(request(token, "PATCH", path, LATER | {"metadata": metadata})[0], 403, metadata)
+        for method, target, body in (("GET", path, None), ("GET", LEASES, None), ("DELETE", path, None),
+                                     ("PUT", path, holder.lease()), ("POST", LEASES, {"metadata": {"name": "new"}})):
+            self.assertEqual(request(token, method, target, body)[0], 403, method)
+
+    def test_sidecars_outlive_their_service_accounts(self):
+        holder = Holder(self, "accounts").start("lock acquired")
+        standby = Holder(self, "accounts").start("waiting for the lock")
+        for each in (holder, standby):
+            cluster.request("DELETE", f"/api/v1/namespaces/default/serviceaccounts/{each.pod['name']}")
+            # The API server also caches its verdicts on tokens.
+            (each.folder / "token").write_text("invalid")
+        self.webhook.stop()
+        self.start_webhook()
+        self.assertEqual(holder.sidecar.terminate(), 0)
+        standby.wait_for("lock acquired")
+
+    def test_a_force_deleted_holder_loses_its_right(self):
+        holder = Holder(self, "deleted").start("lock acquired")
+        self.webhook.stop()
+        cluster.request("DELETE", f"{PODS}/{holder.pod['name']}", {"gracePeriodSeconds": 0})
+        self.start_webhook("--enable-reaper")
+        eventually(lambda: request(holder.issued_token(), "PATCH", f"{holder.lease_path()}?dryRun=All", LATER)[0] == 403,
+                   "the reaper revokes the token")
+
+    def test_no_token_for_the_api_server_is_issued_without_the_policy(self):
+        binding = cluster.request("GET", BINDING)[1]
+        self.addCleanup(cluster.create, BINDING.rpartition("/")[0], binding | {"metadata": {"name": f"{LOCK}-renewal"}})
+        cluster.request("DELETE", BINDING)
+        self.wait_for_policy(False)
+        holder = Holder(self, "unprotected").start("lock acquired")
+        self.assertEqual(request(holder.issued_token(), "PATCH", holder.lease_path(), LATER)[0], 401)
+        self.assertEqual(self.webhook.metric("sidecar_tokens_available"), 0)
+        self.assertIn("the admission policy for renewals is not enforced", self.webhook.output)
+
+
+class Evictions(unittest.TestCase):
+    def delete(self, node="dead", labels=None, annotations=None, is_owned=True, **options):
+        """Creates a Pod, and returns the status and the message of the webhook's request to delete it."""
+        content = pod("", annotations or {}, nodeName=node)
+        labels = {f"{DOMAIN}/managed": "true", f"{DOMAIN}/condition": "unreachable"} | (labels or {})
+        content["metadata"] |= {"generateName": "pod-", "labels": {name: value for name, value in labels.items() if value}}
+        if is_owned:
+            content["metadata"]["ownerReferences"] = [
+                {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "app", "uid": "1", "controller": True}]
+        name = cluster.create(PODS, content)["metadata"]["name"]
+        return request(token_of(LOCK, LOCK), "DELETE", f"{PODS}/{name}", options)
+
+    def test_the_webhook_can_delete_only_guarded_pods_of_unreachable_nodes(self):
+        for name, effect in (("dead", "NoExecute"), ("suspect", "NoSchedule"), ("healthy", None)):
+            taints = [{"key": "node.kubernetes.io/unreachable", "effect": effect}] if effect else []
+            cluster.create("/api/v1/nodes", {"metadata": {"name": name}, "spec": {"taints": taints}})
+        eventually(lambda: "only Pods on unreachable nodes" in self.delete(node="healthy")[1], "the policies are loaded")
+        self.assertEqual(self.delete(), (200, ""))
+        self.assertEqual(self.delete(annotations={f"{DOMAIN}/force-delete": "true"}, gracePeriodSeconds=0), (200, ""))
+        for variant in ({"node": "suspect"}, {"node": ""}, {"is_owned": False}, {"gracePeriodSeconds": 0},
+                        {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):
+            status, message = self.delete(**variant)
+            self.assertEqual((status, f"{LOCK} may" in message), (403, True), f"{variant}: {message}")
