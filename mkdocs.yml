@@ -59,6 +59,7 @@ nav:
       - docs/concepts/alternatives.md
       - docs/concepts/guarantees.md
       - docs/concepts/fencing.md
+      - docs/concepts/failover.md
       - docs/concepts/leases.md
       - docs/concepts/rollouts.md
       - docs/concepts/security.md

@@ -1,5 +1,6 @@
 import Coordination
 import Core
+import GrantFile
 import PodContract
 import ServiceLifecycle
 import TestSupport

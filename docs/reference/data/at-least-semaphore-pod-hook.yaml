@@ -18,9 +18,11 @@ tables:
     columns: [Reason, Meaning]
     rows:
       WaitingForPermit: "The Pod is waiting for a permit."
+      StoreUnreachable: "The sidecar runs, but has not reached the store."
       PermitAcquired: "The application can start."
       PermitLost: "The application was fenced."
       PermitReleased: "The webhook released the permit of a stopped Pod."
+      PermitGivenUp: "The application could not run, so the permit went to a waiting Pod."
 metrics:
   at_least_semaphore_queue{namespace,key}: "Free permits. Every replica reports the same `at_least_semaphore_…` values, so aggregate them with `max`."
   at_least_semaphore_inflight{namespace,key}: "Permits in use, including those of dead Pods that have not been reclaimed."
@@ -34,4 +36,5 @@ metrics:
   permit_heartbeats_total: "Sidecar: successful heartbeats."
   permit_heartbeat_failures_total: "Sidecar: heartbeats that failed with a store error."
   permit_lost_total: "Sidecar: permits that were reclaimed from this Pod."
+  permit_given_up_total: "Sidecar: permits passed to a waiting Pod, because the application could not run."
   permit_sidecar_crashes_total: "Sidecar: restarts while the application was running."

@@ -8,6 +8,7 @@ tables:
       key: "The name of the lock, at most 4096 bytes. Keys are scoped to the namespace."
       expiration: "Seconds from the last renewal until the lock expires, from 1 to 31536000. Values below 10, or below 60 with Leases, cause a warning."
       policy: "`deny` (default) refuses the Pod while another Pod holds the lock. `wait` admits and queues it."
+      force-delete: "`\"true\"` lets the webhook force-delete the Pod when its node is unreachable and its lock has expired. A StatefulSet needs this to fail over. The default is `\"false\"`."
       fencing-token: "Set by the webhook at admission, and never updated. Read `HIPPOCAMPUS_FENCING_TOKEN` or `/lock` instead."
   Endpoints:
     note: "The sidecar listens on port 65531, or the next lower free port. In a `hostNetwork` Pod it has no TCP port."
@@ -18,14 +19,20 @@ tables:
     columns: [Reason, Meaning]
     rows:
       WaitingForLock: "The Pod is waiting for the lock."
+      StoreUnreachable: "The sidecar runs, but has not reached the store."
       LockAcquired: "The application can start."
       LockLost: "The application was fenced."
       LockReleased: "The webhook released the lock of a stopped Pod."
+      LockGivenUp: "The application could not run, so the lock went to a waiting Pod."
+      NodeUnreachable: "The webhook deleted the Pod, because its node is unreachable and its lock has expired."
 metrics:
+  reaper_evicted_total: "Pods that were deleted from unreachable nodes after their locks had expired."
   lock_held: "Sidecar: 1 while this Pod holds its lock."
   lock_acquired_total: "Sidecar: locks acquired."
   lock_released_total: "Sidecar: locks released."
   lock_renewed_total: "Sidecar: successful renewals."
+  lock_direct_renewals_total: "Sidecar: with Leases, renewals at the API server, because the webhook failed or was slow."
+  lock_given_up_total: "Sidecar: locks passed to a waiting Pod, because the application could not run."
   lock_renewal_failures_total: "Sidecar: renewals that failed with a store error."
   lock_time_left_seconds: "Sidecar: time left until expiry at each renewal."
   lock_lost_total{reason}: "Sidecar: locks lost. The reason is `expiring` (not renewed in time), `taken` (gone or held by another Pod) or `absent` (the sidecar was down too long)."

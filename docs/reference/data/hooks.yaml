@@ -11,6 +11,7 @@ tables:
       managed: "`\"true\"` on every guarded Pod."
       lock-id: "The `ID` in the sidecar's probe paths."
       holder: "`\"true\"` on a holder with `standby: ready`. Use it only in Service selectors."
+      condition: "`failing` while the application cannot run, or `unreachable` just before the Pod is evicted from a dead node."
   Endpoints:
     columns: [Path, Served by, Response]
     rows:
@@ -36,11 +37,12 @@ metrics:
   lock_store_errors_total{node}: "Failed store requests, by server. With Leases, `node` is `leases` in the webhook and `webhook` in a sidecar."
   lock_store_duration_seconds{node}: "Latency of store requests, by server."
   store_api_requests_total{operation,outcome}: "Requests from sidecars to the webhook, with Leases. The outcome is `ok`, `invalid`, `unauthenticated`, `forbidden` or `unavailable` (the API server failed)."
+  sidecar_tokens_available: "With Leases, 0 if sidecars get no tokens from the webhook, or none that can renew a lock at the API server."
   reaper_leading: "1 on the webhook replica that runs the reaper, which releases the locks and permits of stopped Pods."
   reaper_pods: "Guarded Pods that this replica watches."
   reaper_released_total{cause}: "Locks or permits that the reaper released. The Pod was `stopped`, `unbound` (deleted before scheduling), `refused` (by its kubelet) or `unclaimed` (never created)."
-  reaper_watch_failures_total: "Failed requests to list or watch Pods."
-  reaper_label_failures_total: "Failed requests to add or remove the holder label."
+  reaper_watch_failures_total: "Failed requests to list or watch Pods and Nodes."
+  reaper_label_failures_total: "Failed requests to change the label `holder` or `condition`."
   image_lookups_total{outcome}: "Registry lookups. The outcome is `resolved`, `stale` (the last known digest was used), `invalid`, `blocked` (by the SSRF protection), `denied`, `not_found`, `unavailable` or `timeout`."
   certificate_expiry_timestamp_seconds: "When the serving certificate expires, as Unix time."
   certificate_reloads_total: "Successful reloads of the serving certificate."

@@ -1,3 +1,6 @@
+import JSON
+import Kubernetes
+import NIOHTTP1
 import TestSupport
 import Testing
 

@@ -15,7 +15,7 @@ import Testing
   }
 
   @Test func readsTheClaimsAndHidesTheText() throws {
-    let token = try #require(token(Self.claims.encoded))
+    let token = try #require(self.token(Self.claims.encoded))
     #expect(token.id == "id" && token.audiences == ["a", "b?>"] && token.validity == 10...20)
     #expect(!"\(token)".contains("c2ln"))
   }

@@ -116,6 +116,19 @@ groups:
             kubectl -n {{ $labels.namespace }} logs {{ $labels.pod }}
           runbook: docs/troubleshooting.md#a-webhook-is-not-ready
 
+      - alert: ExactlyOneRenewalsNeedWebhook
+        expr: |
+          min by (namespace) (sidecar_tokens_available and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Lock holders depend on the webhooks in {{ $labels.namespace }}
+          description: >-
+            Sidecars get no tokens for renewals at the API server, so an outage of the webhooks would stop their
+            applications. The webhook's log says which policy or right is missing.
+          runbook: docs/troubleshooting.md#holders-cannot-renew-their-locks-without-the-webhook
+
       - alert: ExactlyOneReaperAway
         # No replica is the leader, or the leader cannot reach the API server.
         expr: |

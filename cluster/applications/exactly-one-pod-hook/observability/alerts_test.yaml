@@ -227,6 +227,22 @@ tests:
           - labels: ALERTS{alertname="ExactlyOneReaperAway",alertstate="firing",namespace="hippocampus",severity="warning"}
             value: 1
 
+  - name: the policy for renewals arrives after the webhook, and is removed later
+    interval: 1m
+    input_series:
+      - series: hippocampus_build_info{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080",component="exactly-one-pod-hook",version="v1"}
+        values: 1x40
+      - series: sidecar_tokens_available{namespace="hippocampus",pod="ours-1",instance="10.2.0.1:8080"}
+        values: 0 1x19 0x20
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[20m])
+        eval_time: 20m
+      - expr: ALERTS{alertname="ExactlyOneRenewalsNeedWebhook"}
+        eval_time: 30m
+        exp_samples:
+          - labels: ALERTS{alertname="ExactlyOneRenewalsNeedWebhook",alertstate="firing",namespace="hippocampus",severity="warning"}
+            value: 1
+
   - name: one label update fails, and later all do
     interval: 1m
     input_series:

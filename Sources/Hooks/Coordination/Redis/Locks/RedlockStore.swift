@@ -28,7 +28,7 @@ package final class RedlockStore: LockStore {
     package var retryDelay = Duration.milliseconds(40)
     /// An attempt to acquire a lock that takes longer is not granted, because another process may
     /// have replaced its votes. It must be the same in all processes.
-    var maximumAttemptDuration = Duration.seconds(5)
+    package var maximumAttemptDuration = Duration.seconds(5)
 
     package init() {}
   }

@@ -95,8 +95,9 @@ import Testing
           try await cluster.direct[0].command("GET", key.description).string != nil
         }
         advancePastAttempts()
-        for server in servers.dropFirst() { try server.resume() }
-        #expect((try? await attempt) == nil)
+        for server in servers.dropFirst() { server.resume() }
+        let result = try? await attempt
+        #expect(result?.grant == nil)
         try await cluster.waitUntilNothingIsLeft(of: key)
       }
     }
