@@ -13,6 +13,7 @@ FIGURES = {
     "chromium": "Chromium, MiB", "size": "MB", "left": "left after 2 s", "leaked": "leaked",
     "overtaken": "out of order, %", "lost": "lost locks", "remaining": "least time left, s",
     "added": "added p99, ms", "growth": "memory per stream, KiB", "conversion": "× the CPU of text",
+    "writes": "writes/s", "failed": "failed renewals", "started": "locks started",
 }
 HIGHER_IS_BETTER = ("rate", "throughput")
 HEAD = """\

@@ -1,0 +1,106 @@
+"""A local control plane with the chart's objects and exactly-one-pod-hook, for the benchmarks of Leases."""
+
+import collections
+import json
+import pathlib
+import re
+import subprocess
+import sys
+import urllib.request
+
+from measured import ROOT, MeasuredProcess, free_port
+
+sys.path += [str(ROOT / "Tests/Support/python"), str(ROOT / "scripts")]
+from control_plane import ControlPlane, ca_bundle, self_signed_certificate, write_kubeconfig
+from installer import chart
+from testbed import eventually
+
+HOOK = "exactly-one-pod-hook"
+SERVER_NAME = f"{HOOK}.{HOOK}.svc"
+
+
+class Cluster:
+    """A control plane with the chart's objects, and two webhook processes in place of its Deployment."""
+
+    def __init__(self, stack, binaries):
+        subprocess.run([ROOT / "scripts/install", "kube-apiserver", "etcd-3.5", "kubectl"],
+                       check=True, stdout=sys.stderr)
+        self.api = stack.enter_context(ControlPlane(arguments=["--enable-priority-and-fairness=true"]))
+        items = chart.objects("localhost/hippocampus", ["semaphore.enabled=false"])
+        objects = {item["kind"]: item for item in items
+                   if item["kind"] in ("Deployment", "MutatingWebhookConfiguration")}
+        self.apply(*(item for item in items if item["kind"] not in objects))
+        folder = self.api.folder / "webhook"
+        folder.mkdir()
+        self.certificate = self_signed_certificate(folder, "127.0.0.1", SERVER_NAME)
+        (folder / "ca.crt").write_text(self.certificate)
+        write_kubeconfig(folder / "kubeconfig", HOOK, self.token(HOOK, HOOK), {
+            "server": f"https://127.0.0.1:{self.api.port}",
+            "certificate-authority-data": ca_bundle(self.api.certificate)})
+        variables = objects["Deployment"]["spec"]["template"]["spec"]["containers"][0]["env"]
+        environment = {item["name"]: item["value"] for item in variables if "value" in item}
+        self.processes = {"kube-apiserver": Attached(self.api.api_server.process),
+                          "etcd": Attached(self.api.etcd.process)}
+        self.store_ports = [free_port(), free_port()]
+        for number, store_port in enumerate(self.store_ports, 1):
+            port, probes, log = free_port(), free_port(), folder / f"{number}.log"
+            self.processes[f"webhook {number}"] = stack.enter_context(MeasuredProcess(
+                pathlib.Path(binaries) / HOOK, "webhook", "--kubeconfig", folder / "kubeconfig",
+                "--certificate-mode", "files", "--certDir", folder, "--host", "127.0.0.1", "--port", port,
+                "--store-port", store_port, "--monitor-address", f"127.0.0.1:{free_port()}",
+                "--probe-address", f"127.0.0.1:{probes}", "--lameduck", "0s", env=environment, log=log))
+            try:
+                eventually(lambda: urllib.request.urlopen(f"http://127.0.0.1:{probes}/readyz", timeout=5).read(),
+                           "the webhook is ready")
+            except AssertionError as error:
+                sys.exit(f"{error}\n{log.read_text()}")
+        # Nothing routes the Service here, so the last webhook gets all admissions.
+        self.admission_port = port
+        configuration = objects["MutatingWebhookConfiguration"]
+        for webhook in configuration["webhooks"]:
+            webhook["clientConfig"] = {"url": f"https://127.0.0.1:{port}{webhook['clientConfig']['service']['path']}",
+                                       "caBundle": ca_bundle(self.certificate)}
+        self.apply(configuration)
+        eventually(lambda: "initContainers" in self.create_pod("a", "?dryRun=All", key="a", expiration="60")["spec"],
+                   "the API server calls the webhook")
+
+    def apply(self, *objects):
+        subprocess.run([ROOT / ".build/tools/kubectl", "--kubeconfig", self.api.kubeconfig, "create", "--filename=-"],
+                       input="\n".join(map(json.dumps, objects)), text=True, check=True, stdout=subprocess.DEVNULL)
+
+    def token(self, namespace, account, **spec):
+        return self.api.create(f"/api/v1/namespaces/{namespace}/serviceaccounts/{account}/token",
+                               {"spec": {"expirationSeconds": 86400, **spec}})["status"]["token"]
+
+    def pod_token(self, pod):
+        """Requests the token that a kubelet would project into the Pod's sidecar."""
+        return self.token("default", "default", audiences=[SERVER_NAME], boundObjectRef={
+            "apiVersion": "v1", "kind": "Pod", "name": pod["metadata"]["name"], "uid": pod["metadata"]["uid"]})
+
+    def create_pod(self, name, query="", **annotations):
+        annotations["exactly-one-pod"] = "true"
+        return self.api.create(f"/api/v1/namespaces/default/pods{query}", {
+            "metadata": {"name": name, "annotations": {
+                f"{HOOK}.kaidotio.github.io/{key}": value for key, value in annotations.items()}},
+            "spec": {"containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}]}})
+
+    def counters(self):
+        """Returns the API server's requests by verb, resource and status, and the size of etcd's database in MB."""
+        requests = collections.Counter()
+        _, metrics = self.api.request("GET", "/metrics")
+        for text, count in re.findall(r"(?m)^apiserver_request_total\{(.*)\} (.*)", metrics):
+            labels = dict(re.findall(r'(\w+)="(.*?)"', text))
+            resource = f"{labels['resource']}/{labels['subresource']}".strip("/")
+            suffix = " (dry run)" if labels["dry_run"] else ""
+            requests[f"{labels['verb']} {resource} {labels['code']}{suffix}"] += float(count)
+        etcd = next(word for word in self.api.etcd.process.args if word.startswith("http://"))
+        with urllib.request.urlopen(f"{etcd}/metrics", timeout=60) as response:
+            size = re.search(r"(?m)^etcd_mvcc_db_total_size_in_bytes (.*)", response.read().decode())[1]
+        return requests, float(size) / 1e6
+
+
+class Attached(MeasuredProcess):
+    """Measures a process that is running already."""
+
+    def __init__(self, process):
+        self.process = process
