@@ -56,7 +56,11 @@ final class LockSidecar: PodSidecar {
   func run() async throws {
     try await runtime.run(
       hold: { try await self.hold() },
-      hasWaiter: { try await !self.store.inspect(self.key, deadline: $0).waiters.isEmpty },
+      demand: { deadline in
+        let lock = try await self.store.inspect(self.key, deadline: deadline)
+        if !lock.waiters.isEmpty { return .awaited }
+        return lock.owner == nil ? .unused : .taken
+      },
       release: { try await self.release(deadline: $0) })
   }
 

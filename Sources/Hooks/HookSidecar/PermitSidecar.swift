@@ -58,7 +58,11 @@ final class PermitSidecar: PodSidecar {
   func run() async throws {
     try await runtime.run(
       hold: { try await self.hold() },
-      hasWaiter: { try await self.store.counts(self.key, deadline: $0).waiting > 0 },
+      demand: { deadline in
+        let counts = try await self.store.counts(self.key, deadline: deadline)
+        if counts.waiting > 0 { return .awaited }
+        return counts.inFlight == 0 ? .unused : .taken
+      },
       release: { try await self.release(deadline: $0) })
   }
 

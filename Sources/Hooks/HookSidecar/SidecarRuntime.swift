@@ -74,11 +74,11 @@ struct SidecarRuntime: Sendable {
   ///
   /// - Parameters:
   ///   - hold: Acquires and renews the lock or permit until it is cancelled.
-  ///   - hasWaiter: Whether another Pod is in the wait queue.
+  ///   - demand: Reads what other Pods want of it.
   ///   - attempt: One attempt to release it. Returns `false` if it was not held.
   func run(
     hold: @escaping @Sendable () async throws -> Void,
-    hasWaiter: @escaping @Sendable (_ deadline: Duration) async throws -> Bool,
+    demand: @escaping @Sendable (_ deadline: Duration) async throws -> FailureDetector.Demand,
     release attempt: @escaping @Sendable (_ deadline: Duration) async throws -> Bool
   ) async throws {
     held.record(0)
@@ -94,7 +94,7 @@ struct SidecarRuntime: Sendable {
     let turns: @Sendable () async throws -> Void = {
       // Only the kubelet can tell that the application is failing.
       guard effects.readPodInfo(.condition) != nil else { return try await hold() }
-      try await takeTurns(hold, hasWaiter: hasWaiter, release: attempt)
+      try await takeTurns(hold, demand: demand, release: attempt)
     }
     do {
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -125,11 +125,11 @@ struct SidecarRuntime: Sendable {
   /// throwing.
   private func takeTurns(
     _ hold: @escaping @Sendable () async throws -> Void,
-    hasWaiter: @escaping @Sendable (_ deadline: Duration) async throws -> Bool,
+    demand: @escaping @Sendable (_ deadline: Duration) async throws -> FailureDetector.Demand,
     release attempt: (_ deadline: Duration) async throws -> Bool
   ) async throws {
     let detector = FailureDetector(
-      effects: effects, status: status, time: time, hasWaiter: hasWaiter)
+      effects: effects, status: status, time: time, demand: demand)
     var backoff = FailureDetector.backoff
     while true {
       let turn = try await withThrowingTaskGroup(of: Duration.self) { group in
@@ -148,7 +148,7 @@ struct SidecarRuntime: Sendable {
       if await supervision.revokeAndConfirm() { await release(attempt) } else { recordNotHeld() }
       reportWaiting(
         "in \(pause.text), after giving way", ahead: 0, metadata: ["pause": "\(pause.text)"])
-      try await time.sleep(for: pause)
+      try await detector.pause(for: pause)
     }
   }
 

@@ -57,24 +57,31 @@ package struct RemoteLockStore: LockHolderStore {
     let time = client.time
     let delay = min(Self.directRenewalDelay, (deadline - time.now) / 3)
     let webhookFailed = WakeupSignal()
-    let result = await withTaskGroup(of: Result<LockExtension, StoreError>.self) { group in
+    let result = await withTaskGroup(of: (Result<LockExtension, StoreError>, isDirect: Bool).self) {
+      group -> Result<LockExtension, StoreError> in
       defer { group.cancelAll() }
       group.addTask {
         do throws(StoreError) {
-          return .success(
-            try await extendAtWebhook(key, grant, as: holder, ttl: ttl, deadline: deadline))
+          let result = try await extendAtWebhook(
+            key, grant, as: holder, ttl: ttl, deadline: deadline)
+          return (.success(result), isDirect: false)
         } catch {
           webhookFailed.signal()
-          return .failure(error)
+          return (.failure(error), isDirect: false)
         }
       }
       group.addTask {
         try? await webhookFailed.wait(timeout: delay, time: time)
-        return await renewDirectly(key, grant.token, at: apiServer, deadline: deadline)
+        let result = await renewDirectly(key, grant.token, at: apiServer, deadline: deadline)
+        return (result, isDirect: true)
       }
       var failures: [StoreError.MemberFailure] = []
-      for await result in group {
-        guard case .failure(let error) = result, !Task.isCancelled else { return result }
+      for await (result, isDirect) in group {
+        if Task.isCancelled { return result }
+        guard case .failure(let error) = result else {
+          if isDirect, failures.isEmpty { client.recordOverdueCall() }
+          return result
+        }
         failures += error.failures
       }
       return .failure(StoreError(.noQuorum, key: key, quorum: 1, members: 2, failures: failures))
@@ -92,7 +99,7 @@ package struct RemoteLockStore: LockHolderStore {
     let start = client.time.now
     do {
       let (fencingToken, ttl) = try await withDeadline(.now + (deadline - start)) {
-        try await next.lease.renew(token, at: next.time, token: next.token, client: apiServer)
+        try await next.lease.renew(token, at: next.time, credential: next.token, client: apiServer)
       }
       directRenewals.increment()
       let validUntil = start + ttl.minusClockDrift

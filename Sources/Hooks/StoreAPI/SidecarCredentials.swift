@@ -10,7 +10,7 @@ package struct SidecarCredentials: Sendable, Equatable, Codable {
   /// The webhook's time of day in Unix milliseconds, which a Lease's `renewTime` follows.
   package var time: Int?
   /// The IDs of the present and the new token, as far as they can renew. They are not sent.
-  package var tokenIDs: [String] = []
+  package var credentialIDs: [String] = []
 
   private enum CodingKeys: CodingKey {
     case token, lease, time

@@ -43,12 +43,17 @@ package final class SidecarTokens: TokenAuthority {
     var problem: String?
   }
 
+  /// How long a Pod that keeps sending an old token gets the same new one.
+  private static let reissueInterval = Duration.seconds(10)
+
   private let settings: Settings
   private let client: KubernetesClient
   private let locks: LeaseLockStore?
   private let time: any TimeSource
   private let logger: Logger
   private let status = Mutex(Status())
+  /// By Pod UID.
+  private let recentTokens = Mutex<[String: (token: ServiceAccountToken, at: Duration)]>([:])
   private let isHealthy = Gauge(label: "sidecar_tokens_available")
 
   /// Issues no tokens until ``probe()`` has run.
@@ -107,16 +112,15 @@ package final class SidecarTokens: TokenAuthority {
     let status = status.withLock { $0 }
     var new: ServiceAccountToken?
     if status.canIssue, !isGood(pod.issuedToken, status) {
-      new = try? await withDeadline(.now + (deadline - time.now)) {
-        try await self.issue(for: pod.reference, apiAudiences: status.apiAudiences)
-      }
+      new = await newToken(
+        for: pod.reference, apiAudiences: status.apiAudiences, deadline: deadline)
     }
     var credentials = SidecarCredentials()
     credentials.token = new?.text
     // A token with a single audience is not for the API server.
     let renewers = [pod.issuedToken, new].compactMap(\.self).filter { $0.audiences.count > 1 }
     if !renewers.isEmpty {
-      credentials.tokenIDs = renewers.compactMap(\.id)
+      credentials.credentialIDs = renewers.compactMap(\.id)
       credentials.lease = locks?.lease(of: pod.key)
       credentials.time = time.unixMilliseconds
     }
@@ -128,6 +132,26 @@ package final class SidecarTokens: TokenAuthority {
     guard let token, status.apiAudiences.allSatisfy(token.audiences.contains) else { return false }
     let issuedAt = token.validity.lowerBound
     return time.unixSeconds < issuedAt + (token.validity.upperBound - issuedAt) / 4
+  }
+
+  /// Limits the load that one Pod can cause at the API server.
+  private func newToken(
+    for pod: PodReference, apiAudiences: [String], deadline: Duration
+  ) async -> ServiceAccountToken? {
+    let now = time.now
+    let recent = recentTokens.withLock { tokens -> ServiceAccountToken? in
+      if let recent = tokens[pod.uid], now - recent.at < Self.reissueInterval {
+        return recent.token
+      }
+      tokens = tokens.filter { now - $0.value.at < Self.reissueInterval }
+      return nil
+    }
+    if let recent { return recent }
+    let token = try? await withDeadline(.now + (deadline - now)) {
+      try await self.issue(for: pod, apiAudiences: apiAudiences)
+    }
+    if let token { recentTokens.withLock { $0[pod.uid] = (token, now) } }
+    return token
   }
 
   private func issue(

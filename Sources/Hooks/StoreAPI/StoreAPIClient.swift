@@ -218,6 +218,12 @@ package final class StoreAPIClient: Sendable {
     }
   }
 
+  /// Counts a call that is about to be cancelled for its slowness as a transport failure.
+  func recordOverdueCall() {
+    errors.increment()
+    if let upstream = state.withLock({ $0.upstream }) { discard(upstream) }
+  }
+
   private func leaveReplica() {
     let upstream = state.withLock { state in
       time.now - state.connectedAt >= Self.reconnectInterval ? state.upstream.take() : nil

@@ -95,7 +95,7 @@ package struct StoreAPIServer: Service {
       ? SidecarCredentials()
       : await tokens.credentials(for: pod, deadline: start + request.timeLimit / 3)
     let reply = try await endpoint.respond(
-      to: operation, request, from: pod, tokenIDs: credentials.tokenIDs,
+      to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,
       deadline: start + request.timeLimit)
     Self.count(operation, outcome: "ok")
     switch reply {

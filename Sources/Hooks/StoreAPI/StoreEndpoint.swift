@@ -17,11 +17,11 @@ package enum StoreEndpoint: Sendable {
     case wakeups(@Sendable (_ onWakeup: @escaping @Sendable () -> Void) async -> Void)
   }
 
-  /// - Parameter tokenIDs: The tokens with which the Pod may renew a lock that it gets.
+  /// - Parameter credentialIDs: The tokens with which the Pod may renew a lock that it gets.
   /// - Throws: `StoreAPIError`, or `StoreError` if the store fails.
   func respond(
     to operation: StoreOperation, _ request: StoreRequest, from caller: AdmittedPod,
-    tokenIDs: [String] = [], deadline: Duration
+    credentialIDs: [String] = [], deadline: Duration
   ) async throws -> Reply {
     let key = request.key
     let pod = caller.reference
@@ -39,7 +39,7 @@ package enum StoreEndpoint: Sendable {
       get throws {
         var holder = try Self.require(request.holder, "holder")
         _ = try Self.require(holder.podUID, "holder with a UID")
-        holder.tokenIDs = tokenIDs
+        holder.credentialIDs = credentialIDs
         return holder
       }
     }

@@ -19,7 +19,7 @@ import Testing
       let exit = try await pod.waitUntilFenced()
       if Soak.isOn { #expect(exit.at - start < .seconds(shortExpiration)) }
 
-      try await pod.log("claim could not be taken over")
+      try await pod.log("lock could not be taken over")
       #expect(try await !pod.lock().held)
       #expect(pod.count(.appRunning) == 1 && !pod.isAppRunning)
       let refusal = try await cluster.kubelet.refusal(of: guardedPod("other", key: "lonely"))

@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import PodContract
+import ServiceKit
 import ServiceLifecycle
 import TestSupport
 import Testing
@@ -12,15 +13,17 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct GivingWayTests {
   private let podInfo = Observed<[PodInfoFile: String]>([.guarded: "true", .condition: "failing"])
 
+  private func requestAsStandby(_ fixture: LockSidecarFixture, ttl: Duration) async throws {
+    _ = try await fixture.store.memory.acquire(
+      LockSidecarFixture.key, as: Holder(pod: "standby", podUID: "uid-1", since: 0), ttl: ttl,
+      waiter: Waiter(id: "standby"), deadline: .zero)
+  }
+
   /// Advances the clock by one second, in which another Pod keeps its place in the queue.
   private func tick(_ fixture: LockSidecarFixture, isAwaited: Bool = true) async throws {
     // A holder has two sleeping tasks: one renews, and one watches the application.
     await fixture.time.settle(2)
-    if isAwaited {
-      _ = try await fixture.store.memory.acquire(
-        LockSidecarFixture.key, as: Holder(pod: "standby", podUID: "uid-1", since: 0),
-        ttl: .seconds(60), waiter: Waiter(id: "standby"), deadline: .zero)
-    }
+    if isAwaited { try await requestAsStandby(fixture, ttl: .seconds(60)) }
     fixture.time.advance(by: .seconds(1))
   }
 
@@ -48,10 +51,32 @@ import Testing
       for pause in [30, 60, 120] {
         try await fixture.sidecar.status.waitForGate()
         try await expectReleaseAfter15Seconds(fixture)
+        #expect(fixture.sidecar.status.waitReason?.contains(Duration.seconds(pause).text) == true)
         await fixture.time.settle()
-        #expect(fixture.time.nextAlarm == fixture.time.now + .seconds(pause))
-        await fixture.time.step()
+        try await requestAsStandby(fixture, ttl: .seconds(pause - 1))
+        let end = fixture.time.now + .seconds(pause)
+        while fixture.time.now < end {
+          await fixture.time.settle()
+          #expect(try await fixture.owner()?.record.holder?.pod == "standby")
+          let lock = try await fixture.store.memory.inspect(LockSidecarFixture.key, deadline: .zero)
+          #expect(lock.waiters.isEmpty)
+          await fixture.time.step()
+        }
       }
+      await group.triggerGracefulShutdown()
+    }
+  }
+
+  @Test func theBackoffEndsIfTheWaiterIsDead() async throws {
+    let fixture = LockSidecarFixture(podInfo: podInfo)
+    try await fixture.run { group async throws in
+      try await expectReleaseAfter15Seconds(fixture)
+      try await fixture.store.memory.leaveWaitQueue(
+        LockSidecarFixture.key, Waiter(id: "standby"), deadline: .zero)
+      let start = fixture.time.now
+      await fixture.time.step()
+      try await waitUntil("the sidecar has the lock again") { fixture.isHeld }
+      #expect(fixture.time.now - start == .seconds(5))
       await group.triggerGracefulShutdown()
     }
   }

@@ -26,7 +26,7 @@ SERVER_NAME = f"{LOCK}.{LOCK}.svc"
 LEASES = f"/apis/coordination.k8s.io/v1/namespaces/{LOCK}/leases"
 PODS = "/api/v1/namespaces/default/pods"
 BINDING = f"/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/{LOCK}-renewal"
-LATER = {"spec": {"renewTime": "2200-01-01T00:00:00.000000Z"}}
+LATER = {"metadata": {"managedFields": [{}]}, "spec": {"renewTime": "2200-01-01T00:00:00.000000Z"}}
 
 
 def setUpModule():
@@ -152,12 +152,24 @@ class Renewals(unittest.TestCase):
         self.assertEqual(request(token, "PATCH", other.lease_path(), LATER)[0], 403)
         for spec in ({"renewTime": "2000-01-01T00:00:00.000000Z"}, {"renewTime": None}, {"holderIdentity": "x"},
                      {"leaseDurationSeconds": 999}, {"leaseTransitions": 1}):
-            self.assertEqual(request(token, "PATCH", path, {"spec": LATER["spec"] | spec})[0], 403, spec)
+            self.assertEqual(request(token, "PATCH", path, LATER | {"spec": LATER["spec"] | spec})[0], 403, spec)
         for metadata in ({"annotations": {"a": "b"}}, {"labels": None}, {"finalizers": None}):
-            self.assertEqual(request(token, "PATCH", path, LATER | {"metadata": metadata})[0], 403, metadata)
+            body = LATER | {"metadata": LATER["metadata"] | metadata}
+            self.assertEqual(request(token, "PATCH", path, body)[0], 403, metadata)
+        entry = {"manager": "a", "operation": "Update", "apiVersion": "coordination.k8s.io/v1", "fieldsType": "FieldsV1",
+                 "fieldsV1": {"f:spec": {"f:holderIdentity": {}}}}
+        self.assertEqual(request(token, "PATCH", path, LATER | {"metadata": {"managedFields": [entry]}})[0], 403)
         for method, target, body in (("GET", path, None), ("GET", LEASES, None), ("DELETE", path, None),
                                      ("PUT", path, holder.lease()), ("POST", LEASES, {"metadata": {"name": "new"}})):
             self.assertEqual(request(token, method, target, body)[0], 403, method)
+
+    def test_a_pod_cannot_be_guarded_or_change_its_key_after_admission(self):
+        guarded, plain = Holder(self, "fixed").pod, cluster.create(PODS, pod("plain", {}))["metadata"]
+        for target in (guarded, plain):
+            status, answer = cluster.request("PATCH", f"{PODS}/{target['name']}", {
+                "metadata": {"annotations": hook_annotations(LOCK, "other")}})
+            self.assertEqual(status, 403)
+            self.assertIn("cannot become guarded", answer["message"])
 
     def test_sidecars_outlive_their_service_accounts(self):
         holder = Holder(self, "accounts").start("lock acquired")

@@ -56,8 +56,10 @@ import Testing
   }
 
   @Test func aPodCannotNameTheTokensThatMayRenew() throws {
-    let holder: JSONValue = ["pod": "app-0", "podUID": "uid-0", "since": 1, "tokenIDs": ["mine"]]
-    #expect(try StoreRequest(validating: body(["holder": holder])).holder?.tokenIDs == [])
+    let holder: JSONValue = [
+      "pod": "app-0", "podUID": "uid-0", "since": 1, "credentialIDs": ["mine"],
+    ]
+    #expect(try StoreRequest(validating: body(["holder": holder])).holder?.credentialIDs == [])
   }
 
   @Test(arguments: StoreOperation.allCases)

@@ -48,7 +48,8 @@ struct LeaseLayout<State: LeaseState>: Sendable {
     lease.annotations[Self.keyAnnotation] = key.description
     lease.annotations[Self.stateAnnotation] = String(decoding: json, as: UTF8.self)
     lease.annotations[Self.renewersAnnotation] =
-      state.tokenIDs.isEmpty ? nil : state.tokenIDs.map { "JTI=\($0)" }.joined(separator: ",")
+      state.credentialIDs.isEmpty
+      ? nil : state.credentialIDs.map { "JTI=\($0)" }.joined(separator: ",")
     lease.holder = state.leaseHolder(in: key.namespace)
     // A webhook's own lock is held until the webhook is deleted. With a finalizer, it would keep the
     // namespace from being deleted.

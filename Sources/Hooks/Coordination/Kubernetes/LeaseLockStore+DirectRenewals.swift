@@ -34,18 +34,18 @@ extension LeaseLockStore {
   /// The Pods that may renew their locks directly, as the watch last showed them.
   package var directRenewers: [(key: NamespacedKey, pod: PodReference)] {
     storage.cache.all.compactMap { key, entry in
-      guard let owner = entry.state.owner, owner.tokenIDs != nil, let uid = owner.holder.podUID
+      guard let owner = entry.state.owner, owner.credentialIDs != nil, let uid = owner.holder.podUID
       else { return nil }
       return (key, PodReference(namespace: key.namespace, name: owner.holder.pod, uid: uid))
     }
   }
 
   /// Ends the direct renewals of this Pod's lock. The lock itself stays until it expires.
-  package func revokeTokens(
+  package func revokeCredentials(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
     try await storage.update(key, deadline: deadline) { state, _ in
-      if state.owner?.holder.podUID == podUID { state.owner?.tokenIDs = nil }
+      if state.owner?.holder.podUID == podUID { state.owner?.credentialIDs = nil }
     }
   }
 }

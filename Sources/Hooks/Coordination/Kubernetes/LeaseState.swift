@@ -7,7 +7,7 @@ package protocol LeaseState: KeyState {
   /// Describes the holders for `kubectl get leases`. Nil if nothing is held.
   func leaseHolder(in namespace: String) -> KubernetesLease.Holder?
   /// The IDs of the tokens that may renew the Lease directly.
-  var tokenIDs: [String] { get }
+  var credentialIDs: [String] { get }
   /// Counts a `renewTime` that the holder has set directly as a renewal.
   mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver)
   /// Drops everything that has expired, and returns whether the rest can be deleted.
@@ -25,7 +25,7 @@ extension LockState: LeaseState {
     owner.map { .init("\(namespace)/\($0.holder.displayName)", $0.renewal) }
   }
 
-  package var tokenIDs: [String] { owner?.tokenIDs ?? [] }
+  package var credentialIDs: [String] { owner?.credentialIDs ?? [] }
 
   /// The admission policy lets `renewTime` only increase, so each renewal is a new event.
   package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {
@@ -56,7 +56,7 @@ extension SemaphoreState: LeaseState {
   }
 
   /// Permits share their Lease, so they are renewed only through the webhook.
-  package var tokenIDs: [String] { [] }
+  package var credentialIDs: [String] { [] }
 
   package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {}
 

@@ -13,20 +13,20 @@ package struct LockLease: Sendable, Hashable, Codable {
   /// Renews the lock for the TTL of its last extension.
   ///
   /// - Parameters:
-  ///   - lock: The token of the lock that the caller holds.
+  ///   - token: The token of the lock that the caller holds.
   ///   - unixMilliseconds: Must be later than the previous renewal.
-  ///   - token: The service account token that the webhook issued.
+  ///   - credential: The service account token that the webhook issued.
   ///   - client: Needs no credentials.
   /// - Returns: The fencing token and the TTL.
   /// - Throws: If the lock was not renewed, or the outcome is unknown.
   package func renew(
-    _ lock: Token, at unixMilliseconds: Int, token: String, client: KubernetesClient
+    _ token: Token, at unixMilliseconds: Int, credential: String, client: KubernetesClient
   ) async throws(KubernetesError) -> (fencingToken: UInt64, ttl: Duration) {
     let lease = try await LeaseClient(client, namespace: namespace)
-      .renew(name, at: unixMilliseconds, token: token)
+      .renew(name, at: unixMilliseconds, token: credential)
     let state = try LeaseLayout<LockState>(keyPrefix: "")
       .state(of: lease, observer: TimestampObserver { _ in .zero })
-    guard let owner = state.owner, owner.token == lock else {
+    guard let owner = state.owner, owner.token == token else {
       throw KubernetesError(.conflict, "the Lease \(name) has another holder")
     }
     return (state.fencingToken, owner.renewal.ttl)

@@ -20,7 +20,7 @@ package struct Holder: Sendable, Hashable {
   package var since: Int
   /// The IDs of the tokens with which the sidecar may renew a lock directly. Only the webhook sets
   /// them, and they are not part of the stored or transmitted description.
-  package var tokenIDs: [String] = []
+  package var credentialIDs: [String] = []
 
   package init(
     pod: String, isGeneratedName: Bool = false, podUID: String? = nil, node: String? = nil,

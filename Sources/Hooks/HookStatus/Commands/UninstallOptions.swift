@@ -70,9 +70,8 @@ package struct UninstallOptions: ParsableArguments, Sendable {
   }
 
   private func removeFinalizers(of leases: LeaseClient, in cluster: UninstallClient) async throws {
-    let variant = "app.kubernetes.io/component=webhook,!\(Self.prefix)/installation"
-    if try await cluster.hasDeployment(label: variant) {
-      print("The finalizers stay, because another webhook in this namespace may use the Leases.")
+    if try await cluster.hasDeployment(label: "app.kubernetes.io/component=webhook") {
+      print("The finalizers stay, because a webhook in this namespace may use the Leases.")
       return
     }
     let finalizer = "\(Self.prefix)/held"

@@ -55,6 +55,12 @@ final class DeadNodeEvictor: Sendable {
     }
   }
 
+  /// Returns those of `pods` that are not on a dead node.
+  func survivors(of pods: [ManagedPod]) -> [ManagedPod] {
+    let deadNodes = deadNodes
+    return pods.filter { $0.node.map(deadNodes.contains) != true }
+  }
+
   /// Evicts those of `pods` that are due.
   func evictExpired(of pods: [ManagedPod]) async {
     guard time.now >= startsAt else { return }

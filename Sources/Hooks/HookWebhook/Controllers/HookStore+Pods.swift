@@ -1,5 +1,5 @@
-import HookStatus
 import Coordination
+import HookStatus
 import Kubernetes
 import PodContract
 

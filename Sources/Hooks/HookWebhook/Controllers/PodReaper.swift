@@ -1,7 +1,7 @@
-import HookStatus
 import Coordination
 import Core
 import CoreMetrics
+import HookStatus
 import JSON
 import Kubernetes
 import Logging
@@ -78,15 +78,20 @@ final class PodReaper: Service {
       // Usually the sidecar or a previous leader has already released it.
       if wasHolding { self.didRelease(pod) }
     }
+    let evictor = DeadNodeEvictor(store, time: time, logger: logger) { try await self.evict($0) }
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await self.watch(releasingTo: releases) }
       group.addTask { try await releases.run() }
       group.addTask { try await self.labelHolders() }
       group.addTask { try await self.every(.seconds(1)) { _ in await self.reportWaitingPods() } }
-      group.addTask { try await self.every(.seconds(1)) { await self.labelFailingPods($0) } }
-      if case .locks = store { group.addTask { try await self.evictFromDeadNodes() } }
+      group.addTask {
+        try await self.every(.seconds(1)) { await self.labelConditions(evictor.survivors(of: $0)) }
+      }
+      if case .locks = store { group.addTask { try await self.run(evictor) } }
       if let leases = store.lockLeases {
-        group.addTask { try await self.every(.seconds(5)) { await self.revokeTokens(leases, $0) } }
+        group.addTask {
+          try await self.every(.seconds(5)) { await self.revokeCredentials(leases, $0) }
+        }
       }
       defer { group.cancelAll() }
       try await group.next()
@@ -151,10 +156,10 @@ final class PodReaper: Service {
   }
 
   /// Tells sidecars whether their applications cannot run, so that holders can give way.
-  private func labelFailingPods(_ pods: [ManagedPod]) async {
+  private func labelConditions(_ pods: [ManagedPod]) async {
     let mislabeled = pods.filter {
       ($0.stage == .starting || $0.stage == .started) && !$0.isBeingDeleted
-        && $0.isFailing != ($0.condition == .failing)
+        && $0.condition != ($0.isFailing ? .failing : nil)
     }
     await concurrentForEach(mislabeled) { [self] pod in
       do {
@@ -172,17 +177,18 @@ final class PodReaper: Service {
     try await client.setLabel(identity.conditionLabel, to: condition?.rawValue, of: pod.reference)
   }
 
-  private func evictFromDeadNodes() async throws {
-    let evictor = DeadNodeEvictor(store, time: time, logger: logger) { [self] pod in
-      // The admission policy reads the Nodes only for Pods with this label, and requires it.
-      try await label(pod, .unreachable)
-      try await client.delete(pod.reference, isForced: pod.eviction == .forced)
-      metrics.evicted.increment()
-      logger.notice(
-        "evicted a Pod from an unreachable node",
-        metadata: ["key": "\(pod.key)", "pod": "\(pod.reference.name)"])
-      events.report(.evicted, pod)
-    }
+  private func evict(_ pod: ManagedPod) async throws {
+    // The admission policy reads the Nodes only for Pods with this label, and requires it.
+    try await label(pod, .unreachable)
+    try await client.delete(pod.reference, isForced: pod.eviction == .forced)
+    metrics.evicted.increment()
+    logger.notice(
+      "evicted a Pod from an unreachable node",
+      metadata: ["key": "\(pod.key)", "pod": "\(pod.reference.name)"])
+    events.report(.evicted, pod)
+  }
+
+  private func run(_ evictor: DeadNodeEvictor) async throws {
     let nodes = Reflector<KubernetesNode>(client, time: time, logger: logger) {
       self.metrics.watchFailures.increment()
     }
@@ -192,13 +198,14 @@ final class PodReaper: Service {
   }
 
   /// Keeps a force-deleted Pod whose containers still run from renewing its lock at the API server.
-  private func revokeTokens(_ leases: LeaseLockStore, _ pods: [ManagedPod]) async {
+  private func revokeCredentials(_ leases: LeaseLockStore, _ pods: [ManagedPod]) async {
     let known = Set(pods.map(\.reference.uid))
     let unknown = leases.directRenewers.filter { !known.contains($0.pod.uid) }
     await concurrentForEach(unknown) { [self] key, pod in
       do {
         guard try await client.pod(pod) == nil else { return }
-        try await leases.revokeTokens(key, podUID: pod.uid, deadline: time.now + Self.storeTimeout)
+        try await leases.revokeCredentials(
+          key, podUID: pod.uid, deadline: time.now + Self.storeTimeout)
       } catch {
         logger.warning(
           "could not revoke the tokens of a deleted Pod",

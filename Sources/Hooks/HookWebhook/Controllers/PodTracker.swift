@@ -31,8 +31,8 @@ struct PodTracker: Sendable {
     var pod: ManagedPod
     /// When this replica first saw the Pod in its current stage, or last looked for it in the store.
     var since: Duration
-    /// Whether the reason why it waits has been found.
-    var isReported = false
+    /// The reason why it waits, as last reported.
+    var reported: EventKind?
     /// How often in a row the store did not know the Pod.
     var absences = 0
     /// Whether the application has failed by itself since the Pod last got its lock or permit.
@@ -50,7 +50,7 @@ struct PodTracker: Sendable {
       if next != pod { changedAt = now }
       if next.stage != pod.stage || next.isSidecarRunning != pod.isSidecarRunning {
         since = now
-        isReported = false
+        reported = nil
         absences = 0
       }
       if next.stage == .started {
@@ -67,6 +67,8 @@ struct PodTracker: Sendable {
 
   /// A Pod that takes longer than this to start is assumed to be waiting for another Pod.
   private static let waitingThreshold = Duration.seconds(5)
+  /// How often a Pod whose wait has been explained is looked for in the store.
+  private static let recheckInterval = Duration.seconds(60)
   /// How long after a Pod's last change a handover counts as likely.
   private static let settlingTime = Duration.seconds(30)
 
@@ -126,14 +128,17 @@ struct PodTracker: Sendable {
     return actions
   }
 
-  /// The Pods whose sidecars have been waiting for a while, for an unknown reason. Pass what the
-  /// store says about each to ``explainWait(of:role:)``.
+  /// The Pods whose sidecars have been waiting for a while since they were last checked. Pass what
+  /// the store says about each to ``explainWait(of:role:)``.
   mutating func waiting(now: Duration) -> [ManagedPod] {
     var pods: [ManagedPod] = []
     for (uid, tracked) in podsByUID
-    where tracked.pod.stage == .starting && tracked.pod.isSidecarRunning && !tracked.isReported
-      && !tracked.pod.isBeingDeleted && now - tracked.since >= Self.waitingThreshold
+    where tracked.pod.stage == .starting && tracked.pod.isSidecarRunning
+      && !tracked.pod.isBeingDeleted
     {
+      let isExplained = tracked.reported != nil && tracked.absences == 0
+      let interval = isExplained ? Self.recheckInterval : Self.waitingThreshold
+      guard now - tracked.since >= interval else { continue }
       podsByUID[uid]?.since = now
       pods.append(tracked.pod)
     }
@@ -146,19 +151,20 @@ struct PodTracker: Sendable {
       return nil
     }
     defer { podsByUID[pod.reference.uid] = tracked }
+    let reason: EventKind
     switch role {
     case .holder: return nil
-    case .absent where tracked.hasCrashed:
-      tracked.isReported = true
-      return .gaveWay
+    case .absent where tracked.hasCrashed: reason = .gaveWay
     case .absent where !pod.hasPrerequisite, .claimant where !pod.hasPrerequisite:
       // A sidecar on a busy node can be slow to start.
       tracked.absences += 1
-      return tracked.absences > 1 ? .cutOff : nil
-    case .waiter, .absent, .claimant:
-      tracked.isReported = true
-      return .waiting
+      guard tracked.absences > 1 else { return nil }
+      tracked.reported = .cutOff
+      return .cutOff
+    case .waiter, .absent, .claimant: reason = .waiting
     }
+    tracked.absences = 0
+    return exchange(&tracked.reported, with: reason) == reason ? nil : reason
   }
 
   /// The Pods that have the holder label or may get it. Empty during a list, when a Pod whose label

@@ -162,11 +162,11 @@ extension LeaseTests {
         var holder = holder
         let grant = try await replica.locks.take(key, as: holder)
         for next in ["b", "c", "d", "e"] {
-          holder.tokenIDs = ["a", next]
+          holder.credentialIDs = ["a", next]
           #expect(try await replica.locks.extend(key, grant.token, as: holder).grant != nil)
         }
         #expect(try await renewers() == "JTI=c,JTI=d,JTI=a,JTI=e")
-        try await replica.locks.revokeTokens(key, podUID: "other", deadline: later)
+        try await replica.locks.revokeCredentials(key, podUID: "other", deadline: later)
         #expect(replica.locks.directRenewers.map(\.pod.uid) == ["u1"])
         replica.clock.advance(by: ttl)
         #expect(try await replica.contend().grant != nil)

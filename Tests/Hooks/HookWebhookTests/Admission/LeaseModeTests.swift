@@ -45,9 +45,10 @@ import Testing
     let original = try await fixture().admit(Pods.pod()).pod
     let copy = try await fixture("10.0.0.9:443").admit(original)
     #expect(copy.sidecar.argument("--store-address") == "10.0.0.9:443")
-    let grant = "exactly-one-pod-sidecar-grant"
-    #expect(copy.pod.names(of: "volumes") == [Self.volume, grant])
-    #expect(try await AdmissionFixture().admit(original).pod.names(of: "volumes") == [grant])
+    let common = ["exactly-one-pod-sidecar-grant", "exactly-one-pod-sidecar-pod"]
+    #expect(
+      copy.pod.names(of: "volumes") == [Self.volume, "exactly-one-pod-sidecar-state"] + common)
+    #expect(try await AdmissionFixture().admit(original).pod.names(of: "volumes") == common)
   }
 
   @Test func admitsNothingBeforeTheFirstCheckAndStaysReadyAfterIt() async throws {

@@ -129,6 +129,21 @@ struct PodTrackerTests {
     #expect(kinds == [nil, .cutOff, .waiting])
   }
 
+  @Test("A waiting Pod is checked every minute, and reported if it is cut off later")
+  func cutOffLater() throws {
+    var tracker = try tracker(WatchedPods.pod())
+    var kinds: [PodTracker.EventKind?] = []
+    let roles: [(Int, HookStore.Role)] = [
+      (5, .waiter), (64, .absent), (65, .waiter), (125, .absent), (130, .absent),
+    ]
+    for (second, role) in roles {
+      for pod in tracker.waiting(now: .seconds(second)) {
+        kinds.append(tracker.explainWait(of: pod, role: role))
+      }
+    }
+    #expect(kinds == [.waiting, nil, nil, .cutOff])
+  }
+
   @Test("A holder that left the store after its application failed has given way")
   func gaveWay() throws {
     let waiting = try WatchedPods.initialized(application: .crashing, isReady: false)

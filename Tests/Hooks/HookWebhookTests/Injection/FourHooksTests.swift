@@ -141,7 +141,7 @@ import Testing
     #expect(ports.count == 4)
     #expect(pod["metadata"]?["labels"]?.object?.members.count == 9)
     let volumes = (pod["spec"]?["volumes"]?.array ?? []).compactMap { $0["name"]?.string }
-    #expect(volumes.count == 8 && Set(volumes).count == 8)
+    #expect(volumes.count == 12 && Set(volumes).count == 12)
     let excluded = pod.annotation("traffic.sidecar.istio.io/excludeInboundPorts") ?? ""
     let inbound = excluded.split(separator: ",").compactMap { Int($0) }
     #expect(inbound.count == 4 && Set(inbound) == ports)

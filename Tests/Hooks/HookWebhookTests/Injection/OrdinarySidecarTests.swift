@@ -30,6 +30,7 @@ import Testing
     sidecar["lifecycle"] = nil
     var installer = sidecar
     for field in ["args", "env", "readinessProbe"] { installer[field] = nil }
+    installer["volumeMounts"] = [try #require(sidecar["volumeMounts"]?[0])]
     installer["name"] = .string(Self.installer)
     installer["command"] = .words(["/pod-supervisor", "install", Pods.grantDirectory])
     var expected = before

@@ -61,7 +61,7 @@ import Testing
     #expect(sidecar.argument("--lock-mode") == "redlock")
     #expect(sidecar["args"]?.array?.contains("--key-prefix=$$x") == true)
     let plain = try await admit().sidecar
-    #expect(plain["imagePullPolicy"] == nil && plain["volumeMounts"]?.array?.count == 1)
+    #expect(plain["imagePullPolicy"] == nil && plain["volumeMounts"]?.array?.count == 2)
   }
 
   @Test(
@@ -96,8 +96,8 @@ import Testing
     #expect(
       admitted.sidecar.argument("--redis-credentials-directory") == "/var/run/secrets/hippocampus")
     let volumes = admitted.pod["spec"]?["volumes"]?.array ?? []
-    #expect(volumes.last == Pods.grantVolume)
-    return Array(volumes.dropLast())
+    #expect(volumes.suffix(2) == [Pods.grantVolume, Pods.infoVolume()])
+    return Array(volumes.dropLast(2))
   }
 
   @Test(arguments: [nil, [], .null] as [JSONValue?])

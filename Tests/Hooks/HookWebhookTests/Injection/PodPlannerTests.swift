@@ -145,7 +145,8 @@ import Testing
     ]
     #expect((admitted.sidecar["volumeMounts"]?.array ?? []).contains(mount) == policy.isMounted)
     #expect(admitted.pod.container("app")?["volumeMounts"]?.array?.contains(mount) != true)
-    let item = admitted.pod["spec"]?["volumes"]?.array?.last?["downwardAPI"]?["items"]?[0]
+    let volume = admitted.pod["spec"]?["volumes"]?.array?.first { $0["name"] == mount["name"] }
+    let item = volume?["downwardAPI"]?["items"]?[0]
     let field = policy.isMounted ? "metadata.annotations['\(annotation)']" : nil
     #expect(item?["fieldRef"]?["fieldPath"]?.string == field)
     #expect(try await fixture.create(admitted.pod).response.patch == nil)

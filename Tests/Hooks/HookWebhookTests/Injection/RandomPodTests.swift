@@ -104,7 +104,8 @@ import Testing
       copy.insertContainer(Pods.container("new"), in: "containers")
       let restored = try await AdmissionFixture().admit(copy).pod
       let volumes = pod["spec"]?["volumes"]?.array ?? []
-      #expect(restored["spec"]?["volumes"]?.array == volumes + [Pods.grantVolume])
+      #expect(
+        restored["spec"]?["volumes"]?.array == volumes + [Pods.grantVolume, Pods.infoVolume()])
       #expect(restored.names(of: "initContainers") == ["exactly-one-pod-sidecar"] + initNames)
 
       for name in names {

@@ -111,7 +111,7 @@ import Testing
     let admitted = try await AdmissionFixture().admit(pod).pod
     #expect(admitted.command() == Pods.wrapper() + absent + ["/app"])
     #expect(admitted.container("app")?["volumeMounts"] == [data, Pods.grantMount])
-    #expect(admitted["spec"]?["volumes"] == [Pods.grantVolume])
+    #expect(admitted["spec"]?["volumes"] == [Pods.grantVolume, Pods.infoVolume()])
     #expect(admitted.label(Pods.domain + "/holder") == nil)
   }
 
@@ -155,7 +155,9 @@ import Testing
     let expected: [String?] = [nil, "/.hippocampus/\(first)"]
     #expect(directories == expected, sourceLocation: sourceLocation)
     let mounts = sidecars.map {
-      ($0["volumeMounts"]?.array ?? []).filter { $0["readOnly"] == true }
+      ($0["volumeMounts"]?.array ?? []).filter {
+        $0["readOnly"] == true && $0["name"]?.string?.hasSuffix("-grant") == true
+      }
     }
     let grant = [SidecarVolumes.grantMount(ofSidecar: first)]
     #expect(mounts == [[], grant], sourceLocation: sourceLocation)

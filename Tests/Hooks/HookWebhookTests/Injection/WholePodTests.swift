@@ -32,7 +32,9 @@ import Testing
           "command": ["/pod-supervisor", "install", "\(directory)"]}}},
         "readinessProbe": {"httpGet": {"path": "/held/\(token.publicID)", "port": \(port)},
           "periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": 3},
-        "volumeMounts": [{"name": "\(identity.containerName)-grant", "mountPath": "\(directory)"}],
+        "volumeMounts": [{"name": "\(identity.containerName)-grant", "mountPath": "\(directory)"},
+          {"name": "\(identity.containerName)-pod", "mountPath": "/var/run/hippocampus/pod",
+            "readOnly": true}],
         "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]},
           "privileged": false, "readOnlyRootFilesystem": true, "runAsGroup": 65532,
           "runAsNonRoot": true, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}}}
@@ -66,7 +68,8 @@ import Testing
       ]
     }
     pod["spec"]?["volumes"] = [
-      ["name": volume, "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"]]
+      ["name": volume, "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"]],
+      Pods.infoVolume(of: identity),
     ]
   }
 

@@ -1,4 +1,5 @@
 import JSON
+import PodContract
 
 /// Builds Pods that have the hook's annotations by default.
 enum Pods {
@@ -10,6 +11,20 @@ enum Pods {
   static let grantVolume: JSONValue = [
     "name": "exactly-one-pod-sidecar-grant", "emptyDir": ["medium": "Memory", "sizeLimit": "32Mi"],
   ]
+
+  /// The downward API volume from which a hook's sidecar reads its Pod's state.
+  static func infoVolume(of identity: HookIdentity = .exactlyOne(variant: nil)) -> JSONValue {
+    let items: [JSONValue] = [
+      ("guarded", "metadata.annotations['\(identity.guardAnnotation)']"),
+      ("condition", "metadata.labels['\(identity.conditionLabel)']"),
+    ].map { path, field in
+      ["path": .string(path), "fieldRef": ["apiVersion": "v1", "fieldPath": .string(field)]]
+    }
+    return [
+      "name": .string("\(identity.containerName)-pod"),
+      "downwardAPI": ["defaultMode": 0o644, "items": .array(items)],
+    ]
+  }
 
   static func pod(
     name: String? = "app-0", key: String = "k", expiration: String = "60",

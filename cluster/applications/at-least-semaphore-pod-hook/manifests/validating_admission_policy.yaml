@@ -53,6 +53,15 @@ spec:
         has no container at-least-semaphore-pod-sidecar: the at-least-semaphore-pod-hook webhook did not see
         it, or another webhook removed the sidecar
       reason: Forbidden
+    # The webhook sees only new Pods, and trusts these annotations in the store API.
+    - expression: >-
+        request.operation == 'CREATE' ||
+        ['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod', 'at-least-semaphore-pod-hook.kaidotio.github.io/key'].all(name,
+        object.metadata.?annotations[?name].orValue('') == oldObject.metadata.?annotations[?name].orValue(''))
+      message: >-
+        an existing Pod cannot become guarded by at-least-semaphore-pod-hook or change its key: change the Pod template,
+        or replace the Pod
+      reason: Forbidden
     # The annotation is a JSON object without white space, keyed by container name.
     - expression: >-
         request.operation == 'CREATE' || !has(oldObject.metadata.annotations) ||

@@ -73,6 +73,7 @@ spec:
       message: only the lock's holder may renew this Lease
       reason: Forbidden
     - expression: >-
+        !('managedFields' in variables.new.metadata) &&
         [variables.new.metadata, variables.old.metadata].all(fields, fields.all(name,
         name == 'managedFields' ||
         (name in variables.new.metadata && name in variables.old.metadata &&

@@ -70,7 +70,7 @@ rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     verbs: [list, patch]
-  # Finds another installation in this namespace, whose Leases must keep their finalizer.
+  # Finds a webhook in this namespace, whose Leases must keep their finalizer.
   - apiGroups: [apps]
     resources: [deployments]
     verbs: [list]

@@ -6,18 +6,19 @@ package struct LockState: KeyState {
     let token: Token
     var holder: Holder
     var renewal: Renewal
-    /// The IDs of the tokens that may renew the lock directly, the newest last.
-    var tokenIDs: [String]?
+    /// The IDs of the service account tokens that may renew the lock directly, the newest last.
+    var credentialIDs: [String]?
 
     /// - Parameter earlierIDs: A few are kept. The sidecar may have missed the response that brought
     ///   its next token, and a request with its previous one may arrive late.
     init(token: Token, holder: Holder, renewal: Renewal, earlierIDs: [String]? = nil) {
       self.token = token
       self.holder = holder
-      self.holder.tokenIDs = []
+      self.holder.credentialIDs = []
       self.renewal = renewal
-      let all = (earlierIDs ?? []).filter { !holder.tokenIDs.contains($0) } + holder.tokenIDs
-      tokenIDs = all.isEmpty ? nil : all.suffix(4)
+      let all =
+        (earlierIDs ?? []).filter { !holder.credentialIDs.contains($0) } + holder.credentialIDs
+      credentialIDs = all.isEmpty ? nil : all.suffix(4)
     }
   }
 
@@ -68,7 +69,7 @@ package struct LockState: KeyState {
     guard isOwned(by: token, podUID: holder.podUID) else { return .notHeld(ownership(now: now)) }
     owner = Owner(
       token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl),
-      earlierIDs: owner?.tokenIDs)
+      earlierIDs: owner?.credentialIDs)
     return .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
   }
 

@@ -45,7 +45,9 @@ package struct LeaseClient: Sendable {
     _ name: String, at unixMilliseconds: Int, token: String, isDryRun: Bool = false
   ) async throws(KubernetesError) -> KubernetesLease {
     let patch: JSONValue = [
-      "spec": ["renewTime": .string(KubernetesLease.microTime(unixMilliseconds))]
+      // One empty entry removes the managed fields, which the admission policy requires.
+      "metadata": ["managedFields": [[:]]],
+      "spec": ["renewTime": .string(KubernetesLease.microTime(unixMilliseconds))],
     ]
     return try decode(
       await client.perform(

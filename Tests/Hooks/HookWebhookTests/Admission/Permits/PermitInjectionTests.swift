@@ -115,7 +115,10 @@ import Testing
     let webhookFixture = PermitAdmissionFixture(template, variant: "blue")
     let admitted = try await webhookFixture.admit(Pods.permitPod(variant: "blue"))
     #expect(admitted.sidecar["name"] == "at-least-semaphore-pod-sidecar-blue")
-    #expect(admitted.pod.names(of: "volumes") == ["at-least-semaphore-pod-sidecar-blue-grant"])
+    #expect(
+      admitted.pod.names(of: "volumes") == [
+        "at-least-semaphore-pod-sidecar-blue-grant", "at-least-semaphore-pod-sidecar-blue-pod",
+      ])
     #expect(admitted.pod.label("blue.\(Self.domain)/managed") == "true")
     #expect(admitted.pod.label("\(Self.domain)/managed") == nil)
     #expect(try await webhookFixture.create(Pods.permitPod()).outcome == .notGuarded)
