@@ -72,7 +72,7 @@ class HolderLabel(Case):
                            {"metadata": {"labels": {**holder["labels"], "team": "a"}}},
                            {"metadata": {"labels": {f"{hook.webhook}/lock-id": "other"}}},
                            {"metadata": {"labels": {f"{hook.webhook}/lock-id": None}}},
-                           {"metadata": {"annotations": {f"{hook.webhook}/key": "other"}}},
+                           {"metadata": {"annotations": {f"{hook.webhook}/expiration": "77"}}},
                            {"metadata": {"annotations": None}},
                            {"metadata": {"finalizers": ["example.test/keep"]}},
                            {"metadata": {"ownerReferences": [
