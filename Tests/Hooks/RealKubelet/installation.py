@@ -214,7 +214,9 @@ def _configure(container, image, variables):
 
 def _is_rolled_out(cluster, namespace):
     """Returns whether all Pods are up to date and ready, and the previous ones are gone."""
-    workloads, pods = cluster.list("deployments,statefulsets", namespace), cluster.list("pods", namespace)
+    workloads = cluster.list("deployments,statefulsets", namespace)
+    # The Job of a refused `helm uninstall` is kept for its message.
+    pods = cluster.list("pods", namespace, "!batch.kubernetes.io/job-name")
     return len(pods) == sum(workload["spec"]["replicas"] for workload in workloads) and all(
         workload["status"].get("observedGeneration") == workload["metadata"]["generation"]
         and workload["status"].get("updatedReplicas") == workload["spec"]["replicas"]
