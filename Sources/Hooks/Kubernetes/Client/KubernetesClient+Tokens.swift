@@ -42,7 +42,8 @@ extension KubernetesClient {
     ]
     let body = try await perform(
       Request(
-        method: .POST, target: Self.path("serviceaccounts", serviceAccount, in: namespace) + "/token",
+        method: .POST,
+        target: Self.path("serviceaccounts", serviceAccount, in: namespace) + "/token",
         body: request.encoded, timeout: .seconds(3)))
     let text = (try? JSONValue(parsing: body))?["status"]?["token"]?.string
     guard let token = text.flatMap(ServiceAccountToken.init) else {
