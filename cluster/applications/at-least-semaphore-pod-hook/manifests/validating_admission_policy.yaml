@@ -57,7 +57,9 @@ spec:
     - expression: >-
         request.operation == 'CREATE' ||
         ['at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod', 'at-least-semaphore-pod-hook.kaidotio.github.io/key'].all(name,
-        object.metadata.?annotations[?name].orValue('') == oldObject.metadata.?annotations[?name].orValue(''))
+        (name in object.metadata.annotations ? object.metadata.annotations[name] : '') ==
+        (has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations
+        ? oldObject.metadata.annotations[name] : ''))
       message: >-
         an existing Pod cannot become guarded by at-least-semaphore-pod-hook or change its key: change the Pod template,
         or replace the Pod

@@ -55,7 +55,9 @@ spec:
     - expression: >-
         request.operation == 'CREATE' ||
         ['{{ .name }}.kaidotio.github.io/{{ .guard }}', '{{ .name }}.kaidotio.github.io/key'].all(name,
-        object.metadata.?annotations[?name].orValue('') == oldObject.metadata.?annotations[?name].orValue(''))
+        (name in object.metadata.annotations ? object.metadata.annotations[name] : '') ==
+        (has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations
+        ? oldObject.metadata.annotations[name] : ''))
       message: >-
         an existing Pod cannot become guarded by {{ .name }} or change its key: change the Pod template,
         or replace the Pod
