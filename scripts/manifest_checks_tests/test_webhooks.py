@@ -18,7 +18,7 @@ VIOLATIONS = [
     (WEBHOOK, "webhooks.0.matchConditions.0", REMOVED, "matchConditions on a Pod"),
     (WEBHOOK, "webhooks.1.matchConditions.0", REMOVED, "matchConditions on a CronJob"),
     (POLICY, "spec.validations.0.expression", "true", "which has no sidecar"),
-    (POLICY, "spec.validations.1.expression", "true", "accepts an update with a new image"),
+    (POLICY, "spec.validations.2.expression", "true", "accepts an update with a new image"),
     (f"ValidatingAdmissionPolicyBinding/{HOOK}", "spec.policyName", "other", "its policy is missing"),
 ]
 INSTALLATION_VIOLATIONS = [
