@@ -11,7 +11,7 @@ import Synchronization
 ///
 /// A sidecar starts with a token of its Pod's service account, which fails if that account is
 /// deleted. So it gets one of the webhook's *sidecar account*, whose audience names the Pod. With
-/// locks, the API server accepts that token too, for ``LockLease`` renewals. Only an admission policy
+/// locks, the API server accepts that token too, for `LockLease` renewals. Only an admission policy
 /// keeps it from changing every Lease, so each such token is tried against the policy first.
 package final class SidecarTokens: TokenAuthority {
   /// Who the webhook is, and how long its tokens last.

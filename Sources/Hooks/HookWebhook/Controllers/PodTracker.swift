@@ -129,7 +129,7 @@ struct PodTracker: Sendable {
   }
 
   /// The Pods whose sidecars have been waiting for a while since they were last checked. Pass what
-  /// the store says about each to ``explainWait(of:role:)``.
+  /// the store says about each to `explainWait(of:role:)`.
   mutating func waiting(now: Duration) -> [ManagedPod] {
     var pods: [ManagedPod] = []
     for (uid, tracked) in podsByUID
