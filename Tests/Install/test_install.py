@@ -179,7 +179,9 @@ class Installation(unittest.TestCase):
             (("get", "secrets", HOOK, f"{HOOK}-certificates"), ("get", "secrets", HOOK, "pull")),
             (("create", "secrets", HOOK), ("list", "secrets", HOOK)),
             (("patch", webhooks, "", HOOK), ("patch", webhooks, "", SEMAPHORE)),
-            (("create", "tokenreviews.authentication.k8s.io"), ("delete", "pods", "default")),
+            (("create", "tokenreviews.authentication.k8s.io"), ("create", "pods", "default")),
+            # Policies limit this to the Pods of dead nodes. Tests/Hooks/Rights checks them.
+            (("delete", "pods", "default"), ("deletecollection", "pods", "default")),
         ):
             with self.subTest(granted):
                 self.assertTrue(allowed(f"{HOOK}:{HOOK}", *granted))

@@ -54,8 +54,9 @@ class Pod:
         folder.mkdir()
         if "downwardAPI" in volume:
             for item in volume["downwardAPI"]["items"]:
-                annotation = re.fullmatch(r"metadata\.annotations\['(.+)'\]", item["fieldRef"]["fieldPath"])[1]
-                (folder / item["path"]).write_text(self.metadata["annotations"][annotation])
+                kind, key = re.fullmatch(r"metadata\.(\w+)\['(.+)'\]", item["fieldRef"]["fieldPath"]).groups()
+                # The kubelet writes an empty file for a missing label or annotation.
+                (folder / item["path"]).write_text(self.metadata.get(kind, {}).get(key, ""))
         elif "emptyDir" not in volume:
             source = volume.get("projected") or volume.get("secret") or volume["configMap"]
             for path, text in self.files(source.get("sources") or [volume]):
