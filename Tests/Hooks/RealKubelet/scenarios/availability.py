@@ -110,7 +110,8 @@ def flooding_holder(case):
     url = f"https://{address}/apis/coordination.k8s.io/v1/namespaces/{LOCK}/leases/{saved['lease']['name']}"
     flood = subprocess.run([
         *case.cluster.node_command(case.holder_node), "timeout", str(2 * EXPIRATION), "curl", "--silent", "--insecure",
-        "--parallel", "--parallel-max", "100", "--request", "PATCH", "--oauth2-bearer", saved["token"],
+        "--no-progress-meter", "--parallel", "--parallel-max", "100",
+        "--request", "PATCH", "--oauth2-bearer", saved["token"],
         "--header", "Content-Type: application/merge-patch+json", "--data", "{}", f"{url}?n=[1-1000000]"],
         stdout=subprocess.PIPE, text=True, check=False)
     requests = flood.stdout.count("may only move renewTime forward")
