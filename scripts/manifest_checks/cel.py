@@ -14,10 +14,11 @@ def problems(group: list, root, hooks: list) -> list:
     environment = celpy.Environment()
     programs = {}
 
-    def evaluate(expression: str, subject: dict, old: dict | None = None):
+    def evaluate(expression: str, subject: dict, old: dict | None = None, namespace: str = "default"):
         if expression not in programs:
             programs[expression] = environment.program(environment.compile(expression))
-        variables = {"object": subject, "oldObject": old, "request": {"operation": "UPDATE" if old else "CREATE"}}
+        request = {"operation": "UPDATE" if old else "CREATE", "namespace": namespace}
+        variables = {"object": subject, "oldObject": old, "request": request}
         return bool(programs[expression].evaluate(
             {name: celpy.json_to_cel(value) for name, value in variables.items()}))
 
@@ -48,6 +49,9 @@ def problems(group: list, root, hooks: list) -> list:
                         found += (f"{name}: {text}" for text in _validations(place, subject, title, hook, hooks, evaluate))
                 except celpy.CELEvalError as error:
                     found.append(f"{name}: on {title}: {error}")
+            subject = next(subject for _, subject, guarded in subjects(root, hook, hooks) if guarded)
+            found += [f"{name}: does not exclude the namespace {namespace}" for namespace in ("kube-system", hook.name)
+                      if all(evaluate(expression, subject, namespace=namespace) for expression in conditions)]
             if "validations" in place:
                 found += (f"{name}: {text}" for text in _image_changes(place, hook, evaluate))
     return found

@@ -114,10 +114,8 @@ def _webhook(webhook: dict, configuration: dict, group: list) -> list:
                  for item in group if (template := documents.pod_template(item))
                  for volume in template[1].get("volumes") or []):
         found.append("no Pod mounts the certificate's secret")
-    excluded = {value for e in webhook.get("namespaceSelector", {}).get("matchExpressions", [])
-                if e["operator"] == "NotIn" for value in e["values"]}
-    found += [f"does not exclude the namespace {n}"
-              for n in sorted({"kube-system", target["namespace"]} - excluded)]
+    if "namespaceSelector" in webhook:
+        found.append("has a namespaceSelector, which AKS edits: use matchConditions")
     return found
 
 

@@ -14,13 +14,6 @@ spec:
   failurePolicy: Fail
   matchConstraints:
     matchPolicy: Equivalent
-    namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - at-least-semaphore-pod-hook
     resourceRules:
       - apiGroups:
           - ""
@@ -33,6 +26,8 @@ spec:
           - pods
         scope: Namespaced
   matchConditions:
+    - name: not-an-excluded-namespace
+      expression: "!(request.namespace in ['kube-system', 'at-least-semaphore-pod-hook'])"
     - name: guarded
       expression: >-
         has(object.metadata.annotations) &&

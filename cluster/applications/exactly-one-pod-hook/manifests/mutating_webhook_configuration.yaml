@@ -8,8 +8,11 @@ metadata:
     app.kubernetes.io/component: webhook
     app.kubernetes.io/part-of: hippocampus
   annotations:
+    # Otherwise AKS hides namespaces with the label control-plane from the webhook.
+    admissions.enforcer/disabled: "true"
     cert-manager.io/inject-ca-from: exactly-one-pod-hook/exactly-one-pod-hook
 # There is no caBundle here, so an upgrade keeps the one that the webhook or cert-manager wrote.
+# There is no namespaceSelector either: AKS can edit that field, and server-side apply would conflict.
 webhooks:
   - name: exactly-one-pod-hook.kaidotio.github.io
     admissionReviewVersions:
@@ -30,16 +33,11 @@ webhooks:
         resources:
           - pods
         scope: Namespaced
-    namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - exactly-one-pod-hook
     # Evaluated in the API server, so unguarded Pods never depend on this webhook. The
-    # ValidatingAdmissionPolicy has the same two conditions.
+    # ValidatingAdmissionPolicy has the same conditions.
     matchConditions:
+      - name: not-an-excluded-namespace
+        expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
       - name: guarded
         expression: >-
           has(object.metadata.annotations) &&
@@ -89,14 +87,9 @@ webhooks:
           - cronjobs
           - jobs
         scope: Namespaced
-    namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - exactly-one-pod-hook
     matchConditions:
+      - name: not-an-excluded-namespace
+        expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
       # Also matches annotations that are misspelled or in the wrong place, to warn about them.
       - name: annotated
         expression: >-

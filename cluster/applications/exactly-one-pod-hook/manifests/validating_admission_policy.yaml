@@ -85,13 +85,6 @@ spec:
   failurePolicy: Fail
   matchConstraints:
     matchPolicy: Equivalent
-    namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - exactly-one-pod-hook
     resourceRules:
       - apiGroups:
           - ""
@@ -104,6 +97,8 @@ spec:
           - pods
         scope: Namespaced
   matchConditions:
+    - name: not-an-excluded-namespace
+      expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
     - name: guarded
       expression: >-
         has(object.metadata.annotations) &&

@@ -12,13 +12,6 @@ spec:
   failurePolicy: Fail
   matchConstraints:
     matchPolicy: Equivalent
-    namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - {{ .name }}
     resourceRules:
       - apiGroups:
           - ""
@@ -31,6 +24,8 @@ spec:
           - pods
         scope: Namespaced
   matchConditions:
+    - name: not-an-excluded-namespace
+      expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
     - name: guarded
       expression: >-
         has(object.metadata.annotations) &&

@@ -5,11 +5,14 @@ kind: MutatingWebhookConfiguration
 metadata:
   name: {{ .name }}
   labels: {{- include "hippocampus.labels" . | nindent 4 }}
-  {{- if eq .Values.certificates "cert-manager" }}
   annotations:
+    # Otherwise AKS hides namespaces with the label control-plane from the webhook.
+    admissions.enforcer/disabled: "true"
+  {{- if eq .Values.certificates "cert-manager" }}
     cert-manager.io/inject-ca-from: {{ .name }}/{{ .name }}
   {{- end }}
 # There is no caBundle here, so an upgrade keeps the one that the webhook or cert-manager wrote.
+# There is no namespaceSelector either: AKS can edit that field, and server-side apply would conflict.
 webhooks:
   - name: {{ .name }}.kaidotio.github.io
     admissionReviewVersions:
@@ -30,16 +33,11 @@ webhooks:
         resources:
           - pods
         scope: Namespaced
-    namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - {{ .name }}
     # Evaluated in the API server, so unguarded Pods never depend on this webhook. The
-    # ValidatingAdmissionPolicy has the same two conditions.
+    # ValidatingAdmissionPolicy has the same conditions.
     matchConditions:
+      - name: not-an-excluded-namespace
+        expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
       - name: guarded
         expression: >-
           has(object.metadata.annotations) &&
@@ -89,14 +87,9 @@ webhooks:
           - cronjobs
           - jobs
         scope: Namespaced
-    namespaceSelector:
-      matchExpressions:
-        - key: kubernetes.io/metadata.name
-          operator: NotIn
-          values:
-            - kube-system
-            - {{ .name }}
     matchConditions:
+      - name: not-an-excluded-namespace
+        expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
       # Also matches annotations that are misspelled or in the wrong place, to warn about them.
       - name: annotated
         expression: >-
