@@ -1,5 +1,6 @@
 """A real control plane in which the chart's webhooks run as local processes, in place of a kubelet."""
 
+import base64
 import contextlib
 import json
 import os
@@ -14,7 +15,7 @@ import urllib.request
 
 from control_plane import ControlPlane, ca_bundle, write_kubeconfig
 from local_process import Process
-from testbed import PROGRAMS, ROOT, free_port
+from testbed import PROGRAMS, ROOT, eventually, free_port
 
 HOOKS = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook")
 
@@ -24,6 +25,7 @@ class ClusterWithWebhooks(contextlib.ExitStack):
 
     The API server reaches the Services through a proxy, so the chart's objects are used unchanged.
     A Pod whose image has the tag `missing` reports a pull error. The Pod of a Job runs to its end.
+    A Pod with `hostNetwork` listens on the ports that it declares, and others on free ports.
     """
 
     def __init__(self):
@@ -32,7 +34,7 @@ class ClusterWithWebhooks(contextlib.ExitStack):
         # scripts/hooks prefers the user's own programs to those in .build/tools.
         for program in ("helm", "kubectl"):
             (self.folder / program).symlink_to(ROOT / ".build/tools" / program)
-        self._ports, self._processes = {hook: free_port() for hook in HOOKS}, {}
+        self._ports, self._processes = {}, {}
         proxy = socketserver.ThreadingUnixStreamServer(str(self.folder / "proxy"), self._forward)
         proxy.daemon_threads = True
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
@@ -79,7 +81,7 @@ class ClusterWithWebhooks(contextlib.ExitStack):
                 status = self._run_job(hook, pod["spec"]["serviceAccountName"], container)
             else:
                 if hook not in self._processes:
-                    self._start_webhook(hook, container)
+                    self._start_webhook(hook, pod["spec"])
                 status = {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}
             self.api.request("PATCH", f"/api/v1/namespaces/{hook}/pods/{pod['metadata']['name']}/status",
                              {"status": status})
@@ -90,20 +92,45 @@ class ClusterWithWebhooks(contextlib.ExitStack):
         return {"phase": "Failed" if done.returncode else "Succeeded", "containerStatuses": [{
             "name": container["name"], "state": {"terminated": {"exitCode": done.returncode, "message": done.stdout}}}]}
 
-    def _start_webhook(self, hook, container):
-        probes = f"127.0.0.1:{free_port()}"
+    def _start_webhook(self, hook, spec):
+        container = spec["containers"][0]
         variables = {entry["name"]: entry.get("value", hook) for entry in container["env"]}
+        for path, folder in self._mount_volumes(hook, spec).items():
+            variables |= {name: f"{folder}{value.removeprefix(path)}" for name, value in variables.items()
+                          if value.startswith(f"{path}/")}
+        ports, options = {port["name"]: port["containerPort"] for port in container["ports"]}, []
+        if not spec.get("hostNetwork"):
+            ports = {name: free_port() for name in ("webhook", "store", "metrics", "probes")}
+            options = ["--port", ports["webhook"], "--store-port", ports["store"],
+                       f"--probe-address=127.0.0.1:{ports['probes']}", f"--monitor-address=127.0.0.1:{ports['metrics']}"]
+        self._ports[hook] = ports["webhook"]
         self._processes[hook] = process = Process(
             PROGRAMS / hook, *container["args"], "--kubeconfig", self.kubeconfig(hook, hook), "--host", "127.0.0.1",
-            "--port", self._ports[hook], "--store-port", free_port(), "--probe-address", probes,
-            "--monitor-address", f"127.0.0.1:{free_port()}", environment=variables)
-        process.wait_until(lambda: urllib.request.urlopen(f"http://{probes}/readyz"), f"{hook} is ready")
+            *options, environment=variables)
+        process.wait_until(lambda: urllib.request.urlopen(f"http://127.0.0.1:{ports['probes']}/readyz"),
+                           f"{hook} is ready")
+
+    def _mount_volumes(self, hook, spec):
+        """Writes the Pod's Secrets and ConfigMaps into folders once they exist, and returns those by mount path."""
+        volumes, folders = {volume["name"]: volume for volume in spec["volumes"]}, {}
+        for mount in spec["containers"][0]["volumeMounts"]:
+            volume = volumes[mount["name"]]
+            if not (source := volume.get("secret") or volume.get("configMap")):
+                continue
+            name = f"secrets/{source['secretName']}" if "secret" in volume else f"configmaps/{source['name']}"
+            data = eventually(lambda: self.api.request("GET", f"/api/v1/namespaces/{hook}/{name}")[1].get("data"),
+                              f"{name} exists")
+            folders[mount["mountPath"]] = folder = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
+            for item in source.get("items") or [{"key": key, "path": key} for key in data]:
+                text = data[item["key"]]
+                (folder / item["path"]).write_bytes(base64.b64decode(text) if "secret" in volume else text.encode())
+        return folders
 
     def _forward(self, client, *_):
         """Serves one CONNECT request for a ClusterIP."""
         address = client.recv(4096).split()[1].decode().partition(":")[0]
         services = self.api.request("GET", "/api/v1/services")[1]["items"]
-        with contextlib.suppress(OSError, StopIteration):
+        with contextlib.suppress(OSError, KeyError, StopIteration):
             hook = next(item["metadata"]["name"] for item in services if item["spec"]["clusterIP"] == address)
             with socket.create_connection(("127.0.0.1", self._ports[hook])) as server:
                 client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")

@@ -1,14 +1,19 @@
 """Installs, upgrades and removes the hooks behind a real API server. `make e2e` adds images and kubelets."""
 
+import base64
+import http.server
 import json
 import os
+import ssl
 import sys
+import threading
 import unittest
+import urllib.request
 from unittest import mock
 
 from cluster_with_webhooks import HOOKS, ClusterWithWebhooks
-from control_plane import ADMISSION
-from testbed import ROOT, eventually
+from control_plane import ADMISSION, self_signed_certificate
+from testbed import ROOT, eventually, free_port
 
 sys.path.insert(0, str(ROOT / "scripts"))
 
@@ -23,6 +28,35 @@ FORCE = ("kubectl", "label", "deployment", HOOK, "--namespace", HOOK,
 PODS = "/api/v1/namespaces/default/pods"
 POD = {"metadata": {"name": "writer", "annotations": readiness.annotations(HOOK, "writer")},
        "spec": {"containers": [{"name": "app", "image": "registry.example/app:1", "command": ["/app"]}]}}
+
+# What AKS adds to the namespaceSelector of every webhook.
+AKS_SELECTOR = {"matchExpressions": [{"key": "control-plane", "operator": "NotIn", "values": ["true"]},
+                                     {"key": "kubernetes.azure.com/managedby", "operator": "NotIn", "values": ["aks"]}]}
+
+
+def free_host_ports():
+    """Returns the chart's value `ports`, such that the semaphore hook's ports are free too."""
+    names = ("webhook", "store", "metrics", "probes")
+    while True:
+        block = [free_port() for _ in range(10 + len(names))]
+        if block[-1] - block[0] == len(block) - 1:
+            return dict(zip(names, block))
+
+
+class PasswordRecorder(http.server.BaseHTTPRequestHandler):
+    """Stands in for a registry without images, which asks for a password and records it."""
+
+    def do_GET(self):
+        self.server.authorizations.append(self.headers["Authorization"])
+        self.send_response(404 if self.headers["Authorization"] else 401)
+        self.send_header("WWW-Authenticate", 'Basic realm="registry"')
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    do_HEAD = do_GET
+
+    def log_message(self, *_):
+        pass
 
 
 class Installation(unittest.TestCase):
@@ -71,6 +105,7 @@ class Installation(unittest.TestCase):
                     r"create, get, list, patch mutatingwebhookconfigurations.*create tokenreviews",
                     *install, KUBECONFIG=self.cluster.kubeconfig("default", "default"))
         self.refuse(r"\Aerror: .*cert-manager is not installed", *install, SET="certificates=cert-manager")
+        self.refuse(r"\Aerror: .*Prometheus Operator is not installed", *install, SET="podMonitor.enabled=true")
 
         self.api.create("/api/v1/nodes", {"metadata": {"name": "a", "labels": {"kubernetes.io/arch": "s390x"}}})
         self.refuse(r"\Aerror: .*the nodes are s390x", *install)
@@ -133,6 +168,94 @@ class Installation(unittest.TestCase):
         self.succeed("make", "uninstall", "FORCE=1")
         self.assert_removed()
         self.api.request("DELETE", f"{PODS}/writer")
+
+    def test_helm_on_managed_clusters(self):
+        registry = self.enterContext(http.server.HTTPServer(("127.0.0.1", free_port()), PasswordRecorder))
+        certificate = self_signed_certificate(self.cluster.folder, "127.0.0.1")
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.cluster.folder / "tls.crt", self.cluster.folder / "tls.key")
+        registry.socket, registry.authorizations = tls.wrap_socket(registry.socket, server_side=True), []
+        threading.Thread(target=registry.serve_forever, daemon=True).start()
+        self.addCleanup(registry.shutdown)
+        host, login = f"127.0.0.1:{registry.server_port}", base64.b64encode(b"user:password").decode()
+
+        ports, values = free_host_ports(), self.cluster.folder / "values.json"
+        values.write_text(json.dumps({
+            "replicas": 1, "hostNetwork": True, "ports": ports, "networkPolicy": {"enabled": True},
+            "registries": {"private": [host], "credentialsSecret": "logins", "caConfigMap": "ca", "caKey": "bundle"},
+            "commonLabels": {"team": "platform"}, "commonAnnotations": {"example.com/owner": "platform"},
+            "podLabels": {"azure.workload.identity/use": True},
+            "serviceAccount": {"annotations": {"eks.amazonaws.com/role-arn": "role"}},
+            "extraVolumes": [{"name": "extra", "emptyDir": {}}],
+            "extraVolumeMounts": [{"name": "extra", "mountPath": "/extra"}]}))
+        release = ("hooks", CHART, f"--values={values}")
+        self.succeed("helm", "install", *release)
+        for hook in HOOKS:
+            self.api.create(f"/api/v1/namespaces/{hook}/configmaps",
+                            {"metadata": {"name": "ca"}, "data": {"bundle": certificate}})
+            self.api.create(f"/api/v1/namespaces/{hook}/secrets", {
+                "metadata": {"name": "logins"}, "type": "kubernetes.io/dockerconfigjson",
+                "stringData": {".dockerconfigjson": json.dumps({"auths": {host: {"auth": login}}})}})
+        self.wait_until_both_hooks_admit()
+        self.check_pods_on_one_node(ports)
+
+        self.api.request("POST", f"{PODS}?dryRun=All", POD | {"spec": {"containers": [
+            {"name": "app", "image": f"{host}/app:1"}]}})
+        self.assertIn(f"Basic {login}", registry.authorizations)
+
+        self.check_upgrades_after_aks(release)
+        self.succeed("helm", "uninstall", "hooks")
+        self.assertEqual(self.read("/apis/networking.k8s.io/v1/networkpolicies")["items"], [])
+        self.succeed("kubectl", "delete", "namespaces", *HOOKS)
+        self.assert_removed()
+
+    def dry_run(self, hook, namespace="default"):
+        """Returns the status and the body of the response to a guarded Pod."""
+        pod = POD | {"metadata": {"name": "trial", "annotations": readiness.annotations(hook, "trial")}}
+        return self.api.request("POST", f"/api/v1/namespaces/{namespace}/pods?dryRun=All", pod)
+
+    def wait_until_both_hooks_admit(self):
+        for hook in HOOKS:
+            eventually(lambda: self.dry_run(hook)[1]["metadata"]["labels"][f"{hook}.kaidotio.github.io/managed"],
+                       f"{hook} guards a Pod", ignoring=(KeyError,))
+
+    def check_pods_on_one_node(self, ports):
+        for hook, offset in ((HOOK, 0), (SEMAPHORE, 10)):
+            pod, = self.read(f"/api/v1/namespaces/{hook}/pods")["items"]
+            container, = pod["spec"]["containers"]
+            # The scheduler goes by these.
+            self.assertEqual({port["name"]: port["hostPort"] for port in container["ports"]},
+                             {name: port + offset for name, port in ports.items()})
+            self.assertEqual(pod["spec"]["dnsPolicy"], "ClusterFirstWithHostNet")
+            with urllib.request.urlopen(
+                    f"http://127.0.0.1:{pod['metadata']['annotations']['prometheus.io/port']}/metrics") as response:
+                self.assertIn(f'component="{hook}"', response.read().decode())
+            # OpenShift refuses any that are outside the namespace's range.
+            self.assertFalse({"runAsUser", "runAsGroup", "fsGroup"}
+                             & {*pod["spec"]["securityContext"], *container["securityContext"]})
+            self.assertEqual(pod["metadata"]["labels"]["azure.workload.identity/use"], "true")
+            account = self.read(f"/api/v1/namespaces/{hook}/serviceaccounts/{hook}")
+            self.assertEqual(account["metadata"]["annotations"]["eks.amazonaws.com/role-arn"], "role")
+
+    def check_upgrades_after_aks(self, release):
+        for hook in HOOKS:
+            webhooks = self.read(f"{ADMISSION}/mutatingwebhookconfigurations/{hook}")["webhooks"]
+            self.succeed("kubectl", "patch", "mutatingwebhookconfiguration", hook, "--field-manager=admissionsenforcer",
+                         "--patch", json.dumps({"webhooks": [
+                             {"name": webhook["name"], "namespaceSelector": AKS_SELECTOR} for webhook in webhooks]}))
+        endpoint = self.endpoint()
+        for helm in ("helm", "helm-3"):
+            self.succeed(ROOT / ".build/tools" / helm, "upgrade", *release, f"--set=service.labels.upgraded-by={helm}")
+            self.assertEqual(self.endpoint(), endpoint)
+            for webhook in self.read(CONFIGURATION)["webhooks"]:
+                self.assertEqual(webhook["namespaceSelector"], AKS_SELECTOR)
+            self.wait_until_both_hooks_admit()
+
+        self.cluster.stop_webhooks()
+        for hook in HOOKS:
+            self.assertIn("failed calling webhook", self.dry_run(hook)[1]["message"])
+            for namespace in ("kube-system", hook):
+                self.assertEqual(self.dry_run(hook, namespace)[0], 201)
 
     def test_make_install(self):
         install = ("make", "install", "REGISTRY=registry.example/a", "BUILD=0")

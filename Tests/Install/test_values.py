@@ -1,6 +1,7 @@
 """The chart's values, and the errors of scripts/hooks that need no cluster."""
 
 import http.server
+import json
 import os
 import pathlib
 import subprocess
@@ -73,6 +74,101 @@ class Values(unittest.TestCase):
         self.assertEqual(kinds[:2], ["MutatingWebhookConfiguration"] * 2)
         self.assertNotIn("ValidatingAdmissionPolicyBinding", kinds[kinds.index("ClusterRoleBinding"):])
 
+    def template(self, kind=None, **values):
+        """Returns the objects that Helm renders, including the Jobs of `helm uninstall`."""
+        result = subprocess.run(["helm", "template", "cluster/charts/hippocampus", "--values=-"], cwd=ROOT,
+                                input=json.dumps(values), capture_output=True, text=True)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        found = [item for item in yaml.safe_load_all(result.stdout) if item and kind in (None, item["kind"])]
+        self.assertTrue(found)
+        return found
+
+    def test_both_hooks_can_use_the_port_of_private_gke_clusters(self):
+        for deployment in self.template("Deployment", ports={"webhook": 10250}):
+            container, = deployment["spec"]["template"]["spec"]["containers"]
+            self.assertIn({"name": "PORT", "value": "10250"}, container["env"])
+            self.assertIn({"name": "webhook", "containerPort": 10250, "protocol": "TCP"}, container["ports"])
+
+    def test_host_network_needs_no_spare_node_and_no_common_port(self):
+        ports = []
+        for deployment in self.template("Deployment", hostNetwork=True):
+            self.assertEqual(deployment["spec"]["strategy"]["rollingUpdate"], {"maxSurge": 0, "maxUnavailable": 1})
+            container, = deployment["spec"]["template"]["spec"]["containers"]
+            ports += [port["containerPort"] for port in container["ports"]]
+        self.assertEqual(sorted(ports), [*range(9443, 9447), *range(9453, 9457)])
+
+    def test_common_metadata_changes_nothing_else(self):
+        values = {"networkPolicy": {"enabled": True}, "podMonitor": {"enabled": True},
+                  "prometheusRule": {"enabled": True}}
+        objects = self.template(commonLabels={"cost": 20261226}, commonAnnotations={"note": "a: b\n---\nc"}, **values)
+        for item in objects:
+            for part in filter(None, (item, item.get("spec", {}).get("template"))):
+                metadata = part["metadata"]
+                self.assertEqual(metadata["labels"].pop("cost"), "20261226")
+                self.assertEqual(metadata["annotations"].pop("note"), "a: b\n---\nc")
+                if not metadata["annotations"]:
+                    del metadata["annotations"]
+        self.assertEqual(objects, self.template(**values))
+
+    def test_security_contexts_apply_to_webhooks_and_jobs(self):
+        objects = self.template(podSecurityContext={"runAsUser": 1000920000, "seccompProfile": None},
+                                containerSecurityContext={"runAsGroup": 7})
+        pods = [item["spec"]["template"]["spec"] for item in objects if item["kind"] in ("Deployment", "Job")]
+        self.assertEqual(len(pods), 6)
+        for pod in pods:
+            self.assertEqual(pod["securityContext"], {"runAsNonRoot": True, "runAsUser": 1000920000})
+            self.assertEqual(pod["containers"][0]["securityContext"]["runAsGroup"], 7)
+
+    def test_a_variable_can_come_from_a_secret(self):
+        source = {"secretKeyRef": {"name": "proxy", "key": "url"}}
+        deployment, = self.template("Deployment", exactlyOne={"env": {"HTTPS_PROXY": source}},
+                                    semaphore={"enabled": False})
+        self.assertIn({"name": "HTTPS_PROXY", "valueFrom": source},
+                      deployment["spec"]["template"]["spec"]["containers"][0]["env"])
+
+    def test_network_policies_follow_the_ports_and_addresses(self):
+        def ports(rules):
+            return [port["port"] for rule in rules for port in rule["ports"]]
+
+        policies = self.template(
+            "NetworkPolicy", networkPolicy={"enabled": True, "egress": []}, ports={"webhook": 10250},
+            store={"type": "redis", "addresses": ["a:7000", "rediss://[::1]:7001/2", "redis://c"],
+                   "queueAddress": "d:7002"},
+            registries={"private": ["r.example:5000", "http://s.example"]})
+        for policy in policies:
+            self.assertEqual(ports(policy["spec"]["egress"]), [7000, 7001, 6379, 7002, 5000, 80])
+        self.assertCountEqual([ports(policy["spec"].get("ingress", [])) for policy in policies],
+                              [[10250, 8080], []] * 2)
+        # With Leases, sidecars connect to the webhook.
+        policy = self.template("NetworkPolicy", networkPolicy={"enabled": True, "metricsFrom": []})[0]
+        self.assertEqual(policy["spec"]["ingress"],
+                         [{"ports": [{"port": port, "protocol": "TCP"}]} for port in (9443, 9444)])
+
+    def test_the_rules_are_the_tested_alerts(self):
+        for rule in self.template("PrometheusRule", prometheusRule={"enabled": True, "labels": {"release": "a"}}):
+            source = ROOT / "cluster/applications" / rule["metadata"]["name"] / "observability/alerts.yaml"
+            self.assertEqual(rule["spec"], yaml.safe_load(source.read_text()))
+            self.assertEqual(rule["metadata"]["labels"]["release"], "a")
+
+    def test_prometheus_finds_each_sidecar_that_has_a_port(self):
+        lock, semaphore = "exactly-one-pod-sidecar", "at-least-semaphore-pod-sidecar"
+        # What Prometheus discovers for containers without ports. The last Pod has hostNetwork.
+        targets = [{"targets": ["unused"], "labels": {
+            "__meta_kubernetes_pod_container_name": container, "__meta_kubernetes_pod_ip": address,
+            "__meta_kubernetes_pod_host_ip": "192.0.2.1"}}
+            for container, address in ((lock, "10.0.0.1"), ("app", "10.0.0.2"), (semaphore, "10.0.0.1"),
+                                       (lock, "fd00::1"), (lock, "192.0.2.1"))]
+        names, found = {"sourceLabels": "source_labels", "targetLabel": "target_label"}, []
+        path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "prometheus.yaml")
+        for monitor in self.template("PodMonitor", podMonitor={"enabled": True}):
+            if rules := monitor["spec"]["podMetricsEndpoints"][0].get("relabelings"):
+                path.write_text(json.dumps({"scrape_configs": [{
+                    "job_name": "sidecars", "static_configs": targets, "relabel_configs": [
+                        {names.get(name, name): value for name, value in rule.items()} for rule in rules]}]}))
+                result = run("promtool", "check", "service-discovery", "--timeout=1s", path, "sidecars")
+                found += [target["labels"]["instance"] for target in json.loads(result.stdout) if target["labels"]]
+        self.assertCountEqual(found, ["10.0.0.1:65531", "10.0.0.1:65530", "[fd00::1]:65531"])
+
     def test_bad_values(self):
         for setting, message in {
             "replica=3": "replica",
@@ -80,6 +176,16 @@ class Values(unittest.TestCase):
             "store.type=redis": "needs store.addresses",
             "store.addresses={a:1}": "need store.type redis or etcd",
             "semaphore.env.LOCK_MODE=memory": "semaphore.env.LOCK_MODE is not allowed",
+            "ports.webhook=443": "ports/webhook.*1,?024",
+            "ports.store=9443": "ports.webhook is 9443, which ports.store uses too",
+            "hostNetwork=true ports.webhook=10250": "ports.webhook is 10250, which the kubelet uses too.*hostNetwork",
+            "hostNetwork=true ports.webhook=10240": "semaphore hook. is 10250, which the kubelet uses too",
+            "hostNetwork=true ports.metrics=9453": "semaphore hook. is 9453, which ports.metrics uses too",
+            "hostNetwork=true ports.probes=65530": "is 65540, but the highest port is 65535",
+            "exactlyOne.env.PROBE_ADDRESS=:1234": "must end in :8081: to change the port, set ports.probes",
+            r"'podLabels.app\.kubernetes\.io/name=a'": "podLabels cannot set app.kubernetes.io/name",
+            "extraVolumes[0].name=api-access extraVolumes[0].secret.secretName=a": "the name api-access is taken",
+            "extraVolumeMounts[0].name=a extraVolumeMounts[0].mountPath=/a": "there is no volume a",
             "exactlyOne.enabled=false semaphore.enabled=false": "both hooks are disabled",
         }.items():
             with self.subTest(setting):

@@ -14,10 +14,16 @@ GROUPS = {
     "apps": ("Deployment",),
     "cert-manager.io": ("Issuer", "Certificate"),
     "flowcontrol.apiserver.k8s.io": ("PriorityLevelConfiguration", "FlowSchema"),
+    "monitoring.coreos.com": ("PodMonitor", "PrometheusRule"),
+    "networking.k8s.io": ("NetworkPolicy",),
     "policy": ("PodDisruptionBudget",),
     "rbac.authorization.k8s.io": ("ClusterRole", "ClusterRoleBinding", "Role", "RoleBinding"),
     "scheduling.k8s.io": ("PriorityClass",),
 }
+# The API groups that a cluster may lack, with the software that provides them and how to do without.
+ADD_ONS = {"cert-manager.io": ("cert-manager", "certificates to self-managed"),
+           "monitoring.coreos.com": ("the Prometheus Operator",
+                                     "podMonitor.enabled and prometheusRule.enabled to false")}
 
 
 def connect() -> str:
@@ -38,8 +44,21 @@ def connect() -> str:
 
 
 @functools.cache
-def has_cert_manager() -> bool:
-    return any(group["name"] == "cert-manager.io" for group in json.loads(kubectl("get", "--raw=/apis"))["groups"])
+def _missing_kinds() -> dict:
+    """Returns the add-ons' kinds that the cluster lacks, each with its group. Some clusters have part of a group."""
+    served = {group["name"] for group in json.loads(kubectl("get", "--raw=/apis"))["groups"]}
+    kinds = {entry["kind"] for group in served & ADD_ONS.keys()
+             for entry in json.loads(kubectl("get", f"--raw=/apis/{group}/v1"))["resources"]}
+    return {kind: group for group in ADD_ONS for kind in GROUPS[group] if kind not in kinds}
+
+
+def require_kinds(objects: list):
+    """Raises a Failure if the cluster lacks the kind of an object."""
+    for item in objects:
+        if group := _missing_kinds().get(item["kind"]):
+            software, alternative = ADD_ONS[group]
+            raise Failure(f"the cluster has no kind {item['kind']}, because {software} is not installed: "
+                          f"install it, or set {alternative}")
 
 
 def resource(kind: str) -> str:
@@ -50,7 +69,7 @@ def resource(kind: str) -> str:
 
 def resources() -> list:
     """Returns the resources that the chart can create in this cluster."""
-    return [resource(kind) for kind in KINDS if kind not in GROUPS["cert-manager.io"] or has_cert_manager()]
+    return [resource(kind) for kind in KINDS if kind not in _missing_kinds()]
 
 
 def missing_rights(rights: list) -> list:

@@ -30,8 +30,7 @@ def run():
     objects = chart.objects(registry)
     hooks = [item["metadata"]["name"] for item in objects if item["kind"] == "Deployment"]
     context = cluster.connect()
-    if any(item["kind"] == "Certificate" for item in objects) and not cluster.has_cert_manager():
-        raise Failure("certificates=cert-manager, but cert-manager is not installed: install it, or use self-managed")
+    cluster.require_kinds(objects)
     _check_rights(objects)
     overrides = _check_architecture() if builds else []
     installed = _check_upgrade(objects, hooks)

@@ -87,7 +87,7 @@ def _dry_run(hook: str, image: str):
         "generateName": "install-check-", "namespace": check_namespace(),
         "annotations": annotations(hook, "hippocampus-install-check"),
     }, "spec": {
-        "securityContext": {"runAsNonRoot": True, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
+        "securityContext": {"runAsNonRoot": True, "seccompProfile": {"type": "RuntimeDefault"}},
         "containers": [{
             "name": "check", "image": image, "command": ["/entrypoint"],
             "resources": {"requests": resources, "limits": resources},
@@ -111,7 +111,9 @@ def _log(hook: str, subject: str) -> str:
         events = get("events", f"--namespace={hook}", f"--field-selector=involvedObject.name={name},type=Warning")
         lines += [event["message"] for event in events[-4:]]
     try:
-        kubectl("get", f"--raw=/api/v1/namespaces/{hook}/pods/{name}:8081/proxy/readyz", "--request-timeout=5s")
+        port = kubectl("get", "pod", name, f"--namespace={hook}",
+                       "--output=jsonpath={.spec.containers[*].ports[?(@.name=='probes')].containerPort}")
+        kubectl("get", f"--raw=/api/v1/namespaces/{hook}/pods/{name}:{port}/proxy/readyz", "--request-timeout=5s")
     except Failure as failure:
         lines += [f"/readyz: {failure}"] if "ServiceUnavailable" in str(failure) else []
     with contextlib.suppress(Failure):

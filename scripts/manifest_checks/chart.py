@@ -8,13 +8,14 @@ from .render import RenderError
 
 DIRECTORY = pathlib.Path("cluster/charts/hippocampus")
 VARIANTS = ("replicas=2", "certificates=cert-manager,store.type=redis,store.addresses={redis.example:6379}",
-            "store.type=etcd,store.addresses={etcd.example:2379},readPullSecrets=true")
+            "store.type=etcd,store.addresses={etcd.example:2379},readPullSecrets=true,ports.webhook=10250,"
+            "networkPolicy.enabled=true,registries.caConfigMap=ca,commonAnnotations.a=b")
 
 
 def variants() -> dict:
     """Returns the objects for several sets of values.
 
-    Namespaces are left out: the chart has no NetworkPolicies, because it cannot know the cluster's addresses.
+    Namespaces are left out: the chart's NetworkPolicies restrict only its own Pods, and not the user's, such as Redis.
     """
     found = {}
     for values in VARIANTS:

@@ -10,7 +10,7 @@ INTRODUCTION = """# Network connections
 This page is generated from the NetworkPolicies in `cluster/manifests` by `make reference`. Do not edit it.
 
 The [Kustomize overlays](../../cluster/manifests/README.md#check-the-network-policies) allow these connections and \
-deny all others. The Helm chart has [no NetworkPolicies](../how-to/install.md#allow-network-traffic).
+deny all others. The Helm chart has [its own policies](../how-to/install.md#allow-network-traffic).
 
 - A name is a workload, or one of the namespaces `istio-system`, `kube-system` and `monitoring`.
 - `…/client=true` selects namespaces with that label, in `dev-plain` only. The ingress gateway applies to `dev` only.

@@ -6,6 +6,8 @@ from . import documents
 
 LABELS = ("app.kubernetes.io/name", "app.kubernetes.io/part-of")
 COMPONENT = "app.kubernetes.io/component"
+# These Pods run as their image's user, 65532, unless the cluster assigns another.
+HOOK_COMPONENTS = ("webhook", "uninstall")
 SPREAD = {"kubernetes.io/hostname", "topology.kubernetes.io/zone"}
 LONG_RUNNING = ("Deployment", "StatefulSet", "DaemonSet")
 SCRAPED = ("metrics", "monitor")
@@ -53,8 +55,12 @@ def installed_problems(item: dict) -> list:
     found += [f"the Pod's label {label} is missing" for label in (*LABELS, COMPONENT)
               if label not in pod.get("labels", {})]
     security = spec.get("securityContext") or {}
-    found += [f"the Pod does not run as {name} 65532" for key, name in
-              (("runAsUser", "user"), ("runAsGroup", "group")) if security.get(key) != 65532]
+    if pod.get("labels", {}).get(COMPONENT) in HOOK_COMPONENTS:
+        found += [f"the Pod sets {key}, which OpenShift assigns" for key in ("runAsUser", "runAsGroup", "fsGroup")
+                  if key in security]
+    else:
+        found += [f"the Pod does not run as {name} 65532" for key, name in
+                  (("runAsUser", "user"), ("runAsGroup", "group")) if security.get(key) != 65532]
     if (security.get("seccompProfile") or {}).get("type") != "RuntimeDefault":
         found.append("the Pod's seccompProfile is not RuntimeDefault")
     found += [f"the Pod's {field} is not false" for field in ("automountServiceAccountToken", "enableServiceLinks")

@@ -14,6 +14,7 @@ VIOLATIONS = [
     (WEBHOOK, "metadata.annotations", {}, "inject-ca-from names no Certificate"),
     (f"Certificate/{HOOK}", "spec.dnsNames", [], "the certificate is not for"),
     (f"Deployment/{HOOK}", "spec.template.spec.volumes", [], "no Pod mounts the certificate's secret"),
+    (f"Deployment/{HOOK}", "spec.template.spec.securityContext.runAsUser", 65532, "which OpenShift assigns"),
     (WEBHOOK, "webhooks.0.namespaceSelector", {}, "has a namespaceSelector"),
     (WEBHOOK, "webhooks.0.matchConditions.0", REMOVED, "does not exclude the namespace kube-system"),
     (WEBHOOK, "webhooks.0.matchConditions.1", REMOVED, "matchConditions on a Pod"),

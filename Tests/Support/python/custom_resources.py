@@ -8,7 +8,7 @@ DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 KINDS = {
     "cert-manager.io/v1": "Certificate Issuer",
     "external-secrets.io/v1": "ExternalSecret SecretStore",
-    "monitoring.coreos.com/v1": "PrometheusRule",
+    "monitoring.coreos.com/v1": "PodMonitor PrometheusRule",
     "networking.istio.io/v1": "DestinationRule Gateway ServiceEntry Sidecar VirtualService",
     "security.istio.io/v1": "AuthorizationPolicy PeerAuthentication RequestAuthentication",
     "telemetry.istio.io/v1": "Telemetry",

@@ -13,7 +13,8 @@ exactlyOne:
   enabled: true
   # Pins the image: sha256:…
   digest: ""
-  # Further environment variables of the webhook, as a map: see docs/reference/.
+  # Further environment variables of the webhook, as a map: see docs/reference/. A value can also be
+  # a source, such as {secretKeyRef: {name: proxy, key: url}}.
   env: {}
 
 semaphore:
@@ -38,12 +39,120 @@ certificates: self-managed
 
 # Each hook runs in a namespace with its own name, whatever the release's namespace is.
 createNamespaces: true
+# Further labels of those namespaces. They can replace the Pod Security level, which is restricted,
+# or privileged with hostNetwork.
+namespaceLabels: {}
+
+# For every object, and for the Pods.
+commonLabels: {}
+commonAnnotations: {}
 
 # Lets the webhooks read every Secret, so that they can look up the command of a private image.
 readPullSecrets: false
 
+# How the webhooks reach the registries of guarded Pods. The Secret and the ConfigMap must be in each
+# hook's namespace.
+registries:
+  # Hosts that may have private addresses: host[:port] or http://host[:port].
+  private: []
+  # A Secret of type kubernetes.io/dockerconfigjson. Its passwords are used for all Pods.
+  credentialsSecret: ""
+  # A ConfigMap with further CAs to trust, and their key in it. Restart the webhooks after a change.
+  caConfigMap: ""
+  caKey: ca.crt
+
+# Denies the chart's Pods all other traffic. Most network plugins ignore it with hostNetwork.
+networkPolicy:
+  enabled: false
+  # Peers that may reach ports.webhook. Empty means any, because the API server's addresses are unknown.
+  webhookFrom: []
+  # Peers that may reach ports.metrics. Empty means none.
+  metricsFrom:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: monitoring
+  # The ports in store.addresses, store.queueAddress and registries.private are allowed too.
+  egress:
+    # DNS. OpenShift's servers listen on 5353.
+    - ports:
+        - {port: 53, protocol: UDP}
+        - {port: 53, protocol: TCP}
+        - {port: 5353, protocol: UDP}
+        - {port: 5353, protocol: TCP}
+    # The API server, registries and the clouds' token services.
+    - ports:
+        - {port: 443, protocol: TCP}
+        - {port: 6443, protocol: TCP}
+        - {port: 8443, protocol: TCP}
+    # The clouds' metadata servers, and the agents of EKS Pod Identity and GKE Workload Identity.
+    - to:
+        - ipBlock: {cidr: 169.254.169.254/32}
+        - ipBlock: {cidr: 169.254.169.252/32}
+        - ipBlock: {cidr: 169.254.170.23/32}
+        - ipBlock: {cidr: "fd00:ec2::23/128"}
+      ports:
+        - {port: 80, protocol: TCP}
+        - {port: 988, protocol: TCP}
+  # Further rules, such as for a proxy, a trace collector or a service mesh.
+  extraIngress: []
+  extraEgress: []
+
+# These two need the Prometheus Operator. Their labels must match the selectors of your Prometheus.
+podMonitor:
+  # Scrapes the webhooks, and the sidecars in all namespaces.
+  enabled: false
+  labels: {}
+  # The alerts need at least one sample a minute.
+  interval: 30s
+prometheusRule:
+  enabled: false
+  labels: {}
+
 # The remaining values apply to each hook's webhook.
 replicas: 2
+
+# The ports that the Pods listen on. The Service's ports are always 443, 8080 and 9444.
+ports:
+  # A private GKE cluster needs 10250.
+  webhook: 9443
+  # Sidecars connect to this port if the store is kubernetes.
+  store: 9444
+  # The defaults are 8080 and 8081. With hostNetwork they are 9445 and 9446, which are rarely taken.
+  # metrics: 8080
+  # probes: 8081
+# For API servers that cannot reach Pod addresses. Each replica then needs its own node, and the
+# semaphore hook adds 10 to each port, so that both hooks fit on one node.
+hostNetwork: false
+
+podLabels: {}
+podAnnotations: {}
+deployment:
+  labels: {}
+  annotations: {}
+service:
+  labels: {}
+  annotations: {}
+serviceAccount:
+  labels: {}
+  annotations: {}
+
+# The images run as user 65532, and also work as any other. No user is set here, because OpenShift
+# assigns one. The Jobs of `helm uninstall` have the same contexts. Set a field to null to remove it.
+podSecurityContext:
+  runAsNonRoot: true
+  seccompProfile:
+    type: RuntimeDefault
+containerSecurityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  runAsNonRoot: true
+  capabilities:
+    drop:
+      - ALL
+
+extraVolumes: []
+extraVolumeMounts: []
+
 resources:
   requests:
     cpu: 100m

@@ -26,9 +26,9 @@ spec:
         app.kubernetes.io/component: webhook
         app.kubernetes.io/part-of: hippocampus
       annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
         prometheus.io/path: /metrics
+        prometheus.io/port: "8080"
+        prometheus.io/scrape: "true"
     spec:
       serviceAccountName: at-least-semaphore-pod-hook
       automountServiceAccountToken: false
@@ -36,9 +36,6 @@ spec:
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
       topologySpreadConstraints:
@@ -112,11 +109,11 @@ spec:
                 seconds: 5
           securityContext:
             allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            runAsNonRoot: true
             capabilities:
               drop:
-                - ALL
+              - ALL
+            readOnlyRootFilesystem: true
+            runAsNonRoot: true
           volumeMounts:
             - name: serving-certs
               mountPath: /var/k8s-webhook-server/serving-certs
@@ -124,15 +121,16 @@ spec:
             - name: api-access
               mountPath: /var/run/secrets/kubernetes.io/serviceaccount
               readOnly: true
+      # Any user can read the files, because the Pod's user and group are not known here.
       volumes:
         - name: serving-certs
           secret:
             secretName: at-least-semaphore-pod-hook-serving-cert
-            defaultMode: 0440
+            defaultMode: 0444
         # Mounted only in the webhook container, not in injected containers.
         - name: api-access
           projected:
-            defaultMode: 0440
+            defaultMode: 0444
             sources:
               - serviceAccountToken:
                   path: token

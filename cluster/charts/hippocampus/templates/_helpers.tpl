@@ -1,14 +1,16 @@
 {{/*
 Renders a named template once per enabled hook. Arguments: the root context and the template's name.
-The template gets .name, .guard, .hook (that hook's values) and .Values.
+The template gets .name, .guard, .hook (that hook's values), .ports, .Values, .Chart and .Files.
 */}}
 {{- define "hippocampus.forEachHook" -}}
 {{- $root := first . }}
 {{- range $key, $guard := dict "exactlyOne" "exactly-one-pod" "semaphore" "at-least-semaphore-pod" }}
 {{- $hook := index $root.Values $key }}
 {{- if $hook.enabled }}
+{{- $context := dict "key" $key "name" (print $guard "-hook") "guard" $guard "hook" $hook "Values" $root.Values "Chart" $root.Chart "Files" $root.Files }}
+{{- $_ := set $context "ports" (include "hippocampus.ports" $context | fromYaml) }}
 ---
-{{ include (last $) (dict "key" $key "name" (print $guard "-hook") "guard" $guard "hook" $hook "Values" $root.Values "Chart" $root.Chart) }}
+{{ include "hippocampus.annotated" (list $context (last $)) }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -26,8 +28,47 @@ Like forEachHook, for each hook that this upgrade removes from the release. The 
 {{- $owner := dig "metadata" "annotations" dict $installed }}
 {{- if and (eq (get $owner "meta.helm.sh/release-name") $root.Release.Name) (eq (get $owner "meta.helm.sh/release-namespace") $root.Release.Namespace) }}
 ---
-{{ include (last $) (dict "key" $key "name" $name "guard" $guard "installed" $installed "Values" $root.Values) }}
+{{ include "hippocampus.annotated" (list (dict "key" $key "name" $name "guard" $guard "installed" $installed "Values" $root.Values) (last $)) }}
 {{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Renders a named template, and adds commonAnnotations to its objects. Arguments: its context and its name. */}}
+{{- define "hippocampus.annotated" -}}
+{{- $text := include (last .) (first .) }}
+{{- with (first .).Values.commonAnnotations }}
+  {{- $common := include "hippocampus.strings" (list .) | fromYaml }}
+  {{- range regexSplit "(?m)^---$" $text -1 }}
+    {{- with fromYaml . }}
+      {{- $_ := set .metadata "annotations" (merge (.metadata.annotations | default dict) $common) }}
+      {{- print "---\n" (toYaml .) "\n" }}
+    {{- end }}
+  {{- end }}
+{{- else }}
+  {{- $text }}
+{{- end }}
+{{- end }}
+
+{{/* Merges a list of maps into a YAML map of strings, or nothing. Later maps take precedence. */}}
+{{- define "hippocampus.strings" -}}
+{{- $merged := dict }}
+{{- range . }}
+  {{- range $name, $value := . }}
+    {{- $_ := set $merged $name (kindIs "string" $value | ternary $value (toJson $value)) }}
+  {{- end }}
+{{- end }}
+{{- with $merged }}{{ toYaml . }}{{ end }}
+{{- end }}
+
+{{/* The ports that the webhook listens on, as a YAML map by name. */}}
+{{- define "hippocampus.ports" -}}
+{{- $onHost := .Values.hostNetwork | default false }}
+{{- $defaults := $onHost | ternary (dict "metrics" 9445 "probes" 9446) (dict "metrics" 8080 "probes" 8081) }}
+{{- $offset := and $onHost (eq .key "semaphore") | ternary 10 0 }}
+{{- range $name, $port := merge (dict) .Values.ports $defaults }}
+{{- if or (ne $name "store") (eq $.Values.store.type "kubernetes") }}
+{{ $name }}: {{ add $port $offset }}
 {{- end }}
 {{- end }}
 {{- end }}
@@ -37,11 +78,24 @@ app.kubernetes.io/name: {{ .name }}
 app.kubernetes.io/component: webhook
 {{- end }}
 
-{{/* `make uninstall` deletes only objects with the last label. */}}
+{{/* `make uninstall` deletes only objects with the installation label. .extraLabels is optional. */}}
 {{- define "hippocampus.labels" -}}
 {{ include "hippocampus.selector" . }}
 app.kubernetes.io/part-of: hippocampus
 hippocampus.kaidotio.github.io/installation: {{ .name }}
+{{- with include "hippocampus.strings" (list .Values.commonLabels .extraLabels) }}
+{{ . }}
+{{- end }}
+{{- end }}
+
+{{/* An object's labels and annotations. Arguments: the hook's context, and values with either field. */}}
+{{- define "hippocampus.metadata" -}}
+{{- $hook := first . }}
+{{- $extra := last . | default dict -}}
+labels: {{- include "hippocampus.labels" (dict "name" $hook.name "Values" $hook.Values "extraLabels" $extra.labels) | nindent 2 }}
+{{- with include "hippocampus.strings" (list $extra.annotations) }}
+annotations: {{- . | nindent 2 }}
+{{- end }}
 {{- end }}
 
 {{- define "hippocampus.image" -}}
@@ -57,7 +111,7 @@ hippocampus.kaidotio.github.io/installation: {{ .name }}
 {{- with .hook.digest }}@{{ . }}{{ end }}
 {{- end }}
 
-{{/* The webhook's environment variables, as a YAML map of strings. */}}
+{{/* The webhook's environment variables, as a YAML map of strings and of sources for valueFrom. */}}
 {{- define "hippocampus.environment" -}}
 {{- $store := .Values.store }}
 {{- $env := dict "SIDECAR_IMAGE" (include "hippocampus.image" .) "SIDECAR_IMAGE_PULL_POLICY" .Values.image.pullPolicy }}
@@ -84,12 +138,42 @@ hippocampus.kaidotio.github.io/installation: {{ .name }}
 {{- if .Values.readPullSecrets }}
   {{- $_ = set $env "READ_PULL_SECRETS" "true" }}
 {{- end }}
+{{- with .Values.registries.private }}
+  {{- $_ = set $env "PRIVATE_REGISTRIES" (join "," .) }}
+{{- end }}
+{{- if .Values.registries.credentialsSecret }}
+  {{- $_ = set $env "REGISTRY_CONFIG" "/var/run/secrets/registries/config.json" }}
+{{- end }}
+{{- if .Values.registries.caConfigMap }}
+  {{- $_ = set $env "REGISTRY_CA_FILE" "/var/run/registry-ca/ca.crt" }}
+{{- end }}
+{{- range $name, $port := dict "PORT" (list .ports.webhook 9443) "STORE_PORT" (list .ports.store 9444) }}
+  {{- if and (first $port) (ne (first $port | int) (last $port)) }}
+    {{- $_ = set $env $name (first $port | toString) }}
+  {{- end }}
+{{- end }}
+{{- range $name, $port := dict "MONITOR_ADDRESS" (list .ports.metrics 8080 "metrics") "PROBE_ADDRESS" (list .ports.probes 8081 "probes") }}
+  {{- $address := printf "0.0.0.0:%v" (first $port) }}
+  {{- if ne (first $port | int) (index $port 1) }}
+    {{- $_ = set $defaults $name $address }}
+  {{- end }}
+  {{- if not (dig "env" $name $address $.hook | toString | hasSuffix (printf ":%v" (first $port))) }}
+    {{- fail (printf "%s.env.%s must end in :%v: to change the port, set ports.%s" $.key $name (first $port) (last $port)) }}
+  {{- end }}
+{{- end }}
+{{- if .Values.hostNetwork }}
+  {{- /* Names the replica in Events and in the election. It would be the node's name. */}}
+  {{- $_ = set $env "HOSTNAME" (dict "fieldRef" (dict "fieldPath" "metadata.name")) }}
+{{- end }}
 {{- $fixed := list "VARIANT" "SERVICE_NAME" "POD_NAMESPACE" "PORT" "STORE_PORT" "READ_PULL_SECRETS" }}
 {{- range $name, $value := .hook.env }}
   {{- if or (hasKey $env $name) (has $name $fixed) }}
     {{- fail (printf "%s.env.%s is not allowed, because the chart controls this variable: see values.yaml" $.key $name) }}
   {{- end }}
-  {{- $_ = set $defaults $name (kindIs "string" $value | ternary $value (toJson $value)) }}
+  {{- if and (kindIs "map" $value) (eq $name "KEY_PREFIX") }}
+    {{- fail (printf "%s.env.KEY_PREFIX must be a string, so that an upgrade can detect a change" $.key) }}
+  {{- end }}
+  {{- $_ = set $defaults $name (has (kindOf $value) (list "string" "map") | ternary $value (toJson $value)) }}
 {{- end }}
 {{- merge $env $defaults | toYaml }}
 {{- end }}

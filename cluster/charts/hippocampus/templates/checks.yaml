@@ -10,6 +10,55 @@
   {{- fail "store.queueAddress needs store.type redis" }}
 {{- end }}
 
+{{- /* With hostNetwork, the hooks share their ports with each other and with the node. */}}
+{{- $taken := dict }}
+{{- if .Values.hostNetwork }}
+  {{- $taken = dict "10248" "the kubelet" "10250" "the kubelet" "10249" "kube-proxy" "10256" "kube-proxy" }}
+{{- end }}
+{{- range $key := list "exactlyOne" "semaphore" }}
+  {{- if not $.Values.hostNetwork }}
+    {{- $taken = dict }}
+  {{- end }}
+  {{- if (index $.Values $key).enabled }}
+    {{- range $name, $port := include "hippocampus.ports" (dict "key" $key "Values" $.Values) | fromYaml }}
+      {{- $user := printf "ports.%s%s" $name (and $.Values.hostNetwork (eq $key "semaphore") | default false | ternary " + 10 (for the semaphore hook)" "") }}
+      {{- if gt (int $port) 65535 }}
+        {{- fail (printf "%s is %v, but the highest port is 65535" $user $port) }}
+      {{- end }}
+      {{- with get $taken (toString $port) }}
+        {{- fail (printf "%s is %v, which %s uses too: choose another port%s" $user $port . (hasPrefix "ports." . | ternary "" ", or turn off hostNetwork")) }}
+      {{- end }}
+      {{- $_ := set $taken (toString $port) $user }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- $labels := dict "commonLabels" .Values.commonLabels "namespaceLabels" .Values.namespaceLabels "podLabels" .Values.podLabels }}
+{{- range $key := list "deployment" "service" "serviceAccount" "podMonitor" "prometheusRule" }}
+  {{- $_ := set $labels (print $key ".labels") (index $.Values $key | default dict).labels }}
+{{- end }}
+{{- range $key, $map := $labels }}
+  {{- range $name := include "hippocampus.labels" (dict "name" "" "Values" dict) | fromYaml | keys | sortAlpha }}
+    {{- if hasKey ($map | default dict) $name }}
+      {{- fail (printf "%s cannot set %s, because the chart selects objects by this label" $key $name) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- $own := list "api-access" "registry-ca" "registry-credentials" "serving-certs" "store-credentials" }}
+{{- $volumes := list }}
+{{- range .Values.extraVolumes }}
+  {{- if has .name (concat $own $volumes) }}
+    {{- fail (printf "extraVolumes: the name %s is taken: names must be unique, and not one of %s" .name (join ", " $own)) }}
+  {{- end }}
+  {{- $volumes = append $volumes .name }}
+{{- end }}
+{{- range .Values.extraVolumeMounts }}
+  {{- if not (has .name (concat $own $volumes)) }}
+    {{- fail (printf "extraVolumeMounts: there is no volume %s: add it to extraVolumes" .name) }}
+  {{- end }}
+{{- end }}
+
 {{- /* A new store has no locks, so it would admit a second holder. `helm template` skips lookups. */}}
 {{- define "hippocampus.checkStore" }}
 {{- $installed := lookup "apps/v1" "Deployment" .name .name }}

@@ -6,28 +6,36 @@ kind: Deployment
 metadata:
   name: {{ .name }}
   namespace: {{ .name }}
-  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+  {{- include "hippocampus.metadata" (list . .Values.deployment) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicas }}
   strategy:
     type: RollingUpdate
     rollingUpdate:
+      {{- if .Values.hostNetwork }}
+      # A new replica may need the node of an old one, whose ports must be free first.
+      maxSurge: 0
+      maxUnavailable: 1
+      {{- else }}
       maxSurge: 1
       maxUnavailable: 0
+      {{- end }}
   selector:
     matchLabels: {{- include "hippocampus.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "hippocampus.labels" . | nindent 8 }}
-      annotations:
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
-        prometheus.io/path: /metrics
+      {{- $scrape := dict "prometheus.io/scrape" true "prometheus.io/port" .ports.metrics "prometheus.io/path" "/metrics" }}
+      {{- $annotations := include "hippocampus.strings" (list $scrape .Values.commonAnnotations .Values.podAnnotations) | fromYaml }}
+      {{- include "hippocampus.metadata" (list . (dict "labels" .Values.podLabels "annotations" $annotations)) | nindent 6 }}
     spec:
       serviceAccountName: {{ .name }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
+      {{- if .Values.hostNetwork }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- end }}
       priorityClassName: {{ .Values.priorityClassName | default .name | quote }}
       {{- range $field := list "nodeSelector" "affinity" "tolerations" }}
       {{- with index $.Values $field }}
@@ -40,13 +48,7 @@ spec:
         - name: {{ quote . }}
         {{- end }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile:
-          type: RuntimeDefault
+      securityContext: {{- .Values.podSecurityContext | default dict | toYaml | nindent 8 }}
       topologySpreadConstraints:
         # The scheduler ignores all soft constraints on nodes that lack one of their keys, such as the zone.
         # Nodes that are cordoned, unreachable or otherwise tainted do not count, so one node is enough.
@@ -78,21 +80,25 @@ spec:
                   fieldPath: metadata.namespace
             {{- range $name, $value := include "hippocampus.environment" . | fromYaml }}
             - name: {{ quote $name }}
+              {{- if kindIs "map" $value }}
+              valueFrom: {{- toYaml $value | nindent 16 }}
+              {{- else }}
               value: {{ quote $value }}
+              {{- end }}
             {{- end }}
           ports:
             - name: webhook
-              containerPort: 9443
+              containerPort: {{ .ports.webhook }}
               protocol: TCP
             - name: metrics
-              containerPort: 8080
+              containerPort: {{ .ports.metrics }}
               protocol: TCP
             - name: probes
-              containerPort: 8081
+              containerPort: {{ .ports.probes }}
               protocol: TCP
             {{- if $usesLeases }}
             - name: store
-              containerPort: 9444
+              containerPort: {{ .ports.store }}
               protocol: TCP
             {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
@@ -115,13 +121,7 @@ spec:
             preStop:
               sleep:
                 seconds: 5
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            runAsNonRoot: true
-            capabilities:
-              drop:
-                - ALL
+          securityContext: {{- .Values.containerSecurityContext | default dict | toYaml | nindent 12 }}
           volumeMounts:
             {{- if eq .Values.certificates "cert-manager" }}
             - name: serving-certs
@@ -133,26 +133,60 @@ spec:
               mountPath: /var/run/secrets/store
               readOnly: true
             {{- end }}
+            {{- if .Values.registries.credentialsSecret }}
+            - name: registry-credentials
+              mountPath: /var/run/secrets/registries
+              readOnly: true
+            {{- end }}
+            {{- if .Values.registries.caConfigMap }}
+            - name: registry-ca
+              mountPath: /var/run/registry-ca
+              readOnly: true
+            {{- end }}
             - name: api-access
               mountPath: /var/run/secrets/kubernetes.io/serviceaccount
               readOnly: true
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+      # Any user can read the files, because the Pod's user and group are not known here.
       volumes:
         {{- if eq .Values.certificates "cert-manager" }}
         - name: serving-certs
           secret:
             secretName: {{ .name }}-serving-cert
-            defaultMode: 0440
+            defaultMode: 0444
         {{- end }}
         {{- with .Values.store.credentialsSecret }}
         - name: store-credentials
           secret:
             secretName: {{ quote . }}
-            defaultMode: 0440
+            defaultMode: 0444
+        {{- end }}
+        {{- with .Values.registries.credentialsSecret }}
+        - name: registry-credentials
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 0444
+            items:
+              - key: .dockerconfigjson
+                path: config.json
+        {{- end }}
+        {{- with .Values.registries.caConfigMap }}
+        - name: registry-ca
+          configMap:
+            name: {{ quote . }}
+            items:
+              - key: {{ quote $.Values.registries.caKey }}
+                path: ca.crt
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
         {{- end }}
         # Mounted only in the webhook container, not in injected containers.
         - name: api-access
           projected:
-            defaultMode: 0440
+            defaultMode: 0444
             sources:
               - serviceAccountToken:
                   path: token

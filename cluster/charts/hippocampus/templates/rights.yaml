@@ -7,7 +7,7 @@ kind: ServiceAccount
 metadata:
   name: {{ .name }}
   namespace: {{ .name }}
-  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+  {{- include "hippocampus.metadata" (list . .Values.serviceAccount) | nindent 2 }}
 automountServiceAccountToken: false
 ---
 apiVersion: rbac.authorization.k8s.io/v1

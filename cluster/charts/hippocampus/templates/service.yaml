@@ -5,7 +5,7 @@ kind: Service
 metadata:
   name: {{ .name }}
   namespace: {{ .name }}
-  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+  {{- include "hippocampus.metadata" (list . .Values.service) | nindent 2 }}
 spec:
   type: ClusterIP
   selector: {{- include "hippocampus.selector" . | nindent 4 }}

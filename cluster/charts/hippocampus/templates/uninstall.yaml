@@ -25,6 +25,9 @@ app.kubernetes.io/name: {{ .name }}
 app.kubernetes.io/component: uninstall
 app.kubernetes.io/part-of: hippocampus
 hippocampus.kaidotio.github.io/installation: {{ .name }}
+{{- with include "hippocampus.strings" (list (omit (.Values.commonLabels | default dict) "sidecar.istio.io/inject")) }}
+{{ . }}
+{{- end }}
 {{- end }}
 
 {{- define "hippocampus.uninstall.metadata" -}}
@@ -92,6 +95,23 @@ subjects:
   - kind: ServiceAccount
     name: {{ $name }}
     namespace: {{ .name }}
+{{- if .Values.networkPolicy.enabled }}
+---
+# Part of the Helm hook, because the Job can run after the release's objects are gone.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}
+  namespace: {{ .name }}
+  {{- include "hippocampus.uninstall.metadata" . | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: {{ .name }}
+      app.kubernetes.io/component: uninstall
+  policyTypes: [Ingress, Egress]
+  egress: {{- include "hippocampus.egress" . | nindent 4 }}
+{{- end }}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -114,6 +134,9 @@ spec:
         {{- include "hippocampus.uninstall.labels" . | nindent 8 }}
         # A proxy that is an ordinary container would keep the Job from completing.
         sidecar.istio.io/inject: "false"
+      {{- with include "hippocampus.strings" (list .Values.commonAnnotations) }}
+      annotations: {{- . | nindent 8 }}
+      {{- end }}
     spec:
       restartPolicy: Never
       serviceAccountName: {{ $name }}
@@ -134,13 +157,7 @@ spec:
         - name: {{ quote . }}
         {{- end }}
       {{- end }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile:
-          type: RuntimeDefault
+      securityContext: {{- .Values.podSecurityContext | default dict | toYaml | nindent 8 }}
       containers:
         - name: uninstall
           image: {{ .image }}
@@ -152,13 +169,7 @@ spec:
             {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           terminationMessagePolicy: FallbackToLogsOnError
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            runAsNonRoot: true
-            capabilities:
-              drop:
-                - ALL
+          securityContext: {{- .Values.containerSecurityContext | default dict | toYaml | nindent 12 }}
           volumeMounts:
             - name: api-access
               mountPath: /var/run/secrets/kubernetes.io/serviceaccount
@@ -166,7 +177,7 @@ spec:
       volumes:
         - name: api-access
           projected:
-            defaultMode: 0440
+            defaultMode: 0444
             sources:
               - serviceAccountToken:
                   path: token

@@ -1,0 +1,161 @@
+# Generated from cluster/applications/exactly-one-pod-hook/observability/alerts.yaml by `make hook-manifests`. Do not edit.
+# Prometheus alerting rules. See docs/how-to/monitoring.md for setup and prerequisites.
+groups:
+  - name: exactly-one-pod-hook
+    rules:
+      - alert: ExactlyOneWebhookGone
+        expr: |
+          count by (namespace) (last_over_time(hippocampus_build_info{component="exactly-one-pod-hook"}[1d]))
+          unless
+          count by (namespace) (hippocampus_build_info{component="exactly-one-pod-hook"})
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: All webhooks of exactly-one-pod-hook in {{ $labels.namespace }} are down
+          description: >-
+            No guarded Pod can be created. With Leases, running applications are stopped too. Run:
+            kubectl -n {{ $labels.namespace }} get pods
+          runbook: docs/troubleshooting.md#the-api-server-reports-failed-calling-webhook
+
+      - alert: ExactlyOneStoreAway
+        # At least half of the members return only errors. The webhook checks them
+        # periodically, so this fires even when no Pods are created.
+        expr: |
+          2 * count by (namespace) (
+            sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+            unless
+            sum by (namespace, node) (increase(lock_store_duration_seconds_count[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+          )
+          >=
+          count by (namespace) (sum by (namespace, node) (lock_store_errors_total and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}))
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: The webhooks in {{ $labels.namespace }} cannot reach a majority of the lock store
+          description: >-
+            No guarded Pod can start, and running applications are stopped as their locks expire. Restore the
+            servers with their data. With Leases, check the API server and the webhook's permissions.
+          runbook: docs/troubleshooting.md#the-store-is-unavailable
+
+      - alert: ExactlyOneStoreMemberAway
+        expr: |
+          sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+          unless
+          sum by (namespace, node) (increase(lock_store_duration_seconds_count[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The lock store server {{ $labels.node }} has been unavailable for 15 minutes
+          description: >-
+            If the store loses its majority, all guarded applications are stopped. Restore this server. One Redis
+            server of three may start empty while the other two are healthy.
+          runbook: docs/troubleshooting.md#the-store-is-degraded
+
+      - alert: ExactlyOnePodsCutOff
+        expr: |
+          count by (namespace) (
+            sum by (namespace, pod) (increase(lock_store_errors_total[5m]) and on (instance) lock_held) > 0
+            unless
+            sum by (namespace, pod) (increase(lock_store_duration_seconds_count[5m]) and on (instance) lock_held) > 0
+          )
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Guarded Pods in {{ $labels.namespace }} cannot reach the store ({{ $value }} affected)
+          description: >-
+            Their applications are stopped or cannot start. If ExactlyOneStoreAway is firing too, start there.
+            Otherwise, check the namespace's NetworkPolicies, DNS and service mesh.
+          runbook: docs/troubleshooting.md#a-sidecar-cannot-reach-the-store
+
+      - alert: ExactlyOneLocksLost
+        # A sidecar that crashes loses its counters, so restarts count too.
+        expr: |
+          count by (namespace, pod) (
+            (changes(process_start_time_seconds[30m]) >= 3 and on (instance) lock_held)
+            or
+            sum without (reason) (increase(lock_lost_total[30m])) >= 3
+          )
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.pod }} repeatedly loses its lock, or its sidecar restarts"
+          description: >-
+            Each loss stops the application, and the sidecar logs "lock lost" with the reason. If the Pod has no
+            LockLost events, the sidecar is crashing. Run:
+            kubectl -n {{ $labels.namespace }} describe pod {{ $labels.pod }}
+          runbook: docs/troubleshooting.md#lock-lost
+
+      - alert: ExactlyOneCertificateExpires
+        expr: |
+          min by (namespace) (certificate_expiry_timestamp_seconds and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) - time() < 2 * 86400
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The certificate of the webhook in {{ $labels.namespace }} expires in {{ $value | humanizeDuration }}
+          description: >-
+            Once it expires, no guarded Pod can be created. With Leases, running applications are stopped too. Read
+            the webhook's log to see why renewal fails. With cert-manager, run:
+            kubectl -n {{ $labels.namespace }} describe certificate
+          runbook: docs/troubleshooting.md#the-webhooks-certificate-is-about-to-expire
+
+      - alert: ExactlyOneNotReady
+        expr: |
+          min by (namespace, pod) (process_ready and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The webhook {{ $labels.namespace }}/{{ $labels.pod }} is not ready
+          description: >-
+            If no other replica is ready, no guarded Pod can be created. The log has the reason. Run:
+            kubectl -n {{ $labels.namespace }} logs {{ $labels.pod }}
+          runbook: docs/troubleshooting.md#a-webhook-is-not-ready
+
+      - alert: ExactlyOneRenewalsNeedWebhook
+        expr: |
+          min by (namespace) (sidecar_tokens_available and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Lock holders depend on the webhooks in {{ $labels.namespace }}
+          description: >-
+            Sidecars get no tokens for renewals at the API server, so an outage of the webhooks would stop their
+            applications. The webhook's log says which policy or right is missing.
+          runbook: docs/troubleshooting.md#holders-cannot-renew-their-locks-without-the-webhook
+
+      - alert: ExactlyOneReaperAway
+        # No replica is the leader, or the leader cannot reach the API server.
+        expr: |
+          max by (namespace) (reaper_leading and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
+          or
+          sum by (namespace) (increase(reaper_watch_failures_total[15m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) >= 5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: The webhooks in {{ $labels.namespace }} are not watching Pods
+          description: >-
+            The locks of killed Pods stay held until they expire, and holder labels are not updated. Check the API
+            server, the store and the webhook's permission to watch Pods.
+          runbook: docs/troubleshooting.md#pods-could-not-be-watched
+
+      - alert: ExactlyOneHolderLabelFailing
+        expr: |
+          sum by (namespace) (increase(reaper_label_failures_total[2m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
+        for: 3m
+        labels:
+          severity: critical
+        annotations:
+          summary: The webhooks in {{ $labels.namespace }} cannot update the holder label
+          description: >-
+            A Service that selects the label may send traffic to a standby, or to no Pod. The log has the key and
+            the API server's response. Run:
+            kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=exactly-one-pod-hook --tail=-1
+          runbook: docs/troubleshooting.md#could-not-update-the-holder-label
