@@ -103,6 +103,36 @@ def upgrade_and_ca_rotation(case):
     return f"an upgrade and 3 rotations stopped no holder; old waiters took over, {figures}"
 
 
+@scenario(alone=True, store="leases", limit=600)
+def host_network_and_changed_ports(case):
+    """Every node has a replica of each hook, so a rollout has no spare node."""
+    cluster, hooks = case.cluster, case.cluster.hooks
+    case.cleanup.callback(hooks.install)
+    annotations = lock(expiration=LEASE_EXPIRATION)
+    case.start_pair(annotations=annotations)
+
+    for settings, first in (("", 9443), ("ports.webhook=9543 ports.store=9544", 9543)):
+        case.note(f"install with hostNetwork {settings}")
+        hooks.make("install", f"VALUES={hooks.values()}", f"SET=hostNetwork=true {settings}")
+        hooks.wait_until_ready()
+        for hook, port in zip(HOOKS, (first, first + 10)):
+            found = {pod["spec"]["nodeName"]: pod["spec"]["containers"][0]["ports"][0].get("hostPort")
+                     for pod in hooks.webhooks(hook)}
+            require(found == dict.fromkeys(cluster.nodes, port), f"{hook} should use {port} on each node: {found}")
+    case.note("restart the webhooks on the same ports")
+    for hook in HOOKS:
+        cluster.kubectl("rollout", "restart", f"deployment/{hook}", f"--namespace={hook}")
+    hooks.wait_until_ready()
+    case.require_undisturbed("holder")
+
+    # The standby was admitted before the store's port changed.
+    case.delete("holder")
+    figures = case.expect_handover()
+    start_deployment(case, "new")
+    delete_deployment(case)
+    return f"3 rollouts stopped no holder; the old waiter took over, {figures}"
+
+
 @scenario(alone=True, store="leases")
 def missing_right(case):
     """A running webhook refuses guarded Pods, and a new one says once why it is not ready."""
