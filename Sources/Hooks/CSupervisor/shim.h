@@ -5,12 +5,21 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 // What Swift cannot express or call. For example, `fork` is unavailable and `prctl` is variadic.
 
 /// `fork`. The child may run any code, because the supervisor has only one thread.
 static inline pid_t supervisor_fork(void) { return fork(); }
+
+/// Creates a process that exits at once. Returns its PID, or -1.
+static inline pid_t supervisor_use_pid(void) {
+  pid_t pid = vfork();
+  if (pid == 0) _exit(0);
+  if (pid > 0) waitpid(pid, NULL, 0);
+  return pid;
+}
 
 /// `prctl` with one argument.
 static inline int supervisor_prctl(int option, unsigned long value) {

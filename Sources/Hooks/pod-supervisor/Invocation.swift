@@ -28,21 +28,21 @@ enum Invocation {
       --while-waiting fail        Exits with 1 instead of 0 if the supervisor is waiting.
     """
 
-  /// Parses the process's arguments, which start with the program's name.
-  init(_ arguments: [String]) throws(Failure) {
+  /// Parses the end of the process's arguments, starting with the program's name.
+  init(_ arguments: ArraySlice<String>) throws(Failure) {
     let words = arguments.dropFirst().prefix { $0 != "--" }
     switch words.first {
     case _ where words.contains("--help"), "-h", "help", nil:
       throw Failure(Self.help, exitCode: 2)
     case "install":
       guard arguments.count == 3 else { throw .usage("install takes one directory") }
-      self = .install(SupervisorDirectory(path: arguments[2]))
+      self = .install(SupervisorDirectory(path: arguments[arguments.endIndex - 1]))
     case "terminating":
       guard arguments.count == 3 else { throw .usage("terminating takes one directory") }
-      self = .terminating(SupervisorDirectory(path: arguments[2]))
+      self = .terminating(SupervisorDirectory(path: arguments[arguments.endIndex - 1]))
     case "run", "exec":
       let start = words.endIndex + 1
-      guard start < arguments.count else { throw .usage("a command must follow --") }
+      guard start < arguments.endIndex else { throw .usage("a command must follow --") }
       let isRun = words.first == "run"
       let options = try Options(words.dropFirst(), Command(startingAt: start), isRun: isRun)
       self = isRun ? .run(options) : .exec(options)
@@ -96,6 +96,28 @@ struct Options {
     guard !directory.path.isEmpty, !container.isEmpty else {
       throw .usage("--directory and --container are required")
     }
+  }
+
+  /// Reports the container's state for as long as the returned descriptor is open.
+  func report(_ state: SupervisorDirectory.State) throws(Failure) -> Int32 {
+    do { return try directory.report(state, container: container) } catch {
+      throw Failure(error.description)
+    }
+  }
+
+  /// The grant, if it is valid now.
+  var validGrant: LocalGrant? {
+    directory.grantFile.read().flatMap { $0.isValid(at: LocalGrant.now) ? $0 : nil }
+  }
+
+  /// Reports that the application runs until this process exits, which is after the kill.
+  ///
+  /// - Returns: The grant, which is read after the report.
+  /// - Throws: If the grant of `term` is no longer valid.
+  func reportRunning(in term: UInt64) throws(Failure) -> LocalGrant {
+    _ = try report(.running)
+    guard let grant = validGrant, grant.term == term else { throw .fenced(.revoked, by: directory) }
+    return grant
   }
 
   /// The protocol is only validated: several probes can share a port, so it is detected for each

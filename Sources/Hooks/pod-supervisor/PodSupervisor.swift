@@ -9,15 +9,24 @@ import GrantFile
 enum PodSupervisor {
   static func main() {
     do {
-      switch try Invocation(CommandLine.arguments) {
+      switch try Invocation(CommandLine.arguments[...]) {
       case .install(let directory): try Installer.install(into: directory)
       case .terminating(let directory): try beginTermination(directory)
-      case .run(let options): try Supervisor(options).run()
+      case .run(let options): try supervise(options)
       case .exec(let options): try executeUnlessWaiting(options)
       }
     } catch {
       Log.write(error.message)
       exit(error.exitCode)
+    }
+  }
+
+  private static func supervise(_ options: Options) throws(Failure) -> Never {
+    do throws(Failure) {
+      try Supervisor(options, signals: Signals()).run()
+    } catch {
+      Log.writeTerminationMessage(error.message, to: options.terminationLog)
+      throw error
     }
   }
 

@@ -21,6 +21,16 @@ enum ProcessTree {
     guard supervisor_prctl(PR_SET_CHILD_SUBREAPER, 1) == 0 else { throw .cannot("adopt orphans") }
   }
 
+  /// Uses up the PIDs below 300, which Linux then never assigns again (`RESERVED_PIDS`).
+  ///
+  /// In a container's own PID namespace, the supervisor and the watchdog always have such PIDs, and
+  /// the application never does. So a PID file from an earlier run cannot name either of them.
+  /// Their PIDs are not constant, because the container runtime's threads use some first.
+  static func skipReservedPIDs() {
+    let reserved: Range<pid_t> = 1..<300
+    for _ in reserved where !reserved.contains(supervisor_use_pid()) { return }
+  }
+
   /// Reaps the children that have exited, and returns how `child` ended if it is one of them.
   static func reap(watching child: pid_t) -> Termination? {
     var status: Int32 = 0

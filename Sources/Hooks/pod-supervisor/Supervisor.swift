@@ -16,43 +16,30 @@ struct Supervisor {
   private let options: Options
   private let storage: GrantStorage
   private let signals: Signals
+  private let watchdog: Watchdog
 
-  init(_ options: Options) throws(Failure) {
+  /// Creates the watchdog. Probes and hooks use up PIDs during a wait, so this must come first.
+  init(_ options: Options, signals: Signals) throws(Failure) {
     self.options = options
     storage = options.directory.grantFile
-    signals = try Signals()
+    self.signals = signals
+    try ProcessTree.adoptOrphans()
+    watchdog = try Watchdog(options, signals: signals)
+    options.command.hideFromProcessList()
   }
 
   /// Runs the application and exits with its status.
-  func run() throws(Failure) -> Never {
-    do throws(Failure) {
-      let term = try waitForGrant()
-      // The descriptor stays open until this process exits, which is after the kill.
-      _ = try report(.running)
-      guard let grant = validGrant, grant.term == term else {
-        throw Failure.fenced(.revoked, by: options.directory)
-      }
-      if let token = grant.fencingToken { setenv("HIPPOCAMPUS_FENCING_TOKEN", String(token), 1) }
-
-      try ProcessTree.adoptOrphans()
-      let watchdog = try Watchdog(starting: options, term: term, signals: signals)
-      let outcome = supervise(watchdog, term: term)
-      ProcessTree.killAll()
-      exit(try outcome.get())
-    } catch {
-      Log.writeTerminationMessage(error.message, to: options.terminationLog)
-      throw error
-    }
-  }
-
-  private var validGrant: LocalGrant? {
-    storage.read().flatMap { $0.isValid(at: LocalGrant.now) ? $0 : nil }
-  }
-
-  private func report(_ state: SupervisorDirectory.State) throws(Failure) -> Int32 {
-    do { return try options.directory.report(state, container: options.container) } catch {
-      throw Failure(error.description)
-    }
+  ///
+  /// - Parameter outerFencingToken: What the application gets if this grant has no fencing token.
+  func run(outerFencingToken: UInt64? = nil) throws(Failure) -> Never {
+    let grant = try options.reportRunning(in: waitForGrant())
+    watchdog.start(
+      Launch(
+        term: grant.term, fencingToken: grant.fencingToken ?? outerFencingToken,
+        terminal: Terminal.release()))
+    let outcome = supervise(term: grant.term)
+    ProcessTree.killAll()
+    exit(try outcome.get())
   }
 
   /// Returns the term of the first valid grant. Exits on a stop signal.
@@ -68,7 +55,7 @@ struct Supervisor {
 
     while true {
       for signal in signals.takePending() where signal.isStopRequest { exit(128 + signal.number) }
-      if let grant = validGrant {
+      if let grant = options.validGrant {
         guard options.restartsAfterWait, waitingReport != nil else { return grant.term }
         throw Failure(
           "restarting: the Pod now holds its lock or permit; postStart and probes start again",
@@ -83,7 +70,7 @@ struct Supervisor {
       }
       // From here on, hooks are skipped and probes succeed without the application.
       if !options.restartsAfterWait || now - start >= Self.restartDelay {
-        if waitingReport == nil { waitingReport = try report(.waiting) }
+        if waitingReport == nil { waitingReport = try options.report(.waiting) }
         responder.serve(now: now)
       }
       waitForInput(on: [signals.descriptor] + responder.descriptors, until: now + Self.pollInterval)
@@ -91,7 +78,7 @@ struct Supervisor {
   }
 
   /// Returns when the application has exited or must be killed.
-  private func supervise(_ watchdog: Watchdog, term: UInt64) -> Result<Int32, Failure> {
+  private func supervise(term: UInt64) -> Result<Int32, Failure> {
     var fence = FenceState(term: term)
     supervisor_release_code_pages()
     while true {

@@ -1,7 +1,7 @@
 import Glibc
 
 /// The controlling terminal of a container with `tty: true`, on its way to the application.
-struct Terminal {
+struct Terminal: BitwiseCopyable {
   private let descriptor: Int32
 
   /// Gives up the controlling terminal. Returns `nil` unless this process leads a session that has

@@ -1,13 +1,15 @@
 """Tests that a supervised application runs as it would without the supervisor."""
 
+import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 
 import containers
 from containers import children, python, shell, status
-from testbed import eventually
+from testbed import ROOT, eventually
 
 # Prints the number of each signal that it receives, and exits on SIGTERM.
 SIGNAL_PRINTER = """
@@ -128,6 +130,61 @@ class Namespace(containers.SupervisorTest):
         self.volume.grant()
         container = self.start(shell("sleep 1000 & kill -TERM -1; wait $!; echo $?"))
         self.assertEqual(container.finish(), (0, "143\n"))
+
+    def test_a_pid_file_never_names_a_supervisor_or_a_watchdog(self):
+        inner = self.new_volume()
+        inner.grant()
+        # Prints its PID, and then those of all supervisors and watchdogs.
+        application = shell("echo $$ $(grep -lx pod-supervisor /proc/[0-9]*/task/*/comm | cut -d/ -f5)")
+        written, taken = set(), set()
+        for command, count in ((application, 2), (inner.wrap("run", application), 4)):
+            # The container runtime uses some PIDs before the start, and probes use more during a wait.
+            for before, during in ((0, 0), (1, 0), (2, 1), (5, 2), (0, 400)):
+                container = self.start(command, prefix=shell("/bin/true; " * before + 'exec "$0" "$@"'))
+                self.volume.await_waiting()
+                user = [] if containers.IS_ROOT else ["--user", "--preserve-credentials"]
+                subprocess.run(["nsenter", "--target", str(container.supervisor), *user, "--pid",
+                                *shell("(:); " * during + ":")], check=True)
+                self.volume.grant()
+                own, *others = map(int, container.finish()[1].split())
+                self.volume.revoke()
+                self.assertEqual(len(others), count)
+                written.add(own)
+                taken.update(others)
+        # Linux reuses only PIDs from 300, so this also holds for every later process of the application.
+        self.assertLess(max(taken), 300)
+        self.assertGreaterEqual(min(written), 300)
+
+    def test_a_nested_supervisor_waits_for_both_grants_and_passes_the_fencing_token_on(self):
+        inner = self.new_volume()
+        inner.grant()
+        container = self.start(inner.wrap("run", shell("echo $HIPPOCAMPUS_FENCING_TOKEN")))
+        container.line("stderr")
+        self.assertFalse(inner.reports("running"))
+        inner.revoke()
+        self.volume.grant(token=7)
+        inner.await_waiting()
+        inner.grant()
+        self.assertEqual(container.finish(), (0, "7\n"))
+
+    def test_tini_is_told_to_adopt_orphans(self):
+        self.volume.grant()
+        (self.volume.path / "tini").symlink_to("/usr/bin/env")
+        self.assertIn("TINI_SUBREAPER=1\n", self.start([self.volume.path / "tini"]).finish()[1])
+
+    def test_the_documented_command_runs_an_init_system_as_pid_1(self):
+        page = (ROOT / "docs/troubleshooting.md").read_text()
+        command = json.loads(re.search(r'^command: (\["unshare".*)', page, re.MULTILINE)[1])
+        init = self.volume.path / "init"
+        init.write_text("#!/bin/sh\ntrap 'echo stop; exit 0' TERM; [ $$ = 1 ] && echo started; sleep 1000 & wait\n")
+        init.chmod(0o755)
+        command = [word.replace("/init", str(init)) for word in command]
+        container = self.start_holding(command)
+        container.signal(signal.SIGTERM)
+        self.assertEqual(container.finish(), (0, "stop\n"))
+        container = self.start_holding(command)
+        self.volume.revoke()
+        self.assert_fenced(container, "lost")
 
     def test_runs_in_an_empty_read_only_image_as_another_user(self):
         self.volume.grant()
