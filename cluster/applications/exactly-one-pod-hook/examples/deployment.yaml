@@ -12,9 +12,7 @@ spec:
   replicas: 1
   # A new Pod gets the lock only after the old one has stopped.
   strategy:
-    rollingUpdate:
-      maxSurge: 0
-      maxUnavailable: 1
+    type: Recreate
   selector:
     matchLabels:
       app.kubernetes.io/name: blue
@@ -65,9 +63,7 @@ spec:
   replicas: 1
   # A new Pod gets the lock only after the old one has stopped.
   strategy:
-    rollingUpdate:
-      maxSurge: 0
-      maxUnavailable: 1
+    type: Recreate
   selector:
     matchLabels:
       app.kubernetes.io/name: green

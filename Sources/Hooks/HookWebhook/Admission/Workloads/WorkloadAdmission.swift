@@ -7,7 +7,7 @@ import PodInjection
 /// learns of problems from `kubectl apply` instead of from a rollout that hangs.
 ///
 /// It never refuses a workload and never uses the store. Its only change is to a Deployment
-/// strategy that can never finish. Every rollout begins with an update of the Deployment, so this
+/// strategy that cannot work. Every rollout begins with an update of the Deployment, so this
 /// also covers a Deployment that was scaled through its `scale` subresource in the meantime.
 struct WorkloadAdmission: Sendable {
   let pods: PodAdmission
@@ -21,48 +21,80 @@ struct WorkloadAdmission: Sendable {
     guard let workload = request.object else { return .allowed }
     let mistakes = AnnotationCheck(identity: identity, kind: kind)
       .warnings(for: workload, replacing: request.oldObject)
+    let merged = kind == .deployment ? try? Self.mergedStrategy(of: request) : nil
     guard let spec = try? workload.field("spec"),
       let template = try? kind.template(in: spec),
       let annotations = try? template.field("metadata", "annotations"),
       (try? annotations.field(identity.guardAnnotation))?.string == "true"
-    else { return AdmissionResponse(patch: nil, warnings: mistakes) }
+    else { return AdmissionResponse(patch: merged.map(Self.patch), warnings: mistakes) }
     // Invalid annotations are reported as a refusal below.
-    var response = (try? reviewRollout(kind, spec: spec, annotations: annotations)) ?? .allowed
+    var response =
+      (try? reviewRollout(kind, spec: spec, annotations: annotations, merged: merged))
+      ?? AdmissionResponse(patch: merged.map(Self.patch), warnings: [])
     let podWarnings = await pods.warnings(
       forTemplate: template, namespace: request.namespace, deadline: deadline)
     response.warnings.insert(contentsOf: mistakes + podWarnings, at: 0)
     return response
   }
 
+  /// - Parameter merged: The result of ``mergedStrategy(of:)``.
+  /// - Returns: `nil` if the workload can roll out.
   private func reviewRollout(
-    _ kind: WorkloadKind, spec: JSONNode, annotations: JSONNode
-  ) throws -> AdmissionResponse {
+    _ kind: WorkloadKind, spec: JSONNode, annotations: JSONNode, merged: JSONValue?
+  ) throws -> AdmissionResponse? {
     let annotations = try PodAnnotations(
       reading: annotations, of: identity, by: pods.claims.annotationRules)
+    let capacity = annotations.length
     guard annotations.standby != .ready,
-      let problem = try RolloutCheck(capacity: annotations.length).problem(of: kind, spec: spec)
-    else { return .allowed }
+      let problem = try RolloutCheck(capacity: capacity)
+        .problem(of: kind, spec: spec, strategyType: merged?["type"]?.string)
+    else { return nil }
+    var strategy = merged
+    if problem == .blockedStrategy || problem == .singleReplica {
+      strategy = capacity == 1 ? Self.recreate : Self.stopFirst
+    }
     return AdmissionResponse(
-      patch: problem == .blockedStrategy ? Self.stopFirstPatch : nil,
-      warnings: [warning(problem, capacity: annotations.length)])
+      patch: strategy.map(Self.patch), warnings: [warning(problem, capacity: capacity)])
   }
 
-  /// Makes a Deployment stop an old Pod before it creates a new one.
-  private static let stopFirstPatch: [UInt8] = {
+  /// A Deployment is available with `replicas` minus `maxUnavailable` Pods, and Helm 3 waits for no
+  /// more. So only this strategy both stops a single Pod first and requires its replacement.
+  private static let recreate: JSONValue = ["type": "Recreate"]
+  /// Stops one old Pod before it creates a new one.
+  private static let stopFirst: JSONValue = [
+    "type": "RollingUpdate", "rollingUpdate": ["maxSurge": 0, "maxUnavailable": 1],
+  ]
+
+  /// Server-side apply merges a manifest with what this webhook wrote. That can give `Recreate`
+  /// with `rollingUpdate`, which is invalid. The part that the update adds is the one that is meant.
+  ///
+  /// - Returns: The strategy that is meant, or `nil` if there is no such contradiction.
+  private static func mergedStrategy(of request: AdmissionRequest) throws -> JSONValue? {
+    guard let strategy = try request.object?.field("spec", "strategy"),
+      try strategy.field("type")?.string == "Recreate",
+      let limits = try strategy.field("rollingUpdate"),
+      let oldType = try request.oldObject?.field("spec", "strategy", "type")?.string
+    else { return nil }
+    guard oldType == "Recreate" else { return recreate }
+    return ["type": "RollingUpdate", "rollingUpdate": try JSONValue(limits)]
+  }
+
+  private static func patch(strategy: JSONValue) -> [UInt8] {
     var patch = JSONPatch()
-    patch.replace(JSONPointer("spec", "strategy", "rollingUpdate")) { value in
-      value.object {
-        $0.field("maxSurge", 0)
-        $0.field("maxUnavailable", 1)
-      }
-    }
+    patch.replace(JSONPointer("spec", "strategy"), strategy.write)
     return patch.bytes
-  }()
+  }
 
   private func warning(_ problem: RolloutCheck.Problem, capacity: Int) -> String {
     let resource = pods.claims.annotationRules.length == nil ? "the lock" : "a permit"
     let standby = "annotate the Pod template with \(identity.standbyAnnotation): ready"
     return switch problem {
+    case .blockedStrategy where capacity == 1, .singleReplica:
+      "changed spec.strategy to type: Recreate, because a new Pod gets \(resource) only after the "
+        + "old one stops; set this value to avoid this warning"
+    case .surgingSingleReplica:
+      "with this maxUnavailable the Deployment counts as available without any Pod, so Helm 3's "
+        + "--wait and --atomic accept a broken release; set spec.strategy to type: Recreate"
     case .blockedStrategy:
       "changed spec.strategy.rollingUpdate to maxSurge: 0, maxUnavailable: 1, because a new Pod "
         + "gets \(resource) only after an old one stops; set these values to avoid this warning"

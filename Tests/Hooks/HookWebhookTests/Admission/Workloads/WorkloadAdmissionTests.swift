@@ -43,10 +43,10 @@ struct WorkloadAdmissionTests {
     let response = try await review(.deployment, Self.spec())
     let patch = try JSONValue(parsing: try #require(response.patch))
     let changed = try JSONPatch.apply(patch, to: ["spec": Self.spec()])
-    let expected = Self.spec(strategy: Self.rolling(0, 1))
+    let expected = Self.spec(strategy: ["type": "Recreate"])
     #expect(changed == ["spec": expected])
     #expect(response.warnings.count == 1)
-    #expect(response.warnings.first?.contains("maxSurge: 0, maxUnavailable: 1") == true)
+    #expect(response.warnings.first?.contains("type: Recreate") == true)
     let again = try await review(.deployment, expected)
     #expect(again.patch == nil && again.warnings.isEmpty)
     #expect(fixture.store.script.calls.isEmpty)
@@ -57,9 +57,9 @@ struct WorkloadAdmissionTests {
     let cases: [(replicas: Int, capacity: Int, strategy: JSONValue, isBlocked: Bool)] = [
       (1, 1, Self.rolling(1, 0), true),
       (1, 1, Self.rolling("1%", "99%"), true),
-      (1, 1, Self.rolling(1, "100%"), false),
-      (1, 1, Self.rolling(1, 1), false),
-      (1, 1, Self.rolling(0, "25%"), false),
+      (2, 2, Self.rolling(1, "100%"), false),
+      (2, 2, Self.rolling(1, 1), false),
+      (2, 2, Self.rolling(0, "25%"), false),
       (1, 1, ["type": "Recreate"], false),
       (0, 1, Self.rolling(1, 0), false),
       (3, 3, Self.rolling("25%", "25%"), true),
@@ -78,6 +78,19 @@ struct WorkloadAdmissionTests {
         "\(replicas) of \(capacity), \(strategy)")
     }
     #expect(try problem(.statefulSet, Self.spec(), capacity: 1) == nil)
+  }
+
+  @Test("A single replica that may be unavailable is recreated, or gets a warning if it surges")
+  func singleReplica() async throws {
+    let cases: [(strategy: JSONValue, isChanged: Bool)] = [
+      (Self.rolling(0, 1), true), (Self.rolling(0, "25%"), true), (Self.rolling(1, 1), false),
+      (Self.rolling(1, "100%"), false),
+    ]
+    for (strategy, isChanged) in cases {
+      let response = try await review(.deployment, Self.spec(strategy: strategy))
+      #expect((response.patch != nil) == isChanged, "\(strategy)")
+      #expect(response.warnings.map { $0.contains("type: Recreate") } == [true])
+    }
   }
 
   @Test("A DaemonSet surges only in a rolling update")
