@@ -62,6 +62,7 @@ nav:
       - docs/concepts/failover.md
       - docs/concepts/leases.md
       - docs/concepts/rollouts.md
+      - docs/concepts/other-injectors.md
       - docs/concepts/security.md
       - docs/concepts/architecture.md
   - docs/troubleshooting.md

@@ -8,7 +8,7 @@ package struct SidecarStoreAccess: Sendable {
   package var secretArguments: [String] = []
   /// Whether the stores require credentials or certificates, and therefore a Secret.
   package var needsSecret = false
-  /// The stores' ports, which bypass Istio's proxy.
+  /// The stores' ports, which bypass a service mesh.
   package var ports: Set<Int> = []
   /// The stores' host names or IP addresses.
   package var hosts: Set<String> = []

@@ -5,6 +5,7 @@ import unittest
 import bare_pods
 import holder_label
 import leases
+import other_webhooks
 import outages
 import rollouts
 import stopped_pods
@@ -15,6 +16,7 @@ import workloads
 # HolderLabel and Outages come after them because they restart the webhooks, which forget their claims.
 # Uninstall is first, because it needs a cluster without guarded Pods.
 CASES = (uninstall.Uninstall, stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
+         other_webhooks.OtherWebhooks,
          rollouts.Rollouts, leases.Leases, stopped_pods.ExpiredClaim, holder_label.HolderLabel, outages.Outages)
 
 

@@ -184,7 +184,7 @@ class Namespace(containers.SupervisorTest):
         self.assertEqual(container.finish(), (0, "stop\n"))
         container = self.start_holding(command)
         self.volume.revoke()
-        self.assert_fenced(container, "lost")
+        self.assert_fenced(container, "revoked")
 
     def test_runs_in_an_empty_read_only_image_as_another_user(self):
         self.volume.grant()

@@ -69,7 +69,8 @@ struct GuardedPodAdmission {
   ///
   /// An existing sidecar is kept only if its token is a pending claim on this key for a Pod of the
   /// same name. A copy of a running Pod has a token that is already bound, and an earlier copy has
-  /// a different name. The request's UID cannot be used, because it changes on every call.
+  /// a different name. A waiting Pod has no claim, so its sidecar is kept only if the client did
+  /// not send it. The request's UID cannot be used, because it changes on every call.
   ///
   /// - Returns: `nil` if this is not a reinvocation.
   private func reinvocation() async throws -> PodAdmission.Verdict? {
@@ -84,9 +85,9 @@ struct GuardedPodAdmission {
       if case .refused = current { hasClaim = false }
       guard hasClaim || annotations.policy == .wait else { return nil }
     } else {
-      guard let holder = try await claims.pendingHolder(key, token: token, deadline: deadline),
-        holder.pod == pod.name, holder.isGeneratedName == pod.isGeneratedName
-      else { return nil }
+      let holder = try await claims.pendingHolder(key, token: token, deadline: deadline)
+      hasClaim = holder?.pod == pod.name && holder?.isGeneratedName == pod.isGeneratedName
+      guard hasClaim || (annotations.policy == .wait && injection.hasOwnSidecar) else { return nil }
     }
     let patch = try injection.reinject(
       grant(token, hasClaim: hasClaim, fencingToken: pod.fencingToken))

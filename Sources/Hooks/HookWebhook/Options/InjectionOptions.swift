@@ -100,6 +100,11 @@ struct InjectionOptions: ParsableArguments, Sendable {
     template.storeArguments = access.arguments
     template.secretArguments = access.secretArguments
     template.storePorts = access.ports.sorted()
+    if access.usesStoreAPI,
+      let address = IPAddress(ProcessEnvironment.current["KUBERNETES_SERVICE_HOST"] ?? "")
+    {
+      template.apiServerRange = "\(address)/\(address.bytes.count * 8)"
+    }
     template.storeHasHostNames = access.hosts.contains { IPAddress($0) == nil }
     template.resolverConfiguration = Self.resolverConfiguration(
       environment: ProcessEnvironment.current, path: SidecarTemplate.resolverPath)

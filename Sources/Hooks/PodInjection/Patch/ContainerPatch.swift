@@ -25,7 +25,7 @@ struct ContainerPatch {
       command = plan.command.chain.wrapped(
         in: wrapper("run", options: try runOptions(probes)), inside: outerPrograms)
       if try node.field("image")?.string ?? "" != plan.command.image {
-        patch.add(pointer(["image"])) { $0.string(plan.command.image) }
+        patch.add(plan.container.pointer(["image"])) { $0.string(plan.command.image) }
       }
     }
     set(["command"], from: try node.strings("command"), to: command, in: &patch)
@@ -108,7 +108,7 @@ struct ContainerPatch {
       }
     }
     patch.edit(
-      mounts, at: pointer(["volumeMounts"]), removing: stale,
+      mounts, at: plan.container.pointer(["volumeMounts"]), removing: stale,
       appending: isMissing ? [grantMount] : [])
   }
 
@@ -116,13 +116,8 @@ struct ContainerPatch {
     _ path: [String], from old: [String], to new: [String], in patch: inout JSONPatch
   ) {
     guard old != new else { return }
-    guard !new.isEmpty else { return patch.remove(pointer(path)) }
-    patch.add(pointer(path), JSONValue.array(new.map(JSONValue.string)).write)
-  }
-
-  private func pointer(_ path: [String]) -> JSONPointer {
-    JSONPointer(
-      tokens: ["spec", plan.container.list.rawValue, String(plan.container.index)] + path)
+    guard !new.isEmpty else { return patch.remove(plan.container.pointer(path)) }
+    patch.add(plan.container.pointer(path), JSONValue.array(new.map(JSONValue.string)).write)
   }
 }
 

@@ -53,6 +53,14 @@ package struct SidecarInjection {
   /// a Pod may have written them.
   package var existingSettings: SidecarSettings? { existingSidecar?.settings }
 
+  /// Whether this hook added the existing sidecar earlier in the same request. Otherwise it may be
+  /// copied or forged.
+  package var hasOwnSidecar: Bool { existingSidecar != nil && isSidecarFromClient == false }
+
+  private var isSidecarFromClient: Bool? {
+    try? pod.requestContained(container: identity.containerName)
+  }
+
   private var existingSidecar: PodManifest.Container? {
     let sidecars = pod.containers(named: identity.containerName)
     return sidecars.count == 1 ? sidecars[0] : nil
@@ -66,13 +74,8 @@ package struct SidecarInjection {
   ///
   /// - Throws: If a field that is read appears twice.
   package func inject(_ grant: Grant) throws(JSONError) -> JSONPatch {
-    let others = others
     let port = pod.isHostNetwork ? nil : try freePort(beside: others)
-    let sidecar = SidecarContainer(
-      identity: identity, template: template, plan: plan, grant: grant,
-      lockID: grant.token.publicID, port: port,
-      resources: try SidecarResources(template, pod: pod, containers: others),
-      gracePeriod: try gracePeriod())
+    let sidecar = try sidecar(grant, port: port)
     var patch = JSONPatch()
     try writeMetadata(grant, sidecar, to: &patch)
     // Patch the other containers first, because inserting the sidecar can shift their indexes.
@@ -81,35 +84,68 @@ package struct SidecarInjection {
     return patch
   }
 
+  private func sidecar(_ grant: Grant, port: Int?) throws(JSONError) -> SidecarContainer {
+    SidecarContainer(
+      identity: identity, template: template, plan: plan, grant: grant,
+      lockID: grant.token.publicID, port: port,
+      resources: try SidecarResources(template, pod: pod, containers: others),
+      gracePeriod: try gracePeriod())
+  }
+
   /// Returns the patch for a Pod that this hook has just admitted and other webhooks have changed
   /// since. It is empty if their changes do not affect the plan.
   ///
-  /// A sidecar that still fits the plan is kept, including what other webhooks changed in it.
+  /// What they changed in the sidecar is kept. A sidecar that the client sent is replaced.
   ///
   /// - Parameter grant: What the existing sidecar was given.
   /// - Throws: If a field that is read appears twice.
   package func reinject(_ grant: Grant) throws(JSONError) -> JSONPatch {
-    guard let sidecar = existingSidecar, try fitsPlan(sidecar, hasClaim: grant.hasClaim) else {
+    guard let existing = existingSidecar, isSidecarFromClient != true, fitsPlan(existing) else {
       return try inject(grant)
     }
+    let port = existing.settings?.probeAddress?.port
     var patch = JSONPatch()
-    try writeSurroundings(probePort: sidecar.settings?.probeAddress?.port, to: &patch)
+    try writeSurroundings(probePort: port, to: &patch)
+    let preStop = try existing.node.field("lifecycle", "preStop", "exec")?.strings("command") ?? []
+    var stale = preStop.contains("terminating") == plan.announcesTermination ? [] : ["lifecycle"]
+    if try !hasPlannedGate(existing, hasClaim: grant.hasClaim) { stale.append("startupProbe") }
+    guard !stale.isEmpty else { return patch }
+    var writer = JSONWriter()
+    try sidecar(grant, port: port).write(to: &writer)
+    let planned = try JSONValue(parsing: writer.bytes)
+    for field in stale {
+      if let value = planned[field] {
+        patch.add(existing.pointer([field]), value.write)
+      } else {
+        patch.remove(existing.pointer([field]))
+      }
+    }
     return patch
   }
 
-  /// Whether an existing sidecar has the place, the installer, the prerequisites, the preStop hook
-  /// and the startup gate that the plan requires.
-  private func fitsPlan(_ sidecar: PodManifest.Container, hasClaim: Bool) throws(JSONError) -> Bool
-  {
+  /// Whether an existing sidecar has the place, the installer and the prerequisites that the plan
+  /// requires.
+  private func fitsPlan(_ sidecar: PodManifest.Container) -> Bool {
     let installers = pod.containers(named: identity.installerName).map(\.list)
     let prerequisites = sidecar.settings?.prerequisiteDirectories ?? []
-    let preStop = try sidecar.node.field("lifecycle", "preStop", "exec")?.strings("command") ?? []
-    let hasGate = try sidecar.node.field("startupProbe") != nil
     return sidecar.list == template.list
       && installers == (template.usesNativeSidecar ? [] : [.initContainers])
       && Set(prerequisites) == Set(plan.prerequisiteDirectories)
-      && preStop.contains("terminating") == plan.announcesTermination
-      && hasGate == plan.hasStartupGate(hasClaim: hasClaim)
+  }
+
+  /// Whether an existing sidecar has a startup probe just if the plan requires one, and it can pass.
+  ///
+  /// A service mesh redirects probes to its proxy. A proxy that comes after the sidecar starts only
+  /// once that probe has passed.
+  private func hasPlannedGate(
+    _ sidecar: PodManifest.Container, hasClaim: Bool
+  ) throws(JSONError) -> Bool {
+    let isPlanned = plan.hasStartupGate(hasClaim: hasClaim)
+    guard let gate = try sidecar.node.field("startupProbe") else { return !isPlanned }
+    let isDirect =
+      try gate.field("httpGet", "port")?.integer == sidecar.settings?.probeAddress?.port
+    let earlier = pod.containers.prefix { $0.name != sidecar.name }.map(\.name)
+    return isPlanned && (isDirect || ServiceMesh.all.contains { earlier.contains($0.proxy) })
   }
 
   /// Writes the changes that do not depend on the token: the supervisors, the volumes and their
@@ -131,7 +167,11 @@ package struct SidecarInjection {
       identity.resolvedCommandsAnnotation, resolved.isEmpty ? nil : ImageCommands.encode(resolved),
       to: &patch)
     try writeAnnotation(identity.resolverAnnotation, plan.resolverConfiguration, to: &patch)
-    try writeIstioAnnotations(probePort: probePort, to: &patch)
+    try MeshBypass(
+      pod: pod, inboundPorts: probePort.map { [$0] } ?? [],
+      outboundPorts: template.storeRoute?.address.port.map { [$0] } ?? template.storePorts,
+      outboundRanges: template.apiServerRange.map { [$0] } ?? []
+    ).write(to: &patch)
     try writeVolumes(to: &patch)
     // A copy of the holder must not receive its traffic.
     if try pod.labels?.field(identity.holderLabel) != nil {
@@ -148,29 +188,6 @@ package struct SidecarInjection {
       patch.add(JSONPointer("metadata", "annotations", name)) { $0.string(value) }
     } else if value == nil, present != nil {
       patch.remove(JSONPointer("metadata", "annotations", name))
-    }
-  }
-
-  /// Adds the probe port and the store's ports to Istio's excluded ports.
-  private func writeIstioAnnotations(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
-    guard try pod.isInIstioMesh() else { return }
-    let lists = [
-      ("excludeInboundPorts", probePort.map { [$0] } ?? []),
-      (
-        "excludeOutboundPorts",
-        template.storeRoute?.address.port.map { [$0] } ?? template.storePorts
-      ),
-    ]
-    for (name, ports) in lists where !ports.isEmpty {
-      let annotation = "traffic.sidecar.istio.io/\(name)"
-      let present = try pod.annotations?.field(annotation)?.string ?? ""
-      var list = present.split(separator: ",").map { String($0.trimmingSpaces) }
-      if list.contains("*") { continue }
-      let missing = ports.map(String.init).filter { !list.contains($0) }
-      if missing.isEmpty { continue }
-      list += missing
-      let joined = list.joined(separator: ",")
-      patch.add(JSONPointer("metadata", "annotations", annotation)) { $0.string(joined) }
     }
   }
 
@@ -254,7 +271,7 @@ package struct SidecarInjection {
         var present = try JSONValue(volume)
         // The API server adds this default.
         present["secret"]?["defaultMode"] = nil
-        if present != required {
+        if present != required, !hasOwnSidecar {
           patch.replace(JSONPointer("spec", "volumes", String(index)), required.write)
         }
       } else if volumes.removableNames.contains(name) {
@@ -283,12 +300,5 @@ package struct SidecarInjection {
     var port = template.probePort
     while used.contains(port), port > 1 { port -= 1 }
     return port
-  }
-}
-
-extension Substring {
-  fileprivate var trimmingSpaces: Substring {
-    let start = drop { $0 == " " }
-    return start.lastIndex { $0 != " " }.map { start[...$0] } ?? ""
   }
 }

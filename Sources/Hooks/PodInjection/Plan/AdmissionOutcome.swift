@@ -6,8 +6,7 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case granted
   /// Nothing was free, so the Pod is created and its sidecar waits (`policy: wait`).
   case waiting
-  /// The API server called the webhook again for a Pod that already has its sidecar and lock or
-  /// permit.
+  /// The API server called the webhook again for a Pod that already has its sidecar.
   case reinvoked
   case dryRun = "dry_run"
   case invalidKey = "invalid_key"

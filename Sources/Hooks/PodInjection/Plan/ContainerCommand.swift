@@ -57,8 +57,14 @@ struct ContainerCommand {
   /// The program that the container runs; `nil` if the command is empty.
   var program: String? { chain.words.first ?? arguments.first }
 
-  /// Whether the program works only as PID 1.
-  var isInitSystem: Bool { program.map(Self.initSystems.contains) ?? false }
+  /// The init system that is the program, or that a script in the command ends by executing.
+  var initSystem: String? {
+    if let program, Self.initSystems.contains(program) { return program }
+    let words = (arguments.last ?? chain.words.last ?? "").split(whereSeparator: \.isWhitespace)
+    guard let index = words.lastIndex(of: "exec"), let name = words.dropFirst(index + 1).first
+    else { return nil }
+    return Self.initSystems.first { $0 == name }
+  }
 
   /// The `command` if this hook does not supervise the container; empty to use the image's.
   var unsupervised: [String] {

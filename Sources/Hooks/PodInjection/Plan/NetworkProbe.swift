@@ -14,25 +14,16 @@ struct NetworkProbe {
 
   var isReadiness: Bool { kind == "readinessProbe" }
 
-  /// Each probe's field, with the last path component that Istio gives it.
-  private static let kinds = [
-    ("startupProbe", "startupz"), ("livenessProbe", "livez"), ("readinessProbe", "readyz"),
-  ]
+  private static let kinds = ["startupProbe", "livenessProbe", "readinessProbe"]
   private static let actions = [("httpGet", "http"), ("grpc", "grpc"), ("tcpSocket", "tcp")]
 
   /// The network probes of all containers.
   static func all(in pod: PodManifest) throws(JSONError) -> [NetworkProbe] {
-    let istioProbes = try istioProbes(in: pod)
+    let redirected = try RedirectedProbes(in: pod)
     var probes: [NetworkProbe] = []
     for container in pod.containers {
-      for (kind, istioName) in kinds {
-        guard var probe = try container.node.field(kind) else { continue }
-        let istioPath = "/app-health/\(container.name)/\(istioName)"
-        if try probe.field("httpGet", "path")?.string == istioPath {
-          // Istio's agent receives this probe and forwards it to the original port.
-          guard let original = istioProbes[istioPath] else { continue }
-          probe = original
-        }
+      for kind in kinds {
+        guard let probe = try redirected.original(kind, of: container) else { continue }
         for (field, scheme) in actions {
           guard let action = try probe.field(field),
             let port = try port(of: action, container, pod.isHostNetwork)
@@ -46,21 +37,6 @@ struct NetworkProbe {
       }
     }
     return probes
-  }
-
-  /// The originals of the probes that Istio has redirected to its agent, by their new path.
-  ///
-  /// See https://istio.io/latest/docs/ops/configuration/mesh/app-health-check/.
-  private static func istioProbes(in pod: PodManifest) throws(JSONError) -> [String: JSONNode] {
-    var originals: [String: JSONNode] = [:]
-    let proxy = pod.containers.first { $0.name == "istio-proxy" }
-    for variable in try proxy?.node.field("env")?.elements ?? []
-    where try variable.field("name")?.string == "ISTIO_KUBE_APP_PROBERS" {
-      let text = try variable.field("value")?.string ?? ""
-      let probes = try? JSONDocument(parsing: Array(text.utf8)).root
-      for (path, probe) in probes?.members ?? [] { originals[path] = probe }
-    }
-    return originals
   }
 
   /// The first `User-Agent` header, unless the supervisor would take it for an option.

@@ -30,6 +30,11 @@ package struct PodManifest {
       isHookSidecar = settings != nil && HookIdentity.isSidecarName(name)
     }
 
+    /// The location of one of the container's fields in the Pod.
+    func pointer(_ path: [String]) -> JSONPointer {
+      JSONPointer(tokens: ["spec", list.rawValue, String(index)] + path)
+    }
+
     /// Whether this is the init container with which either hook installs its supervisor.
     func isHookInstaller() throws(JSONError) -> Bool {
       guard list == .initContainers, HookIdentity.isInstallerName(name) else { return false }
@@ -147,18 +152,22 @@ package struct PodManifest {
     return nil
   }
 
-  /// Whether the Pod has or will get Istio's proxy. Namespace labels are not visible here.
-  func isInIstioMesh() throws(JSONError) -> Bool {
-    for map in [labels, annotations] {
-      switch try map?.field("sidecar.istio.io/inject")?.string {
-      case "true": return true
-      case "false": return false
-      default: break
+  /// Whether the request to create the Pod contained a container, or a webhook added it.
+  ///
+  /// The API server records the request's fields in `managedFields` before admission, whatever the
+  /// client wrote there. So a client can at most make the answer unknown.
+  ///
+  /// - Returns: `nil` if there is no such record.
+  func requestContained(container name: String) throws(JSONError) -> Bool? {
+    var result: Bool?
+    for entry in try metadata?.field("managedFields")?.elements ?? [] {
+      for list in ["f:containers", "f:initContainers"] {
+        guard let containers = try entry.field("fieldsV1", "f:spec", list) else { continue }
+        if try containers.field(#"k:{"name":"\(name)"}"#) != nil { return true }
+        result = false
       }
     }
-    if try labels?.field("istio.io/rev") != nil { return true }
-    if try annotations?.field("sidecar.istio.io/status") != nil { return true }
-    return containers.contains { $0.name == "istio-proxy" }
+    return result
   }
 }
 

@@ -14,12 +14,6 @@ package struct PodPlanner {
   private let pod: PodManifest
   private let annotations: PodAnnotations
 
-  /// Service mesh containers, which are never supervised. The sidecar may need them to reach the
-  /// store.
-  private static let meshContainers: Set = [
-    "istio-proxy", "istio-init", "istio-validation", "linkerd-proxy", "linkerd-init",
-  ]
-
   /// - Parameter canLabelHolders: Whether the reaper runs, and so can set the `holder` label that
   ///   `standby: ready` needs.
   package init(
@@ -101,16 +95,18 @@ package struct PodPlanner {
     }
     for container in plan.containers where container.isSupervised {
       let name = container.container.name
-      guard let program = container.command.program else {
+      guard container.command.program != nil else {
         throw PodRefusal(
           .cannotFence,
           "container \(name) has nothing to run: it has no ENTRYPOINT or CMD; set command")
       }
-      if container.command.isInitSystem, try !pod.sharesProcessNamespace() {
+      if let system = container.command.initSystem, try !pod.sharesProcessNamespace() {
         throw PodRefusal(
           .cannotFence,
-          "container \(name) runs \(program), which must be PID 1: set command to the application "
-            + "itself, or to /.\(program) if that is not an init system")
+          "container \(name) runs \(system), which must be PID 1: add the capability SYS_ADMIN and "
+            + #"set command to ["unshare", "--pid", "sh", "-c", "\#(system) & trap 'kill $!' "#
+            + #"TERM; wait $! || wait $!"], or to the application itself, or to /.\#(system) "#
+            + "if that is not an init system")
       }
     }
   }
@@ -147,7 +143,7 @@ package struct PodPlanner {
     var early: [String] = []
     for (index, container) in plan.containers.map(\.container).enumerated() {
       if try annotations.unguardedContainers.contains(container.name)
-        || Self.meshContainers.contains(container.name) || container.isHookSidecar
+        || InjectedContainers.contains(container.name) || container.isHookSidecar
         || container.isHookInstaller()
       {
         continue
@@ -162,12 +158,12 @@ package struct PodPlanner {
     }
     guard plan.containers.contains(where: \.isSupervised) else {
       let hasOwnContainer = plan.containers.map(\.container).contains {
-        annotations.unguardedContainers.contains($0.name) && !Self.meshContainers.contains($0.name)
+        annotations.unguardedContainers.contains($0.name) && !InjectedContainers.contains($0.name)
       }
       let advice =
         hasOwnContainer
         ? "remove a container from \(identity.unguardedContainersAnnotation)"
-        : "the Pod has only service mesh containers; add an application container, or remove the "
+        : "the Pod has only injected containers; add an application container, or remove the "
           + "annotation \(identity.guardAnnotation)"
       throw PodRefusal(.cannotFence, "no container is guarded: \(advice)")
     }
@@ -309,7 +305,7 @@ package struct PodPlanner {
   private func postStartWarnings(_ plan: PodPlan) throws -> [String] {
     let later = plan.containers.drop { !$0.isSupervised }.filter { !$0.isSupervised }
     let names = try later.map(\.container).filter {
-      try !Self.meshContainers.contains($0.name) && precedesSidecar($0)
+      try !InjectedContainers.contains($0.name) && precedesSidecar($0)
         && $0.node.field("lifecycle", "postStart")?.isObject == true
     }.map(\.name)
     guard !names.isEmpty else { return [] }

@@ -148,8 +148,22 @@ import Testing
     #expect(admitted.pod.names(of: "containers") == ["app"])
   }
 
-  /// A waiting Pod's token is not stored, so a reinvocation looks like a copy. Its sidecar is
-  /// replaced in place, with a new token or with the lock.
+  @Test(arguments: [true, false], [true, false])
+  func aChangedSidecarStaysUnlessTheClientSentIt(isWaiting: Bool, isSent: Bool) async throws {
+    let fixture = AdmissionFixture()
+    if isWaiting { try await fixture.occupy() }
+    var pod = try await fixture.admit(Pods.pod(annotations: ["policy": "wait"])).pod
+    pod.editContainer("exactly-one-pod-sidecar") { $0["image"] = "other.test/hook:1" }
+    var fields: JSONValue = ["f:containers": [#"k:{"name":"app"}"#: [:]]]
+    if isSent { fields["f:initContainers"] = [#"k:{"name":"exactly-one-pod-sidecar"}"#: [:]] }
+    pod["metadata"]?["managedFields"] = [["fieldsV1": ["f:spec": fields]]]
+    let second = try await fixture.admit(pod)
+    #expect(second.sidecar["image"]?.string == (isSent ? "hook:1" : "other.test/hook:1"))
+    #expect((second.pod == pod) == !isSent)
+  }
+
+  /// A waiting Pod's token is not stored, so without `managedFields` a reinvocation looks like a
+  /// copy. Its sidecar is replaced in place, with a new token or with the lock.
   @Test func aWaitingPodIsTreatedLikeAnyOtherTheSecondTime() async throws {
     let webhookFixture = AdmissionFixture()
     try await webhookFixture.occupy()

@@ -117,6 +117,7 @@ import Testing
     (Pods.withoutCommand(["imagePullPolicy": "Never"]), "imagePullPolicy is Never"),
     (Pods.withoutCommand(["image": "s6"]), "container app runs /init"),
     (Pods.withoutCommand(["command": ["/sbin/init"]]), "must be PID 1"),
+    (Pods.withoutCommand(["command": ["sh", "-c", "setup; exec /init"]]), #"["unshare", "--pid""#),
     (Pods.withoutCommand(["command": ["/init"]]), "/./init if that is not an init system"),
   ]
 

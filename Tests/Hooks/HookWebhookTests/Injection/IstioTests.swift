@@ -81,6 +81,23 @@ import Testing
     #expect(pod.annotation(Self.outbound) == "6379,6380")
   }
 
+  @Test func initContainerAndCNIPluginExemptTheAPIServer() async throws {
+    var template = AdmissionFixture.template
+    template.storePorts = [9444]
+    template.apiServerRange = "10.96.0.1/32"
+    let setup = Pods.container("istio-init", ["args": ["istio-iptables", "-x", "", "-d", "15020"]])
+    let containers: JSONValue = [Pods.container("app"), Pods.container("istio-proxy")]
+    let fixture = AdmissionFixture(template)
+    let pod = try await fixture.admit(
+      Pods.pod(spec: ["initContainers": [setup], "containers": containers])
+    ).pod
+    #expect(
+      pod.container("istio-init")?["args"]?.words
+        == ["istio-iptables", "-x", "10.96.0.1/32", "-d", "15020,65531", "-o", "9444"])
+    #expect(pod.annotation("traffic.sidecar.istio.io/excludeOutboundIPRanges") == "10.96.0.1/32")
+    #expect(try await fixture.create(pod).response.patch == nil)
+  }
+
   /// Istio is injected between the two calls. Only the port exclusions are added.
   @Test func proxyInjectedLaterGetsTheExclusions() async throws {
     let webhookFixture = webhookFixture

@@ -83,3 +83,24 @@ def image_that_must_be_pid_1(case):
     image = case.cluster.images.publish("s6", entrypoint=["/init"],
                                         files={"/init": b"#!/bin/sh\nexec sleep 600\n"})
     return expect_refusal(case, image, advice="PID 1")
+
+
+@scenario()
+def init_system_in_its_own_pid_namespace(case):
+    """The command that the refusal recommends runs /init as PID 1, and it is still fenced."""
+    script = f"#!/bin/sh\n[ $$ = 1 ] && exec {beat_script('app')}\n"
+    image = case.cluster.images.publish("only-pid-1", entrypoint=["/init"], files={"/init": script.encode()})
+    refusal = case.expect_refusal(container(image=image), words=["PID 1"])
+    command, _ = json.JSONDecoder().raw_decode(refusal[refusal.index('["unshare"'):])
+    case.start_pair(container(image=image, command=command, securityContext={"capabilities": {"add": ["SYS_ADMIN"]}}))
+    return case.expect_fencing()
+
+
+@scenario()
+def stopped_by_a_new_image(case):
+    """Tekton stops a Task's sidecar in this way. The Pod then ends, and the next one gets the lock."""
+    image = case.cluster.images.publish("task-sidecar", entrypoint=["sh", "-c", f"exec {beat_script('app')}"])
+    case.start_pair(container(image=image), restartPolicy="Never")
+    case.kubectl("set", "image", "pod/holder", f"app={images.PAUSE}")
+    case.wait_for_end("holder")
+    return case.expect_handover()

@@ -98,6 +98,26 @@ def zombies(case):
 
 
 @scenario()
+def pid_files(case):
+    """The supervisor's PIDs are below all of the application's, even if probes ran during a wait."""
+    probe = workloads.probe(workloads.exec_action("true"))
+    case.start_pair(container(command=shell(f"echo $$; exec {beat_script('app')}"), livenessProbe=probe))
+    script = "grep -lx pod-supervisor /proc/[0-9]*/comm | cut -d/ -f3"
+
+    def check(name):
+        wait_for_start(case, name)
+        own, others = int(case.logs(name).split()[-1]), [int(pid) for pid in case.execute(name, script).split()]
+        require(sum(pid < 300 for pid in others) == 2 and own >= 300, f"{name}: PID {own}, supervisors {others}")
+
+    check("holder")
+    case.sleep(6)
+    case.delete("holder")
+    case.expect_handover()
+    check("standby")
+    return "supervisor and watchdog below 300, application above"
+
+
+@scenario()
 def terminal(case):
     """The application reads from its terminal, is in the foreground, and receives Ctrl-C once."""
     script = """

@@ -59,9 +59,11 @@ spec:
         an existing Pod cannot become guarded by at-least-semaphore-pod-hook or change its key: change the Pod template,
         or replace the Pod
       reason: Forbidden
-    # The annotation is a JSON object without white space, keyed by container name.
+    # The annotation is a JSON object without white space, keyed by container name. In a Pod that runs
+    # only once, a new image is how controllers such as Tekton stop a container.
     - expression: >-
         request.operation == 'CREATE' || !has(oldObject.metadata.annotations) ||
+        (has(object.spec.restartPolicy) && object.spec.restartPolicy == 'Never') ||
         !('at-least-semaphore-pod-hook.kaidotio.github.io/resolved-commands' in oldObject.metadata.annotations) ||
         [oldObject.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/resolved-commands']].all(resolved,
         object.spec.containers.all(c, !resolved.contains('"' + c.name + '":{') ||

@@ -90,11 +90,14 @@ webhooks:
     matchConditions:
       - name: not-an-excluded-namespace
         expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
-      # Also matches annotations that are misspelled or in the wrong place, to warn about them.
+      # Also matches annotations that are misspelled or in the wrong place, to warn about them, and
+      # their removal from a Deployment, whose strategy may have to change back.
       - name: annotated
         expression: >-
           (has(object.spec.jobTemplate) ? [object, object.spec.jobTemplate, object.spec.jobTemplate.spec.template]
-          : [object, object.spec.template]).exists(t, has(t.metadata) && has(t.metadata.annotations) &&
+          : oldObject == null || !has(object.spec.strategy) ? [object, object.spec.template]
+          : [object, object.spec.template, oldObject.spec.template])
+          .exists(t, has(t.metadata) && has(t.metadata.annotations) &&
           t.metadata.annotations.exists(name, name.startsWith('exactly-one-pod-hook.')))
       # Controllers update metadata, such as finalizers. That matters only if it adds our annotations.
       - name: changed

@@ -1,0 +1,80 @@
+import JSON
+
+/// A service mesh that redirects a Pod's traffic to a proxy container, and how to exempt traffic.
+struct ServiceMesh: Sendable {
+  /// Where a mesh reads one list of exemptions.
+  struct Exemption: Sendable {
+    /// The annotation that the injector and the CNI plugin read.
+    let annotation: String
+    /// The option of the init container that sets up the redirection without a CNI plugin.
+    var option: String?
+    /// The member of the JSON settings that Consul's injector computes.
+    var member: String?
+    /// The mesh's own entries, which the annotation would replace.
+    var defaults: [String] = []
+  }
+
+  /// The name of the proxy container.
+  let proxy: String
+  /// The name of the init container that sets up the redirection.
+  let setup: String
+  /// Labels or annotations that show that the injector is still to come. The first one decides.
+  var optIns: [String] = []
+  let inboundPorts: Exemption
+  let outboundPorts: Exemption
+  var outboundRanges: Exemption?
+
+  static let all = [istio, linkerd, kuma, consul]
+
+  /// See https://istio.io/latest/docs/reference/config/annotations/.
+  private static let istio = ServiceMesh(
+    proxy: "istio-proxy", setup: "istio-init",
+    optIns: ["sidecar.istio.io/inject", "istio.io/rev", "sidecar.istio.io/status"],
+    inboundPorts: .init(annotation: "traffic.sidecar.istio.io/excludeInboundPorts", option: "-d"),
+    outboundPorts: .init(annotation: "traffic.sidecar.istio.io/excludeOutboundPorts", option: "-o"),
+    outboundRanges: .init(
+      annotation: "traffic.sidecar.istio.io/excludeOutboundIPRanges", option: "-x"))
+
+  /// See https://linkerd.io/2/reference/proxy-configuration/.
+  private static let linkerd = ServiceMesh(
+    proxy: "linkerd-proxy", setup: "linkerd-init",
+    inboundPorts: .init(
+      annotation: "config.linkerd.io/skip-inbound-ports", option: "--inbound-ports-to-ignore",
+      defaults: ["4190", "4191"]),
+    outboundPorts: .init(
+      annotation: "config.linkerd.io/skip-outbound-ports", option: "--outbound-ports-to-ignore"))
+
+  /// See https://kuma.io/docs/latest/reference/kubernetes-annotations/.
+  private static let kuma = ServiceMesh(
+    proxy: "kuma-sidecar", setup: "kuma-init", optIns: ["kuma.io/sidecar-injection"],
+    inboundPorts: .init(
+      annotation: "traffic.kuma.io/exclude-inbound-ports", option: "--exclude-inbound-ports"),
+    outboundPorts: .init(
+      annotation: "traffic.kuma.io/exclude-outbound-ports", option: "--exclude-outbound-ports"))
+
+  /// See https://developer.hashicorp.com/consul/docs/k8s/annotations-and-labels.
+  private static let consul = ServiceMesh(
+    proxy: "consul-dataplane", setup: "consul-connect-inject-init",
+    inboundPorts: .init(
+      annotation: "consul.hashicorp.com/transparent-proxy-exclude-inbound-ports",
+      member: "ExcludeInboundPorts"),
+    outboundPorts: .init(
+      annotation: "consul.hashicorp.com/transparent-proxy-exclude-outbound-ports",
+      member: "ExcludeOutboundPorts"),
+    outboundRanges: .init(
+      annotation: "consul.hashicorp.com/transparent-proxy-exclude-outbound-cidrs",
+      member: "ExcludeOutboundCIDRs"))
+
+  /// Whether a Pod has this mesh's proxy, or asks for it. Namespace labels are not visible here,
+  /// but the API server calls this webhook again after the mesh's injector.
+  func includes(_ pod: PodManifest) throws(JSONError) -> Bool {
+    if pod.containers.contains(where: { $0.name == proxy }) { return true }
+    for name in optIns {
+      for map in [pod.labels, pod.annotations] {
+        guard let value = try map?.field(name)?.string else { continue }
+        return value != "false" && value != "disabled"
+      }
+    }
+    return false
+  }
+}

@@ -1,0 +1,155 @@
+"""A stand-in for other webhooks, which cannot run here. It replays the changes that their sources make to a Pod.
+
+Like Istio's, it is called once for each Pod. The label `injector` says whether that is before or after the hooks, and
+the annotation `inject` names the function to apply.
+"""
+
+import base64
+import copy
+import http.server
+import json
+import pathlib
+import ssl
+import tempfile
+import threading
+
+from control_plane import ca_bundle, self_signed_certificate
+
+ISTIO_INBOUND = "traffic.sidecar.istio.io/excludeInboundPorts"
+ISTIO_OUTBOUND = "traffic.sidecar.istio.io/excludeOutboundPorts"
+CONSUL_SETTINGS = "consul.hashicorp.com/redirect-traffic-config"
+# The API server calls webhooks in the order of their configurations' names.
+ORDERS = {"before": "a-injector", "after": "z-injector"}
+
+
+def containers(pod):
+    return pod["spec"].get("initContainers", []) + pod["spec"]["containers"]
+
+
+def named(pod, name):
+    return next((container for container in containers(pod) if container["name"] == name), None)
+
+
+def _container(name, **fields):
+    return {"name": name, "image": f"injected.test/{name}:1", **fields}
+
+
+def _http_probes(pod):
+    for container in containers(pod):
+        for kind, name in (("startupProbe", "startupz"), ("livenessProbe", "livez"), ("readinessProbe", "readyz")):
+            if "httpGet" in container.get(kind, {}):
+                yield f"/app-health/{container['name']}/{name}", container[kind]["httpGet"]
+
+
+def istio(pod, is_native=False, has_cni=False):
+    """Follows pkg/kube/inject, in a mesh that excludes the outbound port 5432 by default."""
+    annotations, spec = pod["metadata"]["annotations"], pod["spec"]
+    inbound = ",".join(filter(None, ["15020", annotations.get(ISTIO_INBOUND)]))
+    outbound = annotations.get(ISTIO_OUTBOUND, "5432")
+    originals = {}
+    for path, request in _http_probes(pod):
+        originals[path] = {"httpGet": dict(request)}
+        request.update(path=path, port=15020)
+    proxy = _container("istio-proxy", env=[{"name": "ISTIO_KUBE_APP_PROBERS", "value": json.dumps(originals)}])
+    setup = _container("istio-validation" if has_cni else "istio-init", args=[
+        "istio-iptables", "-i", "*", "-x", "", "-b", "*", "-d", f"15090,15021,{inbound}", "-o", outbound])
+    present = spec.get("initContainers", [])
+    if is_native:
+        spec["initContainers"] = [setup, proxy | {"restartPolicy": "Always"}, *present]
+    else:
+        spec["initContainers"] = [setup, *present] if has_cni else [*present, setup]
+        spec["containers"].append(proxy)
+    annotations["sidecar.istio.io/status"] = "{}"
+    if has_cni:
+        annotations.update({ISTIO_INBOUND: inbound, ISTIO_OUTBOUND: outbound})
+
+
+def linkerd(pod):
+    pod["spec"].setdefault("initContainers", []).append(_container("linkerd-init", args=[
+        "--inbound-ports-to-ignore", "4190,4191,4567,4568", "--outbound-ports-to-ignore", "4567,4568"]))
+    pod["spec"]["containers"].insert(0, _container("linkerd-proxy"))
+
+
+def kuma(pod):
+    for _, request in _http_probes(pod):
+        request.update(path=f"/{request['port']}{request['path']}", port=9001)
+    pod["metadata"]["annotations"]["kuma.io/application-probe-proxy-port"] = "9001"
+    pod["spec"].setdefault("initContainers", []).append(_container("kuma-init", args=["--exclude-inbound-ports=9001"]))
+    pod["spec"]["containers"].insert(0, _container("kuma-sidecar"))
+
+
+def consul(pod):
+    settings = json.dumps({"ProxyUserID": "5995", "ExcludeInboundPorts": ["20300"], "ExcludeOutboundPorts": None})
+    pod["metadata"]["annotations"] |= {"consul.hashicorp.com/original-pod": json.dumps(pod), CONSUL_SETTINGS: settings}
+    named(pod, "app")["livenessProbe"]["httpGet"]["port"] = 20300
+    pod["spec"].setdefault("initContainers", []).append(_container(
+        "consul-connect-inject-init", env=[{"name": "CONSUL_REDIRECT_TRAFFIC_CONFIG", "value": settings}]))
+    pod["spec"]["containers"].insert(0, _container("consul-dataplane"))
+
+
+def agents(pod):
+    """The injectors of Vault and OpenTelemetry."""
+    pod["spec"].setdefault("initContainers", []).extend([
+        _container("vault-agent-init", command=["/bin/sh", "-ec"], args=["vault agent"]),
+        _container("opentelemetry-auto-instrumentation-java", command=["cp", "/javaagent.jar", "/otel"])])
+    pod["spec"]["containers"].append(_container("vault-agent", command=["/bin/sh", "-ec"], args=["vault agent"]))
+
+
+def mirror(pod):
+    """A policy that moves all images to a mirror, and sets a proxy."""
+    for container in containers(pod):
+        container["image"] = f"mirror.test/{container['image']}"
+        container.setdefault("env", []).append({"name": "HTTPS_PROXY", "value": "http://proxy.test"})
+
+
+INJECTORS = {
+    "istio": istio, "istio-cni": lambda pod: istio(pod, has_cni=True),
+    "istio-native": lambda pod: istio(pod, is_native=True), "istio-native-cni": lambda pod: istio(pod, True, True),
+    "linkerd": linkerd, "kuma": kuma, "consul": consul, "agents": agents, "mirror": mirror,
+}
+
+
+class _Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def do_POST(self):
+        review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        request = review.pop("request")
+        pod = copy.deepcopy(request["object"])
+        INJECTORS[pod["metadata"]["annotations"]["inject"]](pod)
+        patch = [{"op": "replace", "path": f"/{part}", "value": pod[part]} for part in ("metadata", "spec")]
+        body = json.dumps(review | {"response": {
+            "uid": request["uid"], "allowed": True, "patchType": "JSONPatch",
+            "patch": base64.b64encode(json.dumps(patch).encode()).decode()}}).encode()
+        self.send_response(200)
+        self.send_header("Content-Type", "application/json")
+        self.send_header("Content-Length", str(len(body)))
+        self.end_headers()
+        self.wfile.write(body)
+
+    def log_message(self, *_):
+        pass
+
+
+class Injector(http.server.ThreadingHTTPServer):
+    def __init__(self):
+        super().__init__(("127.0.0.1", 0), _Handler)
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        with tempfile.TemporaryDirectory() as folder:
+            self._certificate = self_signed_certificate(pathlib.Path(folder), "127.0.0.1")
+            context.load_cert_chain(f"{folder}/tls.crt", f"{folder}/tls.key")
+        self.socket = context.wrap_socket(self.socket, server_side=True)
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def configurations(self):
+        return {"apiVersion": "v1", "kind": "List", "items": [{
+            "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
+            "metadata": {"name": name}, "webhooks": [{
+                "name": f"{name}.example.test", "admissionReviewVersions": ["v1"], "sideEffects": "None",
+                "reinvocationPolicy": "Never", "timeoutSeconds": 30,
+                "objectSelector": {"matchLabels": {"injector": order}},
+                "clientConfig": {"url": f"https://127.0.0.1:{self.server_port}",
+                                 "caBundle": ca_bundle(self._certificate)},
+                "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}],
+            }]} for order, name in ORDERS.items()]}
