@@ -63,7 +63,8 @@ class Pods(Case):
             annotations = hook_annotations(hook, self.unique("key"), length="1") | {
                 f"{hook}.kaidotio.github.io/image-commands": '{"sidecar-db": {"cmd": ["/db"]}}'}
             found = self.create(pod(self.unique("task"), annotations, restartPolicy="Never", containers=[
-                {"name": "step-test", "image": "test:1", "command": ["/test"]}, {"name": "sidecar-db", "image": "db:1"}]))
+                {"name": "step-test", "image": "test:1", "command": ["/test"]},
+                {"name": "sidecar-db", "image": "db:1"}]))
             containers = found["spec"]["containers"]
             containers[1]["image"] = "nop:1"
             self.api.patch("pods", self.namespace_a, found["metadata"]["name"], {"spec": {"containers": containers}})

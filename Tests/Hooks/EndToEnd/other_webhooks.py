@@ -110,7 +110,7 @@ class OtherWebhooks(Case):
     def test_hot_standbys_can_have_the_containers_of_vault_and_opentelemetry(self):
         for order in ORDERS:
             for found in self.pair("agents", order, standby="ready"):
-                supervised = [each["name"] for each in containers(found) if "pod-supervisor" in str(each.get("command"))]
+                supervised = [each["name"] for each in containers(found) if "supervisor" in str(each.get("command"))]
                 self.assertEqual(supervised, ["app"])
 
     def test_what_a_later_webhook_changes_in_a_sidecar_stays(self):

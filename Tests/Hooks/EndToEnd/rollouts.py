@@ -99,8 +99,9 @@ class Rollouts(Case):
 
                 installed = helm("install")
                 self.assertEqual(installed.returncode, 0, installed.stderr)
-                available = poll(lambda: [each["status"] for each in self.stored(content)["status"].get("conditions", [])
-                                          if each["type"] == "Available"], "the controller has seen the Deployment")
+                available = poll(lambda: [
+                    each["status"] for each in self.stored(content)["status"].get("conditions", [])
+                    if each["type"] == "Available"], "the controller has seen the Deployment")
                 self.assertEqual(available, ["False"])
                 container["image"] = "example.test/app:2"
                 # No Pod ever becomes Ready. Helm 3 checks every 2 s.
