@@ -110,7 +110,8 @@ let cortex: [Target] = [
 let kvs: [Target] = [
   .systemLibrary(name: "CExpat", path: "Sources/KVS/CExpat"),
   library(
-    "KVS/ObjectStore", ["CExpat", "CLinux", "HTTPClient", "JSON", .crypto, .lifecycle, .logging]),
+    "KVS/ObjectStore",
+    ["CExpat", "CLinux", "HTTPClient", "JSON", "ServiceKit", .crypto, .lifecycle, .logging]),
   library("KVS/KeyValueServer", ["HTTPServer", "ObjectStore", "OTLP", "ServiceKit"]),
   executable("KVS/http-kvs", ["KeyValueServer"]),
 

@@ -56,7 +56,7 @@ final class CredentialCache: Sendable {
   ///
   /// - Parameter rejection: The error to report until there are new credentials.
   func discard(_ credentials: AWSCredentials, reason rejection: AWSCredentialError) {
-    let now = clock.objectTime
+    let now = Int64(clock.unixSeconds)
     state.withLock { state in
       guard state.credentials == credentials else { return }
       state.credentials = nil
@@ -69,7 +69,7 @@ final class CredentialCache: Sendable {
   }
 
   private func nextAction() -> Action {
-    let now = clock.objectTime
+    let now = Int64(clock.unixSeconds)
     return state.withLock { state in
       let remaining = state.credentials.map { ($0.expires ?? .max) - now } ?? .min
       if let credentials = state.credentials, remaining > Self.refreshAhead {
@@ -102,7 +102,7 @@ final class CredentialCache: Sendable {
           }
             ?? error)
       }
-      let now = clock.objectTime
+      let now = Int64(clock.unixSeconds)
       state.withLock { state in
         state.fetching = nil
         switch outcome {

@@ -1,3 +1,4 @@
+import Core
 import Synchronization
 import TestSupport
 import Testing
@@ -25,7 +26,7 @@ struct CredentialCacheTests {
       await Task.yield()
       if fails { throw AWSCredentialError("not now") }
       return AWSCredentials(
-        accessKeyID: "\(count)", secretAccessKey: "s", expires: clock.objectTime + 3600)
+        accessKeyID: "\(count)", secretAccessKey: "s", expires: Int64(clock.unixSeconds) + 3600)
     }
   }
 
