@@ -15,8 +15,10 @@ let executables = [
 let shared: [Target] = [
   .target(name: "CLinux", path: "Sources/Shared/CLinux"),
   .target(name: "CZlib", path: "Sources/Shared/CZlib", linkerSettings: [.linkedLibrary("z")]),
+  .systemLibrary(name: "CExpat", path: "Sources/Shared/CExpat"),
   library("Shared/Core", [.nioCore, .nioPosix]),
   library("Shared/JSON", []),
+  library("Shared/XML", ["CExpat"]),
   library("Shared/Prometheus", []),
   library("Shared/Gzip", ["CZlib"]),
   library(
@@ -29,6 +31,7 @@ let shared: [Target] = [
   library("Shared/OTLP", ["HTTPClient", "ServiceKit", .tracing]),
   library("Shared/HTTPServer", ["Core", .lifecycle, .logging, .nioHTTP1]),
   library("Shared/HTTPClient", ["Core", .nioHTTP1, .nioSSL]),
+  library("Shared/CloudCredentials", ["HTTPClient", "ServiceKit", "XML", .crypto]),
   library("Shared/WebSocket", ["HTTPClient", .crypto, .nioWebSocket]),
   library("Shared/Redis", ["Core", .crypto, .lifecycle, .logging, .nioSSL]),
   library("Shared/ChromeDevTools", ["JSON", "WebSocket"]),
@@ -42,6 +45,7 @@ let shared: [Target] = [
   tests("Shared/OTLP"),
   tests("Shared/HTTPServer"),
   tests("Shared/HTTPClient"),
+  tests("Shared/CloudCredentials"),
   tests("Shared/WebSocket", [.nioWebSocket]),
   tests("Shared/Redis"),
   tests("Shared/ChromeDevTools"),
@@ -108,10 +112,7 @@ let cortex: [Target] = [
 ]
 
 let kvs: [Target] = [
-  .systemLibrary(name: "CExpat", path: "Sources/KVS/CExpat"),
-  library(
-    "KVS/ObjectStore",
-    ["CExpat", "CLinux", "HTTPClient", "JSON", "ServiceKit", .crypto, .lifecycle, .logging]),
+  library("KVS/ObjectStore", ["CLinux", "CloudCredentials", .crypto, .lifecycle, .logging]),
   library("KVS/KeyValueServer", ["HTTPServer", "ObjectStore", "OTLP", "ServiceKit"]),
   executable("KVS/http-kvs", ["KeyValueServer"]),
 

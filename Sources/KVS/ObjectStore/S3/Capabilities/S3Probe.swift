@@ -1,5 +1,6 @@
 import NIOCore
 import NIOHTTP1
+import XML
 
 /// Finds which S3 features a server implements, by writing, listing and deleting a few small
 /// objects.

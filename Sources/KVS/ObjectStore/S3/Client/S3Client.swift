@@ -1,3 +1,4 @@
+import CloudCredentials
 import Core
 import HTTPClient
 import NIOCore

@@ -1,3 +1,4 @@
+package import CloudCredentials
 package import Core
 
 /// The bucket, credentials, limits and timeouts of an ``S3ObjectStore``.
@@ -10,7 +11,7 @@ package struct S3Configuration: Sendable {
   /// Whether to use path-style instead of virtual-hosted URLs. By default, they are used with a
   /// custom endpoint, and for bucket names with dots, which AWS's certificate does not cover.
   package var usesPathStyle: Bool?
-  /// Defaults to ``CredentialChain``.
+  /// Defaults to `CredentialChain`.
   package var credentials: (any AWSCredentialSource)?
   package var environment = AWSEnvironment.process
   /// What the server supports. If nil, every server but Amazon S3 is tested at startup.

@@ -1,3 +1,5 @@
+import XML
+
 /// The body of an S3 error response.
 ///
 /// See https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html.

@@ -1,4 +1,6 @@
+import CloudCredentials
 import Core
+import XML
 
 /// An incremental parser for one `ListObjectsV2` response.
 ///

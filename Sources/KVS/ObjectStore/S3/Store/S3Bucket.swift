@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOHTTP1
 import Synchronization
+import XML
 
 /// A bucket on an S3 server: its client, its capabilities (the S3 features that the server
 /// implements, which a probe finds by writing test objects), and the basic read-only operations.

@@ -1,6 +1,7 @@
 import Logging
 import NIOCore
 import NIOHTTP1
+import XML
 
 /// Sends a large value as an S3 multipart upload, several parts at a time. The key keeps its old
 /// value until the upload completes.

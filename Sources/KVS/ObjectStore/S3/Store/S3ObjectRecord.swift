@@ -1,3 +1,4 @@
+import CloudCredentials
 import HTTPClient
 import NIOHTTP1
 

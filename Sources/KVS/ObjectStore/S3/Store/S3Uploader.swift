@@ -1,3 +1,4 @@
+import CloudCredentials
 import NIOCore
 import NIOHTTP1
 

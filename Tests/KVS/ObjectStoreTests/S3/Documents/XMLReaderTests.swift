@@ -2,6 +2,7 @@ import TestSupport
 import Testing
 
 @testable import ObjectStore
+@testable import XML
 
 @Suite("S3: XML")
 struct XMLReaderTests {

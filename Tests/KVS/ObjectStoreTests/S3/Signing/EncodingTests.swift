@@ -3,6 +3,7 @@ import TestSupport
 import FoundationEssentials
 import Testing
 
+@testable import CloudCredentials
 @testable import ObjectStore
 
 @Suite("S3: percent-encoding and time formats")

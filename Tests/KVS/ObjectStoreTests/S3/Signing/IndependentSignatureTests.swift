@@ -4,6 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
+@testable import CloudCredentials
 @testable import ObjectStore
 
 @Suite("S3: signatures compared with botocore")

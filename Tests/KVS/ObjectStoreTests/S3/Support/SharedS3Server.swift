@@ -1,3 +1,4 @@
+import CloudCredentials
 import Core
 import LocalServers
 import Logging

@@ -1,4 +1,4 @@
-import ObjectStore
+import CloudCredentials
 
 /// A source of fixed credentials.
 struct StaticCredentials: AWSCredentialSource {

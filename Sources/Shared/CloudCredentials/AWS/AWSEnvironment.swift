@@ -18,7 +18,7 @@ package struct AWSEnvironment: Sendable {
     read(name).flatMap { $0.isEmpty ? nil : $0 }
   }
 
-  var region: String? { self["AWS_REGION"] ?? self["AWS_DEFAULT_REGION"] }
+  package var region: String? { self["AWS_REGION"] ?? self["AWS_DEFAULT_REGION"] }
   var profile: String { self["AWS_PROFILE"] ?? self["AWS_DEFAULT_PROFILE"] ?? "default" }
 }
 

@@ -1,9 +1,9 @@
 import Core
 import Testing
 
-@testable import ObjectStore
+@testable import CloudCredentials
 
-@Suite("S3: published signatures")
+@Suite("AWS: published signatures")
 struct SignatureVectorTests {
   @Test("The classic suite", arguments: SignatureVector.classic)
   func classic(_ vector: SignatureVector) throws {

@@ -1,11 +1,11 @@
-import Core
+package import Core
 import Synchronization
 
 /// Caches credentials, and refreshes them before they expire.
 ///
 /// Concurrent callers share one fetch. While the cached credentials are valid, no caller waits for
 /// the refresh, and a failed refresh does not affect them.
-final class CredentialCache: Sendable {
+package final class CredentialCache: Sendable {
   private typealias Outcome = Result<AWSCredentials, AWSCredentialError>
 
   private struct State {
@@ -30,7 +30,7 @@ final class CredentialCache: Sendable {
   private let clock: any TimeSource
   private let state = Mutex(State())
 
-  init(_ source: any AWSCredentialSource, clock: any TimeSource) {
+  package init(_ source: any AWSCredentialSource, clock: any TimeSource) {
     self.source = source
     self.clock = clock
   }
@@ -42,7 +42,7 @@ final class CredentialCache: Sendable {
   }
 
   /// Returns valid credentials, and waits for a fetch only if none are cached.
-  func current() async throws(AWSCredentialError) -> AWSCredentials {
+  package func current() async throws(AWSCredentialError) -> AWSCredentials {
     switch nextAction() {
     case .use(let credentials): return credentials
     case .fail(let error): throw error
@@ -55,7 +55,7 @@ final class CredentialCache: Sendable {
   /// The next request fetches new ones immediately. That is rate-limited, in case they fail too.
   ///
   /// - Parameter rejection: The error to report until there are new credentials.
-  func discard(_ credentials: AWSCredentials, reason rejection: AWSCredentialError) {
+  package func discard(_ credentials: AWSCredentials, reason rejection: AWSCredentialError) {
     let now = Int64(clock.unixSeconds)
     state.withLock { state in
       guard state.credentials == credentials else { return }

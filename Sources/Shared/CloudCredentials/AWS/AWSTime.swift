@@ -2,7 +2,7 @@ import Core
 import FoundationEssentials
 
 /// Converts between seconds since 1970 and the time formats of AWS.
-enum AWSTime {
+package enum AWSTime {
   private static let basicFormat = Date.ISO8601FormatStyle(
     dateSeparator: .omitted, timeSeparator: .omitted)
 
@@ -12,14 +12,14 @@ enum AWSTime {
   }
 
   /// Parses a UTC time in XML or JSON, such as `2015-08-30T12:36:00.123Z`. Drops the fraction.
-  static func seconds(iso8601 text: String) -> Int64? {
+  package static func seconds(iso8601 text: String) -> Int64? {
     let format = Date.ISO8601FormatStyle(includingFractionalSeconds: text.contains("."))
     guard text.hasSuffix("Z"), let date = try? format.parse(text) else { return nil }
     return Int64(exactly: date.timeIntervalSince1970.rounded(.down))
   }
 
   /// Parses a header such as `Sun, 06 Nov 1994 08:49:37 GMT`, but not the obsolete date formats.
-  static func seconds(httpDate text: String) -> Int64? {
+  package static func seconds(httpDate text: String) -> Int64? {
     text.utf8.count == 29 ? HTTPDate.seconds(parsing: text) : nil
   }
 }

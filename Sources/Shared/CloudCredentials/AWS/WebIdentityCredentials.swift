@@ -2,6 +2,7 @@ import Core
 import HTTPClient
 import NIOCore
 import NIOHTTP1
+import XML
 
 /// Credentials from IAM roles for service accounts (IRSA).
 ///

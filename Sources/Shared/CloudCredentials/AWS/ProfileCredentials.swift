@@ -88,13 +88,13 @@ struct AWSProfileFile {
 }
 
 /// The selected profile, merged from the `config` and `credentials` files.
-struct AWSProfile: Sendable {
+package struct AWSProfile: Sendable {
   let name: String
   /// Nil if neither file has the profile.
-  let settings: [String: String]?
+  package let settings: [String: String]?
 
   /// Throws if a file exists but cannot be read.
-  init(_ environment: AWSEnvironment) throws(AWSCredentialError) {
+  package init(_ environment: AWSEnvironment) throws(AWSCredentialError) {
     name = environment.profile
     let home = environment["HOME"].map { "\($0)/.aws" }
     var merged: [String: String]?

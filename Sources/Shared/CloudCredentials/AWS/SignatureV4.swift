@@ -7,9 +7,9 @@ import Crypto
 /// The signature is an HMAC over the hash of the canonical request: a normalized text of the
 /// method, path, query, headers and body hash. See
 /// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html.
-struct SignatureV4: Sendable {
+package struct SignatureV4: Sendable {
   /// The elements of a request that are signed.
-  struct Request: Sendable {
+  package struct Request: Sendable {
     var method: String
     /// The percent-encoded path, exactly as it is sent. S3 does not normalize it.
     var path: String
@@ -19,15 +19,26 @@ struct SignatureV4: Sendable {
     var headers: [(name: String, value: String)]
     /// The hexadecimal SHA-256 of the body, or ``SignatureV4/unsignedPayload``.
     var payloadHash: String
+
+    package init(
+      method: String, path: String, query: String, headers: [(name: String, value: String)],
+      payloadHash: String
+    ) {
+      self.method = method
+      self.path = path
+      self.query = query
+      self.headers = headers
+      self.payloadHash = payloadHash
+    }
   }
 
   /// Replaces the payload hash if the body is not signed.
-  static let unsignedPayload = "UNSIGNED-PAYLOAD"
+  package static let unsignedPayload = "UNSIGNED-PAYLOAD"
   /// The SHA-256 of an empty body.
-  static let emptyPayloadHash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+  package static let emptyPayloadHash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
   /// The signing time, as the value of the `x-amz-date` header: `20150830T123600Z`.
-  let time: String
+  package let time: String
   /// The credential scope: `20150830/us-east-1/s3/aws4_request`.
   private let scope: String
   private let accessKeyID: String
@@ -36,7 +47,7 @@ struct SignatureV4: Sendable {
   /// Derives the signing key.
   ///
   /// - Parameter time: In seconds since 1970.
-  init(accessKeyID: String, secret: String, region: String, service: String, time: Int64) {
+  package init(accessKeyID: String, secret: String, region: String, service: String, time: Int64) {
     self.accessKeyID = accessKeyID
     self.time = AWSTime.timestamp(time)
     let scopeComponents = [String(self.time.prefix(8)), region, service, "aws4_request"]
@@ -49,7 +60,7 @@ struct SignatureV4: Sendable {
   }
 
   /// Returns the value of the `Authorization` header.
-  func authorization(for request: Request) -> String {
+  package func authorization(for request: Request) -> String {
     let (canonical, signedHeaders) = Self.canonicalRequest(request)
     return "AWS4-HMAC-SHA256 Credential=\(accessKeyID)/\(scope), SignedHeaders=\(signedHeaders), "
       + "Signature=\(signature(of: canonical))"
@@ -62,7 +73,7 @@ struct SignatureV4: Sendable {
   }
 
   /// Returns a query string with percent-encoded parameters, sorted by their encoded bytes.
-  static func canonicalQuery(_ items: [(name: String, value: String)]) -> String {
+  package static func canonicalQuery(_ items: [(name: String, value: String)]) -> String {
     if items.isEmpty { return "" }
     return
       items

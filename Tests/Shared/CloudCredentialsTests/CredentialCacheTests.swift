@@ -3,9 +3,9 @@ import Synchronization
 import TestSupport
 import Testing
 
-@testable import ObjectStore
+@testable import CloudCredentials
 
-@Suite("S3: credential cache")
+@Suite("AWS: credential cache")
 struct CredentialCacheTests {
   /// Returns numbered credentials, or fails on demand.
   private final class Source: AWSCredentialSource {

@@ -1,11 +1,12 @@
 import Glibc
+import LocalServers
 import NIOHTTP1
 import NIOPosix
 import Testing
 
-@testable import ObjectStore
+@testable import CloudCredentials
 
-@Suite("S3: credential chain")
+@Suite("AWS: credential chain")
 struct CredentialChainTests {
   private func fetch(_ variables: [String: String]) async throws -> AWSCredentials? {
     // Do not contact the real instance metadata service.
@@ -48,7 +49,8 @@ struct CredentialChainTests {
 
   @Test("Profiles are read from the shared files")
   func profiles() async throws {
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       let (config, credentials) = ("\(directory)/config", "\(directory)/credentials")
       try write(
         """
@@ -94,7 +96,8 @@ struct CredentialChainTests {
       <Expiration>2030-01-01T00:00:00Z</Expiration></Credentials>
       </AssumeRoleWithWebIdentityResult></AssumeRoleWithWebIdentityResponse>
       """
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       try await CredentialServer.with { request in
         // The same checks that STS makes.
         guard request.method == "POST", request.target == "/",
@@ -132,7 +135,8 @@ struct CredentialChainTests {
 
   @Test("The container token is sent only to trusted hosts")
   func container() async throws {
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       try write("pod-token\n", to: "\(directory)/token")
       try await CredentialServer.with { request in
         request.headers.first(name: "authorization") == "pod-token"

@@ -2,7 +2,7 @@ import Core
 import Crypto
 import Testing
 
-@testable import ObjectStore
+@testable import CloudCredentials
 
 /// A request with the signature that AWS publishes for it.
 struct SignatureVector: Sendable, CustomTestStringConvertible {

@@ -4,8 +4,8 @@ import CExpat
 ///
 /// Attributes, comments and processing instructions are skipped. A document type declaration is
 /// rejected: S3 never sends one, and the entities that it defines could expand without bound.
-final class XMLReader {
-  enum Event: Hashable {
+package final class XMLReader {
+  package enum Event: Hashable {
     case start(String)
     case end(String)
     /// All text between two tags. Never empty.
@@ -25,7 +25,7 @@ final class XMLReader {
   private var bytesSinceEvent = 0
   private var failure: XMLError?
 
-  init() {
+  package init() {
     XML_SetUserData(parser, Unmanaged.passUnretained(self).toOpaque())
     XML_SetStartElementHandler(parser) { context, name, _ in
       if let name { XMLReader.from(context)?.startElement(String(cString: name)) }
@@ -54,7 +54,7 @@ final class XMLReader {
   /// Parses the next bytes of the document, which may be split anywhere, and returns their events.
   ///
   /// - Parameter isFinal: Whether the document ends here. If so, it must be complete.
-  func parse(_ chunk: [UInt8], isFinal: Bool = false) throws(XMLError) -> [Event] {
+  package func parse(_ chunk: [UInt8], isFinal: Bool = false) throws(XMLError) -> [Event] {
     let bytes = sanitizer.sanitize(chunk, isFinal: isFinal)
     guard let count = Int32(exactly: bytes.count) else { throw .tooLong }
     defer { events = [] }
@@ -104,7 +104,7 @@ final class XMLReader {
 }
 
 /// The reason why an XML document was rejected.
-enum XMLError: Error, Hashable {
+package enum XMLError: Error, Hashable {
   case malformed(String)
   case tooDeep
   /// A name, tag, comment or text exceeds its limit.

@@ -1,11 +1,11 @@
 /// The text of each element in a small XML response, by its path below the root: `Error/Code`.
-struct XMLFields {
+package struct XMLFields {
   private var texts: [String: String] = [:]
   /// The name of the root element.
-  private(set) var root = ""
+  package private(set) var root = ""
 
   /// Parses a complete document.
-  init(_ bytes: [UInt8]) throws(XMLError) {
+  package init(_ bytes: [UInt8]) throws(XMLError) {
     var path: [String] = []
     for event in try XMLReader().parse(bytes, isFinal: true) {
       switch event {
@@ -22,5 +22,5 @@ struct XMLFields {
     }
   }
 
-  subscript(path: String) -> String? { texts[path] }
+  package subscript(path: String) -> String? { texts[path] }
 }
