@@ -5,44 +5,46 @@ import Synchronization
 ///
 /// Concurrent callers share one fetch. While the cached credentials are valid, no caller waits for
 /// the refresh, and a failed refresh does not affect them.
-package final class CredentialCache: Sendable {
-  private typealias Outcome = Result<AWSCredentials, AWSCredentialError>
+package final class CredentialCache<Credentials: ExpiringCredentials>: Sendable {
+  /// Fetches fresh credentials. It must time out within seconds.
+  package typealias Source = @Sendable () async throws(CredentialError) -> Credentials
+  private typealias Outcome = Result<Credentials, CredentialError>
 
   private struct State {
-    var credentials: AWSCredentials?
+    var credentials: Credentials?
     var fetching: Task<Outcome, Never>?
     /// The earliest time for the next fetch, in seconds since 1970.
     var nextFetch: Int64 = .min
-    var failure: AWSCredentialError?
+    var failure: CredentialError?
     /// Why the server rejected the last credentials. A successful fetch clears it.
-    var rejection: AWSCredentialError?
+    var rejection: CredentialError?
     /// The earliest time at which a rejection may trigger another immediate fetch.
     var nextUrgentFetch: Int64 = .min
   }
 
   /// The refresh starts this many seconds before the expiry.
-  static let refreshAhead: Int64 = 300
+  static var refreshAhead: Int64 { 300 }
   /// Credentials are not used in their last seconds, because a request takes time.
-  private static let margin: Int64 = 15
-  private static let refetchDelay: Int64 = 5
+  private static var margin: Int64 { 15 }
+  private static var refetchDelay: Int64 { 5 }
 
-  private let source: any AWSCredentialSource
+  private let source: Source
   private let clock: any TimeSource
   private let state = Mutex(State())
 
-  package init(_ source: any AWSCredentialSource, clock: any TimeSource) {
+  package init(clock: any TimeSource, source: @escaping Source) {
     self.source = source
     self.clock = clock
   }
 
   private enum Action {
-    case use(AWSCredentials)
+    case use(Credentials)
     case wait(Task<Outcome, Never>)
-    case fail(AWSCredentialError)
+    case fail(CredentialError)
   }
 
   /// Returns valid credentials, and waits for a fetch only if none are cached.
-  package func current() async throws(AWSCredentialError) -> AWSCredentials {
+  package func current() async throws(CredentialError) -> Credentials {
     switch nextAction() {
     case .use(let credentials): return credentials
     case .fail(let error): throw error
@@ -55,7 +57,7 @@ package final class CredentialCache: Sendable {
   /// The next request fetches new ones immediately. That is rate-limited, in case they fail too.
   ///
   /// - Parameter rejection: The error to report until there are new credentials.
-  package func discard(_ credentials: AWSCredentials, reason rejection: AWSCredentialError) {
+  package func discard(_ credentials: Credentials, reason rejection: CredentialError) {
     let now = Int64(clock.unixSeconds)
     state.withLock { state in
       guard state.credentials == credentials else { return }
@@ -80,7 +82,7 @@ package final class CredentialCache: Sendable {
       if isUsable, let credentials = state.credentials { return .use(credentials) }
       if let task = state.fetching { return .wait(task) }
       return .fail(
-        state.rejection ?? state.failure ?? AWSCredentialError("the credentials have expired"))
+        state.rejection ?? state.failure ?? CredentialError("the credentials have expired"))
     }
   }
 
@@ -89,16 +91,13 @@ package final class CredentialCache: Sendable {
   private func fetch() -> Task<Outcome, Never> {
     Task { [self] in
       let outcome: Outcome
-      do throws(AWSCredentialError) {
-        guard let credentials = try await source.fetch() else {
-          throw AWSCredentialError("\(source.name) has no credentials")
-        }
-        outcome = .success(credentials)
+      do throws(CredentialError) {
+        outcome = .success(try await source())
       } catch {
         let rejection = state.withLock { $0.rejection }
         outcome = .failure(
           rejection.map {
-            AWSCredentialError("\($0); fetching new credentials failed", cause: error)
+            CredentialError("\($0); fetching new credentials failed", cause: error)
           }
             ?? error)
       }
@@ -118,6 +117,18 @@ package final class CredentialCache: Sendable {
         }
       }
       return outcome
+    }
+  }
+}
+
+extension CredentialCache where Credentials == AWSCredentials {
+  /// Caches the credentials of an AWS source. It is an error if the source is not configured.
+  package convenience init(_ source: any AWSCredentialSource, clock: any TimeSource) {
+    self.init(clock: clock) { () async throws(CredentialError) in
+      guard let credentials = try await source.fetch() else {
+        throw CredentialError("\(source.name) has no credentials")
+      }
+      return credentials
     }
   }
 }

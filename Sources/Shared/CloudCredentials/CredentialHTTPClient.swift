@@ -1,19 +1,57 @@
 import Core
-import HTTPClient
-import JSON
-import NIOCore
+package import HTTPClient
+package import JSON
+package import NIOCore
 import NIOHTTP1
+package import NIOSSL
 import Synchronization
 
-/// The HTTP client for STS, the container credentials endpoint and instance metadata.
-final class CredentialHTTPClient: Sendable {
+/// The HTTP client for identity services and metadata servers. It never follows redirects.
+package final class CredentialHTTPClient: Sendable {
   private let eventLoopGroup: any EventLoopGroup
+  private let tls: NIOSSLContext?
+  private let proxies: ProxyRules?
   private let authorityFile: String?
   private let clients = Mutex<[HTTPOrigin: HTTPUpstream]>([:])
 
-  init(eventLoopGroup: any EventLoopGroup, authorityFile: String? = nil) {
+  /// - Parameters:
+  ///   - eventLoopGroup: Runs the connections.
+  ///   - tls: The trusted CA certificates; `nil` uses the system's.
+  ///   - authorityFile: A PEM file with CA certificates, which replaces `tls`.
+  ///   - proxies: The proxies for HTTPS. Metadata servers use HTTP, so they are reached directly.
+  package init(
+    eventLoopGroup: any EventLoopGroup, tls: NIOSSLContext? = nil, authorityFile: String? = nil,
+    proxies: ProxyRules? = nil
+  ) {
     self.eventLoopGroup = eventLoopGroup
+    self.tls = authorityFile == nil ? tls : nil
     self.authorityFile = authorityFile
+    self.proxies = proxies
+  }
+
+  /// Sends a request whose response is JSON. Retries network errors and 5xx.
+  ///
+  /// - Parameters:
+  ///   - origin: The server.
+  ///   - request: The request, which must be safe to repeat.
+  ///   - attempts: The maximum number of attempts, including the first.
+  /// - Returns: The body of a response with status 200.
+  /// - Throws: An error with the status and the service's error code. It omits the service's
+  ///   message, which can repeat credentials.
+  package func json(
+    from origin: HTTPOrigin, _ request: HTTPUpstreamRequest, attempts: Int = 3
+  ) async throws(CredentialError) -> JSONNode {
+    let (status, body) = try await send(
+      origin, request, serviceName: "\(origin)", attempts: attempts)
+    let root = try? JSONDocument(parsing: body, limits: .init(values: 1024)).root
+    if status == 200, let root { return root }
+    // The fields of AWS, of OAuth 2.0, and of Microsoft Entra ID.
+    let codes = [
+      try? root?.field("__type")?.string, try? root?.field("error")?.string,
+      try? root?.field("error_codes")?.elements.first?.number,
+    ]
+    let details = codes.compactMap { $0?.oneLine(to: 100) }.map { ", \($0)" }.joined()
+    throw CredentialError("\(origin) sent no credentials: status \(status)\(details)")
   }
 
   /// Sends a request and returns its body, of up to 256 KiB. Retries network errors and 5xx.
@@ -21,7 +59,7 @@ final class CredentialHTTPClient: Sendable {
   /// - Parameter serviceName: The name of the service, for error messages.
   func send(
     _ origin: HTTPOrigin, _ request: HTTPUpstreamRequest, serviceName: String, attempts: Int = 3
-  ) async throws(AWSCredentialError) -> (status: Int, body: [UInt8]) {
+  ) async throws(CredentialError) -> (status: Int, body: [UInt8]) {
     var backoff = Backoff(.milliseconds(200) ... .seconds(1))
     var failure: HTTPUpstreamError?
     for attempt in 0..<attempts {
@@ -37,12 +75,14 @@ final class CredentialHTTPClient: Sendable {
         failure = error
       }
     }
-    throw AWSCredentialError("\(serviceName) is not responding", cause: failure)
+    throw CredentialError("\(serviceName) is not responding", cause: failure)
   }
 
   private func client(for origin: HTTPOrigin) throws(HTTPUpstreamError) -> HTTPUpstream {
     if let cached = clients.withLock({ $0[origin] }) { return cached }
     var configuration = HTTPUpstreamConfiguration(origin: origin, caFile: authorityFile)
+    configuration.tlsContext = tls
+    configuration.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
     configuration.maximumConnections = 2
     configuration.connectTimeout = .seconds(1)
     configuration.responseTimeout = .seconds(5)
@@ -54,7 +94,7 @@ final class CredentialHTTPClient: Sendable {
   }
 
   /// Parses the JSON credentials of the container endpoint and of instance metadata.
-  static func parse(_ body: [UInt8], serviceName: String) throws(AWSCredentialError)
+  static func parse(_ body: [UInt8], serviceName: String) throws(CredentialError)
     -> AWSCredentials
   {
     do {
@@ -62,24 +102,24 @@ final class CredentialHTTPClient: Sendable {
         parsing: body, limits: JSONDocument.Limits(bytes: 256 << 10, depth: 8, values: 256)
       ).root
       if let code = try root.field("Code")?.string, code != "Success" {
-        throw AWSCredentialError(
+        throw CredentialError(
           "\(serviceName) has no credentials: error code \(code.prefix(100))")
       }
       guard let id = try root.field("AccessKeyId")?.string,
         let secret = try root.field("SecretAccessKey")?.string
-      else { throw AWSCredentialError("\(serviceName) responded without access keys") }
+      else { throw CredentialError("\(serviceName) responded without access keys") }
       let expiration = try root.field("Expiration")?.string
       let expires = expiration.flatMap(AWSTime.seconds(iso8601:))
       if expiration != nil, expires == nil {
-        throw AWSCredentialError("\(serviceName) responded with an invalid Expiration")
+        throw CredentialError("\(serviceName) responded with an invalid Expiration")
       }
       return AWSCredentials(
         accessKeyID: id, secretAccessKey: secret, sessionToken: try root.field("Token")?.string,
         expires: expires)
-    } catch let error as AWSCredentialError {
+    } catch let error as CredentialError {
       throw error
     } catch {
-      throw AWSCredentialError("\(serviceName) responded with invalid JSON")
+      throw CredentialError("\(serviceName) responded with invalid JSON")
     }
   }
 }

@@ -18,19 +18,19 @@ struct CredentialCacheTests {
     var count: Int { state.withLock { $0.count } }
     func fail(_ fails: Bool) { state.withLock { $0.fails = fails } }
 
-    func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
+    func fetch() async throws(CredentialError) -> AWSCredentials? {
       let (count, fails) = state.withLock { state in
         state.count += 1
         return (state.count, state.fails)
       }
       await Task.yield()
-      if fails { throw AWSCredentialError("not now") }
+      if fails { throw CredentialError("not now") }
       return AWSCredentials(
         accessKeyID: "\(count)", secretAccessKey: "s", expires: Int64(clock.unixSeconds) + 3600)
     }
   }
 
-  private func id(_ cache: CredentialCache) async throws -> String {
+  private func id(_ cache: CredentialCache<AWSCredentials>) async throws -> String {
     try await cache.current().accessKeyID
   }
 
@@ -44,7 +44,7 @@ struct CredentialCacheTests {
       return try await group.reduce(into: Set<String>()) { $0.insert($1) }
     }
     #expect(ids == ["1"])
-    clock.advance(by: .seconds(3600 - CredentialCache.refreshAhead - 1))
+    clock.advance(by: .seconds(3600 - CredentialCache<AWSCredentials>.refreshAhead - 1))
     #expect(try await id(cache) == "1")
     #expect(source.count == 1)
     clock.advance(by: .seconds(2))
@@ -61,12 +61,12 @@ struct CredentialCacheTests {
     let cache = CredentialCache(source, clock: clock)
     #expect(try await id(cache) == "1")
     source.fail(true)
-    clock.advance(by: .seconds(3600 - CredentialCache.refreshAhead + 1))
+    clock.advance(by: .seconds(3600 - CredentialCache<AWSCredentials>.refreshAhead + 1))
     #expect(try await id(cache) == "1")
     while source.count < 2 { await Task.yield() }
     #expect(try await id(cache) == "1")
-    clock.advance(by: .seconds(CredentialCache.refreshAhead))
-    await #expect(throws: AWSCredentialError.self) { _ = try await cache.current() }
+    clock.advance(by: .seconds(CredentialCache<AWSCredentials>.refreshAhead))
+    await #expect(throws: CredentialError.self) { _ = try await cache.current() }
     source.fail(false)
     clock.advance(by: .seconds(60))
     #expect(Int(try await id(cache)) ?? 0 >= 3)
@@ -79,10 +79,10 @@ struct CredentialCacheTests {
     let cache = CredentialCache(source, clock: clock)
     let first = try await cache.current()
     clock.advance(by: .seconds(10))
-    cache.discard(first, reason: AWSCredentialError("refused"))
+    cache.discard(first, reason: CredentialError("refused"))
     let second = try await cache.current()
     #expect(second.accessKeyID == "2")
-    cache.discard(first, reason: AWSCredentialError("refused"))
+    cache.discard(first, reason: CredentialError("refused"))
     #expect(try await id(cache) == "2")
   }
 
@@ -94,7 +94,7 @@ struct CredentialCacheTests {
     for number in 1...2 {
       let credentials = try await cache.current()
       #expect(credentials.accessKeyID == "\(number)")
-      cache.discard(credentials, reason: AWSCredentialError("InvalidAccessKeyId"))
+      cache.discard(credentials, reason: CredentialError("InvalidAccessKeyId"))
     }
     do {
       _ = try await cache.current()

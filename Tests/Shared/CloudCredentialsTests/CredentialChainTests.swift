@@ -1,5 +1,6 @@
 import Glibc
 import LocalServers
+import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Testing
@@ -11,11 +12,13 @@ struct CredentialChainTests {
   private func fetch(_ variables: [String: String]) async throws -> AWSCredentials? {
     // Do not contact the real instance metadata service.
     var variables = variables
+    variables["AWS_METADATA_SERVICE_TIMEOUT"] = "60"
     if variables["AWS_EC2_METADATA_SERVICE_ENDPOINT"] == nil {
       variables["AWS_EC2_METADATA_DISABLED"] = "true"
     }
     return try await CredentialChain(
-      AWSEnvironment(variables), eventLoopGroup: MultiThreadedEventLoopGroup.singleton
+      AWSEnvironment(variables), sessionName: "test",
+      httpClient: CredentialHTTPClient(eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
     ).fetch()
   }
 
@@ -42,8 +45,8 @@ struct CredentialChainTests {
     expected.sessionToken = "C"
     #expect(try await fetch(variables) == expected)
     variables["AWS_SECRET_ACCESS_KEY"] = ""
-    await #expect(throws: AWSCredentialError.self) { _ = try await fetch(variables) }
-    await #expect(throws: AWSCredentialError.self) { _ = try await fetch([:]) }
+    await #expect(throws: CredentialError.self) { _ = try await fetch(variables) }
+    await #expect(throws: CredentialError.self) { _ = try await fetch([:]) }
     #expect("\(expected) \(String(reflecting: expected))" == "(redacted) (redacted)")
   }
 
@@ -82,7 +85,7 @@ struct CredentialChainTests {
           == AWSCredentials(accessKeyID: "OTHER", secretAccessKey: "with#hash="))
       for wrong in ["sso", "ignored", "nobody"] {
         variables["AWS_PROFILE"] = wrong
-        await #expect(throws: AWSCredentialError.self) { _ = try await fetch(variables) }
+        await #expect(throws: CredentialError.self) { _ = try await fetch(variables) }
       }
     }
   }
@@ -117,12 +120,12 @@ struct CredentialChainTests {
           "AWS_ROLE_ARN": "arn:aws:iam::123456789012:role/r",
           "AWS_ENDPOINT_URL_STS": server.endpoint,
         ]
-        await #expect(throws: AWSCredentialError.self) { _ = try await fetch(variables) }
+        await #expect(throws: CredentialError.self) { _ = try await fetch(variables) }
         try write("old\n", to: "\(directory)/token")
         do {
           _ = try await fetch(variables)
           Issue.record("a wrong token was taken")
-        } catch let error as AWSCredentialError {
+        } catch let error as CredentialError {
           #expect(error.description.contains("InvalidIdentityToken"))
           #expect(!error.description.contains("old"))
         }
@@ -150,16 +153,16 @@ struct CredentialChainTests {
         let credentials = try await fetch(variables)
         #expect(credentials == Self.fetched)
         variables["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] = nil
-        await #expect(throws: AWSCredentialError.self) { _ = try await fetch(variables) }
+        await #expect(throws: CredentialError.self) { _ = try await fetch(variables) }
         variables["AWS_CONTAINER_AUTHORIZATION_TOKEN"] = "pod-token\r\nX: y"
-        await #expect(throws: AWSCredentialError.self) { _ = try await fetch(variables) }
+        await #expect(throws: CredentialError.self) { _ = try await fetch(variables) }
         let asked = server.requests.count
         for host in ["10.0.0.1", "example.com", "127.0.0.1.example.com", "169.254.170.22"] {
           variables["AWS_CONTAINER_CREDENTIALS_FULL_URI"] = "http://\(host)/"
           do {
             _ = try await fetch(variables)
             Issue.record("\(host) was asked")
-          } catch let error as AWSCredentialError {
+          } catch let error as CredentialError {
             #expect(
               error.description.contains("host \(host)") || error.description.contains("line"))
           }

@@ -1,5 +1,5 @@
 /// AWS access keys. Descriptions and reflection redact them.
-package struct AWSCredentials: Sendable, Hashable {
+package struct AWSCredentials: ExpiringCredentials, Hashable {
   package var accessKeyID: String
   package var secretAccessKey: String
   /// The token of temporary credentials, which is sent with each request.
@@ -34,19 +34,5 @@ package protocol AWSCredentialSource: Sendable {
   /// - Returns: Nil if this source is not configured.
   /// - Throws: If it is configured but fails. The chain then stops instead of silently falling back
   ///   to another identity.
-  func fetch() async throws(AWSCredentialError) -> AWSCredentials?
-}
-
-/// A failure to obtain credentials.
-package struct AWSCredentialError: Error, Sendable, CustomStringConvertible {
-  /// Names the source and the remedy. It contains no secrets.
-  package let message: String
-  package let cause: (any Error)?
-
-  package init(_ message: String, cause: (any Error)? = nil) {
-    self.message = message
-    self.cause = cause
-  }
-
-  package var description: String { cause.map { "\(message): \($0)" } ?? message }
+  func fetch() async throws(CredentialError) -> AWSCredentials?
 }

@@ -18,6 +18,13 @@ package struct AWSEnvironment: Sendable {
     read(name).flatMap { $0.isEmpty ? nil : $0 }
   }
 
+  /// Returns the DNS suffix of a region's services, such as `amazonaws.com`.
+  package static func domain(ofRegion region: String) -> String {
+    if region.hasPrefix("cn-") { return "amazonaws.com.cn" }
+    return region.hasPrefix("eusc-") ? "amazonaws.eu" : "amazonaws.com"
+  }
+
+  /// The region in which the process runs, if the environment names it.
   package var region: String? { self["AWS_REGION"] ?? self["AWS_DEFAULT_REGION"] }
   var profile: String { self["AWS_PROFILE"] ?? self["AWS_DEFAULT_PROFILE"] ?? "default" }
 }
@@ -27,14 +34,14 @@ struct EnvironmentCredentials: AWSCredentialSource {
   let name = "environment"
   let environment: AWSEnvironment
 
-  func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
+  func fetch() async throws(CredentialError) -> AWSCredentials? {
     switch (environment["AWS_ACCESS_KEY_ID"], environment["AWS_SECRET_ACCESS_KEY"]) {
     case (nil, nil): return nil
     case (let id?, let secret?):
       return AWSCredentials(
         accessKeyID: id, secretAccessKey: secret, sessionToken: environment["AWS_SESSION_TOKEN"])
     default:
-      throw AWSCredentialError("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must both be set")
+      throw CredentialError("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must both be set")
     }
   }
 }

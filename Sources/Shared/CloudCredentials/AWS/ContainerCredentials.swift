@@ -16,7 +16,7 @@ struct ContainerCredentials: AWSCredentialSource {
     "169.254.170.2", "169.254.170.23", "fd00:ec2::23", "localhost",
   ]
 
-  func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
+  func fetch() async throws(CredentialError) -> AWSCredentials? {
     guard let (origin, target) = try address() else { return nil }
     var headers = HTTPHeaders()
     headers.add(name: "Accept", value: "application/json")
@@ -25,15 +25,15 @@ struct ContainerCredentials: AWSCredentialSource {
     let response = try await httpClient.send(
       origin, HTTPUpstreamRequest(.GET, target, headers: headers), serviceName: serviceName)
     guard response.status == 200 else {
-      throw AWSCredentialError("\(serviceName) responded with status \(response.status)")
+      throw CredentialError("\(serviceName) responded with status \(response.status)")
     }
     return try CredentialHTTPClient.parse(response.body, serviceName: serviceName)
   }
 
-  private func address() throws(AWSCredentialError) -> (HTTPOrigin, String)? {
+  private func address() throws(CredentialError) -> (HTTPOrigin, String)? {
     if let path = environment["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"] {
       guard path.hasPrefix("/"), path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
-        throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not a path")
+        throw CredentialError("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not a path")
       }
       return (HTTPOrigin(usesTLS: false, host: "169.254.170.2"), path)
     }
@@ -41,11 +41,11 @@ struct ContainerCredentials: AWSCredentialSource {
     guard let url = try? ServerURL(address), url.scheme == "http" || url.scheme == "https",
       url.user == nil, url.fragment == nil
     else {
-      throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_FULL_URI is not an HTTP or HTTPS URL")
+      throw CredentialError("AWS_CONTAINER_CREDENTIALS_FULL_URI is not an HTTP or HTTPS URL")
     }
     let origin = HTTPOrigin(usesTLS: url.scheme == "https", host: url.host, port: url.port)
     guard origin.usesTLS || Self.isTrusted(origin.host) else {
-      throw AWSCredentialError(
+      throw CredentialError(
         "AWS_CONTAINER_CREDENTIALS_FULL_URI names the host \(origin.host): without TLS only "
           + "loopback and the endpoints of ECS and EKS are allowed")
     }
@@ -58,14 +58,14 @@ struct ContainerCredentials: AWSCredentialSource {
     return parts.count == 4 && parts[0] == "127" && parts.allSatisfy { UInt8($0) != nil }
   }
 
-  private func token() throws(AWSCredentialError) -> String? {
+  private func token() throws(CredentialError) -> String? {
     var token = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
     if let file = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] {
       token = try SmallTextFile.read(file)?.trimmingWhitespace()
-      if token == nil { throw AWSCredentialError("the container's token \(file) does not exist") }
+      if token == nil { throw CredentialError("the container's token \(file) does not exist") }
     }
     if let token, token.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {
-      throw AWSCredentialError(
+      throw CredentialError(
         "the container's token contains a line break or another control character")
     }
     return token

@@ -13,24 +13,27 @@ struct InstanceCredentials: AWSCredentialSource {
 
   private static let path = "/latest/meta-data/iam/security-credentials/"
 
-  func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
+  func fetch() async throws(CredentialError) -> AWSCredentials? {
     if environment["AWS_EC2_METADATA_DISABLED"]?.lowercased() == "true" { return nil }
     let address =
       environment["AWS_EC2_METADATA_SERVICE_ENDPOINT"]
       ?? (environment["AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"]?.lowercased() == "ipv6"
         ? "http://[fd00:ec2::254]" : "http://169.254.169.254")
     guard let (origin, base) = HTTPOrigin.parse(address) else {
-      throw AWSCredentialError("AWS_EC2_METADATA_SERVICE_ENDPOINT is not an HTTP or HTTPS URL")
+      throw CredentialError("AWS_EC2_METADATA_SERVICE_ENDPOINT is not an HTTP or HTTPS URL")
     }
     let serviceName = "the instance metadata service at \(origin)"
+    // With a hop limit of 1, a Pod can connect, but the response to this request never arrives.
+    let timeout = environment["AWS_METADATA_SERVICE_TIMEOUT"].flatMap { UInt8($0) } ?? 1
     let token: [UInt8]
-    do throws(AWSCredentialError) {
+    do throws(CredentialError) {
       let response = try await httpClient.send(
         origin,
         HTTPUpstreamRequest(
           .PUT, "\(base)/latest/api/token",
-          headers: ["X-aws-ec2-metadata-token-ttl-seconds": "21600"]), serviceName: serviceName,
-        attempts: 2)
+          headers: ["X-aws-ec2-metadata-token-ttl-seconds": "21600"],
+          responseTimeout: .seconds(timeout)),
+        serviceName: serviceName, attempts: 2)
       // The server at this address is not IMDS.
       guard response.status == 200 else { return nil }
       token = response.body
@@ -48,14 +51,14 @@ struct InstanceCredentials: AWSCredentialSource {
     guard roles.status == 200,
       let role = String(decoding: roles.body, as: UTF8.self)
         .split(whereSeparator: \.isNewline).first.map({ String($0).trimmingWhitespace() })
-    else { throw AWSCredentialError("\(serviceName) returned no role: status \(roles.status)") }
+    else { throw CredentialError("\(serviceName) returned no role: status \(roles.status)") }
     let response = try await httpClient.send(
       origin,
       HTTPUpstreamRequest(
         .GET, base + Self.path + PercentEncoding.encode(role), headers: headers),
       serviceName: serviceName)
     guard response.status == 200 else {
-      throw AWSCredentialError("\(serviceName) refused the role \(role): status \(response.status)")
+      throw CredentialError("\(serviceName) refused the role \(role): status \(response.status)")
     }
     return try CredentialHTTPClient.parse(response.body, serviceName: serviceName)
   }

@@ -3,16 +3,17 @@ import Core
 /// Credentials from a profile in the shared AWS files: access keys, or a web identity role.
 struct ProfileCredentials: AWSCredentialSource {
   let environment: AWSEnvironment
+  let sessionName: String
   let httpClient: CredentialHTTPClient
 
   var name: String { "profile" }
 
-  func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
+  func fetch() async throws(CredentialError) -> AWSCredentials? {
     let profile = try AWSProfile(environment)
     guard let settings = profile.settings else {
       // A missing profile is an error only if it was selected explicitly.
       guard environment["AWS_PROFILE"] != nil else { return nil }
-      throw AWSCredentialError("the shared AWS files have no profile named \(profile.name)")
+      throw CredentialError("the shared AWS files have no profile named \(profile.name)")
     }
     switch (settings["aws_access_key_id"], settings["aws_secret_access_key"]) {
     case (let id?, let secret?):
@@ -20,17 +21,17 @@ struct ProfileCredentials: AWSCredentialSource {
         accessKeyID: id, secretAccessKey: secret, sessionToken: settings["aws_session_token"])
     case (nil, nil): break
     default:
-      throw AWSCredentialError(
+      throw CredentialError(
         "profile \(profile.name) has only one of aws_access_key_id and aws_secret_access_key")
     }
     if let role = settings["role_arn"], let file = settings["web_identity_token_file"] {
       return try await WebIdentityCredentials.fetch(
-        role: role, tokenFile: file, session: settings["role_session_name"],
+        role: role, tokenFile: file, session: settings["role_session_name"] ?? sessionName,
         environment: environment, httpClient: httpClient)
     }
     let others = ["role_arn", "sso_session", "sso_start_url", "credential_process"]
     if let unknown = others.first(where: { settings[$0] != nil }) {
-      throw AWSCredentialError(
+      throw CredentialError(
         "profile \(profile.name) uses \(unknown), which is not supported: "
           + "use keys, or a role with web_identity_token_file")
     }
@@ -94,7 +95,7 @@ package struct AWSProfile: Sendable {
   package let settings: [String: String]?
 
   /// Throws if a file exists but cannot be read.
-  package init(_ environment: AWSEnvironment) throws(AWSCredentialError) {
+  package init(_ environment: AWSEnvironment) throws(CredentialError) {
     name = environment.profile
     let home = environment["HOME"].map { "\($0)/.aws" }
     var merged: [String: String]?

@@ -1,7 +1,7 @@
 import Core
 import Crypto
 
-/// Signs requests to S3 with AWS Signature Version 4, for one set of credentials and one point in
+/// Signs requests with AWS Signature Version 4, for one set of credentials and one point in
 /// time.
 ///
 /// The signature is an HMAC over the hash of the canonical request: a normalized text of the
@@ -35,7 +35,8 @@ package struct SignatureV4: Sendable {
   /// Replaces the payload hash if the body is not signed.
   package static let unsignedPayload = "UNSIGNED-PAYLOAD"
   /// The SHA-256 of an empty body.
-  package static let emptyPayloadHash = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
+  package static let emptyPayloadHash =
+    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
   /// The signing time, as the value of the `x-amz-date` header: `20150830T123600Z`.
   package let time: String

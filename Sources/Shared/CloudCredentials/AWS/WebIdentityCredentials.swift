@@ -11,30 +11,31 @@ import XML
 struct WebIdentityCredentials: AWSCredentialSource {
   let name = "web identity"
   let environment: AWSEnvironment
+  let sessionName: String
   let httpClient: CredentialHTTPClient
 
-  func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
+  func fetch() async throws(CredentialError) -> AWSCredentials? {
     guard let file = environment["AWS_WEB_IDENTITY_TOKEN_FILE"] else { return nil }
     guard let role = environment["AWS_ROLE_ARN"] else {
-      throw AWSCredentialError("AWS_WEB_IDENTITY_TOKEN_FILE is set, and AWS_ROLE_ARN is not")
+      throw CredentialError("AWS_WEB_IDENTITY_TOKEN_FILE is set, and AWS_ROLE_ARN is not")
     }
     return try await Self.fetch(
-      role: role, tokenFile: file, session: environment["AWS_ROLE_SESSION_NAME"],
+      role: role, tokenFile: file, session: environment["AWS_ROLE_SESSION_NAME"] ?? sessionName,
       environment: environment, httpClient: httpClient)
   }
 
   /// Assumes a role. The token file is read on every call, because the kubelet rotates it.
   static func fetch(
-    role: String, tokenFile: String, session: String?, environment: AWSEnvironment,
+    role: String, tokenFile: String, session: String, environment: AWSEnvironment,
     httpClient: CredentialHTTPClient
-  ) async throws(AWSCredentialError) -> AWSCredentials {
+  ) async throws(CredentialError) -> AWSCredentials {
     guard let token = try SmallTextFile.read(tokenFile)?.trimmingWhitespace() else {
-      throw AWSCredentialError("the web identity token \(tokenFile) does not exist")
+      throw CredentialError("the web identity token \(tokenFile) does not exist")
     }
     let (origin, path) = try endpoint(environment)
     let fields = [
       ("Action", "AssumeRoleWithWebIdentity"), ("Version", "2011-06-15"), ("RoleArn", role),
-      ("RoleSessionName", session ?? "http-kvs"), ("WebIdentityToken", token),
+      ("RoleSessionName", session), ("WebIdentityToken", token),
     ]
     let form = fields.map { "\($0)=\(PercentEncoding.encode($1))" }.joined(separator: "&")
     let response = try await httpClient.send(
@@ -49,21 +50,20 @@ struct WebIdentityCredentials: AWSCredentialSource {
 
   private static func endpoint(
     _ environment: AWSEnvironment
-  ) throws(AWSCredentialError) -> (HTTPOrigin, String) {
+  ) throws(CredentialError) -> (HTTPOrigin, String) {
     let address =
       environment["AWS_ENDPOINT_URL_STS"] ?? environment["AWS_ENDPOINT_URL"]
-      ?? environment.region.map { region in
-        "https://sts.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")"
-      } ?? "https://sts.amazonaws.com"
+      ?? environment.region.map { "https://sts.\($0).\(AWSEnvironment.domain(ofRegion: $0))" }
+      ?? "https://sts.amazonaws.com"
     guard let (origin, path) = HTTPOrigin.parse(address) else {
-      throw AWSCredentialError("AWS_ENDPOINT_URL_STS is not an HTTP or HTTPS URL")
+      throw CredentialError("AWS_ENDPOINT_URL_STS is not an HTTP or HTTPS URL")
     }
     return (origin, path)
   }
 
   private static func read(
     _ body: [UInt8], status: Int, origin: HTTPOrigin, role: String
-  ) throws(AWSCredentialError) -> AWSCredentials {
+  ) throws(CredentialError) -> AWSCredentials {
     let fields = try? XMLFields(body)
     let path = "AssumeRoleWithWebIdentityResult/Credentials"
     guard status == 200, let fields, let id = fields["\(path)/AccessKeyId"],
@@ -71,7 +71,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
       let expires = fields["\(path)/Expiration"].flatMap(AWSTime.seconds(iso8601:))
     else {
       let code = fields?["Error/Code"] ?? "status \(status)"
-      throw AWSCredentialError(
+      throw CredentialError(
         "STS at \(origin) refused to assume the role \(role): \(code.prefix(100))")
     }
     return AWSCredentials(

@@ -13,7 +13,7 @@ final class S3Client: Sendable {
   private let region: String
   private let configuration: S3Configuration
   private let upstream: HTTPUpstream
-  private let credentials: CredentialCache
+  private let credentials: CredentialCache<AWSCredentials>
   private let lastSigner = Mutex<CachedSigner?>(nil)
 
   init(
@@ -39,9 +39,11 @@ final class S3Client: Sendable {
       throw ObjectStoreError(.unavailable, "cannot create the S3 client: \(error)", cause: error)
     }
     // Credentials expire in real time, even if a test has replaced the store's clock.
-    credentials = CredentialCache(
-      configuration.credentials ?? CredentialChain(environment, eventLoopGroup: eventLoopGroup),
-      clock: SystemTime())
+    let chain = CredentialChain(
+      environment, sessionName: "http-kvs",
+      httpClient: CredentialHTTPClient(
+        eventLoopGroup: eventLoopGroup, authorityFile: environment["AWS_CA_BUNDLE"]))
+    credentials = CredentialCache(configuration.credentials ?? chain, clock: SystemTime())
   }
 
   func shutDown() { upstream.shutDown() }
@@ -105,7 +107,7 @@ final class S3Client: Sendable {
     }
     if let failure = S3AttemptError(response, region: region) {
       if failure.needsNewCredentials {
-        self.credentials.discard(credentials, reason: AWSCredentialError(failure.message))
+        self.credentials.discard(credentials, reason: CredentialError(failure.message))
       }
       throw failure
     }
@@ -154,7 +156,7 @@ final class S3Client: Sendable {
   private static let maximumBufferedBodyBytes = 256 << 10
 
   private func currentCredentials() async throws(S3AttemptError) -> AWSCredentials {
-    do throws(AWSCredentialError) {
+    do throws(CredentialError) {
       return try await credentials.current()
     } catch {
       throw S3AttemptError(.denied, error.description, cause: error)

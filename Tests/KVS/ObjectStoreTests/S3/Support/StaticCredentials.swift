@@ -7,5 +7,5 @@ struct StaticCredentials: AWSCredentialSource {
 
   init(_ credentials: AWSCredentials) { self.credentials = credentials }
 
-  func fetch() async throws(AWSCredentialError) -> AWSCredentials? { credentials }
+  func fetch() async throws(CredentialError) -> AWSCredentials? { credentials }
 }
