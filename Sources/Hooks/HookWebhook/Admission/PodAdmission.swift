@@ -99,7 +99,9 @@ struct PodAdmission: Sendable {
       let plan = try await plan(pod.manifest, annotations, namespace: namespace, deadline: deadline)
       return warnings(plan, annotations)
     } catch let error as PodRefusal {
-      return ["\(webhook) \(error.isTemporary ? "may" : "will") refuse the Pods: \(error.message)"]
+      // The API server drops a warning that contains a line break.
+      return "\(webhook) \(error.isTemporary ? "may" : "will") refuse the Pods: \(error.message)"
+        .split(separator: "\n").map(String.init)
     } catch {
       return ["\(webhook) will refuse the Pods: the Pod cannot be read: \(error)"]
     }

@@ -87,11 +87,16 @@ package struct PodPlanner {
       .resolve(&plan.containers, lookUp: lookUp)
     if let first = unknown.first(where: { !$0.isTimeout }) ?? unknown.first {
       let retry = first.isTimeout ? " for now: retry, or" : ":"
+      let names = unknown.map(\.name)
+      let problem =
+        "the command of \(Self.list(names)) is unknown\(retry) set command, or an annotation "
+        + "(container \(first.name): \(first.reason))"
+      let advice = CommandAdvice(
+        annotation: identity.imageCommandsAnnotation, annotated: annotations.imageCommands,
+        containers: plan.containers.filter { names.contains($0.container.name) })
       throw PodRefusal(
-        .cannotFence,
-        "the command of \(Self.list(unknown.map(\.name))) is unknown\(retry) set command, or the "
-          + "annotation \(identity.imageCommandsAnnotation) "
-          + "(container \(first.name): \(first.reason))", isTemporary: first.isTimeout)
+        .cannotFence, ([problem] + advice.lines).joined(separator: "\n"),
+        isTemporary: first.isTimeout)
     }
     for container in plan.containers where container.isSupervised {
       let name = container.container.name

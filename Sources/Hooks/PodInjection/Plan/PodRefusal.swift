@@ -1,7 +1,7 @@
 /// Why a Pod is refused, regardless of the state of its lock or semaphore.
 package struct PodRefusal: Error {
   package let outcome: AdmissionOutcome
-  /// What is wrong and what to change.
+  /// What is wrong and what to change. It may have several lines.
   package let message: String
   /// Whether the same Pod may be admitted later.
   package let isTemporary: Bool

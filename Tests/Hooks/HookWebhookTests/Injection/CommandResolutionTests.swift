@@ -136,6 +136,29 @@ import Testing
       "/image-commands")
   }
 
+  @Test func theRefusalShowsTheLinesToAdd() async throws {
+    let containers = [
+      Pods.container("web", ["image": "private/web:1", "command": []]),
+      Pods.container("log", ["image": "not a name", "command": [], "args": ["-v"]]),
+      Pods.container("db", ["image": "private/db:1", "command": []]),
+    ]
+    let pod = Pods.pod(
+      annotations: ["image-commands": #"{"db": {"cmd": ["it's"]}}"#],
+      spec: ["containers": .array(containers)])
+    let lines = [
+      "add to container web:  command: <Entrypoint followed by Cmd>",
+      "add to container log:  command: <Entrypoint>",
+      "or add to the Pod's annotations:  exactly-one-pod-hook.kaidotio.github.io/image-commands: "
+        + #"'{"db":{"entrypoint":[],"cmd":["it''s"]},"#
+        + #""web":{"entrypoint":<Entrypoint>,"cmd":<Cmd>},"#
+        + #""log":{"entrypoint":<Entrypoint>,"cmd":<Cmd>}}'"#,
+      "to print <Entrypoint> and <Cmd>:  docker image inspect --format "
+        + "'{{json .Config.Entrypoint}} {{json .Config.Cmd}}' IMAGE private/web:1",
+    ]
+    try await fixture().expectRefusal(
+      of: pod, .cannotFence, mentioning: "no such image)\n" + lines.joined(separator: "\n"))
+  }
+
   @Test func initSystemIsSupervisedWhereItIsNotPID1Anyway() async throws {
     let admitted = try await fixture().admit(
       Pods.app(["command": ["/init"]], spec: ["shareProcessNamespace": true]))

@@ -67,8 +67,9 @@ struct AdmissionFixture {
     #expect(verdict.outcome == outcome && store.calls == [], sourceLocation: sourceLocation)
     for part in parts { #expect(message.contains(part), sourceLocation: sourceLocation) }
     let predicted = try await warnings(forTemplate: pod)
+    #expect(predicted.count == message.split(separator: "\n").count, sourceLocation: sourceLocation)
     #expect(
-      predicted.map { $0.hasSuffix(" refuse the Pods: \(message)") } == [true],
+      predicted.joined(separator: "\n").hasSuffix(" refuse the Pods: \(message)"),
       sourceLocation: sourceLocation)
   }
 
