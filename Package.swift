@@ -55,7 +55,7 @@ let shared: [Target] = [
 
 let hooks: [Target] = [
   .systemLibrary(name: "CLibYAML", path: "Sources/Hooks/CLibYAML"),
-  library("Hooks/ImageRegistry", ["HTTPClient", "JSON", .crypto]),
+  library("Hooks/ImageRegistry", ["CloudCredentials", .crypto, .logging]),
   library("Hooks/Kubernetes", ["CLibYAML", "HTTPClient", "JSON", .logging]),
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],

@@ -48,7 +48,7 @@ package final class ImageResolver: Sendable {
   ///
   /// - Parameters:
   ///   - image: The image to read.
-  ///   - keyring: The passwords to try before anonymous access.
+  ///   - keyring: The passwords to try before anonymous access and the cloud identity.
   ///   - tenant: Who asks, such as a namespace. Each has a limit on concurrent look-ups.
   ///   - timeout: How long to wait. The look-up continues afterwards, so that a retry succeeds.
   package func resolve(
@@ -80,9 +80,15 @@ package final class ImageResolver: Sendable {
   private func clients(for image: ImageReference, keyring: RegistryKeyring) -> [[RepositoryClient]]
   {
     transport.settings.endpoints(for: image).map { endpoint in
-      let logins: [String?] = keyring.authorizations(
-        registry: endpoint.name, repository: image.repository)
-      return (logins + [nil]).map {
+      let passwords = keyring.authorizations(registry: endpoint.name, repository: image.repository)
+      var logins = passwords.map(RepositoryClient.Login.password) + [.anonymous]
+      // It comes last, so that public images do not depend on an identity service.
+      if let identity = transport.settings.cloudIdentity,
+        let registry = CloudRegistry(endpoint.origin)
+      {
+        logins.append(.cloud(identity, registry))
+      }
+      return logins.map {
         RepositoryClient(
           endpoint, repository: image.repository, login: $0, transport: transport, caches: caches)
       }
@@ -143,6 +149,7 @@ package final class ImageResolver: Sendable {
     _ image: ImageReference, tryingLoginsOf clients: [RepositoryClient], key: Key
   ) async throws(RegistryError) -> ResolvedImage {
     var refusal: RegistryError?
+    var anonymousRefusal: RegistryError?
     for client in clients {
       do {
         let digest =
@@ -154,11 +161,15 @@ package final class ImageResolver: Sendable {
           digest: digest, configuration: try await client.configuration(of: digest))
       } catch let error as RegistryError where [.denied, .notFound].contains(error.kind) {
         // Some registries hide private images behind a 404.
-        refusal = refusal ?? error
+        if case .anonymous = client.login {
+          anonymousRefusal = error
+        } else {
+          refusal = refusal ?? error
+        }
       } catch {
         throw RegistryError(error)
       }
     }
-    throw refusal ?? ImageDocument.notAnImage
+    throw refusal ?? anonymousRefusal ?? ImageDocument.notAnImage
   }
 }

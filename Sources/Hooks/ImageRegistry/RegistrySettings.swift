@@ -33,6 +33,8 @@ package struct RegistrySettings: Sendable {
   package var proxies: ProxyRules?
   /// Resolves and checks the hosts that are not listed.
   package var resolver = GuardedResolver()
+  /// Logs in to the registries of cloud providers; `nil` does not.
+  package var cloudIdentity: CloudIdentity?
 
   package init() {}
 

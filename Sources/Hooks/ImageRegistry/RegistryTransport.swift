@@ -64,7 +64,9 @@ struct RegistryTransport: Sendable {
 
   private func sendOnce(_ request: Request) async throws(RegistryError) -> Response {
     let origin = request.origin
-    let isListed = request.mayReachListedOrigins && settings.listedOrigins.contains(origin)
+    let isListed =
+      request.mayReachListedOrigins && settings.listedOrigins.contains(origin)
+      || CloudRegistry(origin)?.needsListing == false
     let clients = isListed ? listed : guarded
     // A listed host is connected to by name. Of other hosts, some addresses may be unreachable.
     var addresses: [String?] = [nil]

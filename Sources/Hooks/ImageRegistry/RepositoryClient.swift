@@ -3,8 +3,17 @@ import HTTPClient
 import JSON
 import NIOHTTP1
 
-/// Reads images from one repository on one server, with one password or none.
+/// Reads images from one repository on one server, with one login.
 struct RepositoryClient: Sendable {
+  /// What a client presents when the server asks for authentication.
+  enum Login: Sendable {
+    case anonymous
+    /// The `Authorization` value for Basic authentication.
+    case password(String)
+    /// A short-lived password, which is fetched when it is needed.
+    case cloud(CloudIdentity, CloudRegistry)
+  }
+
   /// What clients share. Keys begin with a client's `scope`.
   struct Caches: Sendable {
     /// Keeps the progress of failed look-ups: Docker Hub's rate limit counts each manifest read.
@@ -15,8 +24,7 @@ struct RepositoryClient: Sendable {
   }
 
   let endpoint: RegistryEndpoint
-  /// The `Authorization` value for Basic authentication.
-  let login: String?
+  let login: Login
   /// Identifies the endpoint and the password without containing the latter.
   let scope: ContentDigest
   private let repository: String
@@ -24,7 +32,7 @@ struct RepositoryClient: Sendable {
   private let caches: Caches
 
   init(
-    _ endpoint: RegistryEndpoint, repository: String, login: String?,
+    _ endpoint: RegistryEndpoint, repository: String, login: Login,
     transport: RegistryTransport, caches: Caches
   ) {
     self.endpoint = endpoint
@@ -32,7 +40,14 @@ struct RepositoryClient: Sendable {
     self.repository = repository
     self.transport = transport
     self.caches = caches
-    let identity = "\(endpoint.origin)\(endpoint.path)\(endpoint.query) \(login ?? "")"
+    // Cached images outlive the cloud identity's passwords.
+    let user =
+      switch login {
+      case .anonymous: ""
+      case .password(let value): value
+      case .cloud: "cloud"
+      }
+    let identity = "\(endpoint.origin)\(endpoint.path)\(endpoint.query) \(user)"
     scope = ContentDigest(of: Array(identity.utf8))
   }
 
@@ -130,11 +145,10 @@ struct RepositoryClient: Sendable {
 
   /// Responds to a 401 (https://distribution.github.io/distribution/spec/auth/token/).
   private func authorization(for response: RegistryTransport.Response) async throws -> String? {
-    // The target of a redirect gets an anonymous token at most.
-    let login = response.origin == endpoint.origin ? login : nil
     let challenges = response.headers["www-authenticate"].flatMap(AuthenticationChallenge.parse)
     guard let bearer = challenges.first(where: { $0.scheme == "bearer" })?.parameters else {
-      return challenges.contains { $0.scheme == "basic" } ? login : nil
+      guard challenges.contains(where: { $0.scheme == "basic" }) else { return nil }
+      return try await password(askedBy: response.origin, for: response.origin)
     }
     let realm = try RegistryTransport.resolve(bearer["realm"] ?? "", from: response.origin)
     let scopes = (bearer["scope"] ?? "repository:\(repository):pull").split(separator: " ")
@@ -144,10 +158,11 @@ struct RepositoryClient: Sendable {
     }
     let target =
       realm.target + (realm.target.contains("?") ? "&" : "?") + query.joined(separator: "&")
+    let password = try await password(askedBy: response.origin, for: realm.origin)
     let granted = try await transport.send(
       .init(
         origin: realm.origin, target: target,
-        authorization: login.map { .init(origin: realm.origin, value: $0) },
+        authorization: password.map { .init(origin: realm.origin, value: $0) },
         mayReachListedOrigins: isListed))
     try check(granted)
     let root = try? JSONDocument(parsing: granted.body, limits: .init(values: 1024)).root
@@ -158,6 +173,32 @@ struct RepositoryClient: Sendable {
     return "Bearer \(token)"
   }
 
+  /// Returns the Basic `Authorization` value, or `nil` if `recipient` must not get it.
+  ///
+  /// - Parameters:
+  ///   - challenger: The server that responded with 401.
+  ///   - recipient: That server, or the token server that it names.
+  private func password(
+    askedBy challenger: HTTPOrigin, for recipient: HTTPOrigin
+  ) async throws(RegistryError) -> String? {
+    // The target of a redirect gets an anonymous token at most.
+    guard challenger == endpoint.origin else { return nil }
+    switch login {
+    case .anonymous: return nil
+    case .password(let value): return value
+    case .cloud(let identity, let registry):
+      // These registries are their own token servers.
+      guard recipient == endpoint.origin else { return nil }
+      guard isListed || !registry.needsListing else {
+        throw RegistryError(
+          .denied,
+          "\(endpoint.name) needs credentials: if the webhook's cloud identity should log in to "
+            + "it, add it to --private-registries")
+      }
+      return try await identity.authorization(for: registry)
+    }
+  }
+
   private func check(_ response: RegistryTransport.Response) throws(RegistryError) {
     let event = "\(response.origin) responded with status \(response.status)"
     let options = "--registry-config or --read-pull-secrets"
@@ -165,10 +206,12 @@ struct RepositoryClient: Sendable {
     case 200: return
     case 401, 403:
       let reason =
-        login == nil
-        ? "the image does not exist, or needs credentials from \(options)"
-        : "the image does not exist, or the credentials for \(endpoint.name) do not allow it"
-      throw RegistryError(.denied, "\(event): \(reason)")
+        switch login {
+        case .anonymous: "needs credentials from \(options)"
+        case .password: "the credentials for \(endpoint.name) do not allow it"
+        case .cloud(_, let registry): "the webhook's cloud identity lacks \(registry.permission)"
+        }
+      throw RegistryError(.denied, "\(event): the image does not exist, or \(reason)")
     case 404: throw RegistryError(.notFound, "\(event): it has no such image")
     case 429:
       throw RegistryError(

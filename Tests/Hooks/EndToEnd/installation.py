@@ -48,7 +48,7 @@ class Installation:
         self.serve()
         self.apply()
 
-    def serve(self, redis_timeout="30s"):
+    def serve(self, redis_timeout="30s", variables=None):
         """Starts or restarts the webhook, by default with the longest timeouts that it allows."""
         if self.hook:
             self.hook.stop()
@@ -57,7 +57,7 @@ class Installation:
         environment = {entry["name"]: SERVER.sub(self._redis, entry["value"]) for entry in container["env"]}
         # Replaces the volume that a kubelet would mount.
         environment["KUBECONFIG"] = str(self.kubeconfig)
-        environment |= {"REDIS_TIMEOUT": redis_timeout, "CLAIM_SECONDS": "3600"}
+        environment |= {"REDIS_TIMEOUT": redis_timeout, "CLAIM_SECONDS": "3600", **(variables or {})}
         self.hook = Hook(self.name, [
             *container["args"], "--host", HOST, "--port", self.port, "--certDir", self.certificates.name],
             environment)

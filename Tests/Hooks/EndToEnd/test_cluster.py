@@ -7,17 +7,19 @@ import holder_label
 import leases
 import other_webhooks
 import outages
+import private_images
 import rollouts
 import stopped_pods
 import uninstall
 import workloads
 
 # The order matters. The tests between NewClaim and ExpiredClaim use the minute for which that claim is held.
-# HolderLabel and Outages come after them because they restart the webhooks, which forget their claims.
+# The later ones restart the webhooks, which forget their claims.
 # Uninstall is first, because it needs a cluster without guarded Pods.
 CASES = (uninstall.Uninstall, stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
          other_webhooks.OtherWebhooks,
-         rollouts.Rollouts, leases.Leases, stopped_pods.ExpiredClaim, holder_label.HolderLabel, outages.Outages)
+         rollouts.Rollouts, leases.Leases, stopped_pods.ExpiredClaim, private_images.PrivateImages,
+         holder_label.HolderLabel, outages.Outages)
 
 
 def load_tests(loader, *_):

@@ -12,12 +12,16 @@ package struct TestCertificates: Sendable {
   /// The authority's certificate as PEM text.
   package let authority: String
 
+  private let serviceName: String
   private let authorityKey: P256.Signing.PrivateKey
   private let authorityName: DistinguishedName
 
   /// Makes an authority and issues the first pair into `directory`, which must exist.
-  package init(directory: String) throws {
+  ///
+  /// Certificates are valid for `serviceName` in place of `hook.default.svc`, if it is given.
+  package init(directory: String, serviceName: String = "hook.default.svc") throws {
     self.directory = directory
+    self.serviceName = serviceName
     authorityKey = P256.Signing.PrivateKey()
     authorityName = try DistinguishedName {
       CommonName("test authority \(UInt32.random(in: 0 ... .max))")
@@ -70,7 +74,7 @@ package struct TestCertificates: Sendable {
         Critical(KeyUsage(digitalSignature: true))
         try ExtendedKeyUsage([.serverAuth, .clientAuth])
         SubjectAlternativeNames([
-          .dnsName("localhost"), .dnsName("hook.default.svc"),
+          .dnsName("localhost"), .dnsName(serviceName),
           .ipAddress(ASN1OctetString(contentBytes: [127, 0, 0, 1])),
           .ipAddress(ASN1OctetString(contentBytes: Self.loopbackV6)),
         ])

@@ -9,7 +9,7 @@ import PodInjection
 import ServiceKit
 import StoreAccess
 
-/// Reads the commands of images from their registries, with the Pod's and the webhook's passwords.
+/// Reads the commands of images from their registries, with the Pod's and the webhook's logins.
 struct RegistryImageLookup: ImageLookup {
   private let resolver: ImageResolver
   private let keyringFile: ReloadingFile<RegistryKeyring>?
@@ -29,9 +29,13 @@ struct RegistryImageLookup: ImageLookup {
     if options.readsPullSecrets, secrets == nil {
       throw cluster.missingAccess(for: "read-pull-secrets", value: "true")
     }
-    resolver = ImageResolver(
-      options.settings(environment: ProcessEnvironment.current, logger: logger),
-      eventLoop: MultiThreadedEventLoopGroup.singleton.next())
+    let environment = ProcessEnvironment.current
+    let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
+    var settings = options.settings(environment: environment, logger: logger)
+    settings.cloudIdentity = CloudIdentity(
+      environment: environment, settings: settings, eventLoop: eventLoop, time: SystemTime(),
+      logger: logger)
+    resolver = ImageResolver(settings, eventLoop: eventLoop)
     keyringFile = try options.keyringFile.map { path in
       try ReloadingFile("registry configuration", path: path, limit: 1 << 20, logger: logger) {
         try RegistryKeyring(parsing: $0)

@@ -10,8 +10,8 @@ struct RegistryOptions: ParsableArguments, Sendable {
   @Flag(
     "image-lookup",
     help: """
-      Read the image's command from its registry if a container has none. Uses HTTPS_PROXY and \
-      NO_PROXY.
+      Read the image's command from its registry if a container has none. Uses HTTPS_PROXY, \
+      NO_PROXY, and the webhook's identity on AWS, Google Cloud or Azure.
       """)
   var isEnabled = true
 
@@ -31,7 +31,8 @@ struct RegistryOptions: ParsableArguments, Sendable {
     .list(of: "host[:port] or http://host[:port] addresses", parse: RegistrySettings.origin),
     help: """
       Registry hosts that may have private addresses, as comma-separated host[:port] or \
-      http://host[:port]. Include their token and storage servers.
+      http://host[:port]. Include their token and storage servers. The webhook's Azure \
+      identity logs in only to these and to mirrors.
       """)
   private var privateOrigins: [HTTPOrigin] = []
 

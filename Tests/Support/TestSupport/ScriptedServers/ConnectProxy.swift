@@ -23,8 +23,9 @@ package final class ConnectProxy: Sendable {
   ///
   /// - Parameters:
   ///   - answer: what it says before it relays; it ends the connection unless that is a success.
+  ///   - destination: The port of every tunnel, instead of the one that is asked for.
   package static func with<Result: Sendable>(
-    response: String = "HTTP/1.1 200 Connection established\r\n\r\n",
+    response: String = "HTTP/1.1 200 Connection established\r\n\r\n", destination: Int? = nil,
     _ body: (ConnectProxy) async throws -> Result
   ) async throws -> Result {
     let heads = Heads()
@@ -35,7 +36,7 @@ package final class ConnectProxy: Sendable {
       let port = head.prefix { $0 != "\r" }.split(separator: " ").dropFirst().first?
         .split(separator: ":").last.flatMap { Int($0) }
       guard response.hasPrefix("HTTP/1.1 2"), let port else { return }
-      try await relay(peer, to: port)
+      try await relay(peer, to: destination ?? port)
     } _: { port in
       try await body(ConnectProxy(port, heads))
     }
