@@ -28,6 +28,9 @@ struct ConnectionTimeouts {
     case close
   }
 
+  /// When the body that is being read must be complete.
+  var bodyDeadline = NIODeadline.distantFuture
+
   private let headTimeout: TimeAmount
   private let idleTimeout: TimeAmount
   private let opened: NIODeadline
@@ -76,7 +79,7 @@ struct ConnectionTimeouts {
     switch wait {
     case .request(let isFirst): isFirst ? opened + checkInterval : lastActivity + idleTimeout
     case .head(let start, let isFirst): (isFirst ? opened : start) + headTimeout
-    case .body: lastRead + idleTimeout
+    case .body: min(lastRead + idleTimeout, bodyDeadline)
     case .write: lastWrite + idleTimeout
     case .linger(let start): start + HTTPServerLimits.lingerTimeout
     }

@@ -26,6 +26,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   var tlsContext: ChannelHandlerContext?
   private(set) var state: HTTPConnectionStateMachine
 
+  private let registry: ConnectionRegistry
   /// Tells the server whether this connection is idle or stalled, and so may be closed to make
   /// room.
   private let registryEntry: ConnectionRegistry.Entry
@@ -35,6 +36,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private let onRefusal: @Sendable (HTTPResponseStatus) -> Void
   private let cancelsOnDisconnect: Bool
   private var context: ChannelHandlerContext?
+  /// The client that has authenticated most recently.
+  private var client: String?
   private var timeouts: ConnectionTimeouts
   private var timer: Scheduled<Void>?
   private var heartbeat: Heartbeat?
@@ -49,10 +52,12 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private var writeWaiter: UnsafeContinuation<Void, any Error>?
 
   init(
-    _ channel: any Channel, limits: HTTPServerLimits, registryEntry: ConnectionRegistry.Entry,
-    meter: HTTPHeadMeter, onRefusal: @escaping @Sendable (HTTPResponseStatus) -> Void
+    _ channel: any Channel, limits: HTTPServerLimits, registry: ConnectionRegistry,
+    registryEntry: ConnectionRegistry.Entry, meter: HTTPHeadMeter,
+    onRefusal: @escaping @Sendable (HTTPResponseStatus) -> Void
   ) {
     self.channel = channel
+    self.registry = registry
     self.registryEntry = registryEntry
     self.meter = meter
     self.onRefusal = onRefusal
@@ -112,10 +117,10 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
       state.quiesce()
       resumeReader()
     case let eviction as ConnectionRegistry.Eviction:
-      if registryEntry.isEvictable(headStart: meter.start) {
-        closeSocket()
+      if let decline = eviction.decline, !registryEntry.isEvictable(headStart: meter.start) {
+        decline()
       } else {
-        eviction.decline()
+        closeSocket()
       }
     default: context.fireUserInboundEventTriggered(event)
     }
@@ -154,8 +159,16 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     }
   }
 
+  func authenticate(client: String, tenant: String) throws(HTTPServerError) {
+    if client == self.client { return }
+    guard registry.authenticate(registryEntry, client: client, tenant: tenant) else {
+      throw .closed
+    }
+    self.client = client
+  }
+
   /// Returns the next chunk of the current request's body, or `nil` at its end.
-  func nextBodyChunk() async throws -> ByteBuffer? {
+  func nextBodyChunk(deadline: NIODeadline) async throws -> ByteBuffer? {
     if state.shouldSendContinue() {
       writeAndFlush(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n"))
     }
@@ -167,6 +180,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     case .wait:
       let now = NIODeadline.now()
       timeouts.recordRead(at: now)
+      timeouts.bodyDeadline = deadline
+      if deadline < now + timeouts.checkInterval { scheduleTimeoutCheck(at: deadline) }
       registryEntry.markStalled(since: now)
       defer { registryEntry.clearStalled() }
       return try await withUnsafeThrowingContinuation { bodyWaiter = $0 }

@@ -14,12 +14,26 @@ package struct HTTPExchange {
 
   package var channel: any Channel { connection.channel }
 
+  /// Records who the client is, so that clients that have not authenticated cannot evict its
+  /// connection. See ``HTTPServerLimits/Authentication``.
+  ///
+  /// - Parameters:
+  ///   - client: Identifies the client among those of all tenants.
+  ///   - tenant: Whose share of the connections the client uses.
+  /// - Throws: `HTTPServerError` if the connection has been evicted or closed.
+  package func authenticate(client: String, tenant: String) throws {
+    try connection.authenticate(client: client, tenant: tenant)
+  }
+
   /// Returns the next non-empty chunk of the request body, or `nil` at its end.
   ///
   /// The first call sends `100 Continue` if the client expects it, so reject a body before that.
   ///
+  /// - Parameter deadline: When to stop waiting, even for a client that makes progress.
   /// - Throws: `HTTPServerError` if the rest of the body does not arrive.
-  package func nextBodyChunk() async throws -> ByteBuffer? { try await connection.nextBodyChunk() }
+  package func nextBodyChunk(deadline: NIODeadline = .distantFuture) async throws -> ByteBuffer? {
+    try await connection.nextBodyChunk(deadline: deadline)
+  }
 
   /// Sends a complete response.
   package func respond(_ head: HTTPServerResponseHead, _ body: ByteBuffer? = nil) async throws {

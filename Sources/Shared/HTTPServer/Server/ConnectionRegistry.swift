@@ -46,24 +46,38 @@ final class ConnectionRegistry: Sendable {
     }
   }
 
-  /// Asks a connection to close. It may decline: only its event loop knows whether a request has
-  /// just begun.
+  /// Tells a connection to close.
   struct Eviction: Sendable {
-    let decline: @Sendable () -> Void
+    /// If set, a busy connection declines: only its event loop knows whether a request has just
+    /// begun.
+    var decline: (@Sendable () -> Void)?
   }
 
   private struct State {
     var entries: [ObjectIdentifier: Entry] = [:]
+    /// Both are `nil` unless clients authenticate. Each entry is then in one of them.
+    var anonymous: ConnectionPool<Entry>?
+    var authenticated: ConnectionPool<Entry>?
     var isStopping = false
   }
 
-  private let state = Mutex(State())
+  private let state: Mutex<State>
+  private let hasPools: Bool
   private let limit: Int
   private let evictionTime: TimeAmount
 
-  init(limit: Int, evictionTime: TimeAmount) {
-    self.limit = limit
-    self.evictionTime = evictionTime
+  init(_ limits: HTTPServerLimits) {
+    limit = limits.connections
+    evictionTime = limits.evictionTime
+    var state = State()
+    if let shares = limits.authentication {
+      state.anonymous = ConnectionPool(limit: shares.anonymousConnections)
+      state.authenticated = ConnectionPool(
+        limit: limits.connections - shares.anonymousConnections,
+        limitPerGroup: shares.connectionsPerTenant, limitPerClient: shares.connectionsPerClient)
+    }
+    self.state = Mutex(state)
+    hasPools = limits.authentication != nil
   }
 
   /// Registers a connection. Returns `nil` if the server is stopping or all connections are busy.
@@ -71,6 +85,7 @@ final class ConnectionRegistry: Sendable {
   /// The limit can be exceeded briefly, by evicted connections that decline or have not closed yet.
   func add(_ channel: any Channel) -> Entry? {
     let entry = Entry(channel, evictionTime: evictionTime)
+    if hasPools { return addAnonymous(entry) ? entry : nil }
     let (isAdded, evicted) = state.withLock { state -> (Bool, [Entry]) in
       if state.isStopping { return (false, []) }
       var evicted: [Entry] = []
@@ -84,10 +99,46 @@ final class ConnectionRegistry: Sendable {
       return (true, evicted)
     }
     for entry in evicted {
-      let eviction = Eviction { [self] in restore(entry) }
+      let eviction = Eviction(decline: { [self] in restore(entry) })
       entry.channel.pipeline.fireUserInboundEventTriggered(eviction)
     }
     return isAdded ? entry : nil
+  }
+
+  /// Evicts the oldest connection of the address that has most, whatever it is doing. Clients that
+  /// share an address with a flood then still have time to authenticate.
+  private func addAnonymous(_ entry: Entry) -> Bool {
+    let address = entry.channel.remoteAddress?.ipAddress ?? ""
+    return changePools { state in
+      if state.isStopping { return (false, nil) }
+      state.entries[ObjectIdentifier(entry.channel)] = entry
+      return (true, state.anonymous?.add(entry, to: address))
+    }
+  }
+
+  /// Counts a connection toward a tenant. Returns `false` if it has been evicted or closed.
+  func authenticate(_ entry: Entry, client: String, tenant: String) -> Bool {
+    changePools { state in
+      guard state.entries[ObjectIdentifier(entry.channel)] != nil else { return (false, nil) }
+      state.anonymous?.remove(entry)
+      state.authenticated?.remove(entry)
+      // The connection that has been idle longest goes first, and busy ones go last.
+      let evicted = state.authenticated?.add(entry, to: tenant, client: client) {
+        $0.idleSince.load(ordering: .relaxed) &- 1
+      }
+      return (true, evicted)
+    }
+  }
+
+  /// Runs `change` under the lock, and closes the connection that it has evicted.
+  private func changePools(_ change: (inout State) -> (isAdded: Bool, evicted: Entry?)) -> Bool {
+    let (isAdded, evicted) = state.withLock { state in
+      let result = change(&state)
+      if let evicted = result.evicted { state.entries[ObjectIdentifier(evicted.channel)] = nil }
+      return result
+    }
+    evicted?.channel.pipeline.fireUserInboundEventTriggered(Eviction())
+    return isAdded
   }
 
   /// Registers a connection again that declined its eviction. Runs on its event loop.
@@ -102,7 +153,11 @@ final class ConnectionRegistry: Sendable {
   }
 
   func remove(_ channel: any Channel) {
-    _ = state.withLock { $0.entries.removeValue(forKey: ObjectIdentifier(channel)) }
+    state.withLock { state in
+      guard let entry = state.entries.removeValue(forKey: ObjectIdentifier(channel)) else { return }
+      state.anonymous?.remove(entry)
+      state.authenticated?.remove(entry)
+    }
   }
 
   /// Returns a batch, so that a burst of new connections does not scan all entries for each one.

@@ -54,8 +54,7 @@ package struct HTTPServer: Service {
     self.tls = tls
     group = eventLoopGroup
     executors = EventLoopTaskExecutors(eventLoopGroup)
-    connections = ConnectionRegistry(
-      limit: limits.connections, evictionTime: limits.evictionTime)
+    connections = ConnectionRegistry(limits)
     self.logger = logger
     self.onConnections = onConnections
     self.onRefusal = onRefusal
@@ -111,7 +110,8 @@ package struct HTTPServer: Service {
     decoding.maxHeaderListSize = limits.headBytes
     let meter = HTTPHeadMeter(limit: limits.headBytes + HTTPServerLimits.readBytes)
     let handler = HTTPConnectionHandler(
-      channel, limits: limits, registryEntry: registryEntry, meter: meter, onRefusal: onRefusal)
+      channel, limits: limits, registry: connections, registryEntry: registryEntry, meter: meter,
+      onRefusal: onRefusal)
     let pipeline = channel.pipeline.syncOperations
     if let tlsHandler = tls?() {
       try pipeline.addHandler(tlsHandler)

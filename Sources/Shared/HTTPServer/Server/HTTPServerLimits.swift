@@ -2,9 +2,32 @@ package import NIOCore
 
 /// The limits and protocol options of an `HTTPServer`.
 package struct HTTPServerLimits: Sendable {
+  /// Limits for a server whose responder calls ``HTTPExchange/authenticate(client:tenant:)``.
+  ///
+  /// A connection counts toward its IP address until then, and toward its tenant afterwards. A new
+  /// one is never refused. It replaces one of the same kind, of the address or tenant that has most.
+  package struct Authentication: Sendable {
+    /// How many of ``HTTPServerLimits/connections`` are for clients that have not authenticated.
+    let anonymousConnections: Int
+    /// The maximum number of connections of one tenant.
+    let connectionsPerTenant: Int
+    /// The maximum number of connections of one authenticated client.
+    let connectionsPerClient: Int
+
+    package init(
+      anonymousConnections: Int, connectionsPerTenant: Int = .max, connectionsPerClient: Int = .max
+    ) {
+      self.anonymousConnections = anonymousConnections
+      self.connectionsPerTenant = connectionsPerTenant
+      self.connectionsPerClient = connectionsPerClient
+    }
+  }
+
   /// The maximum number of open connections. A further one evicts the longest-idle connection, or
   /// else one that has stalled for ``evictionTime``. If there is neither, it is closed at once.
   package var connections = 16_384
+  /// If set, this decides which connection is evicted instead.
+  package var authentication: Authentication?
   /// How long a client may stall a request or response before its connection can be evicted.
   package var evictionTime: TimeAmount = .seconds(10)
   /// The maximum size of the request line and headers.
