@@ -64,7 +64,7 @@ let hooks: [Target] = [
   library("Hooks/PodContract", ["GrantFile", "ServiceKit", .crypto]),
   library("Hooks/PodInjection", ["PodContract"]),
   library("Hooks/Coordination", ["EtcdClient", "Kubernetes", "PodContract", "Redis", .metrics]),
-  library("Hooks/StoreAPI", ["Coordination", "HTTPClient", "HTTPServer", "TLS"]),
+  library("Hooks/StoreAPI", ["Coordination", "HTTPClient", "HTTPServer", "TLS", .cryptoExtras]),
   library("Hooks/StoreAccess", ["Coordination"]),
   library("Hooks/HookSidecar", ["StoreAccess", "StoreAPI"]),
   library("Hooks/HookStatus", ["StoreAccess"]),

@@ -1,19 +1,21 @@
 import Coordination
 import Core
 import Crypto
+import PodContract
 import Synchronization
 
 /// Finds the Pod that a service account token belongs to, and caches the API server's verdicts.
 ///
-/// Concurrent requests with one token share a TokenReview. The number of concurrent reviews is
-/// limited in total and per client address, so that invalid tokens can neither flood the API server
-/// nor, from one address, lock out other Pods.
+/// Concurrent requests with one token share a TokenReview. Tokens with a verified signature have
+/// review slots of their own, and each namespace always gets one. Other tokens are limited in total
+/// and per client address. So forged tokens cannot delay a Pod, even if they come from its address.
 final class PodAuthenticator: Sendable {
   typealias Review = @Sendable (_ token: String) async throws -> AdmittedPod?
 
   struct Limits: Sendable {
     var entries = 20_000
-    var reviews = 32
+    /// The concurrent reviews of tokens with a verified signature, and again of the others.
+    var reviews = 16
     var reviewsPerAddress = 8
     /// How long a rejected token keeps its review slot. This limits the rate of rejections.
     var rejectionDelay = Duration.milliseconds(250)
@@ -33,6 +35,14 @@ final class PodAuthenticator: Sendable {
 
   private typealias Verdict = Result<AdmittedPod?, StoreAPIError>
 
+  /// Whose share of the reviews a token uses.
+  private enum Source: Equatable {
+    case namespace(String)
+    case address(String)
+
+    var isVerified: Bool { if case .namespace = self { true } else { false } }
+  }
+
   private struct Entry {
     /// Nil if the token was rejected.
     let pod: AdmittedPod?
@@ -42,15 +52,21 @@ final class PodAuthenticator: Sendable {
 
   private struct State {
     var entries: [SHA256.Digest: Entry] = [:]
-    var reviews: [SHA256.Digest: (address: String, task: SharedTask<Verdict>)] = [:]
+    var reviews: [SHA256.Digest: (source: Source, task: SharedTask<Verdict>)] = [:]
   }
 
   private let limits: Limits
   private let time: any TimeSource
+  private let namespace: @Sendable (_ token: String) -> String?
   private let review: Review
   private let state = Mutex(State())
 
-  init(limits: Limits = Limits(), time: any TimeSource, review: @escaping Review) {
+  /// - Parameter namespace: Returns a token's namespace if its signature can be verified.
+  init(
+    limits: Limits = Limits(), time: any TimeSource,
+    namespace: @escaping @Sendable (_ token: String) -> String?, review: @escaping Review
+  ) {
+    self.namespace = namespace
     self.limits = limits
     self.time = time
     self.review = review
@@ -71,11 +87,14 @@ final class PodAuthenticator: Sendable {
 
   private func verdict(_ token: String, _ address: String, _ deadline: Duration) async -> Verdict {
     let digest = SHA256.hash(data: Array(token.utf8))
+    var knownSource: Source?
     repeat {
       let now = time.now
       let entry = state.withLock { $0.entries[digest] }
       if let entry, now < entry.freshUntil { return .success(entry.pod) }
-      let task = startReview(token, digest, address)
+      let source = knownSource ?? namespace(token).map(Source.namespace) ?? .address(address)
+      knownSource = source
+      let task = startReview(token, digest, source)
       if let entry, now < entry.usableUntil {
         guard case .success(let pod) = await task?.value(within: limits.staleWait) else {
           return .success(entry.pod)
@@ -91,15 +110,17 @@ final class PodAuthenticator: Sendable {
 
   /// Returns the token's running or new review, or nil if too many are running.
   private func startReview(
-    _ token: String, _ digest: SHA256.Digest, _ address: String
+    _ token: String, _ digest: SHA256.Digest, _ source: Source
   ) -> SharedTask<Verdict>? {
     state.withLock { state in
       if let running = state.reviews[digest] { return running.task }
-      guard state.reviews.count < limits.reviews,
-        state.reviews.values.count(where: { $0.address == address }) < limits.reviewsPerAddress
+      let own = state.reviews.values.count { $0.source == source }
+      let hasRoom =
+        state.reviews.values.count { $0.source.isVerified == source.isVerified } < limits.reviews
+      guard source.isVerified ? hasRoom || own == 0 : hasRoom && own < limits.reviewsPerAddress
       else { return nil }
       let task = SharedTask { await self.runReview(token, digest) }
-      state.reviews[digest] = (address, task)
+      state.reviews[digest] = (source, task)
       return task
     }
   }
@@ -127,13 +148,20 @@ final class PodAuthenticator: Sendable {
         state.entries[digest] = valid
         return valid.pod
       }
-      if state.entries.count >= limits.entries {
-        // Rejections go first. Evicting a quarter at once keeps the cost per entry low.
-        let byExpiry = state.entries.sorted { $0.value.usableUntil < $1.value.usableUntil }
-        for (key, _) in byExpiry.prefix(limits.entries / 4 + 1) { state.entries[key] = nil }
-      }
+      if state.entries.count >= limits.entries { makeRoom(in: &state.entries, now: now) }
       state.entries[digest] = Entry(pod: pod, freshUntil: now + fresh, usableUntil: now + usable)
       return pod
     }
+  }
+
+  /// Removes rejections and expired entries. If that is not enough, each namespace keeps its newest
+  /// entries, so that one that presents many tokens loses only its own.
+  private func makeRoom(in entries: inout [SHA256.Digest: Entry], now: Duration) {
+    let usable = entries.filter { $0.value.pod != nil && now < $0.value.usableUntil }
+    let ranked = Dictionary(grouping: usable, by: { $0.value.pod?.key.namespace }).values
+      .flatMap { $0.sorted { $0.value.usableUntil > $1.value.usableUntil }.enumerated() }
+    // Freeing a quarter at once keeps the cost per entry low.
+    let kept = ranked.sorted { $0.offset < $1.offset }.prefix(limits.entries * 3 / 4)
+    entries = Dictionary(uniqueKeysWithValues: kept.map { ($0.element.key, $0.element.value) })
   }
 }

@@ -52,6 +52,7 @@ package final class SidecarTokens: TokenAuthority {
   private let time: any TimeSource
   private let logger: Logger
   private let status = Mutex(Status())
+  private let keys = Mutex(TokenKeys())
   /// By Pod UID.
   private let recentTokens = Mutex<[String: (token: ServiceAccountToken, at: Duration)]>([:])
   private let isHealthy = Gauge(label: "sidecar_tokens_available")
@@ -71,6 +72,16 @@ package final class SidecarTokens: TokenAuthority {
   }
 
   // MARK: Verifying
+
+  package func namespace(of text: String) -> String? {
+    guard let token = ServiceAccountToken(text), time.unixSeconds <= token.validity.upperBound,
+      let audience = token.audiences.first(where: { $0.hasPrefix(settings.serverName) }),
+      keys.withLock({ $0 }).hasSigned(token)
+    else { return nil }
+    guard token.namespace == settings.namespace else { return token.namespace }
+    // The audience of a token that the webhook has issued names the Pod.
+    return audience.split(separator: "/").dropFirst().first.map(String.init)
+  }
 
   package func review(_ text: String) async throws -> AdmittedPod? {
     let token = ServiceAccountToken(text)
@@ -174,8 +185,15 @@ package final class SidecarTokens: TokenAuthority {
       lifetime: settings.lifetime)
   }
 
-  /// Finds out which tokens can be issued, and logs a change. An outage changes nothing.
+  /// Reads the API server's keys, finds out which tokens can be issued, and logs a change. An outage
+  /// changes nothing.
   package func probe() async {
+    do throws(KubernetesError) {
+      let found = TokenKeys(try await client.tokenKeys())
+      keys.withLock { $0 = found }
+    } catch {
+      logger.info("token signing keys could not be read", metadata: ["reason": "\(error.message)"])
+    }
     do throws(KubernetesError) {
       let token = try await requestToken(audiences: [])
       guard let locks else { return update(Status(canIssue: true)) }

@@ -13,8 +13,14 @@ import ServiceLifecycle
 /// The webhook's HTTPS server for the store API, through which sidecars use the Lease stores
 /// without any rights of their own.
 package struct StoreAPIServer: Service {
-  /// The most token reviews that run at once.
-  package static let maximumReviews = PodAuthenticator.Limits().reviews
+  /// The connections to the API server that token reviews need.
+  package static let reviewConnections = 3 * PodAuthenticator.Limits().reviews
+  /// A sidecar keeps one connection, and a second one while it is next in a wait queue.
+  private static let connectionsPerPod = 16
+  /// An idle connection takes 33 KB. Beyond this, sidecars connect again for each request.
+  private static let connectionsPerNamespace = 2048
+  /// How long a request's body may take after the client has authenticated.
+  private static let bodyTimeout = TimeAmount.seconds(5)
 
   private let socket: ListenSocket
   private let tls: HTTPServer.TLSHandlerFactory
@@ -23,7 +29,6 @@ package struct StoreAPIServer: Service {
   private let endpoint: StoreEndpoint
   private let time: any TimeSource
   private let logger: Logger
-  private let quota = PodQuota()
 
   /// - Parameter tokens: Its reviews are cached.
   package init(
@@ -36,18 +41,21 @@ package struct StoreAPIServer: Service {
     self.time = time
     self.logger = logger
     self.tokens = tokens
-    authenticator = PodAuthenticator(time: time) { try await tokens.review($0) }
+    authenticator = PodAuthenticator(
+      time: time, namespace: { tokens.namespace(of: $0) }, review: { try await tokens.review($0) })
   }
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
   package func run() async throws {
     let descriptor = try socket.takeDescriptor()
     var limits = HTTPServerLimits()
-    // Each sidecar keeps one connection, and a second one while it is next in a wait queue.
-    limits.connections = min(8192, OpenFiles.raiseLimit() * 3 / 4)
+    limits.connections = min(4608, OpenFiles.raiseLimit() / 2)
+    limits.authentication = .init(
+      anonymousConnections: min(512, limits.connections / 2),
+      connectionsPerTenant: Self.connectionsPerNamespace,
+      connectionsPerClient: Self.connectionsPerPod)
     limits.headBytes = 16 << 10
     limits.headTimeout = .seconds(5)
-    limits.evictionTime = .seconds(2)
     limits.bufferedBytes = StoreRequest.maximumBytes
     limits.allowsHalfClosure = false
     logger.notice("Serving the store API", metadata: ["address": "\(socket.address)"])
@@ -80,10 +88,10 @@ package struct StoreAPIServer: Service {
       header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : "",
       from: exchange.channel.remoteAddress?.ipAddress ?? "",
       deadline: start + StoreAPIClient.attemptTimeout * 0.9)
-    try quota.beginRequest(of: pod.reference.uid)
-    defer { quota.endRequest(of: pod.reference.uid) }
+    try exchange.authenticate(client: pod.reference.uid, tenant: pod.reference.namespace)
+    let bodyDeadline = NIODeadline.now() + Self.bodyTimeout
     var body: [UInt8] = []
-    while let chunk = try await exchange.nextBodyChunk() {
+    while let chunk = try await exchange.nextBodyChunk(deadline: bodyDeadline) {
       guard body.count + chunk.readableBytes <= StoreRequest.maximumBytes else {
         throw StoreAPIError(.invalid, "the body exceeds \(StoreRequest.maximumBytes) bytes")
       }
@@ -134,6 +142,7 @@ package struct StoreAPIServer: Service {
     _ operation: StoreOperation?, _ error: StoreAPIError, _ exchange: HTTPExchange
   ) async throws {
     Self.count(operation, outcome: error.kind.rawValue)
+    if operation == nil || error.kind == .unauthenticated { exchange.closeAfterResponse() }
     // The sidecar logs the reason. Logging it here by default would let any client flood the log.
     logger.debug("store API request failed", metadata: ["reason": "\(error.message)"])
     try await Self.send(error.status, StoreResponse(message: error.message), exchange)

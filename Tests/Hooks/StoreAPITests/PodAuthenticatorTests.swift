@@ -7,7 +7,7 @@ import Testing
 @testable import StoreAPI
 
 @Suite(.timeLimit(.minutes(2))) struct PodAuthenticatorTests {
-  /// The API server. Tokens that start with `good` are valid.
+  /// The API server. Tokens that start with `good` are valid, and `…@NAME` is signed for a namespace.
   private struct Reviewer: Sendable {
     var reviews = 0
     var isDown = false
@@ -15,9 +15,6 @@ import Testing
     var isRevoked = false
   }
 
-  private static let pod = AdmittedPod(
-    PodReference(namespace: "demo", name: "app-0", uid: "uid-0"),
-    key: NamespacedKey(namespace: "demo", key: "k"))
   private let time = ManualTime()
   private let reviewer = Observed(Reviewer())
   private let authenticator: PodAuthenticator
@@ -25,12 +22,21 @@ import Testing
   init() {
     let limits = PodAuthenticator.Limits(
       entries: 4, reviews: 3, reviewsPerAddress: 2, rejectionDelay: .zero, staleWait: .seconds(100))
-    authenticator = PodAuthenticator(limits: limits, time: time) { [reviewer] token in
+    authenticator = PodAuthenticator(limits: limits, time: time, namespace: Self.namespace) {
+      [reviewer] token in
       reviewer.update { $0.reviews += 1 }
       let state = try await reviewer.first { $0.isBlocked ? nil : $0 }
       if state.isDown { throw KubernetesError(.unreachable, "down") }
-      return token.hasPrefix("good") && !state.isRevoked ? Self.pod : nil
+      guard token.hasPrefix("good"), !state.isRevoked else { return nil }
+      let namespace = Self.namespace(of: token) ?? "demo"
+      return AdmittedPod(
+        PodReference(namespace: namespace, name: "app-0", uid: "uid-0"),
+        key: NamespacedKey(namespace: namespace, key: "k"))
     }
+  }
+
+  @Sendable private static func namespace(of token: String) -> String? {
+    token.split(separator: "@").dropFirst().first.map(String.init)
   }
 
   private func refusal(
@@ -86,6 +92,36 @@ import Testing
     for index in 0..<20 { #expect(await refusal("bad-\(index)") == .unauthenticated) }
     reviewer.update { $0.isDown = true }
     #expect(await refusal("good") == nil)
+  }
+
+  @Test func aNamespaceWithManyTokensEvictsOnlyItsOwn() async {
+    #expect(await refusal("good@quiet") == nil)
+    for index in 0..<20 {
+      time.advance(by: .seconds(1))
+      #expect(await refusal("good-\(index)@loud") == nil)
+    }
+    reviewer.update { $0.isDown = true }
+    #expect(await refusal("good@quiet") == nil)
+    #expect(await refusal("good-0@loud") == .unavailable)
+  }
+
+  @Test func eachNamespaceGetsAReviewWhileOthersAtItsAddressUseAllSlots() async throws {
+    reviewer.update { $0.isBlocked = true }
+    async let forged = refusal("bad-1")
+    async let alsoForged = refusal("bad-2")
+    async let first = refusal("good-1@loud")
+    async let second = refusal("good-2@loud")
+    async let third = refusal("good-3@loud")
+    _ = try await reviewer.first { $0.reviews == 5 ? true : nil }
+    async let oneTooMany = refusal("good-4@loud", timeout: .milliseconds(10))
+    await time.settle()
+    async let quiet = refusal("good@quiet")
+    _ = try await reviewer.first { $0.reviews == 6 ? true : nil }
+    time.advance(by: .milliseconds(100))
+    #expect(await oneTooMany == .unavailable)
+    reviewer.update { $0.isBlocked = false }
+    #expect(await [forged, alsoForged] == [.unauthenticated, .unauthenticated])
+    #expect(await [first, second, third, quiet] == [nil, nil, nil, nil])
   }
 
   @Test func sharesAndLimitsReviews() async throws {

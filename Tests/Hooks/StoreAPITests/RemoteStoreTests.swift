@@ -38,6 +38,8 @@ import Testing
       return AdmittedPod(PodReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: key)
     }
 
+    func namespace(of token: String) -> String? { nil }
+
     func credentials(for pod: AdmittedPod, deadline: Duration) -> SidecarCredentials {
       var credentials = SidecarCredentials()
       credentials.token = next.update { $0.take() }
@@ -152,15 +154,6 @@ import Testing
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       #expect(await works())
     }
-  }
-
-  @Test func limitsTheConcurrentRequestsOfOnePod() throws {
-    let quota = PodQuota()
-    for _ in 1...PodQuota.maximumRequests { try quota.beginRequest(of: "a") }
-    #expect(throws: StoreAPIError.self) { try quota.beginRequest(of: "a") }
-    try quota.beginRequest(of: "b")
-    quota.endRequest(of: "a")
-    try quota.beginRequest(of: "a")
   }
 
   @Test func wakesAWaiterAndEndsTheWatchOnShutdown() async throws {

@@ -37,7 +37,8 @@ struct StoreAPIServices: Sendable {
       identity: identity, namespace: namespace, service: name, lifetime: options.tokenLifetime)
     let serverName = settings.serverName
     // A client of its own, so that reviews of invalid tokens cannot delay renewals.
-    guard let client = cluster.makeClient(maximumConnections: StoreAPIServer.maximumReviews) else {
+    guard let client = cluster.makeClient(maximumConnections: StoreAPIServer.reviewConnections)
+    else {
       throw cluster.missingAccess(for: "lock-mode", value: "kubernetes")
     }
     let endpoint: StoreEndpoint =

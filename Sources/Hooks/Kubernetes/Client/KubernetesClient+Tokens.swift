@@ -1,5 +1,5 @@
 import Core
-import JSON
+package import JSON
 import NIOHTTP1
 
 /// The calls with which a webhook tells Pods where it is, and learns which Pod is calling.
@@ -23,6 +23,17 @@ extension KubernetesClient {
       throw KubernetesError(.malformed, "the response is not a TokenReview")
     }
     return TokenUser(reviewStatus: status, audience: audience)
+  }
+
+  /// Returns the JSON Web Keys that verify service account tokens. Every service account may read
+  /// them (https://kubernetes.io/docs/tasks/configure-pod-container/configure-service-account).
+  package func tokenKeys() async throws(KubernetesError) -> [JSONValue] {
+    let body = try await perform(
+      Request(target: "/openid/v1/jwks", accept: "application/jwk-set+json", timeout: .seconds(3)))
+    guard let keys = (try? JSONValue(parsing: body))?["keys"]?.array else {
+      throw KubernetesError(.malformed, "the response is not a JSON Web Key Set")
+    }
+    return keys
   }
 
   /// Requests a token of a service account

@@ -1,4 +1,3 @@
-import FoundationEssentials
 import JSON
 
 /// A service account token and its claims (RFC 7519). Only a TokenReview shows that they are true.
@@ -7,6 +6,8 @@ package struct ServiceAccountToken: Sendable, Hashable {
   package let text: String
   /// The `jti` claim. Admission policies see it as `JTI=<id>` in the user's `credential-id`.
   package let id: String?
+  /// The namespace of the service account.
+  package let namespace: String?
   package let audiences: [String]
   /// From `iat` to `exp`, in Unix seconds.
   package let validity: ClosedRange<Int>
@@ -14,16 +15,14 @@ package struct ServiceAccountToken: Sendable, Hashable {
   /// Returns nil if `text` is not a JWT with audiences and an expiry.
   package init?(_ text: String) {
     let parts = text.split(separator: ".")
-    guard parts.count == 3 else { return nil }
-    let padding = String(repeating: "=", count: -parts[1].utf8.count & 3)
-    let base64 = String(parts[1]).replacing("-", with: "+").replacing("_", with: "/") + padding
-    guard let payload = Data(base64Encoded: base64),
-      let claims = try? JSONValue(parsing: Array(payload)),
+    guard parts.count == 3, let payload = [UInt8](base64URL: parts[1]),
+      let claims = try? JSONValue(parsing: payload),
       let audiences = claims["aud"]?.array, let issuedAt = claims["iat"]?.integer,
       let expiresAt = claims["exp"]?.integer, 0 <= issuedAt, issuedAt <= expiresAt
     else { return nil }
     self.text = text
     id = claims["jti"]?.string
+    namespace = claims["kubernetes.io"]?["namespace"]?.string
     self.audiences = audiences.compactMap(\.string)
     validity = issuedAt...expiresAt
   }
