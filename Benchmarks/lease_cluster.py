@@ -39,6 +39,8 @@ class Cluster:
             "certificate-authority-data": ca_bundle(self.api.certificate)})
         variables = objects["Deployment"]["spec"]["template"]["spec"]["containers"][0]["env"]
         environment = {item["name"]: item["value"] for item in variables if "value" in item}
+        # The benchmarks also send admission requests themselves.
+        environment["ENABLE_SECRET_PATH"] = "false"
         self.processes = {"kube-apiserver": Attached(self.api.api_server.process),
                           "etcd": Attached(self.api.etcd.process)}
         self.store_ports = [free_port(), free_port()]
@@ -58,8 +60,7 @@ class Cluster:
         self.admission_port = port
         configuration = objects["MutatingWebhookConfiguration"]
         for webhook in configuration["webhooks"]:
-            webhook["clientConfig"] = {"url": f"https://127.0.0.1:{port}{webhook['clientConfig']['service']['path']}",
-                                       "caBundle": ca_bundle(self.certificate)}
+            webhook["clientConfig"] = {"url": f"https://127.0.0.1:{port}/mutate", "caBundle": ca_bundle(self.certificate)}
         self.apply(configuration)
         eventually(lambda: "initContainers" in self.create_pod("a", "?dryRun=All", key="a", expiration="60")["spec"],
                    "the API server calls the webhook")

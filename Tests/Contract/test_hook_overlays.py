@@ -16,7 +16,7 @@ import unittest
 
 import yaml
 
-from control_plane import ADMISSION, ControlPlane, ca_bundle, self_signed_certificate
+from control_plane import ADMISSION, ControlPlane, ca_bundle, self_signed_certificate, write_kubeconfig
 from custom_resources import define_kinds
 from testbed import PROGRAMS, ROOT, TIMEOUT, eventually
 from webhook_process import Hook
@@ -141,6 +141,7 @@ class Cluster(unittest.TestCase):
                 for selector, expected in ((f"name={hook}", ["webhook"] * 2), ("component=redis", ["redis"] * 3)):
                     pods = self.pods(hook, f"app.kubernetes.io/{selector}")
                     self.assertEqual([pod["spec"]["containers"][0]["name"] for pod in pods], expected)
+                self.check_secret_path(hook)
                 self.check_webhook(hook)
         # Each command waits several seconds for its namespace to be deleted.
         with concurrent.futures.ThreadPoolExecutor() as pool:
@@ -148,6 +149,33 @@ class Cluster(unittest.TestCase):
         self.assertNotIn("pod-hook", self.shell(
             "kubectl get -o name namespaces,clusterroles,clusterrolebindings,mutatingwebhookconfigurations,"
             "validatingadmissionpolicies,validatingadmissionpolicybindings"))
+
+    def check_secret_path(self, hook):
+        """Checks that the overlay's rights let the webhook write its path, and that applying it again keeps that."""
+        def paths():
+            configuration = self.cluster.request("GET", f"{ADMISSION}/mutatingwebhookconfigurations/{hook}")[1]
+            return [webhook["clientConfig"]["service"].get("path") for webhook in configuration["webhooks"]]
+
+        variables = self.pods(hook, f"app.kubernetes.io/name={hook}")[0]["spec"]["containers"][0]["env"]
+        self.assertIn({"name": "ENABLE_SECRET_PATH", "value": "true"}, variables)
+        token = self.cluster.create(f"/api/v1/namespaces/{hook}/serviceaccounts/{hook}/token", {"spec": {}})
+        write_kubeconfig(self.cluster.folder / hook, hook, token["status"]["token"], {
+            "server": f"https://127.0.0.1:{self.cluster.port}",
+            "certificate-authority-data": ca_bundle(self.cluster.certificate)})
+        replicas = []
+        with contextlib.ExitStack() as stack:
+            for _ in range(2):
+                replicas.append(Hook(hook.removesuffix("-hook"), "--kubeconfig", self.cluster.folder / hook, ready=False,
+                                     ENABLE_SECRET_PATH="true", LOCK_MODE="memory", QUEUE_MODE="memory"))
+                stack.callback(replicas[-1].stop)
+            for replica in replicas:
+                replica.wait_until_ready()
+            written = paths()
+            for replica in replicas:
+                self.assertTrue(replica.review("a", "a", path=written[0], length="1")["allowed"])
+                self.assertRaisesRegex(OSError, "403", replica.review, "b", "b", length="1")
+        self.shell("kubectl apply -k overlays/dev", MANIFESTS / hook)
+        self.assertEqual(paths(), written)
 
     def check_webhook(self, hook):
         """Checks the metrics port, and that neither the webhook nor its sidecar pulls an image that a node has."""

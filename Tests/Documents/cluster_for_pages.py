@@ -35,7 +35,7 @@ def redirect_webhooks(cluster, certificate):
         for webhook in webhooks:
             service = webhook["clientConfig"]["service"]
             webhook["timeoutSeconds"] = 30
-            webhook["clientConfig"] = {"url": f"https://127.0.0.1:{HOOK_PORTS[service['name']]}{service['path']}",
+            webhook["clientConfig"] = {"url": f"https://127.0.0.1:{HOOK_PORTS[service['name']]}/mutate",
                                        "caBundle": ca_bundle(certificate)}
         if webhooks:
             cluster.request("PUT", f"{WEBHOOKS}/{configuration['metadata']['name']}", configuration)

@@ -5,7 +5,7 @@ import contextlib
 import json
 import os
 import pathlib
-import select
+import selectors
 import socket
 import socketserver
 import subprocess
@@ -63,6 +63,10 @@ class ClusterWithWebhooks(contextlib.ExitStack):
             "server": f"https://127.0.0.1:{self.api.port}",
             "certificate-authority-data": ca_bundle(self.api.certificate)})
         return str(path)
+
+    def webhook(self, hook):
+        """Returns the process of a hook's webhook."""
+        return self._processes[hook]
 
     def stop_webhooks(self):
         while self._processes:
@@ -132,7 +136,10 @@ class ClusterWithWebhooks(contextlib.ExitStack):
         services = self.api.request("GET", "/api/v1/services")[1]["items"]
         with contextlib.suppress(OSError, KeyError, StopIteration):
             hook = next(item["metadata"]["name"] for item in services if item["spec"]["clusterIP"] == address)
-            with socket.create_connection(("127.0.0.1", self._ports[hook])) as server:
+            with socket.create_connection(("127.0.0.1", self._ports[hook])) as server, \
+                    selectors.DefaultSelector() as selector:
+                selector.register(client, selectors.EVENT_READ)
+                selector.register(server, selectors.EVENT_READ)
                 client.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
-                while data := (source := select.select([client, server], [], [])[0][0]).recv(65536):
+                while data := (source := selector.select()[0][0].fileobj).recv(65536):
                     (server if source is client else client).sendall(data)

@@ -4,6 +4,7 @@ import base64
 import http.server
 import json
 import os
+import re
 import ssl
 import sys
 import threading
@@ -13,6 +14,7 @@ from unittest import mock
 
 from cluster_with_webhooks import HOOKS, ClusterWithWebhooks
 from control_plane import ADMISSION, self_signed_certificate
+from hostile_clients import HostileClients
 from testbed import ROOT, eventually, free_port
 
 sys.path.insert(0, str(ROOT / "scripts"))
@@ -25,6 +27,7 @@ CONFIGURATION = f"{ADMISSION}/mutatingwebhookconfigurations/{HOOK}"
 LEASES = f"/apis/coordination.k8s.io/v1/namespaces/{HOOK}/leases"
 FORCE = ("kubectl", "label", "deployment", HOOK, "--namespace", HOOK,
          "hippocampus.kaidotio.github.io/force-uninstall=true")
+ROTATE_PATH = re.search(r"```sh\n(kubectl patch mutating.*?)```", (ROOT / "docs/concepts/security.md").read_text(), re.S)[1]
 PODS = "/api/v1/namespaces/default/pods"
 POD = {"metadata": {"name": "writer", "annotations": readiness.annotations(HOOK, "writer")},
        "spec": {"containers": [{"name": "app", "image": "registry.example/app:1", "command": ["/app"]}]}}
@@ -83,7 +86,7 @@ class Installation(unittest.TestCase):
     def endpoint(self):
         """Returns what running sidecars and the API server rely on to reach the webhook."""
         return (self.read(f"/api/v1/namespaces/{HOOK}/services/{HOOK}")["spec"]["clusterIP"],
-                [webhook["clientConfig"]["caBundle"] for webhook in self.read(CONFIGURATION)["webhooks"]])
+                [webhook["clientConfig"] for webhook in self.read(CONFIGURATION)["webhooks"]])
 
     def held_lease(self):
         return next(lease for lease in self.read(LEASES)["items"] if lease["metadata"].get("finalizers")
@@ -264,12 +267,14 @@ class Installation(unittest.TestCase):
         self.check_pull_error()
         status, refusal = self.api.request("POST", PODS, POD)
         self.assertRegex(f"{status} {refusal['message']}", "500 .*failed calling webhook")
+        self.assertNotIn("/mutate/", refusal["message"])
 
         self.assertIn(f"{SEMAPHORE} admits guarded Pods", self.succeed(*install))
         self.api.create(PODS, POD)
         self.assertIn("lock already taken", self.api.request("POST", PODS, POD)[1]["message"])
         self.check_rights()
         self.check_policies()
+        HostileClients(self).check(ROTATE_PATH)
 
         endpoint = self.endpoint()
         self.refuse("Pod default/writer.*LOCK_MODE would change from 'kubernetes' to 'etcd'",
@@ -323,8 +328,11 @@ class Installation(unittest.TestCase):
                     "--patch", json.dumps([{"path": path, **operation}]))
 
         self.succeed(*patch("/webhooks/1/clientConfig/caBundle", "YQ=="))
-        for path, value in (("/webhooks/0/failurePolicy", "Ignore"), ("/webhooks/0/matchConditions", None),
+        self.succeed(*patch("/webhooks/1/clientConfig/service/path", "/other"))
+        for path, value in (("/webhooks/2/failurePolicy", "Ignore"), ("/webhooks/0/matchConditions", None),
                             ("/webhooks/1/clientConfig/service/namespace", "other"), ("/webhooks/0", None),
+                            ("/webhooks/1/clientConfig/service/port", 8443),
+                            ("/webhooks/1/clientConfig", {"url": "https://example.test/a"}),
                             ("/metadata/finalizers", ["example.test/a"])):
             with self.subTest(path):
                 self.refuse("may change only caBundle", *patch(path, value))

@@ -14,9 +14,11 @@ from . import documents
 
 KINDS = {"Certificate", "Deployment", "Issuer", "MutatingWebhookConfiguration", "PodDisruptionBudget",
          "Service", "ServiceAccount", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"}
-WEBHOOK = {"failurePolicy": "Fail", "matchPolicy": "Equivalent", "reinvocationPolicy": "IfNeeded",
+# Only a webhook that ignores failures gets the secret path.
+WEBHOOK = {"failurePolicy": "Ignore", "matchPolicy": "Equivalent", "reinvocationPolicy": "IfNeeded",
            "sideEffects": "NoneOnDryRun", "timeoutSeconds": 5}
-WORKLOAD_WEBHOOK = {**WEBHOOK, "failurePolicy": "Ignore", "reinvocationPolicy": "Never", "sideEffects": "None"}
+WORKLOAD_WEBHOOK = {**WEBHOOK, "reinvocationPolicy": "Never", "sideEffects": "None"}
+FAIL_CLOSED_WEBHOOK = {**WORKLOAD_WEBHOOK, "failurePolicy": "Fail"}
 REQUIRED_ANNOTATIONS = ("key", "length", "expiration")
 NUMERIC_LIMITS = {"length": 100_000, "expiration": 31_536_000}
 STORES = ("REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS", "ETCD_ADDRESSES")
@@ -41,6 +43,10 @@ class Hook:
     @property
     def workload_webhook(self) -> str:
         return f"workloads.{self.domain}"
+
+    @property
+    def fail_closed_webhook(self) -> str:
+        return f"fail-closed.{self.domain}"
 
     @property
     def label_policy(self) -> str:
@@ -108,18 +114,22 @@ def _installed(hook: Hook, group: list) -> list:
         if item["metadata"].get("labels", {}).get("app.kubernetes.io/name") != hook.name:
             found.append(f"{name}: app.kubernetes.io/name is not {hook.name}")
     webhooks = [w for item in group for w in item.get("webhooks") or []]
-    expected = {hook.domain: WEBHOOK, hook.workload_webhook: WORKLOAD_WEBHOOK}
+    expected = {hook.domain: WEBHOOK, hook.workload_webhook: WORKLOAD_WEBHOOK,
+                hook.fail_closed_webhook: FAIL_CLOSED_WEBHOOK}
     if [w["name"] for w in webhooks] != list(expected):
         found.append(f"expected the webhooks {' and '.join(expected)}")
     policies = {item["metadata"]["name"]: item["spec"] for item in group if item["kind"] == "ValidatingAdmissionPolicy"}
     bound = {item["spec"]["policyName"] for item in group if item["kind"] == "ValidatingAdmissionPolicyBinding"}
-    found += [f"there is no bound policy {name}" for name in (hook.name, hook.label_policy)
+    found += [f"there is no bound policy {name}" for name in (hook.name, hook.label_policy, f"{hook.name}-client-config")
               if name not in bound & set(policies)]
     for webhook in webhooks:
         found += [f"webhook {webhook['name']}: {key} is not {value}"
                   for key, value in expected.get(webhook["name"], {}).items() if webhook.get(key) != value]
-        if webhook["name"] == hook.domain and (policy := policies.get(hook.name)):
-            if policy.get("matchConditions") != webhook.get("matchConditions"):
+        if webhook["name"] != hook.fail_closed_webhook and "path" in webhook["clientConfig"].get("service", {}):
+            found.append(f"webhook {webhook['name']}: has a path, which would replace the secret one")
+        if webhook["name"] != hook.workload_webhook and (policy := policies.get(hook.name)):
+            conditions = [each for each in webhook.get("matchConditions") or [] if each["name"] != "has-no-sidecar"]
+            if policy.get("matchConditions") != conditions:
                 found.append("webhook and policy have different matchConditions")
             constraints = policy["matchConstraints"]
             # The policy also checks image changes.

@@ -26,6 +26,9 @@ VIOLATIONS = [
 INSTALLATION_VIOLATIONS = [
     (f"Deployment/{HOOK}", "spec.template.spec.containers.0.image", f"localhost/hippocampus/{HOOK}:other",
      "image and SIDECAR_IMAGE must be the same"),
+    (WEBHOOK, "webhooks.0.clientConfig.service.path", "/mutate", "would replace the secret one"),
+    (WEBHOOK, "webhooks.2.failurePolicy", "Ignore", "failurePolicy is not Fail"),
+    (WEBHOOK, "webhooks.2.matchConditions.2", REMOVED, "different matchConditions"),
     (WEBHOOK, "webhooks.1.failurePolicy", "Fail", "failurePolicy is not Ignore"),
     (f"ValidatingAdmissionPolicyBinding/{HOOK}-holder-label", "spec.policyName", HOOK, "there is no bound policy"),
 ]

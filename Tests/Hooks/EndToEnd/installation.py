@@ -58,6 +58,8 @@ class Installation:
         # Replaces the volume that a kubelet would mount.
         environment["KUBECONFIG"] = str(self.kubeconfig)
         environment |= {"REDIS_TIMEOUT": redis_timeout, "CLAIM_SECONDS": "3600", **(variables or {})}
+        # The API server calls a URL here, and only a Service gets the secret path. Tests/Install covers that.
+        environment["ENABLE_SECRET_PATH"] = "false"
         self.hook = Hook(self.name, [
             *container["args"], "--host", HOST, "--port", self.port, "--certDir", self.certificates.name],
             environment)
@@ -84,8 +86,8 @@ class Installation:
         for webhook in item.get("webhooks") or []:
             # What cert-manager would do.
             webhook["clientConfig"]["caBundle"] = ca_bundle(self.certificate)
-            path = webhook["clientConfig"].pop("service")["path"]
-            webhook["clientConfig"]["url"] = f"https://{HOST}:{self.port}{path}"
+            del webhook["clientConfig"]["service"]
+            webhook["clientConfig"]["url"] = f"https://{HOST}:{self.port}/mutate"
             # The maximum that Kubernetes allows.
             webhook["timeoutSeconds"] = 30
         return item

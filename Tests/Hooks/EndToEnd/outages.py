@@ -27,7 +27,7 @@ class Outages(Case):
         self.addCleanup(hook.serve)
         # The first request may still use a connection to the old process, and fail with another error.
         text = self.wait_for_refusal(pod(self.unique("guarded"), hook_annotations(LOCK, "key")), "connection refused")
-        self.assertIn(f'failed calling webhook "{hook.webhook}": failed to call webhook: Post "https://', text)
+        self.assertIn(f'failed calling webhook "fail-closed.{hook.webhook}": failed to call webhook: Post "https://', text)
         self.create(pod(self.unique("plain"), {}))
         self.create(pod(self.unique("other"), hook_annotations(SEMAPHORE, self.unique("key"), length="1")))
 

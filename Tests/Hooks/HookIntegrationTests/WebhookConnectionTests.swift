@@ -67,6 +67,39 @@ import Testing
     }
   }
 
+  /// Runs `body` while `count` requests have sent their heads and no body.
+  private func withMissingBodies(
+    _ count: Int, port: Int, _ body: @escaping @Sendable () async throws -> Void
+  ) async throws {
+    guard count > 0 else { return try await body() }
+    try await RawConnection.with(port: port) { connection in
+      try await connection.write(
+        head(8 << 20).replacing("host:", with: "expect: 100-continue\r\nhost:"))
+      #expect(try await connection.response().hasPrefix("HTTP/1.1 100 "))
+      try await withMissingBodies(count - 1, port: port, body)
+    }
+  }
+
+  @Test func bodiesThatHaveNotArrivedReserveNoMemory() async throws {
+    try await withHook { hook, certificates, _ in
+      try await withMissingBodies(4, port: hook.port) {
+        let reply = try await withClient(trusting: certificates.authorityPath) {
+          try await $0.post(hook.address, plain + [UInt8](repeating: 0x20, count: 1 << 20))
+        }
+        #expect(reply.status == 200)
+      }
+    }
+  }
+
+  @Test func aBodyThatNeverArrivesIs408() async throws {
+    try await withHook { hook, _, _ in
+      try await RawConnection.with(port: hook.port) { connection in
+        try await connection.write(head(100).replacing("30s", with: "100ms"))
+        #expect(try await connection.response().hasPrefix("HTTP/1.1 408 "))
+      }
+    }
+  }
+
   @Test func aClientThatAlsoOffersHTTP2GetsHTTP1() async throws {
     try await withHook { hook, certificates, _ in
       try await withClient(trusting: certificates.authorityPath) { client in

@@ -9,6 +9,7 @@ import ssl
 import uuid
 
 from dependencies import ADDRESS, ROOT
+from control_plane import ADMISSION
 from manifest_checks import documents
 from pods import ManifestError
 from testbed import TIMEOUT
@@ -20,7 +21,11 @@ def admitted(webhook, pod, **changes):
     - webhook: The MutatingWebhookConfiguration whose server runs in `pod`.
     - changes: Fields to override in the Pod's spec.
     """
-    target = webhook["webhooks"][0]["clientConfig"]["service"]
+    _, stored = pod.dependencies.api.request(
+        "GET", f"{ADMISSION}/mutatingwebhookconfigurations/{webhook['metadata']['name']}")
+    target = stored["webhooks"][0]["clientConfig"]["service"]
+    if "path" not in target:
+        raise ManifestError("the webhook is ready, but has not written its path")
     example = ROOT / "cluster/applications" / target["name"] / "examples/deployment.yaml"
     metadata, spec = copy.deepcopy(documents.pod_template(documents.load(example)[0]))
     # No lease expires while the Pod is checked.

@@ -13,7 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 for folder in ("scripts", "Tests/Support/python", "Tests/ChromiumServer/Clients"):
     sys.path.append(str(ROOT / folder))
 
-from control_plane import ControlPlane, self_signed_certificate  # noqa: E402
+from control_plane import ADMISSION, ControlPlane, self_signed_certificate  # noqa: E402
 from local_process import Process  # noqa: E402
 from manifest_checks import documents  # noqa: E402
 from namespaces import DNSServer, Network  # noqa: E402
@@ -98,7 +98,12 @@ class PodDependencies:
     @functools.cached_property
     def api(self):
         """A control plane, started for the first Pod that mounts a service account's token."""
-        return self.stack.enter_context(ControlPlane())
+        api = self.stack.enter_context(ControlPlane())
+        for item in self.objects:
+            # A webhook writes its secret path there.
+            if item["kind"] == "MutatingWebhookConfiguration":
+                api.create(f"{ADMISSION}/mutatingwebhookconfigurations", item)
+        return api
 
     def run(self, *command, environment=None):
         process = Process(*command, environment=environment)

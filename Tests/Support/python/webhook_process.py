@@ -90,7 +90,7 @@ class Hook:
         """Sends an AdmissionReview, and returns whether the Pod was admitted."""
         return self.review(pod, key, **annotations)["allowed"]
 
-    def review(self, pod, key, namespace="team-a", **annotations):
+    def review(self, pod, key, namespace="team-a", path="/mutate", **annotations):
         """Sends an AdmissionReview, and returns its response."""
         domain = f"{self.name}-hook.kaidotio.github.io"
         asked = {self.name: "true", "key": key, "expiration": "3600", **annotations}
@@ -111,7 +111,7 @@ class Hook:
         opener = urllib.request.build_opener(
             urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trust))
         request = urllib.request.Request(
-            f"https://127.0.0.1:{self.port}/mutate?timeout=30s", json.dumps(review).encode(),
+            f"https://127.0.0.1:{self.port}{path}?timeout=30s", json.dumps(review).encode(),
             {"Content-Type": "application/json"})
         with opener.open(request, timeout=TIMEOUT) as answer:
             return json.load(answer)["response"]

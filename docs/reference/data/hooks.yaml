@@ -34,6 +34,7 @@ metrics:
   admissions_total{outcome,allowed}: "Admission decisions. The allowed outcomes are `not_guarded`, `granted`, `waiting`, `reinvoked` and `dry_run`. Refusals are `taken` or `exhausted` (nothing is free), `store_unavailable`, `cannot_fence`, `windows`, `ambiguous` (unreadable Pod), `misconfigured` (both hooks share keys) and `invalid_…` (bad annotation)."
   admission_duration_seconds{outcome}: "Time taken by one admission decision."
   admission_malformed_requests_total: "Requests that were not a valid AdmissionReview."
+  admission_unauthenticated_requests_total: "Requests that did not have the secret path. They come from other clients, or from the API server after a failed call."
   lock_store_errors_total{node}: "Failed store requests, by server. With Leases, `node` is `leases` in the webhook and `webhook` in a sidecar."
   lock_store_duration_seconds{node}: "Latency of store requests, by server."
   store_api_requests_total{operation,outcome}: "Requests from sidecars to the webhook, with Leases. The outcome is `ok`, `invalid`, `unauthenticated`, `forbidden` or `unavailable` (the API server failed)."

@@ -16,7 +16,10 @@ struct AdmissionServer: Service {
     let descriptor = try socket.takeDescriptor()
     var limits = HTTPServerLimits()
     // An API server has one connection for each request in flight.
-    limits.connections = 1024
+    limits.connections = min(1024, OpenFiles.raiseLimit() / 8)
+    limits.authentication = .init(anonymousConnections: min(256, limits.connections / 2))
+    limits.headBytes = 16 << 10
+    limits.headTimeout = .seconds(10)
     // An API server that closes its side has given up, so the response must count as undelivered.
     limits.allowsHalfClosure = false
     // Only a store call that runs to its end tells for certain which claim there is to release.

@@ -14,34 +14,42 @@ import ServiceContextModule
 import ServiceKit
 import Tracing
 
-/// Handles `POST /mutate`: parses an AdmissionReview, gets a verdict from `PodAdmission` or
-/// `WorkloadAdmission`, and responds before the API server's timeout.
+/// Handles admission requests: authenticates the API server, parses an AdmissionReview, gets a verdict
+/// from `PodAdmission` or `WorkloadAdmission`, and responds before the API server's timeout.
 struct WebhookEndpoint: Sendable {
+  /// The path if it is not secret.
   static let path = "/mutate"
   /// The maximum body size in bytes. etcd limits a Pod to a few MiB.
   static let bodyLimit = 8 << 20
   /// The limit on all concurrent bodies in bytes, which keeps large requests from exhausting
-  /// memory. Parsing needs about four times a body's size.
+  /// memory. Parsing needs about four times a body's size. A body counts toward its address while
+  /// it arrives, and then toward its namespace. Each of those can use ``bodyLimit``.
   static let bodyBudget = 24 << 20
+  /// The bytes of each body that do not count while it arrives. Its namespace is not known yet, and
+  /// large requests for other namespaces must not keep an ordinary one out.
+  private static let uncountedBytes = 128 << 10
   /// The API server's timeout if the request does not specify one.
   static let defaultTimeout = Duration.seconds(10)
 
   private let admission: PodAdmission
+  /// `nil` if any client may send requests.
+  private let secretPath: SecretPath?
   private let time: any TimeSource
   private let metrics = WebhookMetrics()
   private let logger: Logger
   private let tracer: OTLPTracer
   /// `nil` if the status web page, which lists these events, is off.
   private let events: RecentEvents?
-  private let budget = ByteBudget(limit: bodyBudget)
+  private let budget = ByteBudget(limit: bodyBudget, limitPerOwner: bodyLimit)
   /// Whether spans are exported.
   private let isTracing: Bool
 
   init(
-    admission: PodAdmission, time: any TimeSource, telemetry: TracedTelemetry,
-    events: RecentEvents? = nil
+    admission: PodAdmission, secretPath: SecretPath?, time: any TimeSource,
+    telemetry: TracedTelemetry, events: RecentEvents? = nil
   ) {
     self.admission = admission
+    self.secretPath = secretPath
     self.time = time
     self.events = events
     logger = telemetry.logger
@@ -66,9 +74,17 @@ struct WebhookEndpoint: Sendable {
   /// - Throws: If the response cannot be delivered. The Pod will then never start, so its claim
   ///   (the lock or permit that was acquired for it) is released.
   func respond(_ exchange: HTTPExchange) async throws {
+    let target = exchange.request.uri.split(separator: "?", maxSplits: 1).map(String.init)
+    let path = target.first ?? ""
+    guard secretPath?.matches(path) ?? (path == Self.path) else {
+      return try await refusePath(exchange)
+    }
+    let address = exchange.channel.remoteAddress?.ipAddress ?? ""
+    try exchange.authenticate(client: address, tenant: address)
     let reply: Reply
     do {
-      reply = try await review(exchange)
+      let timeLimit = Self.timeLimit(query: target.dropFirst().first)
+      reply = try await review(exchange, from: address, timeLimit: timeLimit)
     } catch {
       return try await refuse(error, exchange)
     }
@@ -84,31 +100,52 @@ struct WebhookEndpoint: Sendable {
     }
   }
 
+  /// Does not log, because any client could flood the log.
+  private func refusePath(_ exchange: HTTPExchange) async throws {
+    guard secretPath != nil else {
+      let error = HTTPError(status: .notFound, message: "only \(Self.path) is served here")
+      return try await refuse(error, exchange)
+    }
+    metrics.unauthenticated.increment()
+    exchange.closeAfterResponse()
+    // Users see this text if the API server falls back to the webhook that fails closed.
+    let message =
+      "the webhook reviews Pods only at its secret path, and no call to that path has succeeded "
+      + "for this Pod: try again, or see the logs of the webhook and the API server"
+    try await send(HTTPError(status: .forbidden, message: message), exchange)
+  }
+
   private func refuse(_ error: HTTPError, _ exchange: HTTPExchange) async throws {
     metrics.malformed.increment()
     logger.notice(
       "request refused",
       metadata: ["status": "\(error.status.code)", "reason": "\(error.message)"])
+    try await send(error, exchange)
+  }
+
+  private func send(_ error: HTTPError, _ exchange: HTTPExchange) async throws {
     var head = HTTPServerResponseHead(error.status)
     head.add("content-type", "text/plain")
     try await exchange.respond(head, ByteBuffer(string: error.message + "\n"))
   }
 
-  private func review(_ exchange: HTTPExchange) async throws(HTTPError) -> Reply {
+  private func review(
+    _ exchange: HTTPExchange, from address: String, timeLimit: Duration
+  ) async throws(HTTPError) -> Reply {
     let start = time.now
+    let deadline = start + timeLimit
     let request = exchange.request
-    let target = request.uri.split(separator: "?", maxSplits: 1).map(String.init)
-    guard target.first == Self.path else {
-      throw HTTPError(status: .notFound, message: "only \(Self.path) is served here")
+    try validate(request)
+    let body = try await readBody(exchange, from: address, timeLimit: timeLimit)
+    let review: AdmissionRequest
+    do throws(AdmissionReviewError) {
+      review = try AdmissionRequest(parsing: body)
+    } catch {
+      throw HTTPError(status: .badRequest, message: error.description)
     }
-    let deadline = start + Self.timeLimit(query: target.dropFirst().first)
-    let length = try bodyLength(request)
-    let reservation = budget.makeReservation()
-    guard reservation.add(length) else {
-      throw HTTPError(status: .serviceUnavailable, message: "too many large requests at once")
-    }
+    let reservation = budget.makeReservation(owner: review.namespace)
+    guard reservation.add(body.count) else { throw Self.overloaded }
     defer { reservation.resize(to: 0) }
-    let review = try await read(exchange, deadline: deadline)
     if let kind = WorkloadKind(review.kind) {
       return await reviewWorkload(review, kind: kind, deadline: deadline)
     }
@@ -135,8 +172,7 @@ struct WebhookEndpoint: Sendable {
     return Reply(body: response.encoded(uid: review.uid))
   }
 
-  /// Validates the request head and returns the maximum size of its body.
-  private func bodyLength(_ request: HTTPRequestHead) throws(HTTPError) -> Int {
+  private func validate(_ request: HTTPRequestHead) throws(HTTPError) {
     guard request.method == .POST else {
       throw HTTPError(status: .methodNotAllowed, message: "only POST is allowed")
     }
@@ -144,39 +180,38 @@ struct WebhookEndpoint: Sendable {
     guard type.prefix(while: { $0 != ";" }).lowercased() == "application/json" else {
       throw HTTPError(status: .badRequest, message: "content type must be application/json")
     }
-    guard let length = request.headers.first(name: "content-length").flatMap({ Int($0) }) else {
-      return Self.bodyLimit
-    }
+    let length = request.headers.first(name: "content-length").flatMap { Int($0) } ?? 0
     guard length <= Self.bodyLimit else { throw Self.tooLarge }
-    return max(length, 0)
   }
 
   private static let tooLarge = HTTPError(
     status: .payloadTooLarge, message: "the body is larger than \(bodyLimit) bytes")
+  private static let overloaded = HTTPError(
+    status: .serviceUnavailable, message: "too many large requests at once")
 
-  private func read(
-    _ exchange: HTTPExchange, deadline: Duration
-  ) async throws(HTTPError) -> AdmissionRequest {
+  private func readBody(
+    _ exchange: HTTPExchange, from address: String, timeLimit: Duration
+  ) async throws(HTTPError) -> [UInt8] {
+    let deadline = NIODeadline.now() + TimeAmount(timeLimit)
+    let reservation = budget.makeReservation(owner: address)
+    defer { reservation.resize(to: 0) }
     var body: [UInt8] = []
     do {
-      while let chunk = try await exchange.nextBodyChunk() {
-        guard body.count + chunk.readableBytes <= Self.bodyLimit else {
-          throw Self.tooLarge
-        }
-        guard time.now < deadline else {
-          throw HTTPError(status: .requestTimeout, message: "the body did not arrive in time")
+      while let chunk = try await exchange.nextBodyChunk(deadline: deadline) {
+        let size = body.count + chunk.readableBytes
+        guard size <= Self.bodyLimit else { throw Self.tooLarge }
+        guard reservation.resize(to: max(size - Self.uncountedBytes, 0)) else {
+          throw Self.overloaded
         }
         body += chunk.readableBytesView
       }
+    } catch HTTPServerError.timedOut {
+      throw HTTPError(status: .requestTimeout, message: "the body did not arrive in time")
     } catch {
       throw error as? HTTPError
         ?? HTTPError(status: .badRequest, message: "the body did not arrive")
     }
-    do throws(AdmissionReviewError) {
-      return try AdmissionRequest(parsing: body)
-    } catch {
-      throw HTTPError(status: .badRequest, message: error.description)
-    }
+    return body
   }
 
   /// The API server's timeout (`?timeout=10s`), minus 10 % (at most 500 ms) to deliver the
@@ -246,6 +281,7 @@ struct WebhookEndpoint: Sendable {
 /// The admission metrics. They are created up front, so that a request only updates them.
 private struct WebhookMetrics: Sendable {
   let malformed = Counter(label: "admission_malformed_requests_total")
+  let unauthenticated = Counter(label: "admission_unauthenticated_requests_total")
   private var byOutcome: [AdmissionOutcome: (admissions: Counter, duration: Timer)] = [:]
 
   init() {

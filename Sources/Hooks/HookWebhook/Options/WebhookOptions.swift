@@ -13,6 +13,14 @@ package struct WebhookOptions: ParsableArguments, Sendable {
 
   @OptionGroup var certificates: CertificateOptions
 
+  @Flag(
+    "enable-secret-path",
+    help: """
+      Accept admission requests only from the API server. The webhook writes a random path to the \
+      MutatingWebhookConfiguration that is named like its Service, and serves no other.
+      """)
+  var isPathSecret = false
+
   @Option(
     "client-ca-file", .file, help: "Require a client certificate signed by a CA in this PEM file.")
   var clientCAFile: String?

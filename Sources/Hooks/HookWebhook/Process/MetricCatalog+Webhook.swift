@@ -10,6 +10,7 @@ extension MetricCatalog {
     "admissions_total": "Admission decisions, by outcome.",
     "admission_duration_seconds": "Time from the request to the decision, by outcome.",
     "admission_malformed_requests_total": "Requests that were not a valid AdmissionReview.",
+    "admission_unauthenticated_requests_total": "Requests that did not have the secret path.",
     "image_lookups_total": "Lookups of an image's command in its registry, by outcome.",
     "store_api_requests_total": "Requests of sidecars to the store API, by operation and outcome.",
     "sidecar_tokens_available":

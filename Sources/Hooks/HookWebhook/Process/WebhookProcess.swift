@@ -83,7 +83,9 @@ package struct WebhookProcess {
 
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }
-    let readiness = Readiness(checks: [certificates.healthCheck] + storeChecks)
+    let secretPath = try makeSecretPath(configuration: serviceName, time: time)
+    let pathChecks = secretPath.map { [$0.healthCheck] } ?? []
+    let readiness = Readiness(checks: [certificates.healthCheck] + storeChecks + pathChecks)
     let view =
       options.viewAccess == .off
       ? nil : store.operatorView(identity: identity, replica: replica, time: time)
@@ -91,7 +93,8 @@ package struct WebhookProcess {
       socket: try ListenSocket(.tcp(host: options.host, port: options.port), option: "port"),
       tls: try certificates.handlerFactory(server: "admission", clientCAFile: options.clientCAFile),
       endpoint: WebhookEndpoint(
-        admission: admission, time: time, telemetry: telemetry, events: view?.events),
+        admission: admission, secretPath: secretPath, time: time, telemetry: telemetry,
+        events: view?.events),
       logger: logger)
 
     // Services stop in reverse order, so each one outlives those that use it.
@@ -108,12 +111,26 @@ package struct WebhookProcess {
       entries.append(.init(monitor, name: "store monitor", whenFinished: .keepRunning))
     }
     entries.append(.init(certificateService))
+    if let secretPath { entries.append(.init(secretPath, name: "secret path")) }
     entries.append(.init(try metricsServer(readiness, certificates)))
     entries.append(.init(try probeServer(readiness, view)))
     entries.append(.init(admissionServer, name: "admission"))
     try await ServiceRunner(
       entries, readiness: readiness, lameDuck: options.lameDuck, logger: logger
     ).run()
+  }
+
+  private func makeSecretPath(configuration: String, time: any TimeSource) throws -> SecretPath? {
+    guard options.isPathSecret else {
+      if options.clientCAFile == nil {
+        logger.notice("any client can send admission requests: set --enable-secret-path")
+      }
+      return nil
+    }
+    guard let client = cluster.makeClient() else {
+      throw cluster.missingAccess(for: "enable-secret-path", value: "true")
+    }
+    return SecretPath(configuration: configuration, client: client, time: time, logger: logger)
   }
 
   private func metricsServer(

@@ -56,8 +56,7 @@ package struct CertificateResources: Sendable {
   private var secretPath: String { "\(secretsPath)/\(PercentEncoding.encode(secretName))" }
 
   private var configurationPath: String {
-    "/apis/admissionregistration.k8s.io/v1/mutatingwebhookconfigurations/"
-      + PercentEncoding.encode(configurationName)
+    KubernetesClient.webhookConfigurationPath(configurationName)
   }
 
   /// Reads the Secret consistently. Returns `nil` if it does not exist.

@@ -22,3 +22,8 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
+  # A policy limits `patch` to the secret path.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [exactly-one-pod-hook]
+    verbs: [get, patch]

@@ -69,6 +69,8 @@ spec:
           env:
             - name: "ENABLE_REAPER"
               value: "true"
+            - name: "ENABLE_SECRET_PATH"
+              value: "true"
             - name: "SIDECAR_IMAGE"
               value: "localhost/hippocampus/exactly-one-pod-hook:dev"
           ports:

@@ -14,6 +14,8 @@ metadata:
 # There is no caBundle here, so an upgrade keeps the one that the webhook or cert-manager wrote.
 # There is no namespaceSelector either: AKS can edit that field, and server-side apply would conflict.
 webhooks:
+  # The webhook writes a secret path here, by which it recognizes the API server. A failed call must
+  # be ignored, because its error would show the path to users. The last entry refuses the Pod instead.
   - name: exactly-one-pod-hook.kaidotio.github.io
     admissionReviewVersions:
       - v1
@@ -21,7 +23,6 @@ webhooks:
       service:
         name: exactly-one-pod-hook
         namespace: exactly-one-pod-hook
-        path: /mutate
         port: 443
     rules:
       - apiGroups:
@@ -47,7 +48,7 @@ webhooks:
         expression: >-
           !has(object.metadata.annotations) ||
           !('kubernetes.io/config.mirror' in object.metadata.annotations)
-    failurePolicy: Fail
+    failurePolicy: Ignore
     matchPolicy: Equivalent
     reinvocationPolicy: IfNeeded
     sideEffects: NoneOnDryRun
@@ -61,7 +62,6 @@ webhooks:
       service:
         name: exactly-one-pod-hook
         namespace: exactly-one-pod-hook
-        path: /mutate
         port: 443
     rules:
       - apiGroups:
@@ -107,6 +107,51 @@ webhooks:
           name.startsWith('exactly-one-pod-hook.') &&
           !(has(oldObject.metadata.annotations) && name in oldObject.metadata.annotations)))
     failurePolicy: Ignore
+    matchPolicy: Equivalent
+    reinvocationPolicy: Never
+    sideEffects: None
+    timeoutSeconds: 5
+  # Called only if the first entry has failed. This call always fails too, and tells the user why.
+  - name: fail-closed.exactly-one-pod-hook.kaidotio.github.io
+    admissionReviewVersions:
+      - v1
+    clientConfig:
+      service:
+        name: exactly-one-pod-hook
+        namespace: exactly-one-pod-hook
+        path: /mutate
+        port: 443
+    rules:
+      - apiGroups:
+          - ""
+        apiVersions:
+          - v1
+        operations:
+          - CREATE
+        resources:
+          - pods
+        scope: Namespaced
+    # Evaluated in the API server, so unguarded Pods never depend on this webhook. The
+    # ValidatingAdmissionPolicy has the same conditions.
+    matchConditions:
+      - name: not-an-excluded-namespace
+        expression: "!(request.namespace in ['kube-system', 'exactly-one-pod-hook'])"
+      - name: guarded
+        expression: >-
+          has(object.metadata.annotations) &&
+          'exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod' in object.metadata.annotations &&
+          object.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod'] == 'true'
+      - name: not-a-mirror-pod
+        expression: >-
+          !has(object.metadata.annotations) ||
+          !('kubernetes.io/config.mirror' in object.metadata.annotations)
+      - name: has-no-sidecar
+        expression: >-
+          !(has(object.spec.initContainers) &&
+          object.spec.initContainers.exists(c, c.name == 'exactly-one-pod-sidecar')) &&
+          !(has(object.spec.containers) &&
+          object.spec.containers.exists(c, c.name == 'exactly-one-pod-sidecar'))
+    failurePolicy: Fail
     matchPolicy: Equivalent
     reinvocationPolicy: Never
     sideEffects: None

@@ -203,3 +203,52 @@ spec:
         variables.labels[name] == variables.oldLabels[name])))
       message: exactly-one-pod-hook may change only the labels holder and condition of exactly-one-pod-hook.kaidotio.github.io
       reason: Forbidden
+---
+# RBAC cannot limit `patch` to one field. Without this policy, the webhook's service account could
+# have every object in the cluster sent to it, and change them.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: exactly-one-pod-hook-client-config
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [admissionregistration.k8s.io]
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [mutatingwebhookconfigurations]
+  matchConditions:
+    # In any namespace, so that the policy still applies if an overlay moves the webhook.
+    - name: by-the-webhook
+      expression: >-
+        request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
+  variables:
+    - name: new
+      expression: dyn(object)
+    - name: old
+      expression: dyn(oldObject)
+  validations:
+    - expression: >-
+        [variables.new.metadata, variables.old.metadata].all(fields, fields.all(name,
+        name in ['generation', 'managedFields'] ||
+        (name in variables.new.metadata && name in variables.old.metadata &&
+        variables.new.metadata[name] == variables.old.metadata[name]))) &&
+        has(variables.new.webhooks) &&
+        variables.new.webhooks.map(w, w.name) == variables.old.webhooks.map(w, w.name) &&
+        variables.new.webhooks.all(a, variables.old.webhooks.all(b, a.name != b.name ||
+        ([a, b].all(fields, fields.all(name,
+        name == 'clientConfig' || (name in a && name in b && a[name] == b[name]))) &&
+        [a.clientConfig, b.clientConfig].all(fields, fields.all(name,
+        (name in a.clientConfig && name in b.clientConfig &&
+        (name == 'service' || a.clientConfig[name] == b.clientConfig[name])))) &&
+        (!has(a.clientConfig.service) ||
+        [a.clientConfig.service, b.clientConfig.service].all(fields, fields.all(name, name == 'path' ||
+        (name in a.clientConfig.service && name in b.clientConfig.service &&
+        a.clientConfig.service[name] == b.clientConfig.service[name])))))))
+      message: exactly-one-pod-hook may change only the path
+      reason: Forbidden

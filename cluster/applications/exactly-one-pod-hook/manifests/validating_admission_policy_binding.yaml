@@ -51,3 +51,15 @@ spec:
   policyName: exactly-one-pod-hook-holder-label
   validationActions:
     - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: exactly-one-pod-hook-client-config
+  labels:
+    app.kubernetes.io/name: exactly-one-pod-hook
+    app.kubernetes.io/component: webhook
+    app.kubernetes.io/part-of: hippocampus
+spec:
+  policyName: exactly-one-pod-hook-client-config
+  validationActions: [Deny]

@@ -116,6 +116,7 @@ annotations: {{- . | nindent 2 }}
 {{- $store := .Values.store }}
 {{- $env := dict "SIDECAR_IMAGE" (include "hippocampus.image" .) "SIDECAR_IMAGE_PULL_POLICY" .Values.image.pullPolicy }}
 {{- $_ := set $env "CERTIFICATE_MODE" (eq .Values.certificates "self-managed" | ternary "self-managed" "files") }}
+{{- $_ = set $env "ENABLE_SECRET_PATH" "true" }}
 {{- $_ = set $env "LOCK_MODE" (eq $store.type "redis" | ternary "redlock" $store.type) }}
 {{- if eq .key "semaphore" }}
   {{- $_ = set $env "QUEUE_MODE" $store.type }}

@@ -38,13 +38,11 @@ rules:
     resources: [tokenreviews]
     verbs: [create]
   {{- end }}
-  {{- if $managesCertificates }}
-  # A policy limits `patch` to caBundle.
+  # A policy limits `patch` to the secret path{{ if $managesCertificates }} and caBundle{{ end }}.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [{{ .name }}]
     verbs: [get, patch]
-  {{- end }}
   {{- if .Values.readPullSecrets }}
   - apiGroups: [""]
     resources: [secrets]

@@ -14,6 +14,8 @@ metadata:
 # There is no caBundle here, so an upgrade keeps the one that the webhook or cert-manager wrote.
 # There is no namespaceSelector either: AKS can edit that field, and server-side apply would conflict.
 webhooks:
+  # The webhook writes a secret path here, by which it recognizes the API server. A failed call must
+  # be ignored, because its error would show the path to users. The last entry refuses the Pod instead.
   - name: {{ .name }}.kaidotio.github.io
     admissionReviewVersions:
       - v1
@@ -21,33 +23,9 @@ webhooks:
       service:
         name: {{ .name }}
         namespace: {{ .name }}
-        path: /mutate
         port: 443
-    rules:
-      - apiGroups:
-          - ""
-        apiVersions:
-          - v1
-        operations:
-          - CREATE
-        resources:
-          - pods
-        scope: Namespaced
-    # Evaluated in the API server, so unguarded Pods never depend on this webhook. The
-    # ValidatingAdmissionPolicy has the same conditions.
-    matchConditions:
-      - name: not-an-excluded-namespace
-        expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
-      - name: guarded
-        expression: >-
-          has(object.metadata.annotations) &&
-          '{{ .name }}.kaidotio.github.io/{{ .guard }}' in object.metadata.annotations &&
-          object.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true'
-      - name: not-a-mirror-pod
-        expression: >-
-          !has(object.metadata.annotations) ||
-          !('kubernetes.io/config.mirror' in object.metadata.annotations)
-    failurePolicy: Fail
+    {{- include "hippocampus.guardedPods" . | nindent 4 }}
+    failurePolicy: Ignore
     matchPolicy: Equivalent
     reinvocationPolicy: IfNeeded
     sideEffects: NoneOnDryRun
@@ -61,7 +39,6 @@ webhooks:
       service:
         name: {{ .name }}
         namespace: {{ .name }}
-        path: /mutate
         port: 443
     rules:
       - apiGroups:
@@ -111,4 +88,54 @@ webhooks:
     reinvocationPolicy: Never
     sideEffects: None
     timeoutSeconds: 5
+  # Called only if the first entry has failed. This call always fails too, and tells the user why.
+  - name: fail-closed.{{ .name }}.kaidotio.github.io
+    admissionReviewVersions:
+      - v1
+    clientConfig:
+      service:
+        name: {{ .name }}
+        namespace: {{ .name }}
+        path: /mutate
+        port: 443
+    {{- include "hippocampus.guardedPods" . | nindent 4 }}
+      - name: has-no-sidecar
+        expression: >-
+          !(has(object.spec.initContainers) &&
+          object.spec.initContainers.exists(c, c.name == '{{ .guard }}-sidecar')) &&
+          !(has(object.spec.containers) &&
+          object.spec.containers.exists(c, c.name == '{{ .guard }}-sidecar'))
+    failurePolicy: Fail
+    matchPolicy: Equivalent
+    reinvocationPolicy: Never
+    sideEffects: None
+    timeoutSeconds: 5
+{{- end }}
+
+{{/* The rules and matchConditions that select guarded Pods. */}}
+{{- define "hippocampus.guardedPods" -}}
+rules:
+  - apiGroups:
+      - ""
+    apiVersions:
+      - v1
+    operations:
+      - CREATE
+    resources:
+      - pods
+    scope: Namespaced
+# Evaluated in the API server, so unguarded Pods never depend on this webhook. The
+# ValidatingAdmissionPolicy has the same conditions.
+matchConditions:
+  - name: not-an-excluded-namespace
+    expression: "!(request.namespace in ['kube-system', '{{ .name }}'])"
+  - name: guarded
+    expression: >-
+      has(object.metadata.annotations) &&
+      '{{ .name }}.kaidotio.github.io/{{ .guard }}' in object.metadata.annotations &&
+      object.metadata.annotations['{{ .name }}.kaidotio.github.io/{{ .guard }}'] == 'true'
+  - name: not-a-mirror-pod
+    expression: >-
+      !has(object.metadata.annotations) ||
+      !('kubernetes.io/config.mirror' in object.metadata.annotations)
 {{- end }}
