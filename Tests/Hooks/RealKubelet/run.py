@@ -6,6 +6,7 @@
     make e2e SKIP=chaos                        everything but ten minutes of random faults
     make e2e ONLY="rollouts cut-off/plain"     groups or single scenarios
     make e2e ONLY=chaos SEED=7 CHAOS_SECONDS=120
+    make e2e ONLY=hostile-load LOAD_SECONDS=60
 """
 
 import argparse

@@ -5,4 +5,4 @@ Scenarios observe only what a user can: heartbeats, kubectl and the processes on
 
 from . import cut_off, lifecycle, jobs, dns, entrypoints, processes, semaphore, rollouts, operations  # noqa: F401
 from . import giving_way, documents, timing, ordinary_sidecar, nodes, evictions, http_kvs, leases  # noqa: F401
-from . import availability, outages, chaos, install  # noqa: F401
+from . import availability, hostile_load, outages, chaos, install  # noqa: F401
