@@ -12,7 +12,7 @@ from local_process import Process
 from testbed import TIMEOUT, eventually
 
 GROUPS = {
-    "/api/v1": "configmaps events pods serviceaccounts",
+    "/api/v1": "configmaps events limitranges pods resourcequotas serviceaccounts",
     "/apis/apps/v1": "deployments replicasets statefulsets",
     "/apis/batch/v1": "cronjobs jobs",
 }
@@ -33,12 +33,16 @@ class Api(Process):
 
     def request(self, method, path, body=None):
         """Returns the status and the JSON body. A PATCH is a merge patch."""
+        return self.exchange(method, path, body)[:2]
+
+    def exchange(self, method, path, body=None):
+        """Like `request`, but also returns the warnings as one string."""
         with contextlib.closing(http.client.HTTPConnection(self.address, timeout=TIMEOUT)) as connection:
             connection.request(method, path, None if body is None else json.dumps(body), {
                 "Content-Type": MERGE_PATCH if method == "PATCH" else "application/json",
                 "Accept": "application/json"})
             response = connection.getresponse()
-            return response.status, json.load(response)
+            return response.status, json.load(response), response.getheader("Warning", "")
 
     def items(self, plural, namespace, **query):
         """Lists the objects that match `labelSelector` or `fieldSelector`."""

@@ -53,6 +53,19 @@ class Cluster:
             raise Refused(f"{found.get('reason')}: {found['message']}")
         return found
 
+    def dry_run(self, content, namespace):
+        """Returns the object as it would be stored, or the Status of its refusal, and the warnings."""
+        path = self.api.path(f"{content['kind'].lower()}s", namespace)
+        return self.api.exchange("POST", f"{path}?fieldValidation=Strict&dryRun=All", content)[1:]
+
+    def set_quota(self, namespace, hard, used=None, **spec):
+        """Creates or changes the ResourceQuota `compute`, and writes its status as the controller would."""
+        if not self.api.read("resourcequotas", namespace, "compute"):
+            self.create({"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "compute"},
+                         "spec": {"hard": hard, **spec}}, namespace)
+        self.api.patch("resourcequotas", namespace, "compute", {
+            "status": {"hard": hard, "used": dict.fromkeys(hard, "0") | (used or {})}}, "status")
+
     def report(self, pod, namespace, status):
         """Updates a Pod's status, as a kubelet would."""
         self.api.patch("pods", namespace, pod, {"status": status}, "status")

@@ -65,6 +65,14 @@ class Case(unittest.TestCase):
     def unique(self, name):
         return f"{name}-{''.join(random.choices('bcdfghjklmnpqrstvwxz', k=5))}"
 
+    def new_namespace(self, labels=None):
+        """Creates a namespace that can have Pods. It stays, because deleting one is slow."""
+        name = self.unique("namespace")
+        status, found = self.api.request("POST", "/api/v1/namespaces", {"metadata": {"name": name, "labels": labels}})
+        self.assertEqual(status, 201, found)
+        eventually(lambda: self.api.read("serviceaccounts", name, "default"), "the default service account exists")
+        return name
+
     def create(self, content, namespace=None, dry_run=False):
         """Creates an object for the duration of the test, and returns it as stored."""
         namespace, plural = namespace or self.namespace_a, f"{content['kind'].lower()}s"

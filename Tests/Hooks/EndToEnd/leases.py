@@ -9,6 +9,7 @@ import ssl
 import subprocess
 import tempfile
 
+from api import poll
 from cluster import Refused
 from control_plane import ADMISSION, ca_bundle, self_signed_certificate
 from fixture import Case
@@ -40,7 +41,7 @@ class Leases(Case):
             "metadata": {"name": self.service},
             "spec": {"ports": [{"name": "https-store", "port": 9444}]}})["spec"]["clusterIP"]
         for group, resource, verbs in (("coordination.k8s.io", "leases", "get list watch create update delete"),
-                                       ("authentication.k8s.io", "tokenreviews", "create"), ("", "pods", "get"),
+                                       ("authentication.k8s.io", "tokenreviews", "create"), ("", "pods", "get list"),
                                        ("", "services", "get")):
             self.hook.wait_until(lambda: any("Leases cannot be used yet" in line and resource in line.partition("resource ")[2]
                                              for line in self.hook.output.splitlines()), f"it reports the right to {resource}")
@@ -65,8 +66,8 @@ class Leases(Case):
             "metadata": metadata, "roleRef": {"kind": "ClusterRole", **metadata},
             "subjects": [{"kind": "ServiceAccount", "name": self.service, "namespace": self.namespace_a}]})
 
-    def guarded(self, length="1"):
-        annotations = hook_annotations(self.name, "k", length=length, policy="wait")
+    def guarded(self, length="1", key="k", policy="wait"):
+        annotations = hook_annotations(self.name, key, length=length, policy=policy)
         content = pod(self.unique("app"), {f"{VARIANT}.{name}": value for name, value in annotations.items()},
                       automountServiceAccountToken=False)
         content["metadata"]["labels"] = {"hook": self.service}
@@ -122,6 +123,19 @@ class Leases(Case):
         waiter.wait_until(waiter.is_holder, "the second Pod follows")
         return second
 
+    def retry_refused_pod(self):
+        """A Pod that the API server refuses after the webhook does not keep its corrected form out."""
+        self.hook.stop()
+        self.hook = Hook(self.name, [*self.arguments, "--enable-reaper"], self.environment)
+        self.addCleanup(self.hook.stop)
+        content = self.guarded(key="refused", policy="deny")
+        invalid = content | {"spec": content["spec"] | {"restartPolicy": "Soon"}}
+        poll(lambda: "Unsupported value" in self.cluster.dry_run(invalid, self.namespace_a)[0]["message"],
+             "the API server calls the new process")
+        self.assertIn("spec.restartPolicy: Unsupported value", self.refusal(invalid))
+        sidecar = self.start(self.create(content))
+        sidecar.wait_until(lambda: "taken over" in sidecar.output, "the corrected Pod takes over its claim")
+
     def test_a_lock_is_handed_over_and_out_of_reach_for_other_namespaces(self):
         self.install(LOCK)
         holder, key = self.hand_over(), f"{self.namespace_a}/k"
@@ -141,6 +155,7 @@ class Leases(Case):
                       self.token(copy), forged):
             self.assertEqual(self.call("locks/inspect", wrong, key=key), 401)
         self.assertRegex(self.command("release", key, "--force"), rf"(?s){holder['metadata']['name']}.*\nreleased\n")
+        self.retry_refused_pod()
 
     def test_a_permit_is_handed_over_and_the_length_is_limited(self):
         self.install(SEMAPHORE)
@@ -149,3 +164,4 @@ class Leases(Case):
         self.assertIn("length 201 is more than the 200 permits", self.refusal(self.guarded(length="201")))
         self.assertIn("at most 200 with Leases", self.command("resize", key, "201"))
         self.assertEqual(self.command("resize", key, "3"), f"{key}: 3 permits, 1 in use, 2 free\n")
+        self.retry_refused_pod()

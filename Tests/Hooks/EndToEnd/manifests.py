@@ -3,12 +3,19 @@
 import secrets
 
 LOCK, SEMAPHORE = "exactly-one-pod-hook", "at-least-semaphore-pod-hook"
+HOOK_SETS = ((LOCK,), (SEMAPHORE,), (LOCK, SEMAPHORE))
 
 
 def hook_annotations(hook, key, **more):
     """Annotations; `length` says how many permits a semaphore has. No lock expires during a test."""
     settings = {hook.removesuffix("-hook"): "true", "key": key, "expiration": "3600", **more}
     return {f"{hook}.kaidotio.github.io/{name}": value for name, value in settings.items()}
+
+
+def guards(hooks, key, **more):
+    """The annotations of several hooks. The semaphore has one permit."""
+    return {name: value for hook in hooks for name, value in hook_annotations(
+        hook, key, **more, **({"length": "1"} if hook == SEMAPHORE else {})).items()}
 
 
 def template(annotations, **spec):

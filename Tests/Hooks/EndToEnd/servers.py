@@ -14,6 +14,11 @@ class Redis(Process):
         super().__init__("redis-server", "--port", self.port, "--bind", "127.0.0.1", "--save", "", "--appendonly", "no")
         self.wait_until(lambda: socket.create_connection(("127.0.0.1", self.port)).close() or True, "Redis listens")
 
+    def has(self, key):
+        with socket.create_connection(("127.0.0.1", self.port), TIMEOUT) as connection:
+            connection.sendall(f"EXISTS {key}\r\n".encode())
+            return connection.makefile().readline().strip() == ":1"
+
 
 class Hook(Process):
     def __init__(self, name, arguments, environment, waits=True):

@@ -17,6 +17,10 @@ REAPER_DELAY, REQUEST_TIMEOUT = 2, 60
 
 
 class LockCase(Case):
+    def is_stored(self, key):
+        """Returns whether Redis has a lock or a claim for this key."""
+        return any(server.has(f"{self.namespace_a}/{key}") for server in self.fixture.hooks[LOCK].redis.values())
+
     def is_free(self, key):
         """Returns whether a Pod with this key would be admitted now."""
         try:
@@ -41,15 +45,16 @@ def abandoned_claim(cluster):
 
 
 class NewClaim(LockCase):
-    def test_an_orphaned_claim_is_held_at_first(self):
+    def test_an_orphaned_claim_is_held_at_first_but_keeps_no_pod_out(self):
         key, _ = abandoned_claim(self.cluster)
-        self.assertFalse(self.is_free(key))
+        self.assertTrue(self.is_free(key))
+        self.assertTrue(self.is_stored(key))
 
 
 class ExpiredClaim(LockCase):
     def test_an_orphaned_claim_is_released_after_a_minute(self):
         key, start = abandoned_claim(self.cluster)
-        eventually(lambda: self.is_free(key) or time.sleep(0.5), "the claim is released", timeout=3 * REQUEST_TIMEOUT)
+        eventually(lambda: not self.is_stored(key) or time.sleep(0.5), "the claim is released", timeout=3 * REQUEST_TIMEOUT)
         self.assertGreater(time.monotonic() - start, REQUEST_TIMEOUT - 1)
         if SOAK:
             self.assertLess(time.monotonic() - start, REQUEST_TIMEOUT + 30)
@@ -67,7 +72,8 @@ class Stopped(LockCase):
 
     def assert_released(self, key):
         start = time.monotonic()
-        poll(lambda: self.is_free(key), f"the lock {key} is free")
+        poll(lambda: not self.is_stored(key), f"the lock {key} is released")
+        self.assertTrue(self.is_free(key))
         if SOAK:
             self.assertLess(time.monotonic() - start, REAPER_DELAY)
 

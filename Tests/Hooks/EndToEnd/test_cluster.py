@@ -8,6 +8,7 @@ import leases
 import other_webhooks
 import outages
 import private_images
+import refused_pods
 import rollouts
 import stopped_pods
 import uninstall
@@ -17,8 +18,8 @@ import workloads
 # The later ones restart the webhooks, which forget their claims.
 # Uninstall is first, because it needs a cluster without guarded Pods.
 CASES = (uninstall.Uninstall, stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
-         other_webhooks.OtherWebhooks,
-         rollouts.Rollouts, leases.Leases, stopped_pods.ExpiredClaim, private_images.PrivateImages,
+         other_webhooks.OtherWebhooks, rollouts.Rollouts, leases.Leases, refused_pods.RefusedPods,
+         stopped_pods.ExpiredClaim, refused_pods.RefusedPodsOnEtcd, private_images.PrivateImages,
          holder_label.HolderLabel, outages.Outages)
 
 

@@ -144,7 +144,8 @@ class ControlPlane:
         process.wait_until(exists, f"{process.process.args[0]} provides {path}")
 
     def _start_api_server(self, arguments):
-        etcd = f"http://127.0.0.1:{free_port()}"
+        self.etcd_address = f"127.0.0.1:{free_port()}"
+        etcd = f"http://{self.etcd_address}"
         self.etcd = self._start(
             "etcd-3.5", "--data-dir=data", "--unsafe-no-fsync", "--listen-client-urls", etcd,
             "--advertise-client-urls", etcd, "--listen-peer-urls", f"http://127.0.0.1:{free_port()}")

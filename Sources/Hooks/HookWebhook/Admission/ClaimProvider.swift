@@ -29,6 +29,14 @@ package protocol ClaimProvider: Sendable {
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws -> Holder?
 
+  /// All claims on `key` that no sidecar has taken over, with their holders.
+  func pendingClaims(_ key: NamespacedKey, deadline: Duration) async throws -> [Token: Holder]
+
+  /// Releases a claim, unless a sidecar has taken it over. The store decides that atomically.
+  ///
+  /// - Returns: False if there was nothing to release.
+  func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws -> Bool
+
   /// Releases a claim without waiting for the store.
   func releaseInBackground(_ key: NamespacedKey, token: Token)
 

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import JSON
 import Kubernetes
 import PodContract
@@ -8,6 +9,8 @@ import PodInjection
 /// store, for the sidecar to take over) and builds the patch.
 struct GuardedPodAdmission {
   let claims: any ClaimProvider
+  /// `nil` if the webhook cannot look for Pods.
+  let claimCollector: OrphanedClaimCollector?
   let injection: SidecarInjection
   let pod: GuardedPod
   let annotations: PodAnnotations
@@ -16,17 +19,14 @@ struct GuardedPodAdmission {
   let warnings: [String]
   let isDryRun: Bool
   let deadline: Duration
+  let time: any TimeSource
 
-  /// - Parameter now: Unix time in seconds.
-  func decide(now: Int) async throws -> PodAdmission.Verdict {
+  /// How often a Pod tries again if other Pods take the claims that it has released.
+  private static let maximumRetries = 3
+
+  func decide() async throws -> PodAdmission.Verdict {
     if let verdict = try await reinvocation() { return verdict }
-    let holder = Holder(
-      pod: pod.name, isGeneratedName: pod.isGeneratedName, owner: pod.owner, since: now)
-    let result =
-      isDryRun
-      ? try await claims.dryRunAcquire(key, annotations, for: holder, deadline: deadline)
-      : try await claims.acquire(key, annotations, for: holder, deadline: deadline)
-    switch result {
+    switch try await acquire() {
     case .granted(let token, let fencingToken):
       do throws(JSONError) {
         let patch = try injection.inject(grant(token, hasClaim: true, fencingToken: fencingToken))
@@ -42,6 +42,28 @@ struct GuardedPodAdmission {
       let patch = try injection.inject(grant(token, hasClaim: false, fencingToken: nil))
       return verdict(response(patch), isDryRun ? .dryRun : .waiting)
     }
+  }
+
+  /// Acquires a claim, if necessary in place of one whose Pod was never created.
+  private func acquire() async throws -> ClaimResult {
+    var result = try await attempt()
+    for _ in 1...Self.maximumRetries {
+      guard case .refused = result,
+        await claimCollector?.makeRoom(in: key, isDryRun: isDryRun, deadline: deadline) == true
+      else { break }
+      if isDryRun { return .granted(ClaimResult.placeholder, fencingToken: nil) }
+      result = try await attempt()
+    }
+    return result
+  }
+
+  private func attempt() async throws -> ClaimResult {
+    let holder = Holder(
+      pod: pod.name, isGeneratedName: pod.isGeneratedName, owner: pod.owner,
+      since: time.unixSeconds)
+    return isDryRun
+      ? try await claims.dryRunAcquire(key, annotations, for: holder, deadline: deadline)
+      : try await claims.acquire(key, annotations, for: holder, deadline: deadline)
   }
 
   private func grant(_ token: Token, hasClaim: Bool, fencingToken: UInt64?)
@@ -80,9 +102,7 @@ struct GuardedPodAdmission {
     if token == ClaimResult.placeholder {
       guard isDryRun else { return nil }
       // The sidecar may come from an older dry run, so check the store's current state.
-      let current = try await claims.dryRunAcquire(
-        key, annotations, for: Holder(pod: pod.name, since: 0), deadline: deadline)
-      if case .refused = current { hasClaim = false }
+      if case .refused = try await acquire() { hasClaim = false }
       guard hasClaim || annotations.policy == .wait else { return nil }
     } else {
       let holder = try await claims.pendingHolder(key, token: token, deadline: deadline)

@@ -56,10 +56,20 @@ package struct LockClaimProvider: ClaimProvider {
   package func pendingHolder(
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws -> Holder? {
+    try await pendingClaims(key, deadline: deadline)[token]
+  }
+
+  package func pendingClaims(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws -> [Token: Holder] {
     let owner = try await store.inspect(key, deadline: deadline).owner
-    guard let record = owner?.record, record.token == token, record.holder?.podUID == nil
-    else { return nil }
-    return record.holder
+    guard let record = owner?.record, let holder = record.holder, holder.podUID == nil
+    else { return [:] }
+    return [record.token: holder]
+  }
+
+  package func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws -> Bool {
+    try await store.release(key, token: token, podUID: nil, deadline: deadline)
   }
 
   package func releaseInBackground(_ key: NamespacedKey, token: Token) {

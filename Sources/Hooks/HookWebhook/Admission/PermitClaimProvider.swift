@@ -70,6 +70,21 @@ package struct PermitClaimProvider: ClaimProvider {
     return holder
   }
 
+  package func pendingClaims(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws -> [Token: Holder] {
+    var claims: [Token: Holder] = [:]
+    for permit in try await semaphore.store.permits(key, deadline: deadline)
+    where permit.holder?.podUID == nil {
+      claims[permit.token] = permit.holder
+    }
+    return claims
+  }
+
+  package func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws -> Bool {
+    try await semaphore.store.release(key, token: token, podUID: nil, deadline: deadline)
+  }
+
   package func releaseInBackground(_ key: NamespacedKey, token: Token) {
     semaphore.store.releaseInBackground(key, token: token, podUID: nil)
   }

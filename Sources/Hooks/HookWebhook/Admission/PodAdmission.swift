@@ -63,12 +63,13 @@ struct PodAdmission: Sendable {
       let plan = try await plan(
         guarded.manifest, annotations, namespace: request.namespace, deadline: deadline)
       let verdict = try await GuardedPodAdmission(
-        claims: claims,
+        claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
           identity: identity, template: template, pod: guarded.manifest, plan: plan),
         pod: guarded, annotations: annotations, key: requested,
-        warnings: warnings(plan, annotations), isDryRun: request.isDryRun, deadline: deadline
-      ).decide(now: time.unixSeconds)
+        warnings: warnings(plan, annotations), isDryRun: request.isDryRun, deadline: deadline,
+        time: time
+      ).decide()
       if let claim = verdict.claim { claimCollector?.track(requested, claim) }
       return verdict
     } catch let error as PodRefusal {

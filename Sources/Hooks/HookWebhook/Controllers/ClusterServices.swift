@@ -28,7 +28,8 @@ struct ClusterServices: Sendable {
     replica: String,
     time: any TimeSource, logger: Logger
   ) {
-    guard let client = cluster.makeClient() else {
+    // Admissions have their own connections, so that they cannot hold up the reaper.
+    guard let client = cluster.makeClient(), let admissionClient = cluster.makeClient() else {
       logger.warning(
         "no access to the API server: the reaper is disabled",
         metadata: ["reason": "\(cluster.unavailableReason)"])
@@ -42,9 +43,8 @@ struct ClusterServices: Sendable {
     let label = identity.lockIDLabel
     claimCollector = OrphanedClaimCollector(
       claims, claimTTL: claimTTL,
-      hasPod: { key, token in
-        try await client.hasPod(
-          .pods(namespace: key.namespace, label: "\(label)=\(token.publicID)"))
+      findPods: { namespace, ids, timeout in
+        try await admissionClient.podLabels(label, among: ids, in: namespace, timeout: timeout)
       }, metrics: metrics, time: time, logger: logger)
     services = [reaper, claimCollector]
   }

@@ -34,14 +34,19 @@ package final class KubernetesClient: Sendable {
 
   // MARK: Pods
 
-  /// Whether any Pod matches the selector. This is a consistent read.
-  package func hasPod(_ selector: ObjectSelector) async throws(KubernetesError) -> Bool {
+  /// Returns those of `values` that Pods of a namespace have in the label `name`. This is a
+  /// consistent read.
+  package func podLabels(
+    _ name: String, among values: [String], in namespace: String, timeout: Duration
+  ) async throws(KubernetesError) -> Set<String> {
+    let label = "\(name) in (\(values.joined(separator: ",")))"
     let body = try await perform(
       Request(
-        target: selector.target(("limit", "1")),
+        target: ObjectSelector.pods(namespace: namespace, label: label).target(),
         accept: "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json",
-        maximumResponseBytes: 8 << 20, timeout: .seconds(10)))
-    return try !ObjectPage(parsing: body).items.isEmpty
+        maximumResponseBytes: 8 << 20, timeout: timeout))
+    let pods = try ObjectPage(parsing: body).items
+    return Set(pods.compactMap { try? $0.field("metadata", "labels", name)?.string })
   }
 
   /// Returns the Pod with this UID, or nil if it does not exist.

@@ -32,13 +32,13 @@ struct OrphanedClaimCollectorTests {
       store: store, claimTTL: .seconds(120), time: time)
     let pods = OrphanedClaimCollector(
       claims, claimTTL: .seconds(120),
-      hasPod: { _, _ in
+      findPods: { _, ids, _ in
         let number = requests.update { count in
           count += 1
           return count
         }
         guard let response = responses[min(number, responses.count) - 1] else { throw NoResponse() }
-        return response
+        return response ? Set(ids) : []
       }, metrics: ReaperMetrics(), time: time,
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     let hook = PodAdmission(

@@ -53,15 +53,14 @@ struct RequestTests {
 
   @Test("A label finds the Pods of one namespace")
   func findsPodsByLabel() async throws {
-    try await StubAPIServer.with(
-      [.json(Pods.list([Pods.pod("a")], version: 1)), .json(Pods.list([], version: 1))]
-    ) { client, api in
-      let selector = ObjectSelector.pods(namespace: "shop", label: "x/lock-id=1f")
-      let found = [try await client.hasPod(selector), try await client.hasPod(selector)]
-      #expect(found == [true, false])
+    let pod = #"{"metadata":{"labels":{"x/lock-id":"1f"}}}"#
+    try await StubAPIServer.with([.json(Pods.list([pod], version: 1))]) { client, api in
+      let found = try await client.podLabels(
+        "x/lock-id", among: ["1f", "2e"], in: "shop", timeout: .seconds(60))
+      #expect(found == ["1f"])
       #expect(
         api.requests[0].line
-          == "GET /api/v1/namespaces/shop/pods?limit=1&labelSelector=x%2Flock-id%3D1f")
+          == "GET /api/v1/namespaces/shop/pods?labelSelector=x%2Flock-id%20in%20%281f%2C2e%29")
     }
   }
 }

@@ -1,0 +1,127 @@
+"""A Pod that a later admission step refuses leaves a claim, which must not block the retry or hide the reason.
+
+Claims last an hour here, so none of these tests can pass by waiting for an expiry.
+"""
+
+import itertools
+from concurrent.futures import ThreadPoolExecutor
+
+from api import poll
+from cluster import Refused
+from control_plane import ADMISSION
+from fixture import Case
+from kubelet import Sidecar
+from manifests import HOOK_SETS, LOCK, SEMAPHORE, guards, hook_annotations, pod, workload
+
+LARGE = {"requests": {"ephemeral-storage": "1Gi"}}
+# What each step says, and what it refuses in a Pod.
+STEPS = {
+    "exceeded quota": lambda content: content["spec"]["containers"][0].update(resources=LARGE),
+    "violates PodSecurity": lambda content: content["spec"].update(hostPID=True),
+    "the policy refuses this Pod": lambda content: content["metadata"].update(labels={"refused-by": "policy"}),
+    'failed calling webhook "later.example.test"':
+        lambda content: content["metadata"].update(labels={"refused-by": "webhook"}),
+}
+
+
+class RefusedPods(Case):
+    def install(self, plural, content):
+        self.cluster.control_plane.create(f"{ADMISSION}/{plural}", {"metadata": {"name": "later"}, **content})
+        self.addCleanup(self.cluster.control_plane.request, "DELETE", f"{ADMISSION}/{plural}/later")
+
+    def install_steps(self):
+        """Returns a namespace in which all `STEPS` are enforced."""
+        namespace = self.new_namespace({"pod-security.kubernetes.io/enforce": "baseline"})
+        self.cluster.set_quota(namespace, {"requests.ephemeral-storage": "1Mi"})
+        rules = [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]
+        self.install("validatingadmissionpolicies", {"spec": {
+            "matchConstraints": {"resourceRules": rules, "objectSelector": {"matchLabels": {"refused-by": "policy"}}},
+            "validations": [{"expression": "false", "message": "the policy refuses this Pod"}]}})
+        self.install("validatingadmissionpolicybindings", {"spec": {"policyName": "later", "validationActions": ["Deny"]}})
+        self.install("validatingwebhookconfigurations", {"webhooks": [{
+            "name": "later.example.test", "admissionReviewVersions": ["v1"], "sideEffects": "None", "rules": rules,
+            "objectSelector": {"matchLabels": {"refused-by": "webhook"}}, "clientConfig": {"url": "https://127.0.0.1:1"}}]})
+        for message, spoil in STEPS.items():
+            content = pod("canary", {})
+            spoil(content)
+            poll(lambda: message in self.cluster.dry_run(content, namespace)[0].get("message", ""), message)
+        return namespace
+
+    def test_each_retry_gets_the_real_reason_and_a_corrected_pod_gets_the_claim(self):
+        namespace = self.install_steps()
+        cases = [(self.unique("key"), *case) for case in itertools.product(
+            STEPS, HOOK_SETS, (("deny", "name"), ("deny", "generateName"), ("wait", "generateName")))]
+
+        def content(key, hooks, policy, field):
+            return pod("", {}) | {"metadata": {field: key, "annotations": guards(hooks, key, policy=policy)}}
+
+        # In rounds, so that all claims age together.
+        for _, (key, message, hooks, variant) in itertools.product(range(2), cases):
+            refused = content(key, hooks, *variant)
+            STEPS[message](refused)
+            with self.subTest(hooks=hooks, variant=variant), self.assertRaisesRegex(Refused, message):
+                self.create(refused, namespace)
+        for key, message, hooks, variant in cases:
+            with self.subTest(message, hooks=hooks, variant=variant):
+                found = self.create(content(key, hooks, *variant), namespace)
+                # A Pod that has to wait has no fencing token.
+                self.assertEqual(f"{LOCK}.kaidotio.github.io/fencing-token" in found["metadata"]["annotations"], LOCK in hooks)
+        # The last one waits by its policy and has both hooks.
+        self.run_pod(found)
+
+    def test_a_deployment_reports_only_its_quota_and_starts_when_that_is_raised(self):
+        namespace, name = self.new_namespace(), self.unique("web")
+        self.cluster.set_quota(namespace, {"pods": "0"})
+        poll(lambda: "message" in self.cluster.dry_run(pod("canary", {}), namespace)[0], "the quota is enforced")
+        self.create(workload("Deployment", name, guards((LOCK, SEMAPHORE), name)), namespace)
+
+        def failures():
+            return [item for item in self.api.items("events", namespace) if item["reason"] == "FailedCreate"]
+
+        poll(lambda: sum(item.get("count", 1) for item in failures()) > 1, "the ReplicaSet has tried again")
+        self.cluster.set_quota(namespace, {"pods": "1"})
+        self.run_pod(self.pods(f"app={name}", namespace=namespace)[0])
+        self.assertEqual([item["message"] for item in failures() if "exceeded quota" not in item["message"]], [])
+
+    def test_pods_that_are_created_together_keep_their_claims(self):
+        def is_admitted(annotations):
+            try:
+                return bool(self.create(pod(self.unique("rival"), annotations)))
+            except Refused as refusal:
+                self.assertRegex(str(refusal), "lock already taken|no semaphore available")
+                return False
+
+        for hook, count in ((LOCK, 1), (SEMAPHORE, 3)):
+            with ThreadPoolExecutor(6) as pool:
+                admitted = pool.map(is_admitted, [hook_annotations(hook, self.unique("key"), length="3")] * 6)
+                self.assertEqual(sum(admitted), count)
+
+    def test_a_pod_whose_claim_was_taken_waits(self):
+        """A force-deleted Pod stands for one that is stored late: it is not listed, and its sidecar starts."""
+        pairs = []
+        for hook in (LOCK, SEMAPHORE):
+            annotations = hook_annotations(hook, self.unique("key"), length="1")
+            late = self.create(pod(self.unique("late"), annotations))
+            self.api.delete("pods", self.namespace_a, late["metadata"]["name"], force=True)
+            pairs.append((late, pod(self.unique("next"), annotations)))
+        for late, content in pairs:
+            found = self.create(content)
+            sidecar = Sidecar(late, late["spec"]["initContainers"][0])
+            self.addCleanup(sidecar.stop)
+            sidecar.wait_until(lambda: "waiting for" in sidecar.output, "the late Pod waits")
+            self.run_pod(found)
+            self.assertFalse(sidecar.is_holder())
+
+
+class RefusedPodsOnEtcd(Case):
+    def test_a_corrected_pod_gets_the_claims(self):
+        for hook in self.fixture.hooks.values():
+            self.addCleanup(self.fixture.wait_for, hook)
+            self.addCleanup(hook.serve)
+            hook.serve(variables={
+                "LOCK_MODE": "etcd", "QUEUE_MODE": "etcd", "ETCD_ADDRESSES": self.cluster.control_plane.etcd_address,
+                "ETCD_TIMEOUT": "30s", "KEY_PREFIX": f"{hook.name}/"})
+            self.fixture.wait_for(hook)
+        annotations = guards((LOCK, SEMAPHORE), self.unique("key"))
+        self.assertIn("spec.restartPolicy: Unsupported value", self.refusal(pod("retried", annotations, restartPolicy="Soon")))
+        self.run_pod(self.create(pod("retried", annotations)))

@@ -1,0 +1,154 @@
+import Coordination
+import Core
+import JSON
+import Kubernetes
+import Logging
+import PodContract
+import PodInjection
+import TestSupport
+import Testing
+
+@testable import HookTestSupport
+@testable import HookWebhook
+
+/// A later admission step can refuse a Pod that has a claim, and the webhook is not told.
+@Suite struct RefusedPodTests {
+  private struct NoResponse: Error {}
+
+  private let time = ManualTime(unixSeconds: Example.today, mode: .skipping())
+  private let locks: ScriptedStore
+  private let permits: PermitAdmissionFixture
+  /// The number of lists of Pods.
+  private let requests = Observed(0)
+
+  init() {
+    locks = ScriptedStore(time: time)
+    permits = PermitAdmissionFixture(time: time)
+  }
+
+  /// - Parameter find: Returns the IDs that Pods have, given those that were asked for.
+  private func hook(
+    _ kind: ResourceKind, find: @escaping @Sendable ([String]) async throws -> [String]
+  ) -> PodAdmission {
+    var hook = permits.hook
+    if kind == .lock {
+      hook = PodAdmission(
+        identity: .exactlyOne(variant: nil), template: AdmissionFixture.template,
+        claims: LockClaimProvider(store: locks, claimTTL: .seconds(120), time: time))
+    }
+    hook.time = time
+    hook.claimCollector = OrphanedClaimCollector(
+      hook.claims, claimTTL: .seconds(120),
+      findPods: { _, ids, _ in
+        requests.update { $0 += 1 }
+        return Set(try await find(ids))
+      }, metrics: ReaperMetrics(), time: time,
+      logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+    return hook
+  }
+
+  private func create(
+    _ hook: PodAdmission, name: String? = nil, policy: JSONValue = "deny", isDryRun: Bool = false,
+    within timeLimit: Duration = .milliseconds(4500)
+  ) async throws -> PodAdmission.Verdict {
+    let pod =
+      hook.claims is LockClaimProvider
+      ? Pods.pod(name: name, annotations: ["policy": policy])
+      : Pods.permitPod(name: name, length: "1", annotations: ["policy": policy])
+    let request = try Reviews.request(Reviews.creation(of: pod, ["dryRun": .bool(isDryRun)]))
+    return await hook.review(request, deadline: time.now + timeLimit)
+  }
+
+  private func claims(_ hook: PodAdmission) async throws -> [Token?] {
+    try await hook.claims.pendingClaims(Example.key, deadline: time.now + .seconds(1)).map(\.key)
+  }
+
+  @Test(arguments: [ResourceKind.lock, .permit], ["deny", "wait"] as [JSONValue])
+  func everyRetryGetsTheClaim(kind: ResourceKind, policy: JSONValue) async throws {
+    let hook = hook(kind) { _ in [] }
+    var tokens: Set<Token?> = []
+    for name in ["app-0", "app-0", nil, nil, "other"] {
+      let verdict = try await create(hook, name: name, policy: policy)
+      #expect(verdict.outcome == .granted)
+      #expect(try await claims(hook) == [verdict.claim])
+      tokens.insert(verdict.claim)
+    }
+    #expect(tokens.count == 5)
+  }
+
+  @Test(arguments: [ResourceKind.lock, .permit])
+  func onlyANewClaimIsWaitedFor(kind: ResourceKind) async throws {
+    let hook = hook(kind) { _ in [] }
+    let start = time.now
+    for _ in 1...2 { #expect(try await create(hook).outcome == .granted) }
+    #expect(time.now == start + .seconds(2))
+    time.advance(by: .seconds(3))
+    #expect(try await create(hook).outcome == .granted)
+    #expect(time.now == start + .seconds(5))
+  }
+
+  @Test(arguments: [ResourceKind.lock, .permit])
+  func aPodThatIsBeingCreatedKeepsItsClaim(kind: ResourceKind) async throws {
+    let storedAt = time.now + .seconds(2)
+    let hook = hook(kind) { time.now < storedAt ? [] : $0 }
+    let first = try await create(hook)
+    #expect(try await create(hook).response.denial != nil)
+    #expect(try await claims(hook) == [first.claim])
+    let count = requests.current
+    #expect(try await create(hook).response.denial != nil)
+    #expect(requests.current == count)
+  }
+
+  /// As if the Pod were force-deleted, and its sidecar started all the same.
+  @Test(arguments: [ResourceKind.lock, .permit])
+  func aClaimThatIsBoundDuringTheCheckIsKept(kind: ResourceKind) async throws {
+    let claim = Observed<Token?>(nil)
+    let hook = hook(kind) { _ in
+      let token = try #require(claim.current)
+      let holder = Holder(pod: "app-0", podUID: "uid-0", since: Example.today)
+      if kind == .lock {
+        _ = try await locks.memory.extend(
+          Example.key, .init(token: token), as: holder, ttl: .seconds(60), deadline: .zero)
+      } else {
+        _ = try await permits.queue.memory.heartbeat(
+          Example.key, token: token, as: holder, deadline: .zero)
+      }
+      return []
+    }
+    let first = try await create(hook)
+    claim.update { $0 = first.claim }
+    #expect(try await create(hook).response.denial?.message.contains("Pod app-0") == true)
+  }
+
+  @Test(arguments: [ResourceKind.lock, .permit])
+  func aDryRunIsAdmittedAndReleasesNothing(kind: ResourceKind) async throws {
+    let hook = hook(kind) { _ in [] }
+    let first = try await create(hook)
+    #expect(try await create(hook, isDryRun: true).outcome == .dryRun)
+    #expect(try await claims(hook) == [first.claim])
+  }
+
+  @Test func aClaimIsKeptIfPodsCannotBeListed() async throws {
+    let hook = hook(.lock) { _ in throw NoResponse() }
+    let first = try await create(hook)
+    time.advance(by: .seconds(10))
+    #expect(try await create(hook).outcome == .taken)
+    #expect(try await create(hook, policy: "wait").outcome == .waiting)
+    #expect(try await claims(hook) == [first.claim])
+  }
+
+  @Test func aClaimIsKeptIfThereIsNoTimeToWait() async throws {
+    let hook = hook(.lock) { _ in [] }
+    let first = try await create(hook)
+    #expect(try await create(hook, within: .milliseconds(2500)).outcome == .taken)
+    #expect(try await claims(hook) == [first.claim])
+    #expect(time.pauses == [])
+  }
+
+  @Test func aBoundLockCausesNoAPIRequest() async throws {
+    let holder = Holder(pod: "other", podUID: "other-uid", since: 0)
+    _ = try await locks.memory.acquire(Example.key, as: holder, ttl: .seconds(60), deadline: .zero)
+    #expect(try await create(hook(.lock) { _ in [] }).outcome == .taken)
+    #expect(requests.current == 0)
+  }
+}
