@@ -51,6 +51,7 @@ nav:
       - cluster/manifests/README.md
       - docs/how-to/upgrade.md
       - docs/how-to/stores.md
+      - docs/how-to/namespace-policies.md
       - docs/how-to/certificates.md
       - docs/how-to/monitoring.md
       - docs/how-to/llm-providers.md

@@ -308,6 +308,8 @@ class Installation(unittest.TestCase):
             (("create", "secrets", HOOK), ("list", "secrets", HOOK)),
             (("patch", webhooks, "", HOOK), ("patch", webhooks, "", SEMAPHORE)),
             (("create", "tokenreviews.authentication.k8s.io"), ("create", "pods", "default")),
+            (("watch", "limitranges"), ("update", "limitranges", "default")),
+            (("watch", "resourcequotas"), ("update", "resourcequotas", "default")),
             # Policies limit this to the Pods of dead nodes. Tests/Hooks/Rights checks them.
             (("delete", "pods", "default"), ("deletecollection", "pods", "default")),
         ):

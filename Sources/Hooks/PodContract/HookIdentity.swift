@@ -137,6 +137,11 @@ package final class HookIdentity: Sendable {
 
   private static let hooks = [exactlyOne(variant: nil), atLeastSemaphore(variant: nil)]
 
+  /// Whether an annotation is the one that opts in to either hook, in any variant.
+  package static func isGuardAnnotation(_ name: String) -> Bool {
+    hooks.contains { name.hasSuffix($0.guardAnnotation) }
+  }
+
   /// Whether a container has the name of either hook's sidecar, in any variant.
   package static func isSidecarName(_ name: String) -> Bool {
     hooks.contains { name == $0.containerName || name.hasPrefix($0.containerName + "-") }

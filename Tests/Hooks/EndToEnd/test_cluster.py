@@ -5,6 +5,7 @@ import unittest
 import bare_pods
 import holder_label
 import leases
+import namespace_policies
 import other_webhooks
 import outages
 import private_images
@@ -18,8 +19,8 @@ import workloads
 # The later ones restart the webhooks, which forget their claims.
 # Uninstall is first, because it needs a cluster without guarded Pods.
 CASES = (uninstall.Uninstall, stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
-         other_webhooks.OtherWebhooks, rollouts.Rollouts, leases.Leases, refused_pods.RefusedPods,
-         stopped_pods.ExpiredClaim, refused_pods.RefusedPodsOnEtcd, private_images.PrivateImages,
+         other_webhooks.OtherWebhooks, rollouts.Rollouts, leases.Leases, namespace_policies.NamespacePolicies,
+         refused_pods.RefusedPods, stopped_pods.ExpiredClaim, refused_pods.RefusedPodsOnEtcd, private_images.PrivateImages,
          holder_label.HolderLabel, outages.Outages)
 
 

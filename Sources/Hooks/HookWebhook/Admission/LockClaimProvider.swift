@@ -68,7 +68,8 @@ package struct LockClaimProvider: ClaimProvider {
     return [record.token: holder]
   }
 
-  package func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws -> Bool {
+  package func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws -> Bool
+  {
     try await store.release(key, token: token, podUID: nil, deadline: deadline)
   }
 

@@ -81,7 +81,8 @@ package struct PermitClaimProvider: ClaimProvider {
     return claims
   }
 
-  package func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws -> Bool {
+  package func release(_ key: NamespacedKey, token: Token, deadline: Duration) async throws -> Bool
+  {
     try await semaphore.store.release(key, token: token, podUID: nil, deadline: deadline)
   }
 

@@ -37,6 +37,8 @@ struct PodAdmission: Sendable {
   var canLabelHolders = false
   /// Knows how sidecars reach the store API; `nil` unless the store is Leases.
   var storeRoutes: StoreRouteMonitor?
+  /// Returns the LimitRanges and ResourceQuotas of a namespace.
+  var resourcePolicies: @Sendable (_ namespace: String) -> [ResourcePolicy] = { _ in [] }
   /// The clock of the deadlines.
   var time: any TimeSource = SystemTime()
 
@@ -111,6 +113,8 @@ struct PodAdmission: Sendable {
   private func plan(
     _ pod: PodManifest, _ annotations: PodAnnotations, namespace: String, deadline: Duration
   ) async throws -> PodPlan {
+    var template = template
+    template.resourcePolicies = resourcePolicies(namespace)
     let planner = PodPlanner(
       identity: identity, template: template, canLabelHolders: canLabelHolders, pod: pod,
       annotations: annotations)

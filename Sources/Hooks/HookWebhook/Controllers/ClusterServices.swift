@@ -4,13 +4,15 @@ import Core
 import Kubernetes
 import Logging
 import PodContract
+import PodInjection
 import ServiceLifecycle
 import StoreAccess
 
 /// The reaper's services, which use the Kubernetes API to release locks and permits that Pods left
-/// behind.
+/// behind, and the caches of the namespaces' resource policies.
 struct ClusterServices: Sendable {
   let claimCollector: OrphanedClaimCollector
+  let policyCaches: [ResourcePolicyCache]
   /// Everything that must run.
   let services: [any Service]
 
@@ -46,6 +48,14 @@ struct ClusterServices: Sendable {
       findPods: { namespace, ids, timeout in
         try await admissionClient.podLabels(label, among: ids, in: namespace, timeout: timeout)
       }, metrics: metrics, time: time, logger: logger)
-    services = [reaper, claimCollector]
+    policyCaches = [
+      ResourcePolicyCache("LimitRanges", client: admissionClient, time: time, logger: logger) {
+        try ResourcePolicy(limitRange: $0)
+      },
+      ResourcePolicyCache("ResourceQuotas", client: admissionClient, time: time, logger: logger) {
+        try ResourcePolicy(quota: $0)
+      },
+    ]
+    services = [reaper, claimCollector] + policyCaches
   }
 }

@@ -16,7 +16,9 @@ import Synchronization
 final class OrphanedClaimCollector: Service {
   /// Returns those of the tokens' public IDs that a Pod in the namespace has, with a consistent read.
   typealias FindPods =
-    @Sendable (_ namespace: String, _ ids: [String], _ timeout: Duration) async throws -> Set<String>
+    @Sendable (_ namespace: String, _ ids: [String], _ timeout: Duration) async throws -> Set<
+      String
+    >
 
   private struct Claim: Sendable {
     let key: NamespacedKey
@@ -192,6 +194,7 @@ final class OrphanedClaimCollector: Service {
 
   private func didFail(_ key: NamespacedKey, _ error: any Error) {
     logger.info(
-      "could not check whether a claim has a Pod", metadata: ["key": "\(key)", "reason": "\(error)"])
+      "could not check whether a claim has a Pod",
+      metadata: ["key": "\(key)", "reason": "\(error)"])
   }
 }

@@ -50,7 +50,7 @@ struct InjectionOptions: ParsableArguments, Sendable {
     "sidecar-cpu-limit", .quantity,
     help: """
       The sidecar's CPU limit, and in a Guaranteed Pod its request too (default: \
-      \(defaults.guaranteedCPU) in a Guaranteed Pod, otherwise none).
+      \(defaults.defaultCPULimit) if all containers have a CPU limit, otherwise none).
       """)
   private var cpuLimit: String?
 
@@ -72,7 +72,7 @@ struct InjectionOptions: ParsableArguments, Sendable {
     for (resource, request, limit) in [
       ("memory", memoryRequest, memoryLimit), ("cpu", cpuRequest, cpuLimit),
     ] {
-      guard let limit, Self.amount(request) > Self.amount(limit) else { continue }
+      guard let limit, Quantity.value(request) > Quantity.value(limit) else { continue }
       OptionContext.reject(
         "sidecar-\(resource)-request", value: request,
         allowed: "at most --sidecar-\(resource)-limit, \(limit)")
@@ -119,15 +119,6 @@ struct InjectionOptions: ParsableArguments, Sendable {
       let bytes = try? SmallFile.read(path, limit: 16 << 10), !bytes.isEmpty
     else { return nil }
     return String(decoding: bytes, as: UTF8.self)
-  }
-
-  /// The numeric value of a valid quantity.
-  private static func amount(_ quantity: String) -> Double {
-    let factors = [
-      "m": 1e-3, "k": 1e3, "M": 1e6, "G": 1e9, "Ki": 1024, "Mi": 1_048_576, "Gi": 1_073_741_824,
-    ]
-    let number = quantity.prefix { !$0.isLetter }
-    return (Double(number) ?? 0) * (factors[String(quantity.dropFirst(number.count))] ?? 1)
   }
 }
 

@@ -79,7 +79,10 @@ package struct WebhookProcess {
     let admission = PodAdmission(
       identity: identity, template: template, claims: claims,
       claimCollector: reaper?.claimCollector, images: images, canLabelHolders: reaper != nil,
-      storeRoutes: api?.monitor)
+      storeRoutes: api?.monitor,
+      resourcePolicies: { namespace in
+        reaper?.policyCaches.flatMap { $0.policies(in: namespace) } ?? []
+      })
 
     let storeChecks =
       api.map { [$0.monitor.healthCheck] } ?? stores.map { storeCheck($0, time).healthCheck }

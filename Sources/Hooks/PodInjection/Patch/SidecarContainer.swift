@@ -14,7 +14,6 @@ struct SidecarContainer {
   let lockID: String
   /// The probe port; `nil` for a `hostNetwork` Pod, whose sidecar listens on a Unix socket.
   let port: Int?
-  let resources: SidecarResources
   /// The Pod's termination grace period in seconds.
   let gracePeriod: Int
 
@@ -57,9 +56,9 @@ struct SidecarContainer {
     container.field("name", name)
     container.field("image", template.image)
     if let policy = template.imagePullPolicy { container.field("imagePullPolicy", policy) }
-    container.object("resources") { resources.write(to: &$0) }
+    container.object("resources") { plan.resources.write(to: &$0) }
     container.key("securityContext")
-    Self.securityContext.write(to: &container)
+    plan.security.context.write(to: &container)
     container.key("volumeMounts")
     JSONValue.array(mounts).write(to: &container)
   }
@@ -162,16 +161,4 @@ struct SidecarContainer {
       return variable.encoded
     }
   }()
-
-  /// Complies with the "restricted" Pod Security Standard.
-  private static let securityContext: JSONValue = [
-    "allowPrivilegeEscalation": false,
-    "capabilities": ["drop": ["ALL"]],
-    "privileged": false,
-    "readOnlyRootFilesystem": true,
-    "runAsGroup": 65532,
-    "runAsNonRoot": true,
-    "runAsUser": 65532,
-    "seccompProfile": ["type": "RuntimeDefault"],
-  ]
 }

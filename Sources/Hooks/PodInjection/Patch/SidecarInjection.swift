@@ -88,7 +88,6 @@ package struct SidecarInjection {
     SidecarContainer(
       identity: identity, template: template, plan: plan, grant: grant,
       lockID: grant.token.publicID, port: port,
-      resources: try SidecarResources(template, pod: pod, containers: others),
       gracePeriod: try gracePeriod())
   }
 
@@ -106,6 +105,9 @@ package struct SidecarInjection {
     let port = existing.settings?.probeAddress?.port
     var patch = JSONPatch()
     try writeSurroundings(probePort: port, to: &patch)
+    for container in [existing] + pod.containers(named: identity.installerName) {
+      try refit(container, in: &patch)
+    }
     let preStop = try existing.node.field("lifecycle", "preStop", "exec")?.strings("command") ?? []
     var stale = preStop.contains("terminating") == plan.announcesTermination ? [] : ["lifecycle"]
     if try !hasPlannedGate(existing, hasClaim: grant.hasClaim) { stale.append("startupProbe") }
@@ -121,6 +123,18 @@ package struct SidecarInjection {
       }
     }
     return patch
+  }
+
+  /// Follows the resources and the user that other webhooks have given to the application.
+  private func refit(_ own: PodManifest.Container, in patch: inout JSONPatch) throws(JSONError) {
+    if try !plan.resources.accepts(own) {
+      patch.add(own.pointer(["resources"])) { $0.object(plan.resources.write) }
+    }
+    if let user = plan.security.user, let context = try own.node.field("securityContext"),
+      try context.field("runAsUser") == nil
+    {
+      patch.add(own.pointer(["securityContext", "runAsUser"]), JSONValue.number(String(user)).write)
+    }
   }
 
   /// Whether an existing sidecar has the place, the installer and the prerequisites that the plan
@@ -173,6 +187,7 @@ package struct SidecarInjection {
       outboundRanges: template.apiServerRange.map { [$0] } ?? []
     ).write(to: &patch)
     try writeVolumes(to: &patch)
+    plan.resources.writePodLevel(to: &patch)
     // A copy of the holder must not receive its traffic.
     if try pod.labels?.field(identity.holderLabel) != nil {
       patch.remove(JSONPointer("metadata", "labels", identity.holderLabel))

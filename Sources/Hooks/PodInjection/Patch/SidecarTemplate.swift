@@ -24,10 +24,12 @@ package struct SidecarTemplate: Sendable {
   /// A Kubernetes quantity, like the other requests and limits.
   package var cpuRequest = "10m"
   package var cpuLimit: String?
-  /// The CPU request and limit in a Guaranteed Pod, unless `cpuLimit` is set.
-  package var guaranteedCPU = "250m"
+  /// The CPU limit in a Pod whose containers all have one, unless `cpuLimit` is set.
+  package var defaultCPULimit = "250m"
   package var memoryRequest = "32Mi"
   package var memoryLimit = "32Mi"
+  /// The LimitRanges and ResourceQuotas of the Pod's namespace. They are set for each admission.
+  package var resourcePolicies: [ResourcePolicy] = []
   /// The name of a Secret in the Pod's namespace that contains the store's credentials.
   package var secret: String?
   /// Whether the store requires credentials or certificates, and therefore a Secret.

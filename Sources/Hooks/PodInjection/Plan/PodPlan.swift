@@ -14,6 +14,8 @@ package struct PodPlan {
   var prerequisites: [String] = []
   /// The sidecar's `/etc/resolv.conf`; `nil` uses the Pod's.
   var resolverConfiguration: String?
+  var resources = SidecarResources()
+  var security = SidecarSecurity()
   /// Admission warnings for the user.
   package internal(set) var warnings: [String] = []
 

@@ -65,6 +65,7 @@ package struct PodPlanner {
     plan.warnings +=
       try checkStaleDigests(plan) + capabilityWarnings(plan) + completionWarnings(plan)
     try planDNS(&plan)
+    try fitNamespace(&plan)
     return plan
   }
 
@@ -331,6 +332,17 @@ package struct PodPlanner {
         + "\(names.count == 1 ? "exits" : "exit"): use a native sidecar "
         + "(an init container with restartPolicy: Always)"
     ]
+  }
+
+  // MARK: - The namespace's policies
+
+  /// Gives the sidecar resources and a user that the Pod's namespace accepts.
+  private func fitNamespace(_ plan: inout PodPlan) throws {
+    plan.resources = try SidecarResources(
+      template, pod: pod, containers: plan.containers.map(\.container))
+    plan.warnings += plan.resources.warnings
+    let application = plan.containers.first { $0.isSupervised && $0.container.list == .containers }
+    plan.security = try SidecarSecurity(pod: pod, application: application?.container)
   }
 
   // MARK: - DNS

@@ -5,7 +5,7 @@ import Testing
 @testable import HookWebhook
 @testable import PodInjection
 
-/// The sidecar must not take a Pod out of the Guaranteed class.
+/// The sidecar must not change a Pod's QoS class.
 @Suite struct QualityOfServiceTests {
   private static let guaranteed: JSONValue = [
     "limits": ["cpu": "1", "memory": "1Gi"], "requests": ["cpu": "1", "memory": "1Gi"],
@@ -40,15 +40,30 @@ import Testing
     #expect(try await resources(spec(limits)) == Self.limited)
   }
 
+  @Test(arguments: [nil, [:]] as [JSONValue?])
+  func bestEffortStaysBestEffort(resources given: JSONValue?) async throws {
+    #expect(try await resources(spec(given)) == ["requests": [:], "limits": [:]])
+    #expect(try await resources(spec(Self.guaranteed, given)) == Self.ordinary)
+  }
+
   @Test(
-    arguments: [
-      nil, [:], ["limits": ["cpu": "1", "memory": "1Gi"], "requests": ["cpu": "500m"]],
-      ["limits": ["memory": "1Gi"]], ["requests": ["cpu": "1", "memory": "1Gi"]],
-      ["limits": ["cpu": "1"], "requests": ["cpu": "1"]],
-    ] as [JSONValue?])
-  func otherPodsGetTheConfiguredResources(resources given: JSONValue?) async throws {
+    arguments: [["limits": ["memory": "1Gi"]], ["requests": ["cpu": "1", "memory": "1Gi"]]]
+      as [JSONValue])
+  func otherPodsGetTheConfiguredResources(resources given: JSONValue) async throws {
     #expect(try await resources(spec(given)) == Self.ordinary)
     #expect(try await resources(spec(Self.guaranteed, given)) == Self.ordinary)
+  }
+
+  @Test(
+    arguments: [
+      ["limits": ["cpu": "1", "memory": "1Gi"], "requests": ["cpu": "500m"]],
+      ["limits": ["cpu": "1"], "requests": ["cpu": "1"]],
+    ] as [JSONValue])
+  func sidecarHasACPULimitIfAllContainersDo(resources given: JSONValue) async throws {
+    var expected = Self.ordinary
+    expected["limits"]?["cpu"] = "250m"
+    #expect(try await resources(spec(given)) == expected)
+    #expect(try await resources(spec(Self.guaranteed, given)) == expected)
   }
 
   @Test func initContainersCount() async throws {
@@ -65,7 +80,7 @@ import Testing
     spec["resources"] = Self.guaranteed
     #expect(try await resources(spec) == ["requests": [:], "limits": [:]])
     spec["resources"] = ["limits": ["memory": "1Gi"]]
-    #expect(try await resources(spec) == ["requests": ["cpu": "10m"], "limits": [:]])
+    #expect(try await resources(spec) == ["requests": ["cpu": "10m"], "limits": ["cpu": "250m"]])
   }
 
   @Test func differentRequestsAndLimitsAreMadeEqual() async throws {
@@ -80,7 +95,7 @@ import Testing
   }
 
   @Test func configuredResourcesAreUsedOtherwise() async throws {
-    let found = try await resources(spec(nil)) {
+    let found = try await resources(spec(["requests": ["cpu": "1"]])) {
       $0.cpuRequest = "5m"
       $0.cpuLimit = "50m"
       $0.memoryRequest = "16Mi"

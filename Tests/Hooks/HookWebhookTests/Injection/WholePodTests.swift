@@ -11,7 +11,7 @@ import Testing
 @Suite struct WholePodTests {
   static let storeArguments = ["--redis-addresses", "r:1"]
 
-  /// A native sidecar as Kubernetes sees it.
+  /// A native sidecar of a BestEffort Pod, as Kubernetes sees it.
   static func sidecar(
     _ token: Token, of identity: HookIdentity = .exactlyOne(variant: nil), port: Int = 65531,
     key: String = "demo/k", terms: [String] = ["--expiration-seconds", "60"], grace: Int = 30
@@ -26,7 +26,7 @@ import Testing
           {"name": "POD_NAMESPACE",
             "valueFrom": {"fieldRef": {"fieldPath": "metadata.namespace"}}},
           {"name": "NODE_NAME", "valueFrom": {"fieldRef": {"fieldPath": "spec.nodeName"}}}],
-        "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"memory": "32Mi"}},
+        "resources": {"requests": {}, "limits": {}},
         "restartPolicy": "Always",
         "lifecycle": {"postStart": {"exec": {
           "command": ["/pod-supervisor", "install", "\(directory)"]}}},
@@ -37,7 +37,7 @@ import Testing
             "readOnly": true}],
         "securityContext": {"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]},
           "privileged": false, "readOnlyRootFilesystem": true, "runAsGroup": 65532,
-          "runAsNonRoot": true, "runAsUser": 65532, "seccompProfile": {"type": "RuntimeDefault"}}}
+          "runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}}}
         """)
     let options = [
       "--termination-grace-period-seconds", "\(grace)", "--probe-address", ":\(port)",
@@ -111,9 +111,11 @@ import Testing
     addMetadata(
       &expected, after.token, resolved: ["mesh": "example.test/mesh:1", "web": "nginx:1.27"])
     for name in ["migrate", "mesh", "web"] { Self.supervise(name, in: &expected) }
-    expected.insertContainer(
-      try Self.sidecar(after.token, key: "demo/singleton-web", grace: 45), in: "initContainers",
-      first: true)
+    var sidecar = try Self.sidecar(after.token, key: "demo/singleton-web", grace: 45)
+    sidecar["resources"] = [
+      "requests": ["cpu": "10m", "memory": "32Mi"], "limits": ["memory": "32Mi"],
+    ]
+    expected.insertContainer(sidecar, in: "initContainers", first: true)
     #expect(after.pod.differences(from: expected) == [])
     #expect(after.verdict.pod == "singleton-web-56bd5d6bd6-…")
   }

@@ -85,7 +85,7 @@ import Testing
       template.usesNativeSidecar && template.position == .first)
     #expect(template.probePort == 65531 && template.secret == nil)
     #expect(template.cpuRequest == "10m" && template.cpuLimit == nil)
-    #expect(template.guaranteedCPU == "250m")
+    #expect(template.defaultCPULimit == "250m")
     #expect(template.memoryRequest == "32Mi" && template.memoryLimit == "32Mi")
     #expect(
       template.storeArguments == ["--lock-mode", "redlock", "--redis-addresses", "127.0.0.1:6379"])

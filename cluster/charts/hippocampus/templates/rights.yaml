@@ -29,6 +29,10 @@ rules:
     resources: [nodes]
     verbs: [list, watch]
   {{- end }}
+  # Sidecars are sized to fit their namespaces.
+  - apiGroups: [""]
+    resources: [limitranges, resourcequotas]
+    verbs: [list, watch]
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]

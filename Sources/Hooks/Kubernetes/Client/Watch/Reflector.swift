@@ -1,6 +1,6 @@
 package import Core
 import HTTPClient
-import JSON
+package import JSON
 package import Logging
 import NIOCore
 
@@ -17,6 +17,27 @@ extension Reflector<KubernetesPod> {
       client: client, selector: selector, resource: "Pods", time: time, logger: logger,
       decode: { node throws(KubernetesError) in try KubernetesPod(decoding: node) },
       onFailure: onFailure)
+  }
+}
+
+extension Reflector {
+  /// Creates a watch of all objects of a kind in the core API group.
+  ///
+  /// - Parameter kind: The plural of the kind, such as `LimitRanges`.
+  package init(
+    _ client: KubernetesClient, all kind: String, time: any TimeSource, logger: Logger,
+    decode: @escaping @Sendable (JSONNode) throws -> Object
+  ) {
+    self.init(
+      client: client, selector: ObjectSelector(path: "/api/v1/\(kind.lowercased())", label: ""),
+      resource: kind, time: time, logger: logger,
+      decode: { node throws(KubernetesError) in
+        do {
+          return try decode(node)
+        } catch {
+          throw KubernetesError(.malformed, "one of the \(kind) cannot be read: \(error)")
+        }
+      }, onFailure: {})
   }
 }
 
