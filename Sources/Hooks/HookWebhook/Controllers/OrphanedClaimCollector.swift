@@ -12,9 +12,10 @@ import Synchronization
 /// A Pod creation request ends within a minute. If a consistent list then shows no Pod with the
 /// claim's label, there will never be one. Each replica tracks only the claims that it granted.
 ///
-/// A Pod that such a claim would keep out does not wait that long. See ``makeRoom(in:isDryRun:deadline:)``.
+/// A Pod that such a claim would keep out does not wait that long. See
+/// ``makeRoom(in:isDryRun:deadline:)``.
 final class OrphanedClaimCollector: Service {
-  /// Returns those of the tokens' public IDs that a Pod in the namespace has, with a consistent read.
+  /// Returns those of the tokens' public IDs that Pods of a namespace have. It is a consistent read.
   typealias FindPods =
     @Sendable (_ namespace: String, _ ids: [String], _ timeout: Duration) async throws -> Set<
       String

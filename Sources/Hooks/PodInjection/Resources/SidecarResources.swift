@@ -2,8 +2,8 @@ import JSON
 import PodContract
 
 /// The sidecar's requests and limits in one Pod. They keep the Pod's
-/// [QoS class](https://kubernetes.io/docs/concepts/workloads/pods/pod-qos/), and fit the LimitRanges
-/// and ResourceQuotas of its namespace.
+/// [QoS class](https://kubernetes.io/docs/concepts/workloads/pods/pod-qos/), and fit the
+/// LimitRanges and ResourceQuotas of its namespace.
 ///
 /// The sidecar declares each value that all of the application's containers declare, because
 /// something may require it.
