@@ -15,30 +15,36 @@ package struct ResolvedImage: Sendable {
 ///
 /// A digest is read once. A tag is checked on every call with one `HEAD` request, so a Pod that is
 /// created just after a push gets the new image. If the registry is unavailable, the tag's last
-/// known image is returned. Results are never shared between different credentials.
+/// known image is returned. Results are never shared between tenants or credentials.
 package final class ImageResolver: Sendable {
   private struct Key: Hashable {
+    let tenant: String
     let image: String
     let scopes: [ContentDigest]
   }
 
   /// A look-up in progress.
   private struct Flight {
-    let tenant: String
     let started = ContinuousClock.now
     let task: SharedTask<Result<ResolvedImage, RegistryError>>
   }
 
-  /// Bound the memory for responses. One tenant's slow registry cannot block the others.
-  private static let maximumFlights = (total: 32, perTenant: 16)
+  /// Bounds the memory for responses.
+  private static let maximumRunningFlights = 32
+  /// The most look-ups of one tenant that run or wait.
+  static let maximumFlightsPerTenant = 512
   private static let flightTimeout = Duration.seconds(30)
+  private static let tooManyFlights = RegistryError(
+    .timeout, "the namespace has too many image lookups in progress, but a retry may succeed")
 
   private let transport: RegistryTransport
   private let caches = RepositoryClient.Caches()
-  private let images = BoundedCache<Key, ResolvedImage>(capacity: 256)
+  private let images = BoundedCache<Key, ResolvedImage>(capacity: 512, owner: { $0.tenant })
   /// The latest failure of each image, which a caller that timed out would otherwise never see.
   private let failures = BoundedCache<Key, String>(capacity: 64, lifetime: .seconds(1200))
   private let flights = Mutex<[Key: Flight]>([:])
+  private let share = FairShare(
+    "image lookups", slots: maximumRunningFlights, waitingPerKey: maximumFlightsPerTenant)
 
   package init(_ settings: RegistrySettings, eventLoop: any EventLoop) {
     transport = RegistryTransport(settings, eventLoop: eventLoop)
@@ -49,16 +55,16 @@ package final class ImageResolver: Sendable {
   /// - Parameters:
   ///   - image: The image to read.
   ///   - keyring: The passwords to try before anonymous access and the cloud identity.
-  ///   - tenant: Who asks, such as a namespace. Each has a limit on concurrent look-ups.
+  ///   - tenant: Who asks, such as a namespace. Tenants take turns.
   ///   - timeout: How long to wait. The look-up continues afterwards, so that a retry succeeds.
   package func resolve(
     _ image: ImageReference, keyring: RegistryKeyring, tenant: String, timeout: Duration
   ) async throws(RegistryError) -> ResolvedImage {
     let clients = clients(for: image, keyring: keyring)
-    let key = Key(image: "\(image)", scopes: clients.joined().map(\.scope))
+    let key = Key(tenant: tenant, image: "\(image)", scopes: clients.joined().map(\.scope))
     if image.digest != nil, let known = images[key] { return known }
     do throws(RegistryError) {
-      let flight = try flight(for: key, tenant: tenant) {
+      let flight = try flight(for: key) {
         try await self.read(image, from: clients, key: key)
       }
       // With a result to fall back on, later callers do not wait again for the same slow request.
@@ -97,27 +103,30 @@ package final class ImageResolver: Sendable {
 
   /// Joins the look-up for `key`, or starts it.
   private func flight(
-    for key: Key, tenant: String, _ read: @escaping @Sendable () async throws -> ResolvedImage
+    for key: Key, _ read: @escaping @Sendable () async throws -> ResolvedImage
   ) throws(RegistryError) -> Flight {
     let flight: Flight? = flights.withLock { flights in
       if let running = flights[key] { return running }
-      guard flights.count < Self.maximumFlights.total,
-        flights.values.count(where: { $0.tenant == tenant }) < Self.maximumFlights.perTenant
+      guard flights.keys.count(where: { $0.tenant == key.tenant }) < Self.maximumFlightsPerTenant
       else { return nil }
       let task = SharedTask<Result<ResolvedImage, RegistryError>> {
         defer { self.flights.withLock { $0[key] = nil } }
         do {
-          return .success(try await withDeadline(.now + Self.flightTimeout, read))
+          let deadline = SystemTime().now + Self.flightTimeout
+          let image = try await self.share.run(for: key.tenant, deadline: deadline) {
+            try await withDeadline(.now + Self.flightTimeout, read)
+          }
+          return .success(image)
+        } catch is FairShare.Throttled {
+          return .failure(Self.tooManyFlights)
         } catch {
           return .failure(RegistryError(error))
         }
       }
-      flights[key] = Flight(tenant: tenant, task: task)
+      flights[key] = Flight(task: task)
       return flights[key]
     }
-    guard let flight else {
-      throw RegistryError(.timeout, "too many image lookups are in progress")
-    }
+    guard let flight else { throw Self.tooManyFlights }
     return flight
   }
 

@@ -1,3 +1,4 @@
+import Coordination
 package import Kubernetes
 package import PodContract
 
@@ -6,11 +7,20 @@ package struct AdmittedPod: Sendable, Hashable {
   let reference: PodReference
   /// The only key that the Pod may use.
   let key: NamespacedKey
+  /// The longest TTL that it may request for a lock.
+  let maximumTTL: Duration
   /// The token that it presented, if the webhook issued that.
   var issuedToken: ServiceAccountToken?
 
-  package init(_ reference: PodReference, key: NamespacedKey) {
+  /// - Parameters:
+  ///   - reference: The Pod.
+  ///   - key: The key that it was admitted with.
+  ///   - expiration: The expiration that it was admitted with, in seconds, if that is known.
+  package init(_ reference: PodReference, key: NamespacedKey, expiration: Int? = nil) {
     self.reference = reference
     self.key = key
+    let seconds = min(max(expiration ?? .max, 1), LeaseStoreConfiguration.maximumExpiration)
+    // A sidecar adds what the store deducts for clock drift.
+    maximumTTL = .milliseconds(seconds * 100_000 / 99)
   }
 }

@@ -10,7 +10,7 @@ import Synchronization
 /// Authenticates sidecars with service account tokens.
 ///
 /// A sidecar starts with a token of its Pod's service account, which fails if that account is
-/// deleted. So it gets one of the webhook's *sidecar account*, whose audience names the Pod. With
+/// deleted. So it gets one of a *sidecar account* of the webhook, whose audience names the Pod. With
 /// locks, the API server accepts that token too, for `LockLease` renewals. Only an admission policy
 /// keeps it from changing every Lease, so each such token is tried against the policy first.
 package final class SidecarTokens: TokenAuthority {
@@ -21,7 +21,8 @@ package final class SidecarTokens: TokenAuthority {
     let service: String
     let lifetime: Duration
 
-    /// - Parameter service: The webhook's Service. The sidecar account is `<service>-sidecar`.
+    /// - Parameter service: The webhook's Service. The sidecar accounts' names start with
+    ///   `<service>-sidecar`.
     package init(identity: HookIdentity, namespace: String, service: String, lifetime: Duration) {
       self.identity = identity
       self.namespace = namespace
@@ -45,6 +46,9 @@ package final class SidecarTokens: TokenAuthority {
 
   /// How long a Pod that keeps sending an old token gets the same new one.
   private static let reissueInterval = Duration.seconds(10)
+  /// The number of sidecar accounts that the chart creates for locks. It is prime, because the low
+  /// bits of the hash depend only on the low bits of each byte.
+  private static let lockAccounts: UInt32 = 17
 
   private let settings: Settings
   private let client: KubernetesClient
@@ -98,8 +102,8 @@ package final class SidecarTokens: TokenAuthority {
     }
     // Any tenant can request any audience for its own service accounts.
     let parts = podAudience.dropFirst(prefix.count).split(separator: "/").map(String.init)
-    guard user.namespace == settings.namespace, user.serviceAccount == settings.account,
-      parts.count == 3,
+    guard user.namespace == settings.namespace, parts.count == 3,
+      user.serviceAccount == account(for: parts[0]),
       let pod = try await client.pod(.init(namespace: parts[0], name: parts[1], uid: parts[2]))
     else { return nil }
     var result = try admitted(pod)
@@ -107,14 +111,21 @@ package final class SidecarTokens: TokenAuthority {
     return result
   }
 
-  /// Reads the key from the sidecar's arguments, which cannot change. If another webhook has wrapped
-  /// them, the annotation is used.
+  /// Reads the key and the expiration from the sidecar's arguments, which cannot change. If another
+  /// webhook has wrapped them, the key comes from the annotation.
   private func admitted(_ pod: KubernetesPod) throws -> AdmittedPod? {
-    guard let arguments = try pod.arguments(ofContainer: settings.identity.containerName),
-      let key = try SidecarSettings(containerArguments: arguments)?.key.key
-        ?? pod.annotation(settings.identity.keyAnnotation)
-    else { return nil }
-    return AdmittedPod(pod.reference, key: .init(namespace: pod.reference.namespace, key: key))
+    guard let arguments = try pod.arguments(ofContainer: settings.identity.containerName) else {
+      return nil
+    }
+    let sidecar = SidecarSettings(containerArguments: arguments)
+    guard let key = try sidecar?.key.key ?? pod.annotation(settings.identity.keyAnnotation) else {
+      return nil
+    }
+    let expiration: Int? =
+      if case .lock(let terms)? = sidecar?.terms { terms.expirationSeconds } else { nil }
+    return AdmittedPod(
+      pod.reference, key: .init(namespace: pod.reference.namespace, key: key),
+      expiration: expiration)
   }
 
   // MARK: Issuing
@@ -169,7 +180,8 @@ package final class SidecarTokens: TokenAuthority {
     for pod: PodReference, apiAudiences: [String]
   ) async throws(KubernetesError) -> ServiceAccountToken? {
     let audience = "\(settings.serverName)/\(pod.namespace)/\(pod.name)/\(pod.uid)"
-    let token = try await requestToken(audiences: [audience] + apiAudiences)
+    let token = try await requestToken(
+      of: account(for: pod.namespace), audiences: [audience] + apiAudiences)
     guard !apiAudiences.isEmpty, let problem = try await locks?.policyProblem(for: token) else {
       return token
     }
@@ -177,11 +189,18 @@ package final class SidecarTokens: TokenAuthority {
     return nil
   }
 
+  /// The sidecar account of a tenant's namespace. API Priority and Fairness can tell direct renewals
+  /// apart only by their user, so namespaces are spread over several accounts.
+  private func account(for namespace: String) -> String {
+    guard locks != nil else { return settings.account }
+    return "\(settings.account)-\(FNV1a.hash32(namespace.utf8) % Self.lockAccounts)"
+  }
+
   private func requestToken(
-    audiences: [String]
+    of account: String, audiences: [String]
   ) async throws(KubernetesError) -> ServiceAccountToken {
     try await client.requestToken(
-      of: settings.account, in: settings.namespace, audiences: audiences,
+      of: account, in: settings.namespace, audiences: audiences,
       lifetime: settings.lifetime)
   }
 
@@ -195,7 +214,7 @@ package final class SidecarTokens: TokenAuthority {
       logger.info("token signing keys could not be read", metadata: ["reason": "\(error.message)"])
     }
     do throws(KubernetesError) {
-      let token = try await requestToken(audiences: [])
+      let token = try await requestToken(of: account(for: settings.namespace), audiences: [])
       guard let locks else { return update(Status(canIssue: true)) }
       let problem =
         token.id == nil

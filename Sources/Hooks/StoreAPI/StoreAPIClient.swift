@@ -139,7 +139,7 @@ package final class StoreAPIClient: Sendable {
     let response = try? StoreResponse(decoding: Array(body.readableBytesView))
     guard status == 200 else {
       if status == 401 { credentials.recordRejection() }
-      if status >= 500 { leaveReplica() }
+      if status >= 500 || status == 429 { leaveReplica() }
       throw failure(request.key, "returned \(status): \(response?.message ?? "no reason")")
     }
     if let received = response?.credentials { credentials.update(with: received) }

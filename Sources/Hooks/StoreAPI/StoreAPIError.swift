@@ -5,7 +5,7 @@ import NIOHTTP1
 struct StoreAPIError: Error, Sendable {
   /// The raw value is the `outcome` metric label.
   enum Kind: String, Sendable {
-    case invalid, unauthenticated, forbidden, unavailable
+    case invalid, unauthenticated, forbidden, throttled, unavailable
   }
 
   let kind: Kind
@@ -18,6 +18,10 @@ struct StoreAPIError: Error, Sendable {
 
   /// Keeps only the reasons, because the client wraps them in a `StoreError` of its own.
   init(_ error: StoreError) {
+    if case .namespaceFull = error.kind {
+      self.init(.throttled, "\(error)")
+      return
+    }
     let reasons = error.failures.map { "\($0.address): \($0.reason)" }
     self.init(.unavailable, reasons.isEmpty ? "\(error)" : reasons.joined(separator: "; "))
   }
@@ -27,6 +31,7 @@ struct StoreAPIError: Error, Sendable {
     case .invalid: .badRequest
     case .unauthenticated: .unauthorized
     case .forbidden: .forbidden
+    case .throttled: .tooManyRequests
     case .unavailable: .serviceUnavailable
     }
   }

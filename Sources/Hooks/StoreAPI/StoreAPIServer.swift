@@ -7,6 +7,7 @@ package import Logging
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import PodContract
 package import ServiceKit
 import ServiceLifecycle
 
@@ -29,11 +30,15 @@ package struct StoreAPIServer: Service {
   private let endpoint: StoreEndpoint
   private let time: any TimeSource
   private let logger: Logger
+  private let rateLimit: PodRateLimit
+  private let share: FairShare
 
-  /// - Parameter tokens: Its reviews are cached.
+  /// - Parameters:
+  ///   - tokens: Its reviews are cached.
+  ///   - share: Divides the store between namespaces. Renewals go first in each.
   package init(
     socket: ListenSocket, tls: @escaping HTTPServer.TLSHandlerFactory, endpoint: StoreEndpoint,
-    tokens: any TokenAuthority, time: any TimeSource, logger: Logger
+    tokens: any TokenAuthority, share: FairShare, time: any TimeSource, logger: Logger
   ) {
     self.socket = socket
     self.tls = tls
@@ -41,6 +46,8 @@ package struct StoreAPIServer: Service {
     self.time = time
     self.logger = logger
     self.tokens = tokens
+    self.share = share
+    rateLimit = PodRateLimit(time: time)
     authenticator = PodAuthenticator(
       time: time, namespace: { tokens.namespace(of: $0) }, review: { try await tokens.review($0) })
   }
@@ -77,6 +84,8 @@ package struct StoreAPIServer: Service {
       try await refuse(operation, error, exchange)
     } catch let error as StoreError {
       try await refuse(operation, StoreAPIError(error), exchange)
+    } catch let error as FairShare.Throttled {
+      try await refuse(operation, StoreAPIError(.throttled, error.description), exchange)
     }
   }
 
@@ -97,14 +106,21 @@ package struct StoreAPIServer: Service {
       }
       body += chunk.readableBytesView
     }
+    try rateLimit.countRequest(of: pod.reference.uid)
     let request = try StoreRequest(validating: body)
-    let credentials =
-      operation.isWatch
-      ? SidecarCredentials()
-      : await tokens.credentials(for: pod, deadline: start + request.timeLimit / 3)
-    let reply = try await endpoint.respond(
-      to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,
-      deadline: start + request.timeLimit)
+    let deadline = start + request.timeLimit
+    var credentials = SidecarCredentials()
+    let reply = try await share.run(
+      for: pod.key.namespace, isUrgent: operation.isRenewal, deadline: deadline
+    ) {
+      if !operation.isWatch {
+        let now = time.now
+        credentials = await tokens.credentials(for: pod, deadline: now + (deadline - now) / 3)
+      }
+      return try await endpoint.respond(
+        to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,
+        deadline: deadline)
+    }
     Self.count(operation, outcome: "ok")
     switch reply {
     case .body(var response):
@@ -153,6 +169,7 @@ package struct StoreAPIServer: Service {
   ) async throws {
     var head = HTTPServerResponseHead(status)
     head.add("content-type", "application/json")
+    if status == .tooManyRequests { head.add("retry-after", "1") }
     try await exchange.respond(head, ByteBuffer(bytes: response.encoded()))
   }
 

@@ -6,7 +6,8 @@ import PodContract
 /// Authorizes store API requests of authenticated Pods and runs them on a hook's store. This is the
 /// API's logic without HTTP.
 ///
-/// A Pod can use only the key that it was admitted with, and can act only under its own UID.
+/// A Pod can use only the key that it was admitted with, and can act only under its own UID. Its lock
+/// lasts no longer than the expiration that it was admitted with.
 package enum StoreEndpoint: Sendable {
   case locks(any LockHolderStore)
   case permits(any PermitHolderStore)
@@ -34,6 +35,16 @@ package enum StoreEndpoint: Sendable {
     var token: Token { get throws { try Self.require(request.token, "token") } }
     var waiter: Waiter { get throws { try Self.require(request.waiter, "waiter") } }
     var ttl: Duration { get throws { .milliseconds(try Self.require(request.ttl, "ttl")) } }
+    var lockTTL: Duration {
+      get throws {
+        // A shorter TTL cannot be granted instead, because the Pod relies on the one it requested.
+        guard try ttl <= caller.maximumTTL else {
+          throw StoreAPIError(
+            .forbidden, "this Pod's ttl can be at most \(caller.maximumTTL.inMilliseconds) ms")
+        }
+        return try ttl
+      }
+    }
     var length: Int { get throws { try Self.require(request.length, "length") } }
     var holder: Holder {
       get throws {
@@ -48,7 +59,7 @@ package enum StoreEndpoint: Sendable {
     switch (operation, self) {
     case (.acquire, .locks(let store)):
       switch try await store.acquire(
-        key, as: holder, ttl: ttl, waiter: request.waiter, deadline: deadline)
+        key, as: holder, ttl: lockTTL, waiter: request.waiter, deadline: deadline)
       {
       case .granted(let grant):
         response = .init(token: grant.token, fencingToken: grant.fencingToken)
@@ -57,7 +68,7 @@ package enum StoreEndpoint: Sendable {
     case (.extend, .locks(let store)):
       // The fencing token is always read from the store, so that a Pod cannot choose it.
       let reference = try LockGrant.Reference(token: token)
-      switch try await store.extend(key, reference, as: holder, ttl: ttl, deadline: deadline) {
+      switch try await store.extend(key, reference, as: holder, ttl: lockTTL, deadline: deadline) {
       case .extended(let grant):
         response = .init(token: grant.token, fencingToken: grant.fencingToken)
       case .notHeld(let owner): response.owner = owner.map { .init($0) }

@@ -27,5 +27,6 @@ enum StoreOperation: String, CaseIterable, Sendable {
   }
 
   var isWatch: Bool { self == .watchLockQueue || self == .watchPermitQueue }
+  var isRenewal: Bool { self == .extend || self == .heartbeat }
   var path: String { Self.prefix + rawValue }
 }

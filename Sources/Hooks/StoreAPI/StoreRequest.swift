@@ -9,9 +9,11 @@ struct StoreRequest: StoreMessage, Equatable {
   /// How long the response to a watch lasts.
   static let watchDuration = Duration.seconds(30)
 
+  /// With less, a client could make a healthy store look unavailable to everyone.
+  private static let minimumTimeout = Duration.seconds(1)
   private static let maximumTimeout = Duration.seconds(10)
-  /// More than the longest expiration plus the longest grace period.
-  private static let maximumTTL: Int64 = 70_000_000_000
+  /// The longest lifetime of a permit. Each Pod has a lower limit for its lock.
+  private static let maximumTTL: Int64 = 86_400_000
   /// Leaves room for the stores' arithmetic.
   private static let maximumArrival: UInt64 = 1 << 62
   private static let maximumHolderBytes = 1280
@@ -28,7 +30,8 @@ struct StoreRequest: StoreMessage, Equatable {
 
   /// How long the store may take.
   var timeLimit: Duration {
-    timeout.map { min(.milliseconds($0), Self.maximumTimeout) } ?? StoreAPIClient.attemptTimeout
+    guard let timeout else { return StoreAPIClient.attemptTimeout }
+    return min(max(.milliseconds(timeout), Self.minimumTimeout), Self.maximumTimeout)
   }
 }
 

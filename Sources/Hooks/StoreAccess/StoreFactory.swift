@@ -15,8 +15,11 @@ package struct StoreFactory: Sendable {
     "lock_store_errors_total": "Failed commands, by store server.",
     "lock_store_duration_seconds": "Command latency, by store server.",
   ]
-  /// Enough for a few hundred renewals of Leases per second on a slow API server.
-  private static let maximumLeaseConnections = 64
+  /// The most store operations that a webhook runs at once for admissions and sidecars. Half of
+  /// them are enough for a few hundred renewals of Leases per second on a slow API server.
+  package static let maximumTenantOperations = 64
+  /// Leaves connections for the webhook's own work, such as the watch and the reaper.
+  private static let maximumLeaseConnections = maximumTenantOperations + 32
 
   private let clientName: String
   private let cluster: ClusterAccess

@@ -1,7 +1,8 @@
 import Core
-import ImageRegistry
 import TestSupport
 import Testing
+
+@testable import ImageRegistry
 
 /// Behavior that `docker-registry` does not show: redirects, delays and invalid responses.
 @Suite struct StubRegistryTests {
@@ -69,7 +70,7 @@ import Testing
     }
   }
 
-  @Test func oneTenantCannotUseUpAllLookUps() async throws {
+  @Test func busyTenantsCannotUseUpAllLookUps() async throws {
     let isOpen = Observed(false)
     try await StubServer.with { request in
       if request.target.contains("slow") { try await isOpen.first { $0 ? () : nil } }
@@ -78,11 +79,39 @@ import Testing
       defer { isOpen.update { $0 = true } }
       let resolver = ImageResolver(listing: server.port)
       let name = "\(server.address)/app"
-      for tag in 1...16 { _ = try? await resolver.resolve("\(name):slow\(tag)", timeout: .zero) }
+      for (tenant, count) in [("default", ImageResolver.maximumFlightsPerTenant), ("second", 32)] {
+        for tag in 1...count {
+          _ = try? await resolver.resolve("\(name):slow\(tag)", tenant: tenant, timeout: .zero)
+        }
+      }
       await expectFailure(.timeout, "too many") { try await resolver.resolve(name) }
       let found = try await resolver.resolve(name, tenant: "other")
       #expect(found.digest == image.digest)
     }
+  }
+
+  @Test func aTenantsLookUpsWaitForTheirTurn() async throws {
+    try await StubServer.with { request in
+      image.reply(to: request)
+    } _: { server in
+      let resolver = ImageResolver(listing: server.port)
+      try await withThrowingDiscardingTaskGroup { group in
+        for tag in 1...50 {
+          group.addTask {
+            let found = try await resolver.resolve("\(server.address)/app:\(tag)")
+            #expect(found.digest == image.digest)
+          }
+        }
+      }
+    }
+  }
+
+  @Test func aFullCacheEvictsFromItsLargestOwner() {
+    let cache = BoundedCache<String, Int>(capacity: 3, owner: { String($0.prefix(1)) })
+    cache["a"] = 0
+    for number in 1...9 { cache["b\(number)"] = number }
+    #expect(cache["a"] == 0)
+    #expect((1...9).compactMap { cache["b\($0)"] }.count == 2)
   }
 
   @Test func retriesDoNotReadAManifestAgain() async throws {

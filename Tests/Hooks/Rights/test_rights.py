@@ -1,9 +1,11 @@
 """What the chart's service accounts can do on a real API server, and how a holder uses its right to renew."""
 
+import base64
 import contextlib
 import http.client
 import json
 import pathlib
+import socket
 import ssl
 import subprocess
 import sys
@@ -104,7 +106,7 @@ class Holder:
         return f"{LEASES}/{self.lease()['metadata']['name']}"
 
 
-class Renewals(unittest.TestCase):
+class WithWebhook(unittest.TestCase):
     def setUp(self):
         self.store_port = free_port()
         write_kubeconfig(folder / "kubeconfig", LOCK, token_of(LOCK, LOCK), {
@@ -115,7 +117,7 @@ class Renewals(unittest.TestCase):
     def wait_for_policy(self, is_enforced):
         cluster.request("POST", LEASES, {"metadata": {"name": "canary", "annotations": {
             "hippocampus.kaidotio.github.io/key": ""}}})
-        token = token_of(LOCK, f"{LOCK}-sidecar")
+        token = token_of(LOCK, f"{LOCK}-sidecar-0")
 
         def has_verdict():
             status, message = request(token, "PATCH", f"{LEASES}/canary?dryRun=All", LATER)
@@ -129,6 +131,8 @@ class Renewals(unittest.TestCase):
             f"--port={free_port()}", f"--store-port={self.store_port}", "--certDir", folder, *arguments], {})
         self.addCleanup(self.webhook.stop)
 
+
+class Renewals(WithWebhook):
     def test_a_holder_and_its_restarted_sidecar_renew_without_the_webhook(self):
         holder = Holder(self, "direct").start("lock acquired")
         self.assertEqual(self.webhook.metric("sidecar_tokens_available"), 1)
@@ -200,6 +204,71 @@ class Renewals(unittest.TestCase):
         self.assertEqual(request(holder.issued_token(), "PATCH", holder.lease_path(), LATER)[0], 401)
         self.assertEqual(self.webhook.metric("sidecar_tokens_available"), 0)
         self.assertIn("the admission policy for renewals is not enforced", self.webhook.output)
+
+
+class Tenants(WithWebhook):
+    """What a tenant can do with a valid token and its own client."""
+
+    def client(self, namespace, name, expiration=None):
+        """Creates a Pod, guarded if it has an expiration. Returns a function that calls the store API as that Pod."""
+        cluster.request("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
+        cluster.create(f"/api/v1/namespaces/{namespace}/serviceaccounts", {"metadata": {"name": name}})
+        sidecar = {"name": "exactly-one-pod-sidecar", "image": "sidecar",
+                   "args": ["sidecar", f"{namespace}/{name}", "token", "--expiration-seconds", str(expiration)]}
+        uid = cluster.create(f"/api/v1/namespaces/{namespace}/pods", pod(
+            name, hook_annotations(LOCK, name) if expiration else {}, serviceAccountName=name,
+            initContainers=[sidecar]))["metadata"]["uid"]
+        token = token_of(namespace, name, audiences=[SERVER_NAME], boundObjectRef={
+            "apiVersion": "v1", "kind": "Pod", "name": name, "uid": uid})
+        connection = self.enterContext(contextlib.closing(http.client.HTTPConnection(SERVER_NAME)))
+
+        def call(operation, key=name, **fields):
+            connection.sock = connection.sock or ssl.create_default_context(cadata=certificate).wrap_socket(
+                socket.create_connection(("127.0.0.1", self.store_port), TIMEOUT), server_hostname=SERVER_NAME)
+            body = {"key": f"{namespace}/{key}", "holder": {"pod": name, "podUID": uid, "since": 1}, "timeout": 10_000}
+            connection.request("POST", f"/v1/locks/{operation}", json.dumps(body | fields),
+                               {"Authorization": f"Bearer {token}"})
+            response = connection.getresponse()
+            return response.status, json.load(response)
+
+        return call
+
+    def test_a_pod_leaves_one_lease_behind_that_lasts_an_hour_at_most(self):
+        self.assertEqual(self.client("hoarder", "plain")("acquire", ttl=60_000)[0], 401)
+        for name, expiration, longest in (("short", 60, 60_606), ("long", 31_536_000, 3_636_363)):
+            call = self.client("hoarder", name, expiration)
+            self.assertEqual(call("acquire", key="another", ttl=1000)[0], 403)
+            self.assertEqual(call("acquire", ttl=70_000_000_000)[0], 400)
+            self.assertEqual(call("acquire", ttl=longest + 1),
+                             (403, {"message": f"this Pod's ttl can be at most {longest} ms"}))
+            token = call("acquire", ttl=longest)[1]["token"]
+            self.assertEqual(call("extend", token=token, ttl=longest + 1)[0], 403)
+            cluster.request("DELETE", f"/api/v1/namespaces/hoarder/pods/{name}", {"gracePeriodSeconds": 0})
+        left = {item["spec"]["holderIdentity"]: item["spec"]["leaseDurationSeconds"]
+                for item in cluster.request("GET", LEASES)[1]["items"]
+                if item["metadata"]["annotations"]["hippocampus.kaidotio.github.io/key"].startswith("hoarder/")}
+        self.assertEqual(left, {"hoarder/short": 60, "hoarder/long": 3636})
+
+    def test_a_pod_that_floods_is_throttled_and_others_are_not(self):
+        flooder, other = self.client("noisy", "flooder", 60), self.client("quiet", "other", 60)
+        # These requests count but need no API server, so even a busy machine sends them fast enough.
+        answers = (flooder("inspect", ttl=0) for _ in range(2000))
+        answer = next(answer for status, answer in answers if status == 429)
+        self.assertIn("try again", answer["message"])
+        self.assertIn("token", other("acquire", ttl=60_000)[1])
+        eventually(lambda: flooder("inspect")[0] == 200, "a retry succeeds")
+
+    def test_direct_renewals_of_namespaces_are_separate_flows(self):
+        schema = cluster.request("GET", f"/apis/flowcontrol.apiserver.k8s.io/v1/flowschemas/{LOCK}-sidecar")[1]
+        self.assertEqual(schema["spec"]["distinguisherMethod"], {"type": "ByUser"})
+        accounts = [subject["serviceAccount"]["name"] for subject in schema["spec"]["rules"][0]["subjects"]]
+        # These namespaces get the first and the last account.
+        for namespace, account in (("team-4", accounts[0]), ("team-0", accounts[-1])):
+            credentials = self.client(namespace, "holder", 60)("acquire", ttl=60_000)[1]["credentials"]
+            claims = json.loads(base64.urlsafe_b64decode(credentials["token"].split(".")[1] + "=="))
+            self.assertEqual(claims["sub"], f"system:serviceaccount:{LOCK}:{account}")
+            path = f"{LEASES}/{credentials['lease']['name']}?dryRun=All"
+            self.assertEqual(request(credentials["token"], "PATCH", path, LATER)[0], 200)
 
 
 class Evictions(unittest.TestCase):

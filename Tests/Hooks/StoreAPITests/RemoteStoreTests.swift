@@ -25,6 +25,7 @@ import Testing
   private let time: ManualTime
   private let locks: ScriptedStore
   private let permits: ScriptedQueue
+  private let share: FairShare
 
   private let tokens = Tokens()
 
@@ -51,6 +52,7 @@ import Testing
     time = ManualTime()
     locks = ScriptedStore(time: time)
     permits = ScriptedQueue(staleAfter: .seconds(120), time: time)
+    share = FairShare("store requests", slots: 2, waitingPerKey: 1, time: time)
   }
 
   /// Runs `body` with a client for `holder`, and the path of its token.
@@ -69,7 +71,7 @@ import Testing
       tls: try ServingCertificates(
         directory: directory, metrics: PrometheusRegistry(), logger: logger
       ).handlerFactory(server: "test"), endpoint: endpoint ?? .locks(locks), tokens: tokens,
-      time: time, logger: logger)
+      share: share, time: time, logger: logger)
     let tokenFile = "\(directory)/token"
     try "good\n".write(toFile: tokenFile, atomically: true, encoding: .utf8)
     let port = try #require(socket.address.port)
@@ -153,6 +155,43 @@ import Testing
       #expect(await works())
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       #expect(await works())
+    }
+  }
+
+  @Test func limitsTheRequestRateOfOnePod() {
+    let limit = PodRateLimit(time: time)
+    func accepted(of pod: String) -> Int {
+      (0..<1000).count { _ in (try? limit.countRequest(of: pod)) != nil }
+    }
+    #expect(accepted(of: "a") == PodRateLimit.burst)
+    #expect(accepted(of: "b") == PodRateLimit.burst)
+    time.advance(by: .seconds(1))
+    #expect(accepted(of: "a") == PodRateLimit.requestsPerSecond)
+    time.advance(by: .seconds(3600))
+    #expect(accepted(of: "a") == PodRateLimit.burst)
+  }
+
+  @Test func aBusyNamespaceIsThrottledAndItsRenewalsGoFirst() async throws {
+    try await withServer { client, _ async throws in
+      let store = RemoteLockStore(client: client)
+      let key = Self.key
+      let reference = LockGrant.Reference(token: Token("t"))
+      try await withThrowingDiscardingTaskGroup { group in
+        try await share.run(for: key.namespace, deadline: deadline) {
+          group.addTask { _ = try await store.inspect(key, deadline: deadline) }
+          await time.settle(1)
+          let error = await #expect(throws: StoreError.self) {
+            try await store.inspect(key, deadline: deadline)
+          }
+          #expect(error?.description.contains("429: demo has too many store requests") == true)
+          group.addTask {
+            _ = try await store.extend(
+              key, reference, as: Self.holder, ttl: .seconds(60), deadline: deadline)
+          }
+          await time.settle(2)
+        }
+      }
+      #expect(locks.calls == [.extend, .inspect])
     }
   }
 

@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import JSON
 import Kubernetes
 import PodContract
@@ -53,6 +54,29 @@ import Testing
     for changes in forgeries {
       #expect(try await refusal(operation, body(changes)) == .forbidden, "\(changes)")
     }
+  }
+
+  @Test(
+    arguments: [StoreOperation.acquire, .extend],
+    [(60, 60_606), (Int.min, 1010), (Int.max, 3_636_363), (nil, 3_636_363)] as [(Int?, Int64)])
+  func aLockLastsNoLongerThanItsPodsExpiration(
+    operation: StoreOperation, limit: (expiration: Int?, ttl: Int64)
+  ) async throws {
+    let pod = AdmittedPod(Self.pod.reference, key: Self.pod.key, expiration: limit.expiration)
+    func send(ttl: Int64) async throws {
+      var request = Self.request
+      request.ttl = ttl
+      _ = try await locks.respond(to: operation, request, from: pod, deadline: .zero)
+    }
+    try await send(ttl: limit.ttl)
+    let error = await #expect(throws: StoreAPIError.self) { try await send(ttl: limit.ttl + 1) }
+    #expect(error?.message == "this Pod's ttl can be at most \(limit.ttl) ms")
+  }
+
+  @Test(arguments: [(0, 1000), (2700, 2700), (Int64.max, 10_000)] as [(Int64, Int)])
+  func theStoreGetsOneToTenSeconds(timeout: Int64, milliseconds: Int) {
+    let request = StoreRequest(key: Self.request.key, timeout: timeout)
+    #expect(request.timeLimit == .milliseconds(milliseconds))
   }
 
   @Test func aPodCannotNameTheTokensThatMayRenew() throws {

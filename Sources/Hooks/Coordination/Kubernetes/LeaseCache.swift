@@ -16,12 +16,19 @@ final class LeaseCache<State: LeaseState>: Sendable {
     /// When a response or an event last contained this version.
     fileprivate(set) var confirmedAt: Duration
     fileprivate let observations: [String: Duration]
+
+    /// What the Lease counts towards its namespace's limit.
+    fileprivate var bytes: Int {
+      let annotations = lease.annotations.values.reduce(0) { $0 + $1.utf8.count }
+      return max(annotations, LeaseStoreConfiguration.minimumLeaseBytes)
+    }
   }
 
   let wakeups = WakeupRegistry()
   private let layout: LeaseLayout<State>
   private let time: any TimeSource
   private let entries = Mutex<[NamespacedKey: Entry]>([:])
+  private let bytesByNamespace = Mutex<[String: Int]>([:])
 
   init(layout: LeaseLayout<State>, time: any TimeSource) {
     self.layout = layout
@@ -31,6 +38,9 @@ final class LeaseCache<State: LeaseState>: Sendable {
   subscript(key: NamespacedKey) -> Entry? { entries.withLock { $0[key] } }
 
   var all: [NamespacedKey: Entry] { entries.withLock { $0 } }
+
+  /// The size of the Leases of a tenant's namespace.
+  func bytes(of namespace: String) -> Int { bytesByNamespace.withLock { $0[namespace] ?? 0 } }
 
   /// Records a version unless a later one is known, and returns the later of the two.
   ///
@@ -50,13 +60,13 @@ final class LeaseCache<State: LeaseState>: Sendable {
       if let old, old.lease.version > lease.version, old.lease.version != outdated {
         return (old, old)
       }
-      entries[key] = nil
+      replace(key, with: nil, in: &entries)
       let observer = TimestampObserver { old?.observations[$0] ?? now }
       let state = try layout.state(of: lease, observer: observer)
       let new = Entry(
         lease: lease, state: state, seenAt: now, confirmedAt: now,
         observations: observer.observations)
-      entries[key] = new
+      replace(key, with: new, in: &entries)
       return (old, new)
     }
     wakeups.signal(key, from: old?.state, to: new.state)
@@ -67,9 +77,21 @@ final class LeaseCache<State: LeaseState>: Sendable {
   func remove(_ key: NamespacedKey, upTo version: UInt64) {
     let old = entries.withLock { entries -> Entry? in
       guard let old = entries[key], old.lease.version <= version else { return nil }
-      return entries.removeValue(forKey: key)
+      replace(key, with: nil, in: &entries)
+      return old
     }
     if let old { wakeups.signal(key, from: old.state, to: State()) }
+  }
+
+  private func replace(
+    _ key: NamespacedKey, with new: Entry?, in entries: inout [NamespacedKey: Entry]
+  ) {
+    let growth = (new?.bytes ?? 0) - (entries[key]?.bytes ?? 0)
+    entries[key] = new
+    bytesByNamespace.withLock { bytes in
+      let total = bytes[key.namespace, default: 0] + growth
+      bytes[key.namespace] = total > 0 ? total : nil
+    }
   }
 
   /// Follows the watch until the task is cancelled.

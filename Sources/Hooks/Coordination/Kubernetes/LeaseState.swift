@@ -8,6 +8,8 @@ package protocol LeaseState: KeyState {
   func leaseHolder(in namespace: String) -> KubernetesLease.Holder?
   /// The IDs of the tokens that may renew the Lease directly.
   var credentialIDs: [String] { get }
+  /// The number of waiters and permits, which make the Lease grow.
+  var entryCount: Int { get }
   /// Counts a `renewTime` that the holder has set directly as a renewal.
   mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver)
   /// Drops everything that has expired, and returns whether the rest can be deleted.
@@ -26,6 +28,7 @@ extension LockState: LeaseState {
   }
 
   package var credentialIDs: [String] { owner?.credentialIDs ?? [] }
+  package var entryCount: Int { waitQueue.ids.count }
 
   /// The admission policy lets `renewTime` only increase, so each renewal is a new event.
   package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {
@@ -57,6 +60,7 @@ extension SemaphoreState: LeaseState {
 
   /// Permits share their Lease, so they are renewed only through the webhook.
   package var credentialIDs: [String] { [] }
+  package var entryCount: Int { inFlight.count + waitQueue.ids.count }
 
   package mutating func observeRenewal(at unixMilliseconds: Int, _ observer: TimestampObserver) {}
 

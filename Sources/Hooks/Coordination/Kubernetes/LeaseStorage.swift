@@ -12,6 +12,8 @@ import Synchronization
 /// cached Lease, so a renewal usually costs one request. A result that changes nothing is confirmed
 /// by a consistent read. Expiry is measured by observation, on this process's monotonic clock.
 ///
+/// A namespace whose Leases have reached their limit can renew, hand over and release, but add nothing.
+///
 /// ``run()`` watches the Leases, releases in the background, and deletes unused Leases.
 package final class LeaseStorage<State: LeaseState>: StateStorage {
   private typealias Entry = LeaseCache<State>.Entry
@@ -115,6 +117,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       let (new, result) = apply(change, to: entry)
       if new == old, !alwaysWrites || entry == nil {
         if isCurrent { return result }
+      } else if isFull(key), entry == nil || new.entryCount > old.entryCount {
+        if isCurrent { throw namespaceFull(key) }
       } else if let lease = entry?.lease {
         var next = try layout.writing(new, of: key, to: lease)
         if new == old { next.annotations[LeaseLayout<State>.nonceAnnotation] = Token.random().text }
@@ -135,6 +139,16 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
       entry = try await fetch(key)
       isCurrent = true
     }
+  }
+
+  private func isFull(_ key: NamespacedKey) -> Bool {
+    key.isTenantKey && cache.bytes(of: key.namespace) >= configuration.bytesPerNamespace
+  }
+
+  private func namespaceFull(_ key: NamespacedKey) -> StoreError {
+    let bytes = configuration.bytesPerNamespace
+    let limit = "\(bytes / LeaseStoreConfiguration.minimumLeaseBytes) Leases or \(bytes >> 10) KiB"
+    return StoreError(.namespaceFull(limit: limit), key: key, quorum: 1, members: 1)
   }
 
   private func write(_ lease: KubernetesLease, of key: NamespacedKey) async throws(KubernetesError)
@@ -278,6 +292,8 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
         return value
       } catch {
         if Task.isCancelled { throw .cancelled(key) }
+        // A refusal is no failure of the API server.
+        if let refusal = error as? StoreError { throw refusal }
         errors.increment()
         // One unusable Lease says nothing about the API server.
         if (error as? KubernetesError)?.kind != .malformed {

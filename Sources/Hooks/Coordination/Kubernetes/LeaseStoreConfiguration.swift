@@ -9,11 +9,19 @@ package struct LeaseStoreConfiguration: Sendable {
   package static let maximumPermits = 200
   /// The number of waiters per key whose order is stored. Further ones join when there is room.
   static let maximumWaiters = 100
+  /// The greatest expiration of a lock, in seconds. A force-deleted Pod may run until its lock
+  /// expires, so only this limit ensures that its Lease can be deleted.
+  package static let maximumExpiration = 3600
+  /// What the smallest Lease counts towards ``bytesPerNamespace``.
+  static let minimumLeaseBytes = 2 << 10
 
   /// The namespace of the Leases.
   package var namespace: String
   /// Separates installations that share the namespace.
   package var keyPrefix = ""
+  /// The size of a tenant namespace's Leases from which it gets no further Leases, permits or
+  /// places in wait queues.
+  var bytesPerNamespace = 8 << 20
   /// How long a waiter stays queued without polling. Its entry is rewritten after a third of this.
   var waiterLifetime = Duration.seconds(360)
   /// The same while the lock or a permit is free. Dead waiters delay a handover by this long.

@@ -1,4 +1,5 @@
 package import Coordination
+package import Core
 package import PodContract
 package import PodInjection
 
@@ -63,6 +64,12 @@ package protocol ClaimError: Error, CustomStringConvertible {
   var outcome: AdmissionOutcome { get }
 }
 
+extension FairShare.Throttled: ClaimError {
+  package var outcome: AdmissionOutcome { .throttled }
+}
+
 extension StoreError: ClaimError {
-  package var outcome: AdmissionOutcome { .storeUnavailable }
+  package var outcome: AdmissionOutcome {
+    if case .namespaceFull = kind { .throttled } else { .storeUnavailable }
+  }
 }

@@ -78,11 +78,21 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   package func terms(for annotations: PodAnnotations) -> SidecarSettings.Terms {
-    .lock(LockTerms(expirationSeconds: annotations.expiration))
+    .lock(LockTerms(expirationSeconds: min(annotations.expiration, maximumExpiration)))
+  }
+
+  private var maximumExpiration: Int {
+    usesLeases ? LeaseStoreConfiguration.maximumExpiration : .max
   }
 
   package func warnings(for annotations: PodAnnotations) -> [String] {
     let expiration = annotations.expiration
+    if expiration > maximumExpiration {
+      return [
+        "expiration \(expiration) is reduced to \(maximumExpiration), the maximum with Leases; "
+          + "Redis and etcd allow more"
+      ]
+    }
     if usesLeases, expiration < Self.minimumLeaseExpiration {
       return [
         "expiration \(expiration) is short for Leases: a brief outage of the API server stops the "

@@ -104,6 +104,7 @@ package struct PermitClaimProvider: ClaimProvider {
 extension SemaphoreError: ClaimError {
   package var outcome: AdmissionOutcome {
     switch self {
+    case .store(let error): error.outcome
     case .foreignLock: .misconfigured
     default: .storeUnavailable
     }

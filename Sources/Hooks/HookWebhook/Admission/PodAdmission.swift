@@ -77,8 +77,9 @@ struct PodAdmission: Sendable {
     } catch let error as PodRefusal {
       return Verdict(response: .denied(error.message), outcome: error.outcome, key: key, pod: pod)
     } catch let error as any ClaimError {
-      return Verdict(
-        response: .failed(error.description), outcome: error.outcome, key: key, pod: pod)
+      let response: AdmissionResponse =
+        error.outcome == .throttled ? .throttled(error.description) : .failed(error.description)
+      return Verdict(response: response, outcome: error.outcome, key: key, pod: pod)
     } catch {
       return Verdict(
         response: .denied("the Pod cannot be read: \(error)"), outcome: .ambiguous, key: key,

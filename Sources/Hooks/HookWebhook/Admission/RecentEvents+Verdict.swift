@@ -14,6 +14,7 @@ extension RecentEvents {
     case .taken: result = .refused("lock is held")
     case .exhausted: result = .refused("no free permit")
     case .storeUnavailable: result = .refused("store unavailable")
+    case .throttled: result = .refused("namespace over its limit")
     case .misconfigured: result = .refused("webhook misconfigured")
     case .cannotFence: result = .refused("cannot be supervised")
     case .ambiguous, .windows: result = .refused("unsupported Pod")

@@ -11,10 +11,14 @@ import StoreAccess
 
 /// Reads the commands of images from their registries, with the Pod's and the webhook's logins.
 struct RegistryImageLookup: ImageLookup {
+  /// The most pull Secrets that are read at once.
+  private static let secretReads = 16
+
   private let resolver: ImageResolver
   private let keyringFile: ReloadingFile<RegistryKeyring>?
   /// `nil` without `--read-pull-secrets`.
   private let secrets: KubernetesClient?
+  private let share = FairShare("reads of pull Secrets", slots: secretReads, waitingPerKey: 4096)
   private let logger: Logger
   private let outcomes = Dictionary(
     uniqueKeysWithValues: (["resolved", "stale"] + RegistryError.Kind.allCases.map(\.rawValue)).map
@@ -25,7 +29,8 @@ struct RegistryImageLookup: ImageLookup {
   /// - Throws: `FatalError` if the file in `--registry-config` cannot be used, or `UsageError` if
   ///   pull secrets are to be read without access to the API server.
   init(_ options: RegistryOptions, cluster: ClusterAccess, logger: Logger) throws {
-    secrets = options.readsPullSecrets ? cluster.makeClient() : nil
+    secrets =
+      options.readsPullSecrets ? cluster.makeClient(maximumConnections: Self.secretReads) : nil
     if options.readsPullSecrets, secrets == nil {
       throw cluster.missingAccess(for: "read-pull-secrets", value: "true")
     }
@@ -82,7 +87,10 @@ struct RegistryImageLookup: ImageLookup {
     for name in names.prefix(16) where !name.isEmpty {
       guard let secrets else { break }
       do {
-        let file = try await secrets.pullSecret(name, in: namespace, timeout: deadline - .now)
+        let limit = SystemTime().now + (deadline - .now)
+        let file = try await share.run(for: namespace, deadline: limit) {
+          try await secrets.pullSecret(name, in: namespace, timeout: deadline - .now)
+        }
         keyring.append(try RegistryKeyring(parsing: file))
       } catch {
         problems.append("the pull Secret \(name) was skipped: \(error)".oneLine(to: 500))

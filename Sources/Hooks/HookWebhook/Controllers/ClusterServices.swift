@@ -11,6 +11,9 @@ import StoreAccess
 /// The reaper's services, which use the Kubernetes API to release locks and permits that Pods left
 /// behind, and the caches of the namespaces' resource policies.
 struct ClusterServices: Sendable {
+  /// The most searches for the Pods of claims that run at once. Two watches share their client.
+  private static let podSearches = 16
+
   let claimCollector: OrphanedClaimCollector
   let policyCaches: [ResourcePolicyCache]
   /// Everything that must run.
@@ -31,7 +34,9 @@ struct ClusterServices: Sendable {
     time: any TimeSource, logger: Logger
   ) {
     // Admissions have their own connections, so that they cannot hold up the reaper.
-    guard let client = cluster.makeClient(), let admissionClient = cluster.makeClient() else {
+    guard let client = cluster.makeClient(),
+      let admissionClient = cluster.makeClient(maximumConnections: Self.podSearches + 2)
+    else {
       logger.warning(
         "no access to the API server: the reaper is disabled",
         metadata: ["reason": "\(cluster.unavailableReason)"])
@@ -43,10 +48,16 @@ struct ClusterServices: Sendable {
       metrics: metrics,
       time: time, logger: logger)
     let label = identity.lockIDLabel
+    let share = FairShare(
+      "searches for Pods", slots: Self.podSearches, waitingPerKey: 4096, time: time)
     claimCollector = OrphanedClaimCollector(
       claims, claimTTL: claimTTL,
       findPods: { namespace, ids, timeout in
-        try await admissionClient.podLabels(label, among: ids, in: namespace, timeout: timeout)
+        let deadline = time.now + timeout
+        return try await share.run(for: namespace, deadline: deadline) {
+          try await admissionClient.podLabels(
+            label, among: ids, in: namespace, timeout: deadline - time.now)
+        }
       }, metrics: metrics, time: time, logger: logger)
     policyCaches = [
       ResourcePolicyCache("LimitRanges", client: admissionClient, time: time, logger: logger) {

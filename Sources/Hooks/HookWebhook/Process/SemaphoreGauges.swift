@@ -26,7 +26,7 @@ package final class SemaphoreGauges: Service {
   private static let retention = Duration.seconds(600)
   /// The number of failed reads after which a polling round is abandoned.
   private static let failureLimit = 3
-  /// The maximum number of exported semaphores.
+  /// The maximum number of exported semaphores. The namespace with the most makes room for others.
   private static let capacity = 1000
 
   private struct TrackedSemaphore {
@@ -49,9 +49,16 @@ package final class SemaphoreGauges: Service {
     tracked.withLock { tracked in
       if tracked[key] != nil {
         tracked[key]?.requestedAt = now
-      } else if tracked.count < Self.capacity {
-        tracked[key] = TrackedSemaphore(instruments: SemaphoreInstruments(key), requestedAt: now)
+        return
       }
+      if tracked.count >= Self.capacity {
+        let largest = tracked.largestGroup { $0.key.namespace }
+        guard largest.count > tracked.keys.count(where: { $0.namespace == key.namespace }) + 1,
+          let oldest = largest.min(by: { $0.value.requestedAt < $1.value.requestedAt })
+        else { return }
+        forget(oldest.key, in: &tracked)
+      }
+      tracked[key] = TrackedSemaphore(instruments: SemaphoreInstruments(key), requestedAt: now)
     }
   }
 
@@ -96,15 +103,18 @@ package final class SemaphoreGauges: Service {
     tracked.withLock { tracked in
       guard let entry = tracked[key] else { return }
       if counts.inFlight == 0, now - entry.requestedAt > Self.retention {
-        entry.instruments.destroy()
-        tracked[key] = nil
-        history.forget(key)
+        forget(key, in: &tracked)
       } else {
         history.record(counts.inFlight, of: key, at: now)
         entry.instruments.record(counts, since: entry.last)
         tracked[key]?.last = counts
       }
     }
+  }
+
+  private func forget(_ key: NamespacedKey, in tracked: inout [NamespacedKey: TrackedSemaphore]) {
+    tracked.removeValue(forKey: key)?.instruments.destroy()
+    history.forget(key)
   }
 }
 

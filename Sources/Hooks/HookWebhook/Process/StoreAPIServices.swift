@@ -23,7 +23,7 @@ struct StoreAPIServices: Sendable {
   init(
     _ options: WebhookOptions, identity: HookIdentity, service name: String, cluster: ClusterAccess,
     store: HookStore,
-    checking stores: [any CoordinationStore], certificates: ServingCertificates,
+    checking stores: [any CoordinationStore], share: FairShare, certificates: ServingCertificates,
     time: any TimeSource, logger: Logger
   ) throws {
     if options.certificates.mode == .files, certificates.trustBundle == nil {
@@ -37,8 +37,8 @@ struct StoreAPIServices: Sendable {
       identity: identity, namespace: namespace, service: name, lifetime: options.tokenLifetime)
     let serverName = settings.serverName
     // A client of its own, so that reviews of invalid tokens cannot delay renewals.
-    guard let client = cluster.makeClient(maximumConnections: StoreAPIServer.reviewConnections)
-    else {
+    let connections = StoreAPIServer.reviewConnections + StoreFactory.maximumTenantOperations
+    guard let client = cluster.makeClient(maximumConnections: connections) else {
       throw cluster.missingAccess(for: "lock-mode", value: "kubernetes")
     }
     let endpoint: StoreEndpoint =
@@ -52,7 +52,7 @@ struct StoreAPIServices: Sendable {
       socket: try ListenSocket(
         .tcp(host: options.host, port: options.storePort), option: "store-port"),
       tls: try certificates.handlerFactory(server: "store API"),
-      endpoint: endpoint, tokens: tokens, time: time, logger: logger)
+      endpoint: endpoint, tokens: tokens, share: share, time: time, logger: logger)
     monitor = StoreRouteMonitor(
       serverName: serverName,
       check: {

@@ -54,6 +54,10 @@ package struct WebhookProcess {
     storeAccess: SidecarStoreAccess, services: [any Service] = []
   ) async throws {
     let time = SystemTime()
+    let share = FairShare(
+      "store requests", slots: StoreFactory.maximumTenantOperations, waitingPerKey: 4096, time: time
+    )
+    let claims = FairClaimProvider(base: claims, share: share)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
     let serviceName = options.serviceName ?? identity.serviceName
     let images =
@@ -68,7 +72,7 @@ package struct WebhookProcess {
       storeAccess.usesStoreAPI
       ? try StoreAPIServices(
         options, identity: identity, service: serviceName, cluster: cluster, store: store,
-        checking: stores,
+        checking: stores, share: share,
         certificates: certificates, time: time, logger: logger) : nil
     let reaper =
       options.isReaperEnabled

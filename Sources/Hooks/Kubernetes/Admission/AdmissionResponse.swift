@@ -5,7 +5,7 @@ import JSON
 package struct AdmissionResponse: Sendable {
   /// The reason that a request was denied, which kubectl shows to the user.
   package struct Denial: Sendable, Hashable {
-    /// The HTTP status: 403 for a policy decision, or 500 for an internal failure.
+    /// The HTTP status: 403 for a policy decision, 429 for a limit, or 500 for an internal failure.
     package var code: Int
     package var message: String
   }
@@ -34,6 +34,11 @@ package struct AdmissionResponse: Sendable {
   /// Denies the request because of an internal failure, with status 500.
   package static func failed(_ message: String) -> Self {
     AdmissionResponse(denial: Denial(code: 500, message: message))
+  }
+
+  /// Denies the request for now, with status 429. Kubernetes clients try again after a second.
+  package static func throttled(_ message: String) -> Self {
+    AdmissionResponse(denial: Denial(code: 429, message: message))
   }
 
   /// Encodes the AdmissionReview that responds to the request `uid`.
@@ -65,7 +70,12 @@ package struct AdmissionResponse: Sendable {
     response.object("status") { status in
       status.field("status", "Failure")
       status.field("code", denial.code)
-      status.field("reason", denial.code == 403 ? "Forbidden" : "InternalError")
+      if denial.code == 429 {
+        status.field("reason", "TooManyRequests")
+        status.object("details") { $0.field("retryAfterSeconds", 1) }
+      } else {
+        status.field("reason", denial.code == 403 ? "Forbidden" : "InternalError")
+      }
       status.field("message", denial.message)
     }
   }

@@ -29,6 +29,8 @@ package enum AdmissionOutcome: String, CaseIterable, Sendable {
   case exhausted
   /// The lock and semaphore webhooks use the same keys in the same store.
   case misconfigured
+  /// The namespace has too many requests in progress, or stores as much as it may.
+  case throttled
   case storeUnavailable = "store_unavailable"
 
   /// Whether the API server may create the Pod.

@@ -18,6 +18,9 @@ package struct FairQueue<Element: Sendable>: Sendable {
   /// - Parameter limitPerKey: The most ordinary elements of one key, and the most urgent ones.
   package init(limitPerKey: Int) { self.limitPerKey = limitPerKey }
 
+  /// Whether no key has an element.
+  package var isEmpty: Bool { turns.isEmpty }
+
   /// Adds an element behind the others of its key.
   ///
   /// - Parameters:

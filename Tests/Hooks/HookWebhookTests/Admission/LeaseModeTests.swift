@@ -82,6 +82,16 @@ import Testing
     }
   }
 
+  @Test func aSidecarGetsAnExpirationOfAtMostAnHour() async throws {
+    var webhook = AdmissionFixture()
+    webhook.hook = PodAdmission(
+      identity: webhook.identity, template: AdmissionFixture.template,
+      claims: LockClaimProvider(store: webhook.store, claimTTL: .seconds(120), usesLeases: true),
+      time: webhook.time)
+    let sidecar = try await webhook.admit(Pods.pod(expiration: "31536000")).sidecar
+    #expect(sidecar.argument("--expiration-seconds") == "3600")
+  }
+
   @Test func limitsTheLengthAndWarnsAboutShortExpirations() throws {
     func read(_ expiration: String, length: String? = nil) throws -> [String] {
       let pod = Pods.pod(
@@ -97,6 +107,8 @@ import Testing
           reading: annotations, of: .exactlyOne(variant: nil), by: claims.annotationRules))
     }
     #expect(try read("59").first?.hasPrefix("expiration 59 is short for Leases") == true)
+    #expect(try read("3601").first?.hasPrefix("expiration 3601 is reduced to 3600") == true)
+    #expect(try read("3600") == [])
     #expect(try read("60") + read("10", length: "200") == [])
     let refusal = #expect(throws: PodRefusal.self) { try read("60", length: "201") }
     #expect(refusal?.message.contains("Redis or etcd") == true)

@@ -155,6 +155,16 @@ import Testing
     #expect(!exposition.contains("overflow"))
   }
 
+  @Test func oneNamespaceCannotHideTheSemaphoresOfAnother() async throws {
+    let other = NamespacedKey(namespace: "other", key: "k")
+    for number in 0..<1000 { follow(key(number)) }
+    follow(other)
+    for number in 1000..<1010 { follow(key(number)) }
+    await gauges.refresh()
+    #expect(value("queue", other) == "0")
+    #expect(queue.calls.count { $0 == .counts } == 1000)
+  }
+
   /// A round ends early while the store is unavailable, and the last values remain.
   @Test func afterAFewFailuresARoundEnds() async throws {
     try await queue.occupy(length: 2)

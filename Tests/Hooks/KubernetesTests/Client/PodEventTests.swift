@@ -22,6 +22,26 @@ struct PodEventTests {
     #expect(deduplicator.record(event, now: .seconds(700), suffix: 4) == .create(name: "a.4"))
   }
 
+  @Test("A namespace with a full queue neither drops nor delays the Events of another")
+  func namespacesTakeTurns() async throws {
+    try await StubAPIServer.with([.json(201, "{}"), .json(201, "{}")]) { client, api in
+      let events = PodEventRecorder(
+        client, controller: "example.com/hook", instance: "hook-1", time: ManualTime(),
+        logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+      for _ in 0..<2000 { events.report(event) }
+      events.report(
+        PodEvent(
+          PodReference(namespace: "other", name: "b", uid: "uid-b"), reason: "LockLost",
+          action: "Lose", severity: .warning, note: "The lock other/x is lost."))
+      let requests = try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask { try await events.run() }
+        defer { group.cancelAll() }
+        return try await api.requests(2)
+      }
+      #expect(requests[1].line == "POST /apis/events.k8s.io/v1/namespaces/other/events")
+    }
+  }
+
   @Test("An Event is created, and its repeats update its series")
   func sendsCreateAndPatchRequests() async throws {
     let time = ManualTime(unixSeconds: 1_767_323_045, mode: .skipping())

@@ -81,7 +81,7 @@ rules:
     verbs: [get, list, watch, create, update, delete]
   - apiGroups: [""]
     resources: [serviceaccounts/token]
-    resourceNames: [{{ .name }}-sidecar]
+    resourceNames: {{ include "hippocampus.sidecarAccounts" . }}
     verbs: [create]
   # Sidecars get the Service's ClusterIP, so that they do not depend on DNS.
   - apiGroups: [""]

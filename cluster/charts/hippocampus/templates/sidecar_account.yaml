@@ -1,14 +1,29 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.sidecar_account") }}
+{{- /* Locks have several, so that API Priority and Fairness can tell namespaces apart. The webhook knows their number. */}}
+{{- define "hippocampus.sidecarAccounts" -}}
+{{- $accounts := list }}
+{{- range until 17 }}
+{{- $accounts = append $accounts (printf "%s-sidecar-%d" $.name .) }}
+{{- end }}
+{{- ternary $accounts (list (printf "%s-sidecar" .name)) (eq .key "exactlyOne") | toJson }}
+{{- end }}
 {{- define "hippocampus.sidecar_account" -}}
 {{- if eq .Values.store.type "kubernetes" }}
-# The webhook gives sidecars tokens of this account, so that they do not depend on their Pods' accounts.
+{{- $accounts := include "hippocampus.sidecarAccounts" . | fromJsonArray }}
+{{- range $index, $account := $accounts }}
+{{- if $index }}
+---
+{{- else }}
+# The webhook gives sidecars tokens of these accounts, so that they do not depend on their Pods' accounts.
+{{- end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ .name }}-sidecar
-  namespace: {{ .name }}
-  labels: {{- include "hippocampus.labels" . | nindent 4 }}
+  name: {{ $account }}
+  namespace: {{ $.name }}
+  labels: {{- include "hippocampus.labels" $ | nindent 4 }}
 automountServiceAccountToken: false
+{{- end }}
 {{- if eq .key "exactlyOne" }}
 ---
 # Lets a holder renew its lock while the webhook is out of reach. The policy below limits this right,
@@ -35,9 +50,9 @@ roleRef:
   kind: Role
   name: {{ .name }}-sidecar
 subjects:
-  - kind: ServiceAccount
-    name: {{ .name }}-sidecar
-    namespace: {{ .name }}
+  {{- range $accounts }}
+  - { kind: ServiceAccount, name: {{ . }}, namespace: {{ $.name }} }
+  {{- end }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
@@ -57,7 +72,7 @@ spec:
         resources: [leases]
   matchConditions:
     - name: by-a-sidecar
-      expression: request.userInfo.username == 'system:serviceaccount:{{ .name }}:{{ .name }}-sidecar'
+      expression: request.userInfo.username.startsWith('system:serviceaccount:{{ .name }}:{{ .name }}-sidecar')
   variables:
     - name: new
       expression: dyn(object)
@@ -94,7 +109,8 @@ spec:
   policyName: {{ .name }}-renewal
   validationActions: [Deny]
 ---
-# A sidecar that floods the API server delays only direct renewals, and not those through the webhook.
+# A sidecar that floods the API server delays only the direct renewals of its own account, and not
+# those through the webhook.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: PriorityLevelConfiguration
 metadata:
@@ -109,9 +125,9 @@ spec:
     limitResponse:
       type: Queue
       queuing:
-        queues: 1
-        handSize: 1
-        queueLengthLimit: 500
+        queues: 128
+        handSize: 2
+        queueLengthLimit: 250
 ---
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
@@ -122,12 +138,13 @@ spec:
   priorityLevelConfiguration:
     name: {{ .name }}-sidecar
   matchingPrecedence: 1000
+  distinguisherMethod:
+    type: ByUser
   rules:
     - subjects:
-        - kind: ServiceAccount
-          serviceAccount:
-            name: {{ .name }}-sidecar
-            namespace: {{ .name }}
+        {{- range $accounts }}
+        - { kind: ServiceAccount, serviceAccount: { name: {{ . }}, namespace: {{ $.name }} } }
+        {{- end }}
       resourceRules:
         - apiGroups: ["*"]
           resources: ["*"]

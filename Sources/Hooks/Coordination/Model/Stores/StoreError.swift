@@ -25,6 +25,8 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     case contended
     /// The task was cancelled.
     case cancelled
+    /// The key's namespace stores as much as it may.
+    case namespaceFull(limit: String)
   }
 
   package let kind: Kind
@@ -57,6 +59,9 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     let details = failures.map { "\($0.address): \($0.reason)" }.joined(separator: "; ")
     switch kind {
     case .cancelled: return subject + "cancelled before the store responded"
+    case .namespaceFull(let limit):
+      return subject + "the namespace has reached its limit of \(limit); use fewer keys, or try"
+        + " again when its unused Leases have been deleted"
     case .contended:
       return subject + "no client won a majority (concurrent requests, or a stale lock that"
         + " will expire); try again" + (details.isEmpty ? "" : "; no response from \(details)")

@@ -5,18 +5,16 @@ package import Logging
 
 /// Sends Events about Pods to the API server, sequentially and with a rate limit.
 ///
-/// Delivery is best effort. Events are dropped if the API server is unavailable or the queue is
-/// full.
+/// Delivery is best effort. Namespaces take turns, and Events are dropped if the API server is
+/// unavailable or their namespace's queue is full.
 package struct PodEventRecorder: Sendable {
   private let client: KubernetesClient
   private let controller: String
   private let instance: String
   private let time: any TimeSource
   private let logger: Logger
-  private let queue: AsyncStream<PodEvent>
-  private let continuation: AsyncStream<PodEvent>.Continuation
+  private let queue = Observed(FairQueue<PodEvent>(limitPerKey: 1000))
 
-  private static let capacity = 1000
   /// The rate limit allows a burst of this size, then one Event per `interval`.
   private static let burst = 50
   private static let interval = Duration.milliseconds(100)
@@ -35,18 +33,21 @@ package struct PodEventRecorder: Sendable {
     self.instance = instance.isEmpty ? "unknown" : String(instance.prefix(128))
     self.time = time
     self.logger = logger
-    (queue, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.capacity))
   }
 
   /// Queues an Event without waiting.
-  package func report(_ event: PodEvent) { continuation.yield(event) }
+  package func report(_ event: PodEvent) {
+    queue.update { _ = $0.append(event, for: event.pod.namespace) }
+  }
 
   /// Sends queued Events until the task is cancelled. Call it once.
   package func run() async throws {
     var deduplicator = EventDeduplicator()
     // The rate limiter's scheduled time for the previous Event.
     var sendTime = Duration.zero
-    for await event in queue {
+    while true {
+      try await queue.first { $0.isEmpty ? nil : () }
+      guard let event = queue.update({ $0.popFirst()?.element }) else { continue }
       let now = time.now
       let action = deduplicator.record(event, now: now, suffix: .random(in: 0 ... .max))
       if action == .suppress { continue }
@@ -54,7 +55,6 @@ package struct PodEventRecorder: Sendable {
       if sendTime > now { try await time.sleep(until: sendTime) }
       await send(event, action)
     }
-    try Task.checkCancellation()
   }
 
   private func send(_ event: PodEvent, _ action: EventDeduplicator.Action) async {
