@@ -272,14 +272,14 @@ class Tenants(WithWebhook):
 
 
 class Evictions(unittest.TestCase):
-    def delete(self, node="dead", labels=None, annotations=None, is_owned=True, **options):
+    def delete(self, node="dead", labels=None, annotations=None, owner="ReplicaSet", volumes=(), **options):
         """Creates a Pod, and returns the status and the message of the webhook's request to delete it."""
-        content = pod("", annotations or {}, nodeName=node)
+        content = pod("", annotations or {}, nodeName=node, volumes=list(volumes))
         labels = {f"{DOMAIN}/managed": "true", f"{DOMAIN}/condition": "unreachable"} | (labels or {})
         content["metadata"] |= {"generateName": "pod-", "labels": {name: value for name, value in labels.items() if value}}
-        if is_owned:
+        if owner:
             content["metadata"]["ownerReferences"] = [
-                {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "app", "uid": "1", "controller": True}]
+                {"apiVersion": "apps/v1", "kind": owner, "name": "app", "uid": "1", "controller": True}]
         name = cluster.create(PODS, content)["metadata"]["name"]
         return request(token_of(LOCK, LOCK), "DELETE", f"{PODS}/{name}", options)
 
@@ -289,8 +289,12 @@ class Evictions(unittest.TestCase):
             cluster.create("/api/v1/nodes", {"metadata": {"name": name}, "spec": {"taints": taints}})
         eventually(lambda: "only Pods on unreachable nodes" in self.delete(node="healthy")[1], "the policies are loaded")
         self.assertEqual(self.delete(), (200, ""))
-        self.assertEqual(self.delete(annotations={f"{DOMAIN}/force-delete": "true"}, gracePeriodSeconds=0), (200, ""))
-        for variant in ({"node": "suspect"}, {"node": ""}, {"is_owned": False}, {"gracePeriodSeconds": 0},
+        self.assertEqual(self.delete(gracePeriodSeconds=0), (200, ""))
+        self.assertEqual(self.delete(owner="StatefulSet", annotations={f"{DOMAIN}/force-delete": "true"},
+                                     gracePeriodSeconds=0), (200, ""))
+        claim = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
+        for variant in ({"node": "suspect"}, {"node": ""}, {"owner": None},
+                        {"owner": "StatefulSet", "gracePeriodSeconds": 0}, {"volumes": [claim], "gracePeriodSeconds": 0},
                         {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):
             status, message = self.delete(**variant)
             self.assertEqual((status, f"{LOCK} may" in message), (403, True), f"{variant}: {message}")

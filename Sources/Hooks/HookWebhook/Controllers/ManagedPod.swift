@@ -98,6 +98,8 @@ struct ManagedPod: Sendable, Hashable {
       try !pod.toleratesForever(KubernetesNode.unreachableTaint)
     else { return .never }
     if try pod.annotation(identity.forceDeleteAnnotation) == "true" { return .forced }
+    // A terminating Pod would block the next update of a Deployment with the strategy `Recreate`.
+    if controller == "ReplicaSet", try !pod.hasPersistentVolume() { return .forced }
     // A StatefulSet waits until the Pod is gone.
     return controller == "StatefulSet" || pod.isBeingDeleted ? .never : .graceful
   }

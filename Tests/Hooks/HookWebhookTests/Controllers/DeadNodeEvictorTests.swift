@@ -85,14 +85,26 @@ struct DeadNodeEvictorTests {
   }
 
   @Test func leavesPodsThatNothingWouldReplace() throws {
-    #expect(try pod().eviction == .graceful)
+    #expect(try pod(controller: "Job").eviction == .graceful)
     #expect(try pod(controller: nil).eviction == .never)
     #expect(try pod(controller: "StatefulSet").eviction == .never)
-    #expect(try pod(isBeingDeleted: true).eviction == .never)
+    #expect(try pod(controller: "Job", isBeingDeleted: true).eviction == .never)
     let forced = try pod(controller: "StatefulSet", isBeingDeleted: true) {
       $0["metadata"]?["annotations"]?[WatchedPods.identity.forceDeleteAnnotation] = "true"
     }
     #expect(forced.eviction == .forced)
+  }
+
+  @Test func forceDeletesThePodsOfAReplicaSetUnlessTheyHavePersistentVolumes() throws {
+    #expect(try pod().eviction == .forced)
+    #expect(try pod(isBeingDeleted: true).eviction == .forced)
+    let cases: [(JSONValue, ManagedPod.Eviction)] = [
+      (["emptyDir": [:]], .forced), (["persistentVolumeClaim": ["claimName": "data"]], .graceful),
+      (["ephemeral": ["volumeClaimTemplate": [:]]], .graceful),
+    ]
+    for (volume, expected) in cases {
+      #expect(try pod { $0["spec"]?["volumes"] = [volume] }.eviction == expected)
+    }
   }
 
   @Test func leavesPodsThatTolerateAnUnreachableNodeForever() throws {
@@ -103,7 +115,8 @@ struct DeadNodeEvictorTests {
       (["key": taint, "effect": "NoSchedule"], .graceful), (["key": "other"], .graceful),
     ]
     for (toleration, expected) in cases {
-      #expect(try pod { $0["spec"]?["tolerations"] = [toleration] }.eviction == expected)
+      let pod = try pod(controller: "Job") { $0["spec"]?["tolerations"] = [toleration] }
+      #expect(pod.eviction == expected)
     }
   }
 }

@@ -62,6 +62,8 @@ def dead_node(case):
         case.sleep(20)
         after = remaining(case)
         require(all(after.get(name) == before[name] for name in left), f"Pods were evicted too early: {before} {after}")
+        stranded = {before[name] for name in replaced} & {each["metadata"]["uid"] for each in case.list("pods")}
+        require(not stranded, f"the Pods {stranded} are still terminating, and would block an update")
         unguarded = seconds("unguarded", 400)
     case.sleep(10)
     for name in replaced:
