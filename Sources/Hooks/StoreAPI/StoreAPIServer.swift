@@ -108,7 +108,8 @@ package struct StoreAPIServer: Service {
     }
     try rateLimit.countRequest(of: pod.reference.uid)
     let request = try StoreRequest(validating: body)
-    let deadline = start + request.timeLimit
+    // A slow body must not use up the store's time.
+    let deadline = max(start + request.timeLimit, time.now + StoreRequest.minimumTimeout)
     var credentials = SidecarCredentials()
     let reply = try await share.run(
       for: pod.key.namespace, isUrgent: operation.isRenewal, deadline: deadline

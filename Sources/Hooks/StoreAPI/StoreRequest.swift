@@ -10,7 +10,7 @@ struct StoreRequest: StoreMessage, Equatable {
   static let watchDuration = Duration.seconds(30)
 
   /// With less, a client could make a healthy store look unavailable to everyone.
-  private static let minimumTimeout = Duration.seconds(1)
+  static let minimumTimeout = Duration.seconds(1)
   private static let maximumTimeout = Duration.seconds(10)
   /// The longest lifetime of a permit. Each Pod has a lower limit for its lock.
   private static let maximumTTL: Int64 = 86_400_000
