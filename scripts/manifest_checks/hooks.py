@@ -128,7 +128,7 @@ def _installed(hook: Hook, group: list) -> list:
         if webhook["name"] != hook.fail_closed_webhook and "path" in webhook["clientConfig"].get("service", {}):
             found.append(f"webhook {webhook['name']}: has a path, which would replace the secret one")
         if webhook["name"] != hook.workload_webhook and (policy := policies.get(hook.name)):
-            conditions = [each for each in webhook.get("matchConditions") or [] if each["name"] != "has-no-sidecar"]
+            conditions = [each for each in webhook.get("matchConditions") or [] if each["name"] != "not-reviewed"]
             if policy.get("matchConditions") != conditions:
                 found.append("webhook and policy have different matchConditions")
             constraints = policy["matchConstraints"]

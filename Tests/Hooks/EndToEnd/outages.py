@@ -28,6 +28,11 @@ class Outages(Case):
         # The first request may still use a connection to the old process, and fail with another error.
         text = self.wait_for_refusal(pod(self.unique("guarded"), hook_annotations(LOCK, "key")), "connection refused")
         self.assertIn(f'failed calling webhook "fail-closed.{hook.webhook}": failed to call webhook: Post "https://', text)
+        for field in ("containers", "initContainers"):
+            with self.subTest(f"a Pod with its own sidecar in {field}"):
+                own = pod(self.unique("own"), hook_annotations(LOCK, "key"))
+                own["spec"].setdefault(field, []).append({"name": hook.sidecar, "image": "example.test/app:1"})
+                self.assertIn(f'failed calling webhook "fail-closed.{hook.webhook}"', self.refusal(own))
         self.create(pod(self.unique("plain"), {}))
         self.create(pod(self.unique("other"), hook_annotations(SEMAPHORE, self.unique("key"), length="1")))
 

@@ -58,7 +58,7 @@ package struct SidecarInjection {
   package var hasOwnSidecar: Bool { existingSidecar != nil && isSidecarFromClient == false }
 
   private var isSidecarFromClient: Bool? {
-    try? pod.requestContained(container: identity.containerName)
+    (try? pod.requestRecords(ofContainer: identity.containerName)).map { !$0.isEmpty }
   }
 
   private var existingSidecar: PodManifest.Container? {
@@ -81,6 +81,10 @@ package struct SidecarInjection {
     // Patch the other containers first, because inserting the sidecar can shift their indexes.
     try writeSurroundings(probePort: port, to: &patch)
     try place(sidecar, in: &patch)
+    // The webhook entry `fail-closed` refuses a Pod whose sidecar is recorded as the client's.
+    for record in try pod.requestRecords(ofContainer: identity.containerName) ?? [] {
+      patch.remove(record)
+    }
     return patch
   }
 

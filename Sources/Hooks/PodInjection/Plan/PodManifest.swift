@@ -152,22 +152,26 @@ package struct PodManifest {
     return nil
   }
 
-  /// Whether the request to create the Pod contained a container, or a webhook added it.
+  /// Where `managedFields` says that the request to create the Pod contained a container.
   ///
-  /// The API server records the request's fields in `managedFields` before admission, whatever the
-  /// client wrote there. So a client can at most make the answer unknown.
+  /// The API server records the request's fields there before admission, whatever the client wrote.
+  /// So a client can at most make the answer unknown.
   ///
-  /// - Returns: `nil` if there is no such record.
-  func requestContained(container name: String) throws(JSONError) -> Bool? {
-    var result: Bool?
-    for entry in try metadata?.field("managedFields")?.elements ?? [] {
+  /// - Returns: Nothing if a webhook added the container, and `nil` if no containers are recorded.
+  func requestRecords(ofContainer name: String) throws(JSONError) -> [JSONPointer]? {
+    let key = #"k:{"name":"\#(name)"}"#
+    var records: [JSONPointer] = []
+    var isKnown = false
+    for (index, entry) in (try metadata?.field("managedFields")?.elements ?? []).enumerated() {
       for list in ["f:containers", "f:initContainers"] {
         guard let containers = try entry.field("fieldsV1", "f:spec", list) else { continue }
-        if try containers.field(#"k:{"name":"\(name)"}"#) != nil { return true }
-        result = false
+        isKnown = true
+        guard try containers.field(key) != nil else { continue }
+        records.append(
+          JSONPointer("metadata", "managedFields", String(index), "fieldsV1", "f:spec", list, key))
       }
     }
-    return result
+    return isKnown ? records : nil
   }
 }
 

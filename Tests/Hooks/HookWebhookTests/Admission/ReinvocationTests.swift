@@ -160,6 +160,9 @@ import Testing
     let second = try await fixture.admit(pod)
     #expect(second.sidecar["image"]?.string == (isSent ? "hook:1" : "other.test/hook:1"))
     #expect((second.pod == pod) == !isSent)
+    // Otherwise the webhook entry `fail-closed` would refuse the Pod.
+    if isSent { fields["f:initContainers"] = [:] }
+    #expect(second.pod["metadata"]?["managedFields"] == [["fieldsV1": ["f:spec": fields]]])
   }
 
   /// A waiting Pod's token is not stored, so without `managedFields` a reinvocation looks like a

@@ -145,12 +145,18 @@ webhooks:
         expression: >-
           !has(object.metadata.annotations) ||
           !('kubernetes.io/config.mirror' in object.metadata.annotations)
-      - name: has-no-sidecar
+      # The Pod has no sidecar, or one that the client sent. The API server records that in
+      # managedFields, and the webhook removes the record when it replaces the sidecar.
+      - name: not-reviewed
         expression: >-
-          !(has(object.spec.initContainers) &&
+          (!(has(object.spec.initContainers) &&
           object.spec.initContainers.exists(c, c.name == 'exactly-one-pod-sidecar')) &&
           !(has(object.spec.containers) &&
-          object.spec.containers.exists(c, c.name == 'exactly-one-pod-sidecar'))
+          object.spec.containers.exists(c, c.name == 'exactly-one-pod-sidecar'))) ||
+          (has(object.metadata.managedFields) && object.metadata.managedFields.exists(m,
+          has(m.fieldsV1) && 'f:spec' in m.fieldsV1 && ['f:containers', 'f:initContainers'].exists(field,
+          field in m.fieldsV1['f:spec'] &&
+          'k:{"name":"exactly-one-pod-sidecar"}' in m.fieldsV1['f:spec'][field])))
     failurePolicy: Fail
     matchPolicy: Equivalent
     reinvocationPolicy: Never

@@ -32,8 +32,13 @@ spec:
     - expression: >-
         !has(request.options.gracePeriodSeconds) ||
         request.options.gracePeriodSeconds == oldObject.spec.terminationGracePeriodSeconds ||
-        oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/force-delete'].orValue('') == 'true'
-      message: exactly-one-pod-hook may force-delete only Pods with the annotation exactly-one-pod-hook.kaidotio.github.io/force-delete
+        oldObject.metadata.?annotations[?'exactly-one-pod-hook.kaidotio.github.io/force-delete'].orValue('') == 'true' ||
+        (dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner,
+        has(owner.controller) && owner.controller && owner.kind == 'ReplicaSet') &&
+        !oldObject.spec.?volumes.orValue([]).exists(volume, has(volume.persistentVolumeClaim) || has(volume.ephemeral)))
+      message: >-
+        exactly-one-pod-hook may force-delete only the Pods of a ReplicaSet without persistent volumes, and Pods with the
+        annotation exactly-one-pod-hook.kaidotio.github.io/force-delete
       reason: Forbidden
 ---
 # This one is evaluated once for each Node, so it selects only the Pods that are about to be evicted.

@@ -99,12 +99,18 @@ webhooks:
         path: /mutate
         port: 443
     {{- include "hippocampus.guardedPods" . | nindent 4 }}
-      - name: has-no-sidecar
+      # The Pod has no sidecar, or one that the client sent. The API server records that in
+      # managedFields, and the webhook removes the record when it replaces the sidecar.
+      - name: not-reviewed
         expression: >-
-          !(has(object.spec.initContainers) &&
+          (!(has(object.spec.initContainers) &&
           object.spec.initContainers.exists(c, c.name == '{{ .guard }}-sidecar')) &&
           !(has(object.spec.containers) &&
-          object.spec.containers.exists(c, c.name == '{{ .guard }}-sidecar'))
+          object.spec.containers.exists(c, c.name == '{{ .guard }}-sidecar'))) ||
+          (has(object.metadata.managedFields) && object.metadata.managedFields.exists(m,
+          has(m.fieldsV1) && 'f:spec' in m.fieldsV1 && ['f:containers', 'f:initContainers'].exists(field,
+          field in m.fieldsV1['f:spec'] &&
+          'k:{"name":"{{ .guard }}-sidecar"}' in m.fieldsV1['f:spec'][field])))
     failurePolicy: Fail
     matchPolicy: Equivalent
     reinvocationPolicy: Never
