@@ -16,7 +16,7 @@ struct FailureDetector: Sendable {
   }
 
   /// How long no guarded container must have run. The kubelet's second restart delay is 10 s.
-  static let patience = Duration.seconds(15)
+  static let failureTimeout = Duration.seconds(15)
   /// How long a Pod that has given way stays out of the wait queue.
   static let backoff = Backoff(.seconds(30) ... .seconds(300))
   /// The backoff starts over after a turn that lasted this long, like the kubelet's.
@@ -39,7 +39,7 @@ struct FailureDetector: Sendable {
       let isHeld = status.grant(at: now) != nil
       if !isHeld { heldSince = now }
       if !isHeld || effects.supervisors.hasRunningApplication { idleSince = now }
-      guard now - idleSince >= Self.patience,
+      guard now - idleSince >= Self.failureTimeout,
         effects.readPodInfo(.condition) == PodCondition.failing.rawValue,
         (try? await demand(now + StoreRetrier.attemptTimeout)) == .awaited,
         !effects.supervisors.hasRunningApplication

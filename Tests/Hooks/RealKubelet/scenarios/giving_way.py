@@ -6,7 +6,7 @@ from case import is_running, require, scenario
 from workloads import LOCK_SIDECAR, application, beat_script, container, deployment, lock, shell
 
 # How long no guarded container must have run, and how long a Pod first stays out of the queue.
-PATIENCE, BACKOFF = 15, 30
+FAILURE_TIMEOUT, BACKOFF = 15, 30
 
 
 def crashing(name="app"):
@@ -46,7 +46,7 @@ def missing_secret(case):
 @scenario()
 def crashing_secondary_container(case):
     case.start_pair(application(), crashing("second"))
-    case.sleep(4 * PATIENCE)
+    case.sleep(4 * FAILURE_TIMEOUT)
     case.require_undisturbed("holder")
     return "the holder kept its lock"
 
@@ -55,9 +55,9 @@ def crashing_secondary_container(case):
 def running_init_container(case):
     """It is unguarded, so no supervisor runs anything."""
     case.start_standby("holder", annotations=lock(unguarded_containers="prepare"),
-                       initContainers=[container("prepare", command=["sleep", str(3 * PATIENCE)])])
+                       initContainers=[container("prepare", command=["sleep", str(3 * FAILURE_TIMEOUT)])])
     case.start_standby("standby")
-    case.wait_for_heartbeat(timeout=6 * PATIENCE)
+    case.wait_for_heartbeat(timeout=6 * FAILURE_TIMEOUT)
     case.require_undisturbed("holder")
     return "the holder kept its lock"
 
