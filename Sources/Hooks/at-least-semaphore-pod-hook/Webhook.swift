@@ -31,8 +31,7 @@ struct Webhook: AsyncParsableCommand {
       heartbeatInterval: permit.heartbeatInterval, gauges: gauges,
       usesLeases: queue.locks.usesLeases)
     try await process.run(
-      claims: claims, claimTTL: min(webhook.claimTTL, queue.staleAfter),
-      store: .semaphores(permits, locks: locks, history: gauges.history),
+      claims: claims, store: .semaphores(permits, locks: locks, history: gauges.history),
       storeAccess: queue.sidecarAccess, services: [gauges])
   }
 }

@@ -20,8 +20,6 @@ struct Webhook: AsyncParsableCommand {
     store.warn(process.logger)
     let claims = LockClaimProvider(
       store: locks, claimTTL: webhook.claimTTL, usesLeases: store.usesLeases)
-    try await process.run(
-      claims: claims, claimTTL: webhook.claimTTL, store: .locks(locks),
-      storeAccess: store.sidecarAccess)
+    try await process.run(claims: claims, store: .locks(locks), storeAccess: store.sidecarAccess)
   }
 }

@@ -3,17 +3,16 @@
 Leases and claims last an hour here, so only the reaper can have freed a lock.
 """
 
-import functools
 import time
 
 from api import poll
 from cluster import Refused
 from manifests import LOCK, hook_annotations, pod
 from fixture import Case
-from testbed import SOAK, eventually
+from testbed import SOAK
 
-# In seconds: the documented delay of the reaper, and the longest request to create a Pod.
-REAPER_DELAY, REQUEST_TIMEOUT = 2, 60
+# In seconds: the documented delay of the reaper.
+REAPER_DELAY = 2
 
 
 class LockCase(Case):
@@ -31,33 +30,14 @@ class LockCase(Case):
             return False
 
 
-@functools.cache
-def abandoned_claim(cluster):
-    """Makes the webhook admit a Pod that is then rejected because its name is in use. Returns its key and the time."""
-    key, path = "abandoned", cluster.api.path("pods", cluster.namespaces[0])
-    content = pod("duplicate", {}, nodeName="", schedulerName="none")
-    status, found = cluster.api.request("POST", path, content)
-    assert status == 201, found
-    start = time.monotonic()
-    status, found = cluster.api.request("POST", path, pod("duplicate", hook_annotations(LOCK, key)))
-    assert (status, found["reason"]) == (409, "AlreadyExists"), found
-    return key, start
-
-
-class NewClaim(LockCase):
-    def test_an_orphaned_claim_is_held_at_first_but_keeps_no_pod_out(self):
-        key, _ = abandoned_claim(self.cluster)
+class OrphanedClaims(LockCase):
+    def test_an_orphaned_claim_is_held_but_keeps_no_pod_out(self):
+        name, key = self.unique("duplicate"), self.unique("abandoned")
+        self.create(pod(name, {}, nodeName="", schedulerName="none"))
+        # The API server finds that the name is in use only after the webhook has admitted the Pod.
+        self.assertIn("AlreadyExists", self.refusal(pod(name, hook_annotations(LOCK, key))))
         self.assertTrue(self.is_free(key))
         self.assertTrue(self.is_stored(key))
-
-
-class ExpiredClaim(LockCase):
-    def test_an_orphaned_claim_is_released_after_a_minute(self):
-        key, start = abandoned_claim(self.cluster)
-        eventually(lambda: not self.is_stored(key) or time.sleep(0.5), "the claim is released", timeout=3 * REQUEST_TIMEOUT)
-        self.assertGreater(time.monotonic() - start, REQUEST_TIMEOUT - 1)
-        if SOAK:
-            self.assertLess(time.monotonic() - start, REQUEST_TIMEOUT + 30)
 
 
 class Stopped(LockCase):

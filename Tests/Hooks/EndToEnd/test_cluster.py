@@ -15,12 +15,10 @@ import stopped_pods
 import uninstall
 import workloads
 
-# The order matters. The tests between NewClaim and ExpiredClaim use the minute for which that claim is held.
-# The later ones restart the webhooks, which forget their claims.
 # Uninstall is first, because it needs a cluster without guarded Pods.
-CASES = (uninstall.Uninstall, stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
+CASES = (uninstall.Uninstall, stopped_pods.OrphanedClaims, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
          other_webhooks.OtherWebhooks, rollouts.Rollouts, leases.Leases, namespace_policies.NamespacePolicies,
-         refused_pods.RefusedPods, stopped_pods.ExpiredClaim, refused_pods.RefusedPodsOnEtcd, private_images.PrivateImages,
+         refused_pods.RefusedPods, refused_pods.RefusedPodsOnEtcd, private_images.PrivateImages,
          holder_label.HolderLabel, outages.Outages)
 
 

@@ -29,7 +29,7 @@ struct PodAdmission: Sendable {
   let identity: HookIdentity
   let template: SidecarTemplate
   let claims: any ClaimProvider
-  /// Tracks each granted claim, in case its Pod is never created.
+  /// `nil` if the webhook cannot look for Pods.
   var claimCollector: OrphanedClaimCollector?
   /// Finds the commands of containers that have none; `nil` if look-ups are off.
   var images: (any ImageLookup)?
@@ -64,7 +64,7 @@ struct PodAdmission: Sendable {
       if let storeRoutes { template.storeRoute = try storeRoutes.route() }
       let plan = try await plan(
         guarded.manifest, annotations, namespace: request.namespace, deadline: deadline)
-      let verdict = try await GuardedPodAdmission(
+      return try await GuardedPodAdmission(
         claims: claims, claimCollector: claimCollector,
         injection: SidecarInjection(
           identity: identity, template: template, pod: guarded.manifest, plan: plan),
@@ -72,8 +72,6 @@ struct PodAdmission: Sendable {
         warnings: warnings(plan, annotations), isDryRun: request.isDryRun, deadline: deadline,
         time: time
       ).decide()
-      if let claim = verdict.claim { claimCollector?.track(requested, claim) }
-      return verdict
     } catch let error as PodRefusal {
       return Verdict(response: .denied(error.message), outcome: error.outcome, key: key, pod: pod)
     } catch let error as any ClaimError {

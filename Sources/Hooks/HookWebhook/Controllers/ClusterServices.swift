@@ -23,13 +23,11 @@ struct ClusterServices: Sendable {
   /// because guarded Pods cannot be created while the webhook is down.
   ///
   /// - Parameters:
-  ///   - claimTTL: How long a claim (a lock or permit acquired at admission) lasts if no sidecar
-  ///     takes it over.
   ///   - storePorts: The TCP ports at which sidecars reach the store.
   ///   - replica: The name of this webhook Pod.
   init?(
     _ cluster: ClusterAccess, identity: HookIdentity,
-    claims: any ClaimProvider, claimTTL: Duration, store: HookStore, storePorts: [Int],
+    claims: any ClaimProvider, store: HookStore, storePorts: [Int],
     replica: String,
     time: any TimeSource, logger: Logger
   ) {
@@ -51,7 +49,7 @@ struct ClusterServices: Sendable {
     let share = FairShare(
       "searches for Pods", slots: Self.podSearches, waitingPerKey: 4096, time: time)
     claimCollector = OrphanedClaimCollector(
-      claims, claimTTL: claimTTL,
+      claims,
       findPods: { namespace, ids, timeout in
         let deadline = time.now + timeout
         return try await share.run(for: namespace, deadline: deadline) {
@@ -67,6 +65,6 @@ struct ClusterServices: Sendable {
         try ResourcePolicy(quota: $0)
       },
     ]
-    services = [reaper, claimCollector] + policyCaches
+    services = [reaper] + policyCaches
   }
 }

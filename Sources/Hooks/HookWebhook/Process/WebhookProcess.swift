@@ -43,14 +43,13 @@ package struct WebhookProcess {
   ///
   /// - Parameters:
   ///   - claims: Acquires locks or permits at admission.
-  ///   - claimTTL: How long those last if no sidecar takes them over.
   ///   - store: The stores that `claims` uses.
   ///   - storeAccess: How the sidecars reach the stores.
   ///   - services: Additional services that run while the stores do.
   /// - Throws: `FatalError` if a port or the certificates cannot be used, or `UsageError` if an
   ///   option needs the API server and there is none.
   package func run(
-    claims: any ClaimProvider, claimTTL: Duration, store: HookStore,
+    claims: any ClaimProvider, store: HookStore,
     storeAccess: SidecarStoreAccess, services: [any Service] = []
   ) async throws {
     let time = SystemTime()
@@ -77,7 +76,7 @@ package struct WebhookProcess {
     let reaper =
       options.isReaperEnabled
       ? ClusterServices(
-        cluster, identity: identity, claims: claims, claimTTL: claimTTL, store: store,
+        cluster, identity: identity, claims: claims, store: store,
         storePorts: api == nil ? template.storePorts : [options.storePort], replica: replica,
         time: time, logger: logger) : nil
     let admission = PodAdmission(

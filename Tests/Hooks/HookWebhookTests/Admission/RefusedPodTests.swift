@@ -38,7 +38,7 @@ import Testing
     }
     hook.time = time
     hook.claimCollector = OrphanedClaimCollector(
-      hook.claims, claimTTL: .seconds(120),
+      hook.claims,
       findPods: { _, ids, _ in
         requests.update { $0 += 1 }
         return Set(try await find(ids))
@@ -126,6 +126,15 @@ import Testing
     let first = try await create(hook)
     #expect(try await create(hook, isDryRun: true).outcome == .dryRun)
     #expect(try await claims(hook) == [first.claim])
+  }
+
+  @Test(arguments: [ResourceKind.lock, .permit])
+  func aClaimThatKeepsNobodyOutCausesNoAPIRequest(kind: ResourceKind) async throws {
+    let hook = hook(kind) { _ in [] }
+    #expect(try await create(hook).outcome == .granted)
+    time.advance(by: .seconds(121))
+    #expect(try await create(hook).outcome == .granted)
+    #expect(requests.current == 0)
   }
 
   @Test func aClaimIsKeptIfPodsCannotBeListed() async throws {

@@ -22,8 +22,7 @@ spec:
         exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true"
         exactly-one-pod-hook.kaidotio.github.io/key: ledger-exporter
         exactly-one-pod-hook.kaidotio.github.io/expiration: "30"
-        # Use `wait` for both. If one webhook rejected the Pod, the other's claim would stay unused
-        # for a minute.
+        # Use `wait` for both, so that neither webhook refuses a Pod that the other has admitted.
         exactly-one-pod-hook.kaidotio.github.io/policy: wait
         at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod: "true"
         at-least-semaphore-pod-hook.kaidotio.github.io/key: licence
