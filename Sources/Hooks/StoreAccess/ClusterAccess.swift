@@ -26,6 +26,9 @@ package struct ClusterAccess: Sendable {
     }
   }
 
+  /// Distinguishes this process and its replicas from the clients of other clusters.
+  package var clientID: String { configuration?.clientID(readFile: Self.readFile) ?? "" }
+
   /// Creates a client with connections of its own; `nil` without access to the API server.
   ///
   /// - Parameter eventLoopGroup: `nil` uses NIO's singleton.

@@ -112,6 +112,25 @@ class RefusedPods(Case):
             self.run_pod(found)
             self.assertFalse(sidecar.is_holder())
 
+    def test_a_claim_from_another_cluster_is_kept(self):
+        """Another service account stands for the other cluster, and a refused Pod for one that exists only there."""
+        hook, annotations = self.fixture.hooks[LOCK], hook_annotations(LOCK, self.unique("key"))
+        self.assertIn("Unsupported value", self.refusal(pod("remote", annotations, restartPolicy="Soon")))
+        account = self.unique("other")
+        kubeconfig = self.cluster.service_account(account)
+        self.cluster.kubectl("create", "clusterrolebinding", account, f"--clusterrole={LOCK}",
+                             f"--serviceaccount={self.namespace_a}:{account}")
+        hook.serve(variables={"KUBECONFIG": str(kubeconfig)})
+        try:
+            self.fixture.wait_for(hook)
+            self.assertIn("lock already taken by Pod remote", self.refusal(pod("local", annotations)))
+            self.assertNotIn("could not check", hook.hook.output)
+        finally:
+            hook.serve()
+            self.fixture.wait_for(hook)
+        # A new process of the first installation still knows the claim as its own.
+        self.create(pod("local", annotations))
+
 
 class RefusedPodsOnEtcd(Case):
     def test_a_corrected_pod_gets_the_claims(self):

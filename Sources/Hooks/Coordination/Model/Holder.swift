@@ -16,6 +16,8 @@ package struct Holder: Sendable, Hashable {
   package var owner: String?
   /// The public ID of the sidecar's claim. It distinguishes sidecars of one Pod that share a key.
   package var claimID: String?
+  /// The installation that made a claim. Only it can tell whether the claim's Pod exists.
+  package var issuer: String?
   /// When the lock or permit was taken, in Unix seconds by the holder's clock.
   package var since: Int
   /// The IDs of the tokens with which the sidecar may renew a lock directly. Only the webhook sets
@@ -52,6 +54,7 @@ package struct Holder: Sendable, Hashable {
       owner: json["owner"]?.string,
       since: Self.clamped(json["since"]?.integer ?? 0))
     claimID = json["claim"]?.string
+    issuer = json["issuer"]?.string
   }
 
   /// Limits a time to the year 9999, so that values written by other clients cannot overflow.
@@ -65,6 +68,7 @@ package struct Holder: Sendable, Hashable {
       if let node { object.field("node", node) }
       if let owner { object.field("owner", owner) }
       if let claimID { object.field("claim", claimID) }
+      if let issuer { object.field("issuer", issuer) }
       object.field("since", since)
     }
     return "\(podUID ?? "-") \(writer.string)"
@@ -73,7 +77,7 @@ package struct Holder: Sendable, Hashable {
 
 extension Holder: Codable {
   private enum CodingKeys: CodingKey {
-    case pod, isGeneratedName, podUID, node, owner, claimID, since
+    case pod, isGeneratedName, podUID, node, owner, claimID, issuer, since
   }
 
   package init(from decoder: any Decoder) throws {
@@ -86,5 +90,6 @@ extension Holder: Codable {
       owner: try fields.decodeIfPresent(String.self, forKey: .owner),
       since: Self.clamped(try fields.decode(Int.self, forKey: .since)))
     claimID = try fields.decodeIfPresent(String.self, forKey: .claimID)
+    issuer = try fields.decodeIfPresent(String.self, forKey: .issuer)
   }
 }

@@ -58,9 +58,10 @@ struct GuardedPodAdmission {
   }
 
   private func attempt() async throws -> ClaimResult {
-    let holder = Holder(
+    var holder = Holder(
       pod: pod.name, isGeneratedName: pod.isGeneratedName, owner: pod.owner,
       since: time.unixSeconds)
+    holder.issuer = claimCollector?.issuer
     return isDryRun
       ? try await claims.dryRunAcquire(key, annotations, for: holder, deadline: deadline)
       : try await claims.acquire(key, annotations, for: holder, deadline: deadline)

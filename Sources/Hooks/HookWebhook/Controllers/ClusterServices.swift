@@ -49,7 +49,7 @@ struct ClusterServices: Sendable {
     let share = FairShare(
       "searches for Pods", slots: Self.podSearches, waitingPerKey: 4096, time: time)
     claimCollector = OrphanedClaimCollector(
-      claims,
+      claims, issuer: "\(cluster.clientID)/\(identity.serviceName)",
       findPods: { namespace, ids, timeout in
         let deadline = time.now + timeout
         return try await share.run(for: namespace, deadline: deadline) {

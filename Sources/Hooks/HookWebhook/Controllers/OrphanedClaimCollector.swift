@@ -25,6 +25,9 @@ final class OrphanedClaimCollector: Sendable {
   /// key that is asked for again.
   private static let maximumCreatedIDs = 10_000
 
+  /// Marks the claims whose Pods `findPods` would find. Other clusters and variants of the hook
+  /// can share the store.
+  let issuer: String
   private let claims: any ClaimProvider
   private let findPods: FindPods
   private let metrics: ReaperMetrics
@@ -34,10 +37,11 @@ final class OrphanedClaimCollector: Sendable {
   private let createdIDs = Mutex<Set<String>>([])
 
   init(
-    _ claims: any ClaimProvider, findPods: @escaping FindPods,
+    _ claims: any ClaimProvider, issuer: String, findPods: @escaping FindPods,
     metrics: ReaperMetrics, time: any TimeSource, logger: Logger
   ) {
     self.claims = claims
+    self.issuer = issuer
     self.findPods = findPods
     self.metrics = metrics
     self.time = time
@@ -76,6 +80,7 @@ final class OrphanedClaimCollector: Sendable {
   /// Waits until each claim's Pod exists, or some have had their time.
   private func orphans(of key: NamespacedKey, deadline: Duration) async throws -> [Token] {
     let pending = try await claims.pendingClaims(key, deadline: deadline)
+      .filter { $0.value.issuer == issuer }
     let unknown = createdIDs.withLock { ids in pending.filter { !ids.contains($0.key.publicID) } }
     var suspects = unknown.sorted { $0.value.since < $1.value.since }.prefix(Self.batchSize).map {
       (token: $0.key, dueAt: dueTime(of: $0.value))

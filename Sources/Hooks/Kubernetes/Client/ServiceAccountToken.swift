@@ -8,6 +8,8 @@ package struct ServiceAccountToken: Sendable, Hashable {
   package let id: String?
   /// The namespace of the service account.
   package let namespace: String?
+  /// The UID of the service account.
+  let accountUID: String?
   package let audiences: [String]
   /// From `iat` to `exp`, in Unix seconds.
   package let validity: ClosedRange<Int>
@@ -23,6 +25,7 @@ package struct ServiceAccountToken: Sendable, Hashable {
     self.text = text
     id = claims["jti"]?.string
     namespace = claims["kubernetes.io"]?["namespace"]?.string
+    accountUID = claims["kubernetes.io"]?["serviceaccount"]?["uid"]?.string
     self.audiences = audiences.compactMap(\.string)
     validity = issuedAt...expiresAt
   }

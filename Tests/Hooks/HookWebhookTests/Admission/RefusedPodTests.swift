@@ -28,7 +28,8 @@ import Testing
 
   /// - Parameter find: Returns the IDs that Pods have, given those that were asked for.
   private func hook(
-    _ kind: ResourceKind, find: @escaping @Sendable ([String]) async throws -> [String]
+    _ kind: ResourceKind, issuer: String = "here",
+    find: @escaping @Sendable ([String]) async throws -> [String]
   ) -> PodAdmission {
     var hook = permits.hook
     if kind == .lock {
@@ -38,7 +39,7 @@ import Testing
     }
     hook.time = time
     hook.claimCollector = OrphanedClaimCollector(
-      hook.claims,
+      hook.claims, issuer: issuer,
       findPods: { _, ids, _ in
         requests.update { $0 += 1 }
         return Set(try await find(ids))
@@ -97,6 +98,17 @@ import Testing
     let count = requests.current
     #expect(try await create(hook).response.denial != nil)
     #expect(requests.current == count)
+  }
+
+  @Test(arguments: [ResourceKind.lock, .permit])
+  func aClaimOfAnotherInstallationIsKept(kind: ResourceKind) async throws {
+    let first = try await create(hook(kind, issuer: "elsewhere") { $0 })
+    time.advance(by: .seconds(10))
+    let local = hook(kind) { _ in [] }
+    #expect(try await create(local).response.denial != nil)
+    #expect(try await create(local, isDryRun: true).response.denial != nil)
+    #expect(try await claims(local) == [first.claim])
+    #expect(requests.current == 0)
   }
 
   /// As if the Pod were force-deleted, and its sidecar started all the same.

@@ -20,6 +20,20 @@ import Testing
     #expect(!"\(token)".contains("c2ln"))
   }
 
+  @Test func clientsAtOneAddressDifferByTheirServiceAccount() throws {
+    func clientID(account: JSONValue, tokenID: JSONValue) throws -> String {
+      var claims = Self.claims
+      claims["jti"] = tokenID
+      claims["kubernetes.io"] = ["serviceaccount": ["uid": account]]
+      let bytes = Array(try #require(token(claims.encoded)).text.utf8)
+      let environment = ["KUBERNETES_SERVICE_HOST": "10.96.0.1", "KUBERNETES_SERVICE_PORT": "443"]
+      let configuration = KubernetesConfiguration.inCluster(environment: environment) { _ in bytes }
+      return try #require(configuration).clientID { _ in bytes }
+    }
+    #expect(try clientID(account: "a", tokenID: "1") == clientID(account: "a", tokenID: "2"))
+    #expect(try clientID(account: "a", tokenID: "1") != clientID(account: "b", tokenID: "1"))
+  }
+
   @Test func refusesImpossibleClaims() {
     for (name, value) in [("aud", nil), ("exp", 9), ("iat", -1), ("exp", "20")]
       as [(String, JSONValue?)]

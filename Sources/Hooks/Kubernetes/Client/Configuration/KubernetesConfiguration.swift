@@ -38,6 +38,15 @@ package struct KubernetesConfiguration: Sendable, CustomStringConvertible {
   package init(server: HTTPOrigin) { self.server = server }
 
   package var description: String { "\(server)\(path)" }
+
+  /// Returns an ID that the replicas of a Deployment share, and no client of another cluster has.
+  ///
+  /// It is the UID of the service account, because the server's address inside most clusters is the
+  /// same. With other credentials, it is that address.
+  package func clientID(readFile: FileReader) -> String {
+    let bytes = (try? token?.read(readFile, "token")) ?? []
+    return ServiceAccountToken(String(decoding: bytes, as: UTF8.self))?.accountUID ?? description
+  }
 }
 
 // MARK: - In-cluster configuration
