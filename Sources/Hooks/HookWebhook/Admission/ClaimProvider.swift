@@ -53,7 +53,8 @@ package enum ClaimResult: Sendable {
   /// The fencing token increases with each acquisition of a lock. Permits have none.
   case granted(Token, fencingToken: UInt64?)
   /// The lock is held or no permit is free. The string is the message for the user.
-  case refused(AdmissionOutcome, String)
+  /// `mayHaveClaims` is false if the response shows that every holder is a Pod's sidecar.
+  case refused(AdmissionOutcome, String, mayHaveClaims: Bool)
 
   /// The token in responses to dry runs. It is never stored.
   static let placeholder = Token(String(repeating: "0", count: 32))

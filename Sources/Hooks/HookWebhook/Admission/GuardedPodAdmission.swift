@@ -36,7 +36,7 @@ struct GuardedPodAdmission {
         if !isDryRun { claims.releaseInBackground(key, token: token) }
         throw error
       }
-    case .refused(let outcome, let message):
+    case .refused(let outcome, let message, _):
       guard annotations.policy == .wait else { return verdict(.denied(message), outcome) }
       let token = isDryRun ? ClaimResult.placeholder : .random()
       let patch = try injection.inject(grant(token, hasClaim: false, fencingToken: nil))
@@ -48,7 +48,7 @@ struct GuardedPodAdmission {
   private func acquire() async throws -> ClaimResult {
     var result = try await attempt()
     for _ in 1...Self.maximumRetries {
-      guard case .refused = result,
+      guard case .refused(_, _, mayHaveClaims: true) = result,
         await claimCollector?.makeRoom(in: key, isDryRun: isDryRun, deadline: deadline) == true
       else { break }
       if isDryRun { return .granted(ClaimResult.placeholder, fencingToken: nil) }

@@ -50,7 +50,8 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   private func taken(_ owner: LockOwnership, _ holder: Holder) -> ClaimResult {
-    .refused(.taken, RefusalMessage.lockTaken(owner, podOwner: holder.owner, now: time.unixSeconds))
+    let message = RefusalMessage.lockTaken(owner, podOwner: holder.owner, now: time.unixSeconds)
+    return .refused(.taken, message, mayHaveClaims: owner.record.holder?.podUID == nil)
   }
 
   package func pendingHolder(

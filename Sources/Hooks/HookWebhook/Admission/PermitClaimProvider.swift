@@ -59,7 +59,9 @@ package struct PermitClaimProvider: ClaimProvider {
   }
 
   private func exhausted(_ counts: SemaphoreCounts, _ length: Int) -> ClaimResult {
-    .refused(.exhausted, RefusalMessage.noPermit(counts, length: counts.length ?? length))
+    .refused(
+      .exhausted, RefusalMessage.noPermit(counts, length: counts.length ?? length),
+      mayHaveClaims: counts.inFlight > 1 || counts.oldest?.holder?.podUID == nil)
   }
 
   package func pendingHolder(

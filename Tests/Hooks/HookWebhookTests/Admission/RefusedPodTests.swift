@@ -166,10 +166,11 @@ import Testing
     #expect(time.pauses == [])
   }
 
-  @Test func aBoundLockCausesNoAPIRequest() async throws {
+  @Test func aBoundLockCausesNoFurtherRequest() async throws {
     let holder = Holder(pod: "other", podUID: "other-uid", since: 0)
     _ = try await locks.memory.acquire(Example.key, as: holder, ttl: .seconds(60), deadline: .zero)
     #expect(try await create(hook(.lock) { _ in [] }).outcome == .taken)
     #expect(requests.current == 0)
+    #expect(locks.calls == [.acquire])
   }
 }
