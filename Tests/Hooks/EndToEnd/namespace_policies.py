@@ -78,6 +78,21 @@ class NamespacePolicies(Case):
                 self.cluster.set_quota(namespace, hard, **spec)
                 self.assert_accepted(namespace, content, misfit=None if name == "Pod-level" else MISFIT)
 
+    def test_the_first_sidecars_leave_room_for_later_replicas(self):
+        namespace = self.new_namespace()
+        self.cluster.set_quota(namespace, {"limits.cpu": "1"})
+
+        def replica():
+            content = self.guarded(application(BURSTABLE), [LOCK])
+            content["metadata"]["name"] = self.unique("replica")
+            return content
+
+        poll(lambda: self.create(replica(), namespace, dry_run=True)["spec"]["initContainers"][0]["resources"]["limits"]["cpu"]
+             == "50m", "the webhook knows the quota")
+        for _ in range(4):
+            self.create(replica(), namespace)
+        self.assertEqual(self.api.read("resourcequotas", namespace, "compute")["status"]["used"], {"limits.cpu": "1"})
+
     def test_limit_ranges(self):
         least, whole = {"min": {"cpu": "100m", "memory": "64Mi"}}, {"type": "Pod"}
         for name, items, content in (

@@ -50,7 +50,8 @@ struct InjectionOptions: ParsableArguments, Sendable {
     "sidecar-cpu-limit", .quantity,
     help: """
       The sidecar's CPU limit, and in a Guaranteed Pod its request too (default: \
-      \(defaults.defaultCPULimit) if all containers have a CPU limit, otherwise none).
+      \(defaults.defaultCPULimit) if all containers have a CPU limit, or 50m under a CPU quota; \
+      otherwise none).
       """)
   private var cpuLimit: String?
 

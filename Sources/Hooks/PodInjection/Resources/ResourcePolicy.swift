@@ -6,14 +6,15 @@ package struct ResourcePolicy: Sendable {
     enum Kind {
       case defaultRequest, defaultLimit, containerMinimum, containerMaximum, containerRatio
       case podMinimum, podMaximum, podRatio
-      /// What a quota has left.
-      case freeRequests, freeLimits
+      case quotaRequests, quotaLimits
     }
 
     let kind: Kind
     let resource: String
     /// See ``Quantity/amount(_:of:)``. A ratio is rounded down to a whole number.
     let amount: Double
+    /// The part of a quota's `amount` that existing Pods have.
+    var used = 0.0
     /// The policy's ``ResourcePolicy/title``.
     let source: String
   }
@@ -63,20 +64,28 @@ package struct ResourcePolicy: Sendable {
     try self.init(kind: "ResourceQuota", object)
     for resource in SidecarNeeds.resources {
       let names: [String: Rule.Kind] = [
-        resource: .freeRequests, "requests.\(resource)": .freeRequests,
-        "limits.\(resource)": .freeLimits,
+        resource: .quotaRequests, "requests.\(resource)": .quotaRequests,
+        "limits.\(resource)": .quotaLimits,
       ]
       for (name, kind) in names {
         guard let hard = try object.field("status", "hard", name) else { continue }
         let used = try object.field("status", "used", name)?.amount(of: resource) ?? 0
-        let free = hard.amount(of: resource) - used
-        rules.append(Rule(kind: kind, resource: resource, amount: free, source: title))
+        let amount = hard.amount(of: resource)
+        rules.append(
+          Rule(kind: kind, resource: resource, amount: amount, used: used, source: title))
       }
     }
     scopes = try object.field("spec")?.strings("scopes").map { ["scopeName": .string($0)] } ?? []
     for scope in try object.field("spec", "scopeSelector", "matchExpressions")?.elements ?? [] {
       scopes.append(try JSONValue(scope))
     }
+  }
+
+  /// Returns the policy as it would be in a namespace without Pods.
+  package func ignoringUsage() -> ResourcePolicy {
+    var policy = self
+    for index in rules.indices { policy.rules[index].used = 0 }
+    return policy
   }
 
   /// The rules that apply to a Pod.

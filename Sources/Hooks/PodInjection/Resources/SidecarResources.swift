@@ -81,7 +81,12 @@ struct SidecarResources {
       || !usage.rules(.defaultLimit).isEmpty
     {
       let ratio = isRequestEqual ? 1 : usage.rules(.containerRatio, .podRatio).map(\.amount).min()
-      var limit = min(needs.limit, limitRoom.amount, ratio.map { $0 * highestRequest } ?? .infinity)
+      // What the sidecar takes from a quota is missing for the namespace's later Pods. Only CPU is
+      // saved, because a container that exceeds another limit is stopped.
+      let hasQuota = !usage.rules(.quotaRequests, .quotaLimits).isEmpty
+      let isMinimal = hasQuota && usage.resource == "cpu" && !needs.prefersLimit
+      var limit = isMinimal ? needs.request : needs.limit
+      limit = min(limit, limitRoom.amount, ratio.map { $0 * highestRequest } ?? .infinity)
       limit = max(min(max(limit, needs.lowestLimit), usage.podLevel.limit ?? .infinity), minimum)
       request = max(min(request, limit), ratio.map { (limit / $0).rounded(.up) } ?? 0)
       add(Value(field: "limits", resource: usage.resource, amount: limit), within: limitRoom)
@@ -111,7 +116,7 @@ struct SidecarResources {
     func tightest(_ rules: [ResourcePolicy.Rule], beside used: Double?) -> Room {
       var room: Room = (.infinity, "")
       for rule in rules {
-        var amount = rule.amount
+        var amount = rule.amount - rule.used
         if rule.kind != .containerMaximum {
           amount -= (used ?? 0) + (rule.kind == .podMaximum ? 0 : usage.overhead)
           amount = (amount / shares).rounded(.down)
@@ -122,8 +127,8 @@ struct SidecarResources {
       return room
     }
     // Policies count a Pod-level value instead of the containers' values.
-    let requests = usage.podLevel.request == nil ? usage.rules(.podMaximum, .freeRequests) : []
-    let limits = usage.podLevel.limit == nil ? usage.rules(.podMaximum, .freeLimits) : []
+    let requests = usage.podLevel.request == nil ? usage.rules(.podMaximum, .quotaRequests) : []
+    let limits = usage.podLevel.limit == nil ? usage.rules(.podMaximum, .quotaLimits) : []
     return (
       tightest(requests, beside: usage.total.request),
       tightest(limits + usage.rules(.containerMaximum), beside: usage.total.limit)

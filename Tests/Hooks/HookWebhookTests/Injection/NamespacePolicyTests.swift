@@ -1,6 +1,8 @@
+import Core
 import JSON
 import Kubernetes
 import PodContract
+import TestSupport
 import Testing
 
 @testable import HookWebhook
@@ -86,15 +88,42 @@ import Testing
     let policy = try quota(
       ["limits.cpu": "1", "cpu": "100m", "requests.memory": "144Mi"], used: ["limits.cpu": "700m"])
     let admitted = try await fixture(policy).admit(pod())
-    #expect(values(admitted, "cpu") == ["0", "100m"])
+    #expect(values(admitted, "cpu") == ["0", "50m"])
     #expect(values(admitted, "memory") == ["16Mi", "32Mi"])
     #expect(admitted.verdict.response.warnings == [])
+  }
+
+  @Test(arguments: [["limits.cpu": "100"], ["requests.cpu": "100"]] as [JSONValue])
+  func theSidecarLeavesAQuotaToLaterPods(hard: JSONValue) async throws {
+    let policy = try quota(hard)
+    #expect(try await values(fixture(policy).admit(pod()), "cpu") == ["10m", "50m"])
+    let guaranteed = pod(["limits": ["cpu": "1", "memory": "1Gi"]])
+    #expect(try await values(fixture(policy).admit(guaranteed), "cpu") == ["50m", "50m"])
+    var configured = AdmissionFixture { $0.cpuLimit = "300m" }
+    configured.hook.resourcePolicies = { _ in [policy] }
+    #expect(try await values(configured.admit(pod()), "cpu") == ["10m", "300m"])
+  }
+
+  @Test(
+    arguments: [
+      ("CREATE", "470m", "250m", 1), ("UPDATE", "470m", "250m", 0), ("UPDATE", "220m", "200m", 1),
+    ]
+      as [(JSONValue, JSONValue, JSONValue, Int)])
+  func anUpdateIsNotWarnedAboutThePodsThatItReplaces(
+    operation: JSONValue, hard: JSONValue, used: JSONValue, warnings: Int
+  ) async throws {
+    let fixture = try fixture(quota(["limits.cpu": hard], used: ["limits.cpu": used]))
+    let workload: JSONValue = ["spec": ["strategy": ["type": "Recreate"], "template": pod()]]
+    let request = try Reviews.request(Reviews.creation(of: workload, ["operation": operation]))
+    let response = await WorkloadAdmission(pods: fixture.hook)
+      .review(request, kind: .deployment, deadline: fixture.time.now + .seconds(4))
+    #expect(response.warnings.count { $0.hasPrefix("ResourceQuota") } == warnings)
   }
 
   @Test func aHookLeavesRoomForTheOther() async throws {
     let other = HookIdentity.atLeastSemaphore(variant: "blue").guardAnnotation
     let pod = Pods.app(["resources": Self.burstable], annotations: [other: "true"])
-    let admitted = try await fixture(quota(["limits.cpu": "400m"])).admit(pod)
+    let admitted = try await fixture(limitRange(["type": "Pod", "max": ["cpu": "400m"]])).admit(pod)
     #expect(values(admitted, "cpu") == ["10m", "100m"])
   }
 
@@ -123,7 +152,7 @@ import Testing
     let policy = try quota(
       ["limits.cpu": "300m"], spec: ["scopeSelector": ["matchExpressions": [expression]]])
     let admitted = try await fixture(policy).admit(pod(spec: ["priorityClassName": "high"]))
-    #expect(values(admitted, "cpu") == ["10m", applies ? "100m" : "250m"])
+    #expect(values(admitted, "cpu") == ["10m", applies ? "50m" : "250m"])
   }
 
   @Test func podLevelValuesGrowOnlyByWhatALimitRangeDemands() async throws {

@@ -31,6 +31,11 @@ struct WorkloadAdmission: Sendable {
     var response =
       (try? reviewRollout(kind, spec: spec, annotations: annotations, merged: merged))
       ?? AdmissionResponse(patch: merged.map(Self.patch), warnings: [])
+    var pods = pods
+    if request.operation == "UPDATE" {
+      // A quota's usage includes the workload's own Pods, which the new ones replace.
+      pods.resourcePolicies = { self.pods.resourcePolicies($0).map { $0.ignoringUsage() } }
+    }
     let podWarnings = await pods.warnings(
       forTemplate: template, namespace: request.namespace, deadline: deadline)
     response.warnings.insert(contentsOf: mistakes + podWarnings, at: 0)
