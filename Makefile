@@ -22,7 +22,8 @@ SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
 # All tests and what they run. `--build-tests` would also build the tools of every dependency.
 TESTS := hippocampusPackageTests
 # Optimised builds have their own folders, so that they do not invalidate the build of demo and tests.
-STATIC := -c release --static-swift-stdlib --scratch-path .build/static
+# Swift exports every symbol of a static program, which also keeps the linker from dropping unused code.
+STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker --no-export-dynamic
 SOAK_BUILD := -c release -Xswiftc -enable-testing --scratch-path .build/soak
 DIST := .build/dist
 
