@@ -13,7 +13,13 @@ import Testing
 
     private struct UncleanShutdown: Error {}
 
+    /// Whether a shutdown began while the socket was open. Its timer would keep the connection.
+    private let hasBegun: Observed<Bool>
+
+    init(hasBegun: Observed<Bool> = Observed(false)) { self.hasBegun = hasBegun }
+
     func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+      if context.channel.isActive { hasBegun.update { $0 = true } }
       context.channel.closeFuture.cascade(to: promise)
     }
 
@@ -26,12 +32,15 @@ import Testing
   private static let request = "GET / HTTP/1.1\r\nhost: x\r\n\r\n"
 
   @Test func aClientThatLeavesWithoutCloseNotifyIsClosed() async throws {
-    try await TestServer.with({ _ in }, tls: { StalledShutdown() }, respond: respondOK) { server in
+    let hasBegun = Observed(false)
+    let tls: HTTPServer.TLSHandlerFactory = { StalledShutdown(hasBegun: hasBegun) }
+    try await TestServer.with({ _ in }, tls: tls, respond: respondOK) { server in
       let client = try await server.connect()
       try await client.write(Self.request)
       _ = try await client.text(containing: "\r\n\r\nOK")
       try await client.closeWriting()
       _ = try await client.textUntilClosed()
+      #expect(!hasBegun.current)
     }
   }
 

@@ -384,11 +384,11 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     context?.close(promise: nil)
   }
 
-  /// Closes without waiting for the client's `close_notify`, which TLS would do for seconds. An
-  /// evicted connection no longer counts toward the limit, and a failed one will never get the alert.
+  /// Closes a failed or evicted connection below TLS. The timer of a TLS shutdown would keep its
+  /// memory for seconds, although it no longer counts toward the limit.
   private func closeSocket() {
-    close()
-    tlsContext?.close(promise: nil)
+    state.disableKeepAlive()
+    (tlsContext ?? context)?.close(promise: nil)
   }
 
   private func closeAfterFlush() {
