@@ -7,11 +7,20 @@ import NIOSSL
 /// TLS.
 struct HTTPConnector: Sendable {
   let configuration: HTTPUpstreamConfiguration
-  let tls: NIOSSLContext?
+  let tls: TLSClient?
 
   init(_ configuration: HTTPUpstreamConfiguration) throws(HTTPUpstreamError) {
     self.configuration = configuration
-    tls = configuration.origin.usesTLS ? try Self.makeContext(configuration) : nil
+    let origin = configuration.origin
+    let context = origin.usesTLS ? try Self.makeContext(configuration) : nil
+    do {
+      tls = try context.map {
+        try TLSClient($0, host: origin.host, isTunneled: configuration.proxy != nil)
+      }
+    } catch {
+      throw HTTPUpstreamError(
+        .configuration, origin, "cannot set up TLS", mayHaveBeenProcessed: false, cause: error)
+    }
   }
 
   private static var defaultTLS: TLSConfiguration {
@@ -94,11 +103,7 @@ struct HTTPConnector: Sendable {
                 proxy, toHost: configuration.address ?? origin.host, port: origin.port,
                 until: deadline))
           }
-          if let tls {
-            try pipeline.addHandler(
-              NIOSSLClientHandler(
-                context: tls, serverHostname: origin.isIPAddress ? nil : origin.host))
-          }
+          if let tls { try pipeline.addHandler(tls.makeHandler()) }
           let responseProgress = ResponseProgressHandler(socket)
           try pipeline.addHandler(responseProgress)
           var limits = NIOHTTPDecoderLimitConfiguration()

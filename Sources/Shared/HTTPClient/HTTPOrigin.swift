@@ -1,5 +1,4 @@
 package import Core
-import NIOCore
 
 /// The scheme, host and port of a server.
 package struct HTTPOrigin: Sendable, Hashable, CustomStringConvertible {
@@ -39,7 +38,4 @@ package struct HTTPOrigin: Sendable, Hashable, CustomStringConvertible {
   }
 
   package var description: String { "\(usesTLS ? "https" : "http")://\(authority)" }
-
-  /// Whether the host is an IP address, which must not be sent as a TLS server name (SNI).
-  var isIPAddress: Bool { (try? SocketAddress(ipAddress: host, port: port)) != nil }
 }

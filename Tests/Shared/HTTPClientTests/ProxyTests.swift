@@ -14,9 +14,10 @@ struct ProxyTests {
     try #require(HTTPProxy("http://user:secret@127.0.0.1:\(port)"))
   }
 
-  @Test(
-    "A server with TLS is reached through a tunnel, which later requests reuse")
-  func tunnel() async throws {
+  /// Runs `body` with a proxy, the port of a server with TLS, and the file of its CA.
+  private func withTunnel(
+    _ body: @escaping @Sendable (ConnectProxy, Int, String) async throws -> Void
+  ) async throws {
     try await withLocalProcesses { processes in
       let certificates = try TestCertificates(directory: try processes.newDirectory("tls"))
       let chain = try NIOSSLCertificate.fromPEMFile(certificates.certificatePath)
@@ -27,27 +28,55 @@ struct ProxyTests {
       try await ScriptedServer.with(tls: context) { connection in
         while try await connection.head() != nil { try await connection.send(Self.ok) }
       } _: { server in
-        try await ConnectProxy.with { proxy in
-          let used = try self.proxy(proxy.port)
-          try await withUpstream(
-            server.port, tls: true, host: "localhost",
-            {
-              $0.caFile = certificates.authorityPath
-              $0.proxy = used
-            }
-          ) { upstream in
-            for _ in 0..<3 {
-              let response = try await upstream.get()
-              #expect(response == "200 ok")
-            }
-          }
-          let target = "localhost:\(server.port)"
-          #expect(
-            proxy.requests == [
-              "CONNECT \(target) HTTP/1.1\r\nHost: \(target)\r\n"
-                + "Proxy-Authorization: Basic dXNlcjpzZWNyZXQ="
-            ])
+        try await ConnectProxy.with { try await body($0, server.port, certificates.authorityPath) }
+      }
+    }
+  }
+
+  @Test("A server with TLS is reached through a tunnel, which later requests reuse")
+  func tunnel() async throws {
+    try await withTunnel { proxy, port, authority in
+      let used = try self.proxy(proxy.port)
+      try await withUpstream(
+        port, tls: true, host: "localhost",
+        {
+          $0.caFile = authority
+          $0.proxy = used
         }
+      ) { upstream in
+        for _ in 0..<3 {
+          let response = try await upstream.get()
+          #expect(response == "200 ok")
+        }
+      }
+      let target = "localhost:\(port)"
+      #expect(
+        proxy.requests == [
+          "CONNECT \(target) HTTP/1.1\r\nHost: \(target)\r\n"
+            + "Proxy-Authorization: Basic dXNlcjpzZWNyZXQ="
+        ])
+    }
+  }
+
+  @Test(
+    "A server at an IP address needs a trusted certificate for that address",
+    arguments: [
+      ("::1", true, nil), ("127.0.0.1", true, nil), ("192.0.2.1", true, "failedToValidateHostname"),
+      ("::1", false, "CERTIFICATE_VERIFY_FAILED"),
+    ] as [(String, Bool, String?)])
+  func address(_ host: String, isTrusted: Bool, expected: String?) async throws {
+    try await withTunnel { proxy, port, authority in
+      let used = try self.proxy(proxy.port)
+      try await withUpstream(
+        port, tls: true, host: host,
+        {
+          $0.caFile = isTrusted ? authority : nil
+          $0.proxy = used
+        }
+      ) { upstream in
+        let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
+        guard let expected else { return #expect(error == nil) }
+        #expect(error?.description.contains(expected) == true, "\(String(describing: error))")
       }
     }
   }

@@ -19,7 +19,7 @@ enum WebSocketConnector {
     if let violation = configuration.violation {
       throw WebSocketError(.configuration, address: address, violation)
     }
-    let tls = url.usesTLS ? try context(configuration, address) : nil
+    let tls = url.usesTLS ? try tlsClient(for: url, configuration) : nil
     let proxy = tls == nil ? nil : configuration.proxy
     let limit = NIODeadline.now() + TimeAmount(configuration.connectTimeout)
     let ready = eventLoop.makePromise(of: Opened.self)
@@ -35,11 +35,7 @@ enum WebSocketConnector {
             try pipeline.addHandler(
               HTTPProxyTunnel(proxy, toHost: url.host, port: url.port, until: limit))
           }
-          if let tls {
-            let isAddress = (try? SocketAddress(ipAddress: url.host, port: url.port)) != nil
-            try pipeline.addHandler(
-              NIOSSLClientHandler(context: tls, serverHostname: isAddress ? nil : url.host))
-          }
+          if let tls { try pipeline.addHandler(tls.makeHandler()) }
           let handshake = WebSocketHandshakeHandler(url: url, configuration: configuration) {
             result in
             ready.completeWith(Result { try onUpgrade(result.get()) })
@@ -75,15 +71,16 @@ enum WebSocketConnector {
     }
   }
 
-  private static func context(
-    _ configuration: WebSocketConfiguration, _ address: String
-  ) throws(WebSocketError) -> NIOSSLContext {
-    if let tls = configuration.tls { return tls }
+  private static func tlsClient(
+    for url: WebSocketURL, _ configuration: WebSocketConfiguration
+  ) throws(WebSocketError) -> TLSClient {
     do {
-      return try NIOSSLContext(configuration: .makeClientConfiguration())
+      return try TLSClient(
+        configuration.tls ?? NIOSSLContext(configuration: .makeClientConfiguration()),
+        host: url.host, isTunneled: configuration.proxy != nil)
     } catch {
       throw WebSocketError(
-        .configuration, address: address, "cannot set up TLS", cause: error)
+        .configuration, address: url.description, "cannot set up TLS", cause: error)
     }
   }
 }
