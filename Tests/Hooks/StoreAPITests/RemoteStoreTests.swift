@@ -33,8 +33,11 @@ import Testing
   private struct Tokens: TokenAuthority {
     let valid = Observed<Set<String>>(["good"])
     let next = Observed<String?>(nil)
+    /// Runs after the server has read a request's head, and before it reads the body.
+    let onReview = Observed<(@Sendable () -> Void)?>(nil)
 
     func review(_ token: String) -> AdmittedPod? {
+      onReview.current?()
       guard valid.current.contains(token) else { return nil }
       return AdmittedPod(PodReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: key)
     }
@@ -156,6 +159,22 @@ import Testing
       try "bad".write(toFile: tokenFile, atomically: true, encoding: .utf8)
       #expect(await works())
     }
+  }
+
+  /// The request allows the store ten seconds from its head.
+  @Test(arguments: [(4, 6), (10, 1), (20, 1)])
+  func aLateBodyLeavesTheStoreAtLeastASecond(delay: Int, expected: Int) async throws {
+    let timeLeft = Observed<Duration?>(nil)
+    let store = ScriptedStore(time: time) { [time] deadline in
+      timeLeft.update { $0 = deadline - time.now }
+      return true
+    }
+    tokens.onReview.update { [time] in $0 = { time.advance(by: .seconds(delay)) } }
+    try await withServer(for: .locks(store)) { client, _ async throws in
+      let request = StoreRequest(key: Self.key, token: Token("t"), holder: Self.holder, ttl: 9000)
+      try await client.call(.extend, request, deadline: deadline)
+    }
+    #expect(timeLeft.current == .seconds(expected))
   }
 
   @Test func limitsTheRequestRateOfOnePod() {
