@@ -80,6 +80,13 @@ class Files(unittest.TestCase):
                     env=environment(deployment) | {"KUBERNETES_SERVICE_HOST": "10.96.0.1"}, timeout=TIMEOUT)
                 self.assertEqual((done.returncode, re.findall(r"set (\w+) in an overlay", done.stderr)), (64, missing))
 
+    def test_the_bases_have_the_memory_limit_of_the_chart(self):
+        values = yaml.safe_load((ROOT / "cluster/charts/hippocampus/values.yaml").read_text())
+        for hook in HOOKS:
+            with self.subTest(hook):
+                resources = container(render(MANIFESTS / hook, "base")["Deployment", hook])["resources"]
+                self.assertEqual(resources["limits"]["memory"], values["resources"]["limits"]["memory"])
+
     def test_one_images_entry_also_changes_the_sidecar(self):
         digest = "sha256:" + "1" * 64
         for hook, change, suffix in ((LOCK, {"newTag": "1.2.3"}, ":1.2.3"),

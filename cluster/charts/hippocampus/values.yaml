@@ -159,6 +159,7 @@ resources:
     memory: 128Mi
   limits:
     cpu: "1"
+    # Covers the webhook's limits on connections and request bodies.
     memory: 512Mi
 # By default, the chart creates a PriorityClass with the highest priority that users can set.
 priorityClassName: ""

@@ -86,7 +86,7 @@ spec:
           resources:
             limits:
               cpu: "1"
-              memory: 128Mi
+              memory: 512Mi
             requests:
               cpu: 100m
               memory: 64Mi
