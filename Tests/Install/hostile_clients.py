@@ -15,6 +15,8 @@ CONFIGURATION = f"{ADMISSION}/mutatingwebhookconfigurations/{HOOK}"
 PODS = "/api/v1/namespaces/default/pods"
 # More than either port keeps open for clients that have not authenticated.
 FLOOD = 600
+# The connections that an API server opens for as many Pods at once.
+BURST = 500
 
 
 class HostileClients:
@@ -33,6 +35,7 @@ class HostileClients:
     def check(self, rotation):
         """`rotation` is the shell command that replaces the secret path."""
         self.check_only_the_api_server_causes_a_claim()
+        self.check_a_burst_loses_no_connection()
         self.check_a_flood_keeps_nobody_out()
         self.check_a_pod_has_few_connections()
         self.check_the_path_is_restored_and_never_shown()
@@ -49,6 +52,15 @@ class HostileClients:
                 self.case.assertEqual(self.status(connection, forged), 403)
         leases = self.api.request("GET", f"/apis/coordination.k8s.io/v1/namespaces/{HOOK}/leases")[1]
         self.case.assertNotIn("default/forged", json.dumps(leases))
+
+    def check_a_burst_loses_no_connection(self):
+        with contextlib.ExitStack() as stack:
+            burst = [stack.enter_context(socket.create_connection(("127.0.0.1", self.admission), TIMEOUT))
+                     for _ in range(BURST)]
+            # Once the newest has a response, the oldest would have been closed.
+            for waiting in (burst[-1], burst[0]):
+                connection = stack.enter_context(hostile_client.TLS.wrap_socket(waiting))
+                self.case.assertEqual(self.status(connection, hostile_client.request("/mutate", {})), 403)
 
     def check_a_flood_keeps_nobody_out(self):
         with contextlib.ExitStack() as stack:

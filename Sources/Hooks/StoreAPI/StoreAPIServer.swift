@@ -18,8 +18,6 @@ package struct StoreAPIServer: Service {
   package static let reviewConnections = 3 * PodAuthenticator.Limits().reviews
   /// A sidecar keeps one connection, and a second one while it is next in a wait queue.
   private static let connectionsPerPod = 16
-  /// An idle connection takes 33 KB. Beyond this, sidecars connect again for each request.
-  private static let connectionsPerNamespace = 2048
   /// How long a request's body may take after the client has authenticated.
   private static let bodyTimeout = TimeAmount.seconds(5)
 
@@ -56,10 +54,10 @@ package struct StoreAPIServer: Service {
   package func run() async throws {
     let descriptor = try socket.takeDescriptor()
     var limits = HTTPServerLimits()
+    // The chart's memory limit must cover these: each takes 33 KB, and its request's body.
     limits.connections = min(4608, OpenFiles.raiseLimit() / 2)
     limits.authentication = .init(
       anonymousConnections: min(512, limits.connections / 2),
-      connectionsPerTenant: Self.connectionsPerNamespace,
       connectionsPerClient: Self.connectionsPerPod)
     limits.headBytes = 16 << 10
     limits.headTimeout = .seconds(5)

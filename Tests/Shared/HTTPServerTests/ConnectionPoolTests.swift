@@ -48,10 +48,10 @@ import Testing
     #expect(removed(adding: names, limit: 100, limitPerClient: 2) == ["ay1"])
   }
 
-  @Test func aGroupAtItsLimitReplacesItsOwnConnection() {
-    var pool = ConnectionPool<Connection>(limit: 100, limitPerGroup: 2)
-    let removed = ["b", "a", "a", "a", "b"].map { pool.add(Connection($0), to: $0)?.name }
-    #expect(removed == [nil, nil, nil, "a", nil])
+  @Test func oneGroupUsesTheWholePoolUntilAnotherNeedsRoom() {
+    let names = ["a1", "a2", "a3", "a4"]
+    #expect(removed(adding: names, limit: 4, limitPerClient: 1).isEmpty)
+    #expect(removed(adding: names + ["b1", "b2"], limit: 4, limitPerClient: 1) == ["a1", "a2"])
   }
 
   @Test func aRemovedConnectionLeavesRoom() {

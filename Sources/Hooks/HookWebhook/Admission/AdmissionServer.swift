@@ -15,9 +15,9 @@ struct AdmissionServer: Service {
   func run() async throws {
     let descriptor = try socket.takeDescriptor()
     var limits = HTTPServerLimits()
-    // An API server has one connection for each request in flight.
-    limits.connections = min(1024, OpenFiles.raiseLimit() / 8)
-    limits.authentication = .init(anonymousConnections: min(256, limits.connections / 2))
+    // An API server has one connection for each request in flight, and opens them all at once.
+    limits.connections = min(1280, OpenFiles.raiseLimit() / 8)
+    limits.authentication = .init(anonymousConnections: min(512, limits.connections / 2))
     limits.headBytes = 16 << 10
     limits.headTimeout = .seconds(10)
     // An API server that closes its side has given up, so the response must count as undelivered.

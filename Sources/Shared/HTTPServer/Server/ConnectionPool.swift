@@ -1,7 +1,7 @@
 /// A limited number of connections, which groups of clients share.
 ///
 /// A new connection always gets in. If the pool is full, the largest group loses a connection, so
-/// no group can take room from a smaller one. A group or client at its own limit loses one of its own.
+/// no group can take room from a smaller one. A client at its own limit loses one of its own.
 struct ConnectionPool<Connection: AnyObject & Sendable>: Sendable {
   private struct Member {
     let connection: Connection
@@ -11,16 +11,14 @@ struct ConnectionPool<Connection: AnyObject & Sendable>: Sendable {
   }
 
   private let limit: Int
-  private let limitPerGroup: Int
   private let limitPerClient: Int
   /// The members of each group, oldest first.
   private var groups: [String: [Member]] = [:]
   private var groupNames: [ObjectIdentifier: String] = [:]
   private var additions = 0
 
-  init(limit: Int, limitPerGroup: Int = .max, limitPerClient: Int = .max) {
+  init(limit: Int, limitPerClient: Int = .max) {
     self.limit = limit
-    self.limitPerGroup = limitPerGroup
     self.limitPerClient = limitPerClient
   }
 
@@ -55,12 +53,10 @@ struct ConnectionPool<Connection: AnyObject & Sendable>: Sendable {
 
   /// Returns the members of which one must make room for a client's new connection, if any must.
   private func candidates(for client: String, in group: String) -> [Member] {
-    let members = groups[group] ?? []
-    if members.count >= limitPerClient {
+    if let members = groups[group], members.count >= limitPerClient {
       let own = members.filter { $0.client == client }
       if own.count >= limitPerClient { return own }
     }
-    if members.count >= limitPerGroup { return members }
     guard groupNames.count >= limit else { return [] }
     return groups.values.max { ($0.count, $1[0].order) < ($1.count, $0[0].order) } ?? []
   }

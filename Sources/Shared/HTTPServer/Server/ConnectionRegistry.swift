@@ -74,7 +74,7 @@ final class ConnectionRegistry: Sendable {
       state.anonymous = ConnectionPool(limit: shares.anonymousConnections)
       state.authenticated = ConnectionPool(
         limit: limits.connections - shares.anonymousConnections,
-        limitPerGroup: shares.connectionsPerTenant, limitPerClient: shares.connectionsPerClient)
+        limitPerClient: shares.connectionsPerClient)
     }
     self.state = Mutex(state)
     hasPools = limits.authentication != nil

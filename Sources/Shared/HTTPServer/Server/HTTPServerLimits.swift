@@ -9,16 +9,11 @@ package struct HTTPServerLimits: Sendable {
   package struct Authentication: Sendable {
     /// How many of ``HTTPServerLimits/connections`` are for clients that have not authenticated.
     let anonymousConnections: Int
-    /// The maximum number of connections of one tenant.
-    let connectionsPerTenant: Int
     /// The maximum number of connections of one authenticated client.
     let connectionsPerClient: Int
 
-    package init(
-      anonymousConnections: Int, connectionsPerTenant: Int = .max, connectionsPerClient: Int = .max
-    ) {
+    package init(anonymousConnections: Int, connectionsPerClient: Int = .max) {
       self.anonymousConnections = anonymousConnections
-      self.connectionsPerTenant = connectionsPerTenant
       self.connectionsPerClient = connectionsPerClient
     }
   }
