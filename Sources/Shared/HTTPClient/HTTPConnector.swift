@@ -7,12 +7,13 @@ import NIOSSL
 /// TLS.
 struct HTTPConnector: Sendable {
   let configuration: HTTPUpstreamConfiguration
-  let tls: TLSClient?
+  let context: NIOSSLContext?
+  private let tls: TLSClient?
 
   init(_ configuration: HTTPUpstreamConfiguration) throws(HTTPUpstreamError) {
     self.configuration = configuration
     let origin = configuration.origin
-    let context = origin.usesTLS ? try Self.makeContext(configuration) : nil
+    context = origin.usesTLS ? try Self.makeContext(configuration) : nil
     do {
       tls = try context.map {
         try TLSClient($0, host: origin.host, isTunneled: configuration.proxy != nil)

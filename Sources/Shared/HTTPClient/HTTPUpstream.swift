@@ -20,7 +20,7 @@ package final class HTTPUpstream: Sendable {
   ) throws(HTTPUpstreamError) {
     self.configuration = configuration
     let connector = try HTTPConnector(configuration)
-    tls = connector.tls
+    tls = connector.context
     pools = PerEventLoop(
       eventLoopGroup.makeIterator().map { eventLoop in
         (eventLoop, ConnectionPool(connector, on: eventLoop))
