@@ -12,6 +12,7 @@ from testbed import TIMEOUT, eventually
 
 HOOK = "exactly-one-pod-hook"
 CONFIGURATION = f"{ADMISSION}/mutatingwebhookconfigurations/{HOOK}"
+LEASES = f"/apis/coordination.k8s.io/v1/namespaces/{HOOK}/leases"
 PODS = "/api/v1/namespaces/default/pods"
 # More than either port keeps open for clients that have not authenticated.
 FLOOD = 600
@@ -38,6 +39,7 @@ class HostileClients:
         self.check_a_burst_loses_no_connection()
         self.check_a_flood_keeps_nobody_out()
         self.check_a_pod_has_few_connections()
+        self.check_a_pod_leaves_one_lock_that_expires()
         self.check_the_path_is_restored_and_never_shown()
         self.check_the_path_can_be_replaced(rotation)
         self.case.assertNotIn("/mutate/", self.webhook.output)
@@ -50,8 +52,7 @@ class HostileClients:
             with self.case.subTest(path), self.connect(self.admission) as connection:
                 forged = hostile_client.request(path, hostile_client.review("default", "forged"))
                 self.case.assertEqual(self.status(connection, forged), 403)
-        leases = self.api.request("GET", f"/apis/coordination.k8s.io/v1/namespaces/{HOOK}/leases")[1]
-        self.case.assertNotIn("default/forged", json.dumps(leases))
+        self.case.assertNotIn("default/forged", json.dumps(self.api.request("GET", LEASES)[1]))
 
     def check_a_burst_loses_no_connection(self):
         with contextlib.ExitStack() as stack:
@@ -89,6 +90,31 @@ class HostileClients:
                 self.case.assertEqual(self.status(connections[-1], inspect), 200)
             self.case.assertRaises(OSError, self.status, connections[0], inspect)
             self.case.assertEqual(self.status(connections[1], inspect), 200)
+
+    def check_a_pod_leaves_one_lock_that_expires(self):
+        def held():
+            return [lease for lease in self.api.request("GET", LEASES)[1]["items"]
+                    if "default/hoarder" in json.dumps(lease) and lease["metadata"].get("finalizers")]
+
+        def call(operation, stored, bearer, ttl, key="hoarder", **fields):
+            holder = {"pod": stored["metadata"]["name"], "podUID": stored["metadata"]["uid"], "since": 1}
+            body = {"key": f"default/{key}", "holder": holder, "ttl": ttl, "timeout": 10_000, **fields}
+            with self.connect(self.store) as connection:
+                return self.status(connection, hostile_client.request(f"/v1/locks/{operation}", body, bearer))
+
+        with contextlib.ExitStack() as stack:
+            plain = self.create_with_token(self.pod("plain") | {"metadata": {"name": "plain"}}, stack)
+            self.case.assertEqual(call("acquire", *plain, 60_000), 401)
+            stored, token = self.create_with_token(self.pod("hoarder"), stack)
+            self.case.assertEqual(call("acquire", stored, token, 60_000, key="hoarder-2"), 403)
+            claim = stored["spec"]["initContainers"][0]["args"][2]
+            for ttl, status in ((hostile_client.LONG_TTL, 400), (7_200_000, 403), (3_600_000, 200)):
+                self.case.assertEqual(call("extend", stored, token, ttl, token=claim), status)
+            self.case.assertEqual([lease["spec"]["leaseDurationSeconds"] for lease in held()], [3600])
+            # The lock of a deleted Pod lasts until it expires, because the Pod may still run.
+            self.case.assertEqual(call("extend", stored, token, 1000, token=claim), 200)
+        eventually(lambda: self.api.request("POST", f"{PODS}?dryRun=All", self.pod("hoarder"))[0] == 201,
+                   "the deleted Pod's lock expires")
 
     def check_the_path_is_restored_and_never_shown(self):
         before = self.paths()
@@ -133,12 +159,18 @@ class HostileClients:
 
     def sidecar_request(self, name, stack):
         """Creates a guarded Pod, and returns a request to the store API with its token."""
-        uid = self.api.create(PODS, self.pod(name))["metadata"]["uid"]
+        _, token = self.create_with_token(self.pod(name), stack)
+        return hostile_client.request("/v1/locks/inspect", {"key": f"default/{name}"}, token)
+
+    def create_with_token(self, content, stack):
+        """Creates a Pod until `stack` closes. Returns it as stored, and its token for the store API."""
+        stored = self.api.create(PODS, content)
+        name, uid = stored["metadata"]["name"], stored["metadata"]["uid"]
         stack.callback(self.api.request, "DELETE", f"{PODS}/{name}")
         token = self.api.create("/api/v1/namespaces/default/serviceaccounts/default/token", {"spec": {
             "audiences": [f"{HOOK}.{HOOK}.svc"],
             "boundObjectRef": {"apiVersion": "v1", "kind": "Pod", "name": name, "uid": uid}}})["status"]["token"]
-        return hostile_client.request("/v1/locks/inspect", {"key": f"default/{name}"}, token)
+        return stored, token
 
     @staticmethod
     def connect(port):

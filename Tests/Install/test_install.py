@@ -274,6 +274,7 @@ class Installation(unittest.TestCase):
         self.assertIn("lock already taken", self.api.request("POST", PODS, POD)[1]["message"])
         self.check_rights()
         self.check_policies()
+        self.check_a_quota_on_limits()
         HostileClients(self).check(ROTATE_PATH)
 
         endpoint = self.endpoint()
@@ -285,6 +286,28 @@ class Installation(unittest.TestCase):
         self.assertEqual(self.endpoint(), endpoint)
         self.api.request("DELETE", f"/api/v1/namespaces/{SEMAPHORE}/secrets/pull")
         self.check_uninstall()
+
+    def check_a_quota_on_limits(self):
+        namespace = "/api/v1/namespaces/limited"
+        self.api.create("/api/v1/namespaces", {"metadata": {"name": "limited"}})
+        self.api.request("POST", f"{namespace}/serviceaccounts", {"metadata": {"name": "default"}})
+        self.api.create(f"{namespace}/resourcequotas", {"metadata": {"name": "compute"}, "spec": {"hard": {"limits.cpu": "4"}}})
+        # What the quota controller would write.
+        self.api.request("PATCH", f"{namespace}/resourcequotas/compute/status",
+                         {"status": {"hard": {"limits.cpu": "4"}, "used": {"limits.cpu": "0"}}})
+
+        def create(limit, query=""):
+            resources = {"requests": {"cpu": "50m"}, "limits": {"cpu": limit}}
+            spec = {"containers": [POD["spec"]["containers"][0] | {"resources": resources}]}
+            return self.api.request("POST", f"{namespace}/pods{query}", POD | {"spec": spec})
+
+        eventually(lambda: "exceeded quota" in create("5", "?dryRun=All")[1].get("message", ""), "the quota is enforced")
+        # The refused Pod leaves a claim.
+        self.assertIn("exceeded quota", create("5")[1]["message"])
+        status, stored = create("200m")
+        self.assertEqual(status, 201, stored)
+        self.api.request("DELETE", f"{namespace}/pods/writer")
+        self.assertIn("cpu", stored["spec"]["initContainers"][0]["resources"]["limits"])
 
     def check_pull_error(self):
         with mock.patch.dict(os.environ, KUBECONFIG=str(self.api.kubeconfig)), \
