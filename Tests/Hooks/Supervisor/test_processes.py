@@ -142,6 +142,10 @@ class Namespace(containers.SupervisorTest):
             for before, during in ((0, 0), (1, 0), (2, 1), (5, 2), (0, 400)):
                 container = self.start(command, prefix=shell("/bin/true; " * before + 'exec "$0" "$@"'))
                 self.volume.await_waiting()
+                # The first supervisor can report that before the others have been created.
+                last = container.supervisor
+                for _ in range(count - 1):
+                    last = eventually(lambda: children(last), "the next supervisor or watchdog exists")[0]
                 user = [] if containers.IS_ROOT else ["--user", "--preserve-credentials"]
                 subprocess.run(["nsenter", "--target", str(container.supervisor), *user, "--pid",
                                 *shell("(:); " * during + ":")], check=True)
