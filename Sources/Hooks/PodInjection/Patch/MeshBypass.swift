@@ -17,6 +17,8 @@ struct MeshBypass {
   /// Where Consul's injector leaves its settings for the CNI plugin and for the init container.
   private static let consulAnnotation = "consul.hashicorp.com/redirect-traffic-config"
   private static let consulVariable = "CONSUL_REDIRECT_TRAFFIC_CONFIG"
+  /// Where Kuma's injector leaves its settings for both, unless it uses options.
+  private static let kumaAnnotation = "traffic.kuma.io/transparent-proxy-config"
 
   /// Writes nothing if the Pod is in no mesh, or has the exemptions.
   func write(to patch: inout JSONPatch) throws(JSONError) {
@@ -28,6 +30,11 @@ struct MeshBypass {
       if let ranges = mesh.outboundRanges { changes.append((ranges, outboundRanges)) }
       changes.removeAll { $0.entries.isEmpty }
       try writeAnnotations(changes, to: &patch)
+      if let present = try pod.annotations?.field(Self.kumaAnnotation)?.string {
+        write(Self.applying(changes, toYAML: present), as: Self.kumaAnnotation, to: &patch)
+        // An option would replace the list in the settings.
+        changes.removeAll { !$0.exemption.keys.isEmpty }
+      }
       for setup in pod.containers(named: mesh.setup) {
         try writeArguments(changes, of: setup, to: &patch)
         try writeEnvironment(changes, of: setup, to: &patch)
@@ -39,15 +46,15 @@ struct MeshBypass {
     for (exemption, entries) in changes {
       let present = try pod.annotations?.field(exemption.annotation)?.string ?? ""
       let list = Self.adding(exemption.defaults + entries, toList: present)
-      if list == present { continue }
-      patch.add(JSONPointer("metadata", "annotations", exemption.annotation)) { $0.string(list) }
+      if list != present { write(list, as: exemption.annotation, to: &patch) }
     }
     let present = try pod.annotations?.field(Self.consulAnnotation)?.string
-    if let settings = Self.applying(changes, toJSON: present) {
-      patch.add(JSONPointer("metadata", "annotations", Self.consulAnnotation)) {
-        $0.string(settings)
-      }
-    }
+    write(Self.applying(changes, toJSON: present), as: Self.consulAnnotation, to: &patch)
+  }
+
+  private func write(_ value: String?, as annotation: String, to patch: inout JSONPatch) {
+    guard let value else { return }
+    patch.add(JSONPointer("metadata", "annotations", annotation)) { $0.string(value) }
   }
 
   private func writeArguments(
@@ -59,7 +66,10 @@ struct MeshBypass {
     var arguments = present
     for (exemption, entries) in changes {
       guard let option = exemption.option else { continue }
-      if let index = arguments.dropLast().lastIndex(of: option) {
+      if let index = arguments.dropLast().lastIndex(of: "--config"), !exemption.keys.isEmpty {
+        let settings = arguments[index + 1]
+        arguments[index + 1] = Self.applying(changes, toYAML: settings) ?? settings
+      } else if let index = arguments.dropLast().lastIndex(of: option) {
         arguments[index + 1] = Self.adding(entries, toList: arguments[index + 1])
       } else if let index = arguments.lastIndex(where: { $0.hasPrefix(option + "=") }) {
         let list = String(arguments[index].dropFirst(option.count + 1))
@@ -102,5 +112,30 @@ struct MeshBypass {
       settings[member] = .array(list + entries.map(JSONValue.string).filter { !list.contains($0) })
     }
     return settings == present ? nil : String(decoding: settings.encoded, as: UTF8.self)
+  }
+
+  /// Edits YAML in the block style that Kuma writes. Returns `nil` if `text` has another style, or
+  /// needs no change.
+  private static func applying(_ changes: [Change], toYAML text: String) -> String? {
+    let present = text.split(separator: "\n").map(String.init).filter { $0 != "{}" }
+    var lines = present
+    for (exemption, entries) in changes where !exemption.keys.isEmpty {
+      var start = 0
+      var indent = ""
+      for (depth, key) in exemption.keys.enumerated() {
+        indent = String(repeating: "  ", count: depth)
+        let header = "\(indent)\(key):"
+        let found = lines[start...].prefix { $0.hasPrefix(indent) }.firstIndex {
+          $0.hasPrefix(header)
+        }
+        if found == nil { lines.insert(header, at: start) }
+        start = (found ?? start) + 1
+        guard lines[start - 1] == header else { return nil }
+      }
+      let items = Array(lines[start...].prefix { $0.hasPrefix("\(indent)- ") })
+      let missing = entries.map { "\(indent)- \($0)" }.filter { !items.contains($0) }
+      lines.insert(contentsOf: missing, at: start)
+    }
+    return lines == present ? nil : lines.joined(separator: "\n") + "\n"
   }
 }

@@ -56,7 +56,7 @@ struct RedirectedProbes {
     var action = try JSONValue(request)
     action["port"] = .number(String(port))
     let headers = action["httpHeaders"]?.array ?? []
-    action["scheme"] = headers.first { $0["name"] == "x-kuma-probes-scheme" }?["value"]
+    action["scheme"] = headers.first { $0["name"] == "X-Kuma-Probes-Scheme" }?["value"]
     let probe: JSONValue = [field ?? "httpGet": action]
     return try JSONDocument(parsing: probe.encoded).root
   }

@@ -10,6 +10,8 @@ struct ServiceMesh: Sendable {
     var option: String?
     /// The member of the JSON settings that Consul's injector computes.
     var member: String?
+    /// The path in the YAML settings that Kuma's injector computes.
+    var keys: [String] = []
     /// The mesh's own entries, which the annotation would replace.
     var defaults: [String] = []
   }
@@ -48,9 +50,11 @@ struct ServiceMesh: Sendable {
   private static let kuma = ServiceMesh(
     proxy: "kuma-sidecar", setup: "kuma-init", optIns: ["kuma.io/sidecar-injection"],
     inboundPorts: .init(
-      annotation: "traffic.kuma.io/exclude-inbound-ports", option: "--exclude-inbound-ports"),
+      annotation: "traffic.kuma.io/exclude-inbound-ports", option: "--exclude-inbound-ports",
+      keys: ["redirect", "inbound", "excludePorts"]),
     outboundPorts: .init(
-      annotation: "traffic.kuma.io/exclude-outbound-ports", option: "--exclude-outbound-ports"))
+      annotation: "traffic.kuma.io/exclude-outbound-ports", option: "--exclude-outbound-ports",
+      keys: ["redirect", "outbound", "excludePorts"]))
 
   /// See https://developer.hashicorp.com/consul/docs/k8s/annotations-and-labels.
   private static let consul = ServiceMesh(
