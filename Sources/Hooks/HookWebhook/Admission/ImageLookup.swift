@@ -14,6 +14,10 @@ protocol ImageLookup: Sendable {
   func command(
     ofImage image: String, pullSecrets: [String], namespace: String, timeout: Duration
   ) async throws(ImageLookupError) -> ImageCommand
+
+  /// The names in a ServiceAccount's `imagePullSecrets`; empty if it cannot be read.
+  func pullSecrets(ofAccount name: String, in namespace: String, timeout: Duration) async
+    -> [String]
 }
 
 extension ImageLookup {

@@ -95,7 +95,7 @@ struct PodAdmission: Sendable {
   ) async -> [String] {
     let webhook = identity.name("webhook")
     do {
-      guard let pod = try guardedPod(podTemplate) else { return [] }
+      guard let pod = try guardedPod(podTemplate, isTemplate: true) else { return [] }
       let annotations = try PodAnnotations(
         reading: pod.annotations, of: identity, by: claims.annotationRules)
       let plan = try await plan(pod.manifest, annotations, namespace: namespace, deadline: deadline)
@@ -117,10 +117,19 @@ struct PodAdmission: Sendable {
     let planner = PodPlanner(
       identity: identity, template: template, canLabelHolders: canLabelHolders, pod: pod,
       annotations: annotations)
+    let account = try pod.serviceAccount()
+    let deadline = deadline - Self.storeReserve
     return try await planner.plan { references, pullSecrets in
-      await images?.commands(
+      guard let images else { return [:] }
+      var pullSecrets = pullSecrets
+      // The API server does this for a Pod.
+      if pod.isTemplate, pullSecrets.isEmpty {
+        pullSecrets = await images.pullSecrets(
+          ofAccount: account, in: namespace, timeout: (deadline - time.now) / 2)
+      }
+      return await images.commands(
         ofImages: references, pullSecrets: pullSecrets, namespace: namespace, time: time,
-        deadline: deadline - Self.storeReserve) ?? [:]
+        deadline: deadline)
     }
   }
 
@@ -138,12 +147,13 @@ struct PodAdmission: Sendable {
     return try guardedPod(object)
   }
 
-  private func guardedPod(_ object: JSONNode) throws -> GuardedPod? {
+  private func guardedPod(_ object: JSONNode, isTemplate: Bool = false) throws -> GuardedPod? {
     guard let annotations = try object.field("metadata", "annotations"),
       try annotations.field(identity.guardAnnotation)?.string == "true",
       // Skip mirror Pods: the kubelet runs a static Pod regardless of admission.
       try annotations.field("kubernetes.io/config.mirror") == nil
     else { return nil }
-    return try GuardedPod(PodManifest(object), annotations: annotations, of: identity)
+    return try GuardedPod(
+      PodManifest(object, isTemplate: isTemplate), annotations: annotations, of: identity)
   }
 }

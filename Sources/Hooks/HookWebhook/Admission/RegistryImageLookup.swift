@@ -77,6 +77,18 @@ struct RegistryImageLookup: ImageLookup {
     }
   }
 
+  func pullSecrets(ofAccount name: String, in namespace: String, timeout: Duration) async
+    -> [String]
+  {
+    guard let secrets else { return [] }
+    let deadline = SystemTime().now + timeout
+    let names = try? await share.run(for: namespace, deadline: deadline) {
+      try await secrets.pullSecrets(
+        ofAccount: name, in: namespace, timeout: deadline - SystemTime().now)
+    }
+    return names ?? []
+  }
+
   /// Returns the Pod's passwords followed by the webhook's. Like the kubelet, it skips Secrets
   /// that cannot be used; `problems` says why.
   private func keyring(

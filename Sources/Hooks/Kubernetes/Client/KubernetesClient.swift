@@ -145,6 +145,16 @@ package final class KubernetesClient: Sendable {
     return Array(file)
   }
 
+  /// Returns the names in a ServiceAccount's `imagePullSecrets`.
+  package func pullSecrets(
+    ofAccount name: String, in namespace: String, timeout: Duration
+  ) async throws(KubernetesError) -> [String] {
+    let body = try await perform(
+      Request(target: Self.path("serviceaccounts", name, in: namespace), timeout: timeout))
+    let references = try? JSONDocument(parsing: body).root.field("imagePullSecrets")
+    return references?.elements.compactMap { try? $0.field("name")?.string } ?? []
+  }
+
   // MARK: Requests
 
   /// A request to the API.

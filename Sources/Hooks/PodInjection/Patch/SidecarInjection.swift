@@ -57,9 +57,7 @@ package struct SidecarInjection {
   /// copied or forged.
   package var hasOwnSidecar: Bool { existingSidecar != nil && isSidecarFromClient == false }
 
-  private var isSidecarFromClient: Bool? {
-    (try? pod.requestRecords(ofContainer: identity.containerName)).map { !$0.isEmpty }
-  }
+  private var isSidecarFromClient: Bool? { pod.isFromClient(identity.containerName) }
 
   private var existingSidecar: PodManifest.Container? {
     let sidecars = pod.containers(named: identity.containerName)
@@ -137,7 +135,8 @@ package struct SidecarInjection {
     if let user = plan.security.user, let context = try own.node.field("securityContext"),
       try context.field("runAsUser") == nil
     {
-      patch.add(own.pointer(["securityContext", "runAsUser"]), JSONValue.number(String(user)).write)
+      patch.add(
+        own.pointer(["securityContext", "runAsUser"]), JSONValue.number(String(user)).write)
     }
   }
 

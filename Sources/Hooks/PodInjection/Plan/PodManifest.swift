@@ -77,10 +77,13 @@ package struct PodManifest {
   /// Init containers first, each list in order.
   let containers: [Container]
   let isHostNetwork: Bool
+  /// Whether this is a workload's Pod template, which no admission step has changed.
+  package let isTemplate: Bool
 
   /// - Parameter pod: A Pod or a Pod template.
   /// - Throws: If a field that is read appears twice.
-  package init(_ pod: JSONNode) throws(JSONError) {
+  package init(_ pod: JSONNode, isTemplate: Bool = false) throws(JSONError) {
+    self.isTemplate = isTemplate
     metadata = try pod.field("metadata")
     spec = try pod.field("spec")
     labels = try metadata?.field("labels")
@@ -150,6 +153,16 @@ package struct PodManifest {
       return "\(kind)/\(try reference.field("name")?.string ?? "")"
     }
     return nil
+  }
+
+  /// The name of the Pod's ServiceAccount.
+  package func serviceAccount() throws(JSONError) -> String {
+    try spec?.field("serviceAccountName")?.string ?? "default"
+  }
+
+  /// Whether the client sent a container, and no webhook added it; `nil` if that is unknown.
+  func isFromClient(_ name: String) -> Bool? {
+    isTemplate ? true : (try? requestRecords(ofContainer: name)).map { !$0.isEmpty }
   }
 
   /// Where `managedFields` says that the request to create the Pod contained a container.

@@ -174,9 +174,16 @@ package struct PodPlanner {
       throw PodRefusal(.cannotFence, "no container is guarded: \(advice)")
     }
     try plan.assignNetworkProbes(of: pod)
-    if !early.isEmpty {
+    // These can be an injector's too, in a copy of a Pod or after `istioctl kube-inject`.
+    let namesakes = pod.containers.map(\.name).filter {
+      InjectedContainers.contains($0) && pod.isFromClient($0) == true
+        && !annotations.unguardedContainers.contains($0)
+    }
+    for (reason, names) in [
+      ("the sidecar starts later", early), ("the name is that of an injected container", namesakes),
+    ] where !names.isEmpty {
       plan.warnings.append(
-        "not guarded, because the sidecar starts later: \(Self.list(early)); "
+        "not guarded, because \(reason): \(Self.list(names)); "
           + "to accept this, use the annotation unguarded-containers")
     }
     for (annotation, names) in [

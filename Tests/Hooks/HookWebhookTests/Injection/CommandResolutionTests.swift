@@ -70,6 +70,19 @@ import Testing
     #expect(images.calls == [call])
   }
 
+  @Test func onlyATemplateWithoutPullSecretsGetsThoseOfItsServiceAccount() async throws {
+    let images = StubImages(["nginx": (["/ep"], [])])
+    let fixture = AdmissionFixture(images: images)
+    var pod = Pods.app(["image": "nginx", "command": []])
+    _ = try await fixture.admit(pod)
+    #expect(try await fixture.warnings(forTemplate: pod).isEmpty)
+    pod["spec"]?["serviceAccountName"] = "web"
+    #expect(try await fixture.warnings(forTemplate: pod).isEmpty)
+    pod["spec"]?["imagePullSecrets"] = [["name": "own"]]
+    #expect(try await fixture.warnings(forTemplate: pod).isEmpty)
+    #expect(images.calls.map(\.pullSecrets) == [[], ["default-pull"], ["web-pull"], ["own"]])
+  }
+
   @Test func stopSignalAndTerminationLogArePassedOn() async throws {
     let images = StubImages(["nginx": (["/ep"], [])], stopSignal: "SIGQUIT")
     let cases: [([String: JSONValue], [String])] = [

@@ -32,6 +32,11 @@ final class StubImages: ImageLookup {
 
   var calls: [Call] { recorded.withLock { $0 } }
 
+  /// Each account has one Secret, which is named after it.
+  func pullSecrets(ofAccount name: String, in namespace: String, timeout: Duration) -> [String] {
+    ["\(name)-pull"]
+  }
+
   func command(
     ofImage image: String, pullSecrets: [String], namespace: String, timeout: Duration
   ) async throws(ImageLookupError) -> ImageCommand {

@@ -49,7 +49,7 @@ rules:
     verbs: [get, patch]
   {{- if .Values.readPullSecrets }}
   - apiGroups: [""]
-    resources: [secrets]
+    resources: [secrets, serviceaccounts]
     verbs: [get]
   {{- end }}
 ---

@@ -11,5 +11,6 @@ rules:
       - ""
     resources:
       - secrets
+      - serviceaccounts
     verbs:
       - get

@@ -10,5 +10,6 @@ rules:
       - ""
     resources:
       - secrets
+      - serviceaccounts
     verbs:
       - get
