@@ -16,7 +16,7 @@ def problems(group: list, root, hooks: list) -> list:
 
     def evaluate(expression: str, subject: dict, old: dict | None = None, namespace: str = "default"):
         if expression not in programs:
-            programs[expression] = environment.program(environment.compile(expression))
+            programs[expression] = environment.program(environment.compile(expression), {"indexOf": _index_of})
         request = {"operation": "UPDATE" if old else "CREATE", "namespace": namespace}
         variables = {"object": subject, "oldObject": old, "request": request}
         return bool(programs[expression].evaluate(
@@ -57,15 +57,22 @@ def problems(group: list, root, hooks: list) -> list:
     return found
 
 
+def _index_of(items: list, item):
+    """A function that Kubernetes adds to CEL."""
+    return celpy.celtypes.IntType(items.index(item) if item in items else -1)
+
+
 def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, evaluate) -> list:
     def accepted(candidate: dict) -> bool:
         return all(evaluate(v["expression"], candidate) for v in policy["validations"])
 
     found = [] if not accepted(pod) else [f"accepts {title}, which has no sidecar"]
-    for kind in ("initContainers", "containers"):
-        spec = pod["spec"]
+    supervisor = f"/.hippocampus/{hook.sidecar}/pod-supervisor"
+    spec = {kind: [{"name": container["name"], "command": [supervisor]} for container in pod["spec"].get(kind) or []]
+            for kind in ("initContainers", "containers")}
+    for kind in spec:
         for other in hooks:
-            injected = {**pod, "spec": {**spec, kind: [{"name": other.sidecar}, *(spec.get(kind) or [])]}}
+            injected = {**pod, "spec": {**spec, kind: [{"name": other.sidecar}, *spec[kind]]}}
             if accepted(injected) != (other is hook):
                 found.append(f"{'refuses' if other is hook else 'accepts'} {title}"
                              f" with {other.sidecar} in {kind}")

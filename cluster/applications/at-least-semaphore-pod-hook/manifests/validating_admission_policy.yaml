@@ -1,7 +1,8 @@
 # Generated from cluster/charts/hippocampus by `make hook-manifests`. Do not edit.
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
-# removed it or this webhook's configuration is missing. Also rejects a new image for a container
-# whose command the webhook took from the old image.
+# removed it or this webhook's configuration is missing, or that has a container without its
+# supervisor. Also rejects a new image for a container whose command the webhook took from the old
+# image.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -47,6 +48,28 @@ spec:
         this Pod is annotated at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod: "true" but
         has no container at-least-semaphore-pod-sidecar: the at-least-semaphore-pod-hook webhook did not see
         it, or another webhook removed the sidecar
+      reason: Forbidden
+    # The API server ignores a failed reinvocation, so the webhook may not have seen what other
+    # webhooks added. The exceptions are the webhook's: the hooks' and known injectors' containers,
+    # those in the annotation, and init containers before the sidecar.
+    - expression: >-
+        request.operation == 'UPDATE' ||
+        [has(object.spec.initContainers) ? object.spec.initContainers : []].all(inits,
+        [(inits + object.spec.containers).map(c, c.name)].all(names,
+        (inits + object.spec.containers).all(c,
+        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install)(-|$)') ||
+        c.name.matches('^(istio-(proxy|init|validation)|enable-core-dump|linkerd-(proxy|init|network-validator|debug)|kuma-(sidecar|init|validation)|consul-(dataplane|connect-inject-init)(-.*)?|(vault|openbao)-agent(-init)?|copy-vault-env|copy-secret-init|azwi-proxy(-init)?|gke-gcsfuse-sidecar|dynatrace-operator|install-oneagent|elastic-java-agent|opentelemetry-auto-instrumentation.*|otel-agent-(attach-|source-container-clone).*|datadog-(init|lib)-.*|newrelic-instrumentation-.*)$') ||
+        ('at-least-semaphore-pod-hook.kaidotio.github.io/unguarded-containers' in object.metadata.annotations &&
+        object.metadata.annotations['at-least-semaphore-pod-hook.kaidotio.github.io/unguarded-containers']
+        .matches('(^|[,[:space:]])' + c.name + '([,[:space:]]|$)')) ||
+        (names.indexOf(c.name) < size(inits) &&
+        names.indexOf(c.name) < names.indexOf('at-least-semaphore-pod-sidecar')) ||
+        ((has(c.command) ? c.command : []) + (has(c.args) ? c.args : [])).exists(word,
+        word.contains('/.hippocampus/at-least-semaphore-pod-sidecar/pod-supervisor')))))
+      message: >-
+        a container of this Pod is not supervised, because another webhook added or changed it after the
+        last successful call to at-least-semaphore-pod-hook: retry, or name the container in the annotation
+        at-least-semaphore-pod-hook.kaidotio.github.io/unguarded-containers
       reason: Forbidden
     # The webhook sees only new Pods, and trusts these annotations in the store API.
     - expression: >-

@@ -76,8 +76,9 @@ spec:
       reason: Forbidden
 ---
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
-# removed it or this webhook's configuration is missing. Also rejects a new image for a container
-# whose command the webhook took from the old image.
+# removed it or this webhook's configuration is missing, or that has a container without its
+# supervisor. Also rejects a new image for a container whose command the webhook took from the old
+# image.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -123,6 +124,28 @@ spec:
         this Pod is annotated exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true" but
         has no container exactly-one-pod-sidecar: the exactly-one-pod-hook webhook did not see
         it, or another webhook removed the sidecar
+      reason: Forbidden
+    # The API server ignores a failed reinvocation, so the webhook may not have seen what other
+    # webhooks added. The exceptions are the webhook's: the hooks' and known injectors' containers,
+    # those in the annotation, and init containers before the sidecar.
+    - expression: >-
+        request.operation == 'UPDATE' ||
+        [has(object.spec.initContainers) ? object.spec.initContainers : []].all(inits,
+        [(inits + object.spec.containers).map(c, c.name)].all(names,
+        (inits + object.spec.containers).all(c,
+        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install)(-|$)') ||
+        c.name.matches('^(istio-(proxy|init|validation)|enable-core-dump|linkerd-(proxy|init|network-validator|debug)|kuma-(sidecar|init|validation)|consul-(dataplane|connect-inject-init)(-.*)?|(vault|openbao)-agent(-init)?|copy-vault-env|copy-secret-init|azwi-proxy(-init)?|gke-gcsfuse-sidecar|dynatrace-operator|install-oneagent|elastic-java-agent|opentelemetry-auto-instrumentation.*|otel-agent-(attach-|source-container-clone).*|datadog-(init|lib)-.*|newrelic-instrumentation-.*)$') ||
+        ('exactly-one-pod-hook.kaidotio.github.io/unguarded-containers' in object.metadata.annotations &&
+        object.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/unguarded-containers']
+        .matches('(^|[,[:space:]])' + c.name + '([,[:space:]]|$)')) ||
+        (names.indexOf(c.name) < size(inits) &&
+        names.indexOf(c.name) < names.indexOf('exactly-one-pod-sidecar')) ||
+        ((has(c.command) ? c.command : []) + (has(c.args) ? c.args : [])).exists(word,
+        word.contains('/.hippocampus/exactly-one-pod-sidecar/pod-supervisor')))))
+      message: >-
+        a container of this Pod is not supervised, because another webhook added or changed it after the
+        last successful call to exactly-one-pod-hook: retry, or name the container in the annotation
+        exactly-one-pod-hook.kaidotio.github.io/unguarded-containers
       reason: Forbidden
     # The webhook sees only new Pods, and trusts these annotations in the store API.
     - expression: >-

@@ -1,8 +1,9 @@
 {{- include "hippocampus.forEachHook" (list . "hippocampus.pod_policies") }}
 {{- define "hippocampus.pod_policies" -}}
 # A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
-# removed it or this webhook's configuration is missing. Also rejects a new image for a container
-# whose command the webhook took from the old image.
+# removed it or this webhook's configuration is missing, or that has a container without its
+# supervisor. Also rejects a new image for a container whose command the webhook took from the old
+# image.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -45,6 +46,28 @@ spec:
         this Pod is annotated {{ .name }}.kaidotio.github.io/{{ .guard }}: "true" but
         has no container {{ .guard }}-sidecar: the {{ .name }} webhook did not see
         it, or another webhook removed the sidecar
+      reason: Forbidden
+    # The API server ignores a failed reinvocation, so the webhook may not have seen what other
+    # webhooks added. The exceptions are the webhook's: the hooks' and known injectors' containers,
+    # those in the annotation, and init containers before the sidecar.
+    - expression: >-
+        request.operation == 'UPDATE' ||
+        [has(object.spec.initContainers) ? object.spec.initContainers : []].all(inits,
+        [(inits + object.spec.containers).map(c, c.name)].all(names,
+        (inits + object.spec.containers).all(c,
+        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install)(-|$)') ||
+        c.name.matches('^({{ include "hippocampus.injectedContainers" . }})$') ||
+        ('{{ .name }}.kaidotio.github.io/unguarded-containers' in object.metadata.annotations &&
+        object.metadata.annotations['{{ .name }}.kaidotio.github.io/unguarded-containers']
+        .matches('(^|[,[:space:]])' + c.name + '([,[:space:]]|$)')) ||
+        (names.indexOf(c.name) < size(inits) &&
+        names.indexOf(c.name) < names.indexOf('{{ .guard }}-sidecar')) ||
+        ((has(c.command) ? c.command : []) + (has(c.args) ? c.args : [])).exists(word,
+        word.contains('/.hippocampus/{{ .guard }}-sidecar/pod-supervisor')))))
+      message: >-
+        a container of this Pod is not supervised, because another webhook added or changed it after the
+        last successful call to {{ .name }}: retry, or name the container in the annotation
+        {{ .name }}.kaidotio.github.io/unguarded-containers
       reason: Forbidden
     # The webhook sees only new Pods, and trusts these annotations in the store API.
     - expression: >-
@@ -147,4 +170,15 @@ spec:
   policyName: {{ .name }}-holder-label
   validationActions:
     - Deny
+{{- end }}
+
+{{/* A pattern for the names in InjectedContainers.swift. A test compares the two. */}}
+{{- define "hippocampus.injectedContainers" -}}
+{{ list
+  "istio-(proxy|init|validation)" "enable-core-dump" "linkerd-(proxy|init|network-validator|debug)"
+  "kuma-(sidecar|init|validation)" "consul-(dataplane|connect-inject-init)(-.*)?"
+  "(vault|openbao)-agent(-init)?" "copy-vault-env" "copy-secret-init" "azwi-proxy(-init)?"
+  "gke-gcsfuse-sidecar" "dynatrace-operator" "install-oneagent" "elastic-java-agent"
+  "opentelemetry-auto-instrumentation.*" "otel-agent-(attach-|source-container-clone).*"
+  "datadog-(init|lib)-.*" "newrelic-instrumentation-.*" | join "|" }}
 {{- end }}
