@@ -65,7 +65,8 @@ class PasswordRecorder(http.server.BaseHTTPRequestHandler):
 class Installation(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = cls.enterClassContext(ClusterWithWebhooks())
+        cls.cluster = cls.enterClassContext(ClusterWithWebhooks(
+            ["deployment", "replicaset", "job", "namespace", "garbagecollector"], ["--enable-priority-and-fairness=true"]))
         cls.api = cls.cluster.api
 
     def succeed(self, *command, **variables):
@@ -184,7 +185,7 @@ class Installation(unittest.TestCase):
 
         ports, values = free_host_ports(), self.cluster.folder / "values.json"
         values.write_text(json.dumps({
-            "replicas": 1, "hostNetwork": True, "ports": ports, "networkPolicy": {"enabled": True},
+            "replicas": 1, "hostNetwork": True, "ports": ports, "networkPolicy": {"enabled": True}, "readPullSecrets": True,
             "registries": {"private": [host], "credentialsSecret": "logins", "caConfigMap": "ca", "caKey": "bundle"},
             "commonLabels": {"team": "platform"}, "commonAnnotations": {"example.com/owner": "platform"},
             "podLabels": {"azure.workload.identity/use": True},
@@ -205,6 +206,7 @@ class Installation(unittest.TestCase):
         self.api.request("POST", f"{PODS}?dryRun=All", POD | {"spec": {"containers": [
             {"name": "app", "image": f"{host}/app:1"}]}})
         self.assertIn(f"Basic {login}", registry.authorizations)
+        self.check_a_workload_uses_the_pull_secrets_of_its_account(registry, host)
 
         self.check_upgrades_after_aks(release)
         self.succeed("helm", "uninstall", "hooks")
@@ -221,6 +223,19 @@ class Installation(unittest.TestCase):
         for hook in HOOKS:
             eventually(lambda: self.dry_run(hook)[1]["metadata"]["labels"][f"{hook}.kaidotio.github.io/managed"],
                        f"{hook} guards a Pod", ignoring=(KeyError,))
+
+    def check_a_workload_uses_the_pull_secrets_of_its_account(self, registry, host):
+        login, labels = base64.b64encode(b"team:secret").decode(), {"app": "web"}
+        self.api.create("/api/v1/namespaces/default/secrets", {
+            "metadata": {"name": "team"}, "type": "kubernetes.io/dockerconfigjson",
+            "stringData": {".dockerconfigjson": json.dumps({"auths": {host: {"auth": login}}})}})
+        self.api.create("/api/v1/namespaces/default/serviceaccounts",
+                        {"metadata": {"name": "web"}, "imagePullSecrets": [{"name": "team"}]})
+        self.api.create("/apis/apps/v1/namespaces/default/deployments?dryRun=All", {"metadata": {"name": "web"}, "spec": {
+            "selector": {"matchLabels": labels}, "template": {
+                "metadata": {"labels": labels, "annotations": POD["metadata"]["annotations"]},
+                "spec": {"serviceAccountName": "web", "containers": [{"name": "app", "image": f"{host}/web:1"}]}}}})
+        self.assertIn(f"Basic {login}", registry.authorizations)
 
     def check_pods_on_one_node(self, ports):
         for hook, offset in ((HOOK, 0), (SEMAPHORE, 10)):

@@ -58,17 +58,6 @@ class Pods(Case):
             self.assertEqual(status, 403, reply)
             self.assertIn("replace the Pod, or set command", reply["message"])
 
-    def test_tekton_can_stop_a_container_by_replacing_its_image(self):
-        for hook in (LOCK, SEMAPHORE):
-            annotations = hook_annotations(hook, self.unique("key"), length="1") | {
-                f"{hook}.kaidotio.github.io/image-commands": '{"sidecar-db": {"cmd": ["/db"]}}'}
-            found = self.create(pod(self.unique("task"), annotations, restartPolicy="Never", containers=[
-                {"name": "step-test", "image": "test:1", "command": ["/test"]},
-                {"name": "sidecar-db", "image": "db:1"}]))
-            containers = found["spec"]["containers"]
-            containers[1]["image"] = "nop:1"
-            self.api.patch("pods", self.namespace_a, found["metadata"]["name"], {"spec": {"containers": containers}})
-
     def test_a_bad_annotation_is_named(self):
         text = self.refusal(pod(self.unique("bad"), hook_annotations(LOCK, "")))
         self.assertIn(DENIED.format(LOCK) + "valid key is not set", text)

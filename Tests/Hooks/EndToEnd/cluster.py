@@ -7,7 +7,8 @@ import subprocess
 import tempfile
 
 from api import Api
-from control_plane import ControlPlane, write_kubeconfig
+from cluster_with_webhooks import ClusterWithWebhooks
+from control_plane import write_kubeconfig
 from testbed import TIMEOUT, eventually
 
 CONTROLLERS = ("cronjob", "deployment", "garbagecollector", "job", "namespace", "replicaset", "statefulset")
@@ -25,7 +26,8 @@ class Cluster:
     """A control plane without nodes, and two namespaces for the tests."""
 
     def __init__(self):
-        self.control_plane = ControlPlane(CONTROLLERS)
+        self.chart = ClusterWithWebhooks(CONTROLLERS)
+        self.control_plane = self.chart.api
         self.kubeconfig = self.control_plane.kubeconfig
         self.api = Api(self.kubeconfig)
         self.cache = tempfile.TemporaryDirectory(prefix="end-to-end-")
@@ -89,4 +91,4 @@ class Cluster:
     def stop(self):
         self.api.stop()
         self.cache.cleanup()
-        self.control_plane.stop()
+        self.chart.close()

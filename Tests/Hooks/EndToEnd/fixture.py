@@ -1,4 +1,7 @@
-"""The shared test fixture: a cluster with both hooks installed, set up once and removed at exit."""
+"""The shared test fixture: a cluster with both hooks installed, set up once and removed at exit.
+
+The hooks come from the dev overlays, until the first `ChartCase` replaces them by the chart.
+"""
 
 import atexit
 import functools
@@ -9,10 +12,10 @@ import unittest
 
 from api import poll
 from cluster import Cluster, Refused
-from installation import Installation
+from installation import KINDS, Installation
 from kubelet import RunningPod
 from manifests import LOCK, SEMAPHORE, hook_annotations, pod
-from testbed import eventually, free_port
+from testbed import ROOT, eventually, free_port
 
 
 class ClusterFixture:
@@ -36,6 +39,18 @@ class ClusterFixture:
         eventually(lambda: time.sleep(0.05) or hook.sidecar in str(
             self.cluster.create(content, self.cluster.namespaces[0], dry_run=True)),
             f"the API server calls {hook.name}", ignoring=Refused)
+
+    @functools.cache
+    def install_chart(self):
+        for hook in self.hooks.values():
+            hook.remove(*KINDS, "ClusterRoleBinding", "ClusterRole")
+            hook.stop()
+        poll(lambda: not any(self.cluster.kubectl("get", "namespace", name, "--ignore-not-found") for name in self.hooks),
+             "the hooks' namespaces from earlier tests are gone")
+        done = self.cluster.chart.run("helm", "install", "hooks", ROOT / "cluster/charts/hippocampus", "--set=replicas=1")
+        assert done.returncode == 0, done.stdout
+        for hook in self.hooks.values():
+            self.wait_for(hook)
 
     def stop(self):
         for each in [*self.hooks.values(), self.cluster]:
@@ -113,3 +128,12 @@ class Case(unittest.TestCase):
                          if item["involvedObject"]["name"].startswith(about) and text in item["message"]), None)
 
         return poll(found, f"an event of {about} says: {text}")
+
+
+class ChartCase(Case):
+    """The base class of the tests with the unchanged chart, and so with Leases. They run last."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.fixture.install_chart()

@@ -1,7 +1,8 @@
 """A stand-in for other webhooks, which cannot run here. It replays the changes that their sources make to a Pod.
 
 Like Istio's, it is called once for each Pod. The label `injector` says whether that is before or after the hooks, and
-the annotation `inject` names the function to apply.
+the annotation `inject` names the function to apply. With `injector: last`, it is called again after the hooks' last call,
+and acts only then.
 """
 
 import base64
@@ -13,13 +14,17 @@ import ssl
 import tempfile
 import threading
 
+import yaml
+
 from control_plane import ca_bundle, self_signed_certificate
 
 ISTIO_INBOUND = "traffic.sidecar.istio.io/excludeInboundPorts"
 ISTIO_OUTBOUND = "traffic.sidecar.istio.io/excludeOutboundPorts"
 CONSUL_SETTINGS = "consul.hashicorp.com/redirect-traffic-config"
+KUMA_SETTINGS = "traffic.kuma.io/transparent-proxy-config"
 # The API server calls webhooks in the order of their configurations' names.
-ORDERS = {"before": "a-injector", "after": "z-injector"}
+CONFIGURATIONS = {"before": "a-injector", "after": "z-injector", "last": "z-last-injector"}
+ORDERS = ("before", "after")
 
 
 def containers(pod):
@@ -70,11 +75,19 @@ def linkerd(pod):
     pod["spec"]["containers"].insert(0, _container("linkerd-proxy"))
 
 
-def kuma(pod):
+def kuma(pod, settings=None):
+    """The init container gets options, or `settings` in YAML as an "argument" or through an "annotation"."""
     for _, request in _http_probes(pod):
+        if request.pop("scheme", None) == "HTTPS":
+            request["httpHeaders"] = [{"name": "X-Kuma-Probes-Scheme", "value": "HTTPS"}]
         request.update(path=f"/{request['port']}{request['path']}", port=9001)
     pod["metadata"]["annotations"]["kuma.io/application-probe-proxy-port"] = "9001"
-    pod["spec"].setdefault("initContainers", []).append(_container("kuma-init", args=["--exclude-inbound-ports=9001"]))
+    text = yaml.safe_dump({"redirect": {"dns": {"enabled": True}, "inbound": {"excludePorts": [9001]}}, "verbose": True})
+    arguments = {None: ["--exclude-inbound-ports=9001"], "argument": ["--config", text],
+                 "annotation": ["--config=/tmp/transparent-proxy/base/config.yaml"]}[settings]
+    if settings == "annotation":
+        pod["metadata"]["annotations"][KUMA_SETTINGS] = text
+    pod["spec"].setdefault("initContainers", []).append(_container("kuma-init", args=arguments))
     pod["spec"]["containers"].insert(0, _container("kuma-sidecar"))
 
 
@@ -102,10 +115,21 @@ def mirror(pod):
         container.setdefault("env", []).append({"name": "HTTPS_PROXY", "value": "http://proxy.test"})
 
 
+def wrapper(pod):
+    """Like Bank-Vaults, which runs the command through a program of its own."""
+    application = named(pod, "app")
+    application.update(command=["/vault/vault-env"], args=application["command"])
+
+
 INJECTORS = {
     "istio": istio, "istio-cni": lambda pod: istio(pod, has_cni=True),
     "istio-native": lambda pod: istio(pod, is_native=True), "istio-native-cni": lambda pod: istio(pod, True, True),
-    "linkerd": linkerd, "kuma": kuma, "consul": consul, "agents": agents, "mirror": mirror,
+    "linkerd": linkerd, "kuma": kuma, "consul": consul, "agents": agents, "mirror": mirror, "wrapper": wrapper,
+    "kuma-argument": lambda pod: kuma(pod, "argument"), "kuma-annotation": lambda pod: kuma(pod, "annotation"),
+    "worker": lambda pod: pod["spec"]["containers"].append(_container("worker", command=["/work"])),
+    "first-init": lambda pod: pod["spec"]["initContainers"].insert(0, _container("setup")),
+    "last-init": lambda pod: pod["spec"]["initContainers"].append(_container("setup")),
+    "new-command": lambda pod: named(pod, "app").update(command=["/other"]),
 }
 
 
@@ -117,7 +141,13 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         request = review.pop("request")
         pod = copy.deepcopy(request["object"])
-        INJECTORS[pod["metadata"]["annotations"]["inject"]](pod)
+        annotations = pod["metadata"]["annotations"]
+        if self.path.startswith("/mark"):
+            annotations["marked"] = "true"
+        elif not self.path.startswith("/last"):
+            INJECTORS[annotations["inject"]](pod)
+        elif "marked" in annotations:
+            INJECTORS[annotations.pop("inject")](pod)
         patch = [{"op": "replace", "path": f"/{part}", "value": pod[part]} for part in ("metadata", "spec")]
         body = json.dumps(review | {"response": {
             "uid": request["uid"], "allowed": True, "patchType": "JSONPatch",
@@ -143,13 +173,14 @@ class Injector(http.server.ThreadingHTTPServer):
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def configurations(self):
+        # The change by `mark` makes the API server call `last` again.
         return {"apiVersion": "v1", "kind": "List", "items": [{
             "apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration",
             "metadata": {"name": name}, "webhooks": [{
-                "name": f"{name}.example.test", "admissionReviewVersions": ["v1"], "sideEffects": "None",
-                "reinvocationPolicy": "Never", "timeoutSeconds": 30,
+                "name": f"{path}.example.test", "admissionReviewVersions": ["v1"], "sideEffects": "None",
+                "reinvocationPolicy": "IfNeeded" if path == "last" else "Never", "timeoutSeconds": 30,
                 "objectSelector": {"matchLabels": {"injector": order}},
-                "clientConfig": {"url": f"https://127.0.0.1:{self.server_port}",
+                "clientConfig": {"url": f"https://127.0.0.1:{self.server_port}/{path}",
                                  "caBundle": ca_bundle(self._certificate)},
                 "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}],
-            }]} for order, name in ORDERS.items()]}
+            } for path in (("last", "mark") if order == "last" else (order,))]} for order, name in CONFIGURATIONS.items()]}

@@ -70,13 +70,14 @@ class Installation:
         return f"127.0.0.1:{self.redis[address[0]].port}"
 
     def apply(self, *kinds):
-        items = [self._adapted(item) for kind in kinds or KINDS
-                 for item in rendered(self.name).values() if item["kind"] == kind]
-        self.cluster.kubectl("apply", "--server-side", "--validate=false", "-f", "-",
-                             content={"apiVersion": "v1", "kind": "List", "items": items})
+        self.cluster.kubectl("apply", "--server-side", "--validate=false", "-f", "-", content=self._list(kinds or KINDS))
 
-    def remove(self, kind):
-        self.cluster.kubectl("delete", kind, self.name)
+    def remove(self, *kinds):
+        self.cluster.kubectl("delete", "-f", "-", content=self._list(kinds))
+
+    def _list(self, kinds):
+        return {"apiVersion": "v1", "kind": "List", "items": [
+            self._adapted(item) for kind in kinds for item in rendered(self.name).values() if item["kind"] == kind]}
 
     def _adapted(self, item):
         item = yaml.safe_load(yaml.safe_dump(item))

@@ -5,7 +5,7 @@ import copy
 from api import poll
 from cluster import Refused
 from control_plane import ADMISSION
-from fixture import Case
+from fixture import ChartCase
 from manifests import HOOK_SETS, LOCK, guards, pod, workload
 from testbed import eventually
 
@@ -34,7 +34,7 @@ def application(values=None, context=None, **spec):
     return content
 
 
-class NamespacePolicies(Case):
+class NamespacePolicies(ChartCase):
     def guarded(self, content, hooks):
         content = copy.deepcopy(content)
         content["metadata"]["annotations"] |= guards(hooks, self.unique("key"))

@@ -3,11 +3,16 @@
 import copy
 import itertools
 import json
+import re
+
+import yaml
 
 from api import poll
-from fixture import Case
-from injectors import CONSUL_SETTINGS, ISTIO_INBOUND, ISTIO_OUTBOUND, ORDERS, Injector, containers, named
-from manifests import LOCK, SEMAPHORE, hook_annotations, pod
+from fixture import Case, ChartCase
+from injectors import (CONFIGURATIONS, CONSUL_SETTINGS, ISTIO_INBOUND, ISTIO_OUTBOUND, KUMA_SETTINGS, ORDERS, Injector,
+                       containers, named)
+from manifests import LOCK, SEMAPHORE, hook_annotations, pod, workload
+from testbed import ROOT
 
 # With a startup probe, a waiting Pod stays at the sidecar's own startup probe.
 APPLICATION = {"name": "app", "image": "example.test/app:1", "command": ["/app"], **{
@@ -20,17 +25,17 @@ def option(container, name):
     return set(words[words.index(name) + 1].split(","))
 
 
-class OtherWebhooks(Case):
+class IstioWithOverlays(Case):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         injector = cls.enterClassContext(Injector())
         cls.addClassCleanup(injector.shutdown)
         cls.cluster.kubectl("create", "--validate=false", "-f", "-", content=injector.configurations())
-        cls.addClassCleanup(cls.cluster.kubectl, "delete", "mutatingwebhookconfigurations", *ORDERS.values())
-        for order in ORDERS:
+        cls.addClassCleanup(cls.cluster.kubectl, "delete", "mutatingwebhookconfigurations", *CONFIGURATIONS.values())
+        for order in CONFIGURATIONS:
             content = cls.manifest("first", "agents", order, {})
-            poll(lambda: named(cls.cluster.create(content, cls.namespace_a, dry_run=True), "vault-agent"),
+            poll(lambda: "vault-agent" in str(cls.cluster.dry_run(content, cls.namespace_a)[0]),
                  "the API server calls the injector")
 
     @staticmethod
@@ -53,12 +58,14 @@ class OtherWebhooks(Case):
     def sidecars(self, found):
         return [named(found, hook.sidecar) for hook in self.fixture.hooks.values()]
 
+    def store_ports(self):
+        return {str(redis.port) for hook in self.fixture.hooks.values() for redis in hook.redis.values()}
+
     def assert_bypass(self, found, inbound, outbound):
         """The mesh leaves the probes and the stores alone, and the supervisors know the application's own port."""
         for sidecar in self.sidecars(found):
             self.assertIn(option(sidecar, "--probe-address").pop().lstrip(":"), inbound)
-        ports = {str(redis.port) for hook in self.fixture.hooks.values() for redis in hook.redis.values()}
-        self.assertLessEqual(ports, set(outbound))
+        self.assertLessEqual(self.store_ports(), set(outbound))
         self.assertEqual(option({"args": named(found, "app")["command"]}, "--probe"), {"http:8080"})
         self.assertEqual([each["name"] for each in containers(found) if "command" in each], ["app"])
 
@@ -88,6 +95,11 @@ class OtherWebhooks(Case):
                         self.assertEqual(sidecar["readinessProbe"]["httpGet"]["port"] == 15020, order == "after")
                 self.assert_startup_probes_can_pass(waiter, "istio-proxy")
 
+
+class OtherWebhooks(IstioWithOverlays, ChartCase):
+    def store_ports(self):
+        return {"9444"}
+
     def test_linkerd_and_kuma(self):
         meshes = (("linkerd", "linkerd-proxy", "--{}-ports-to-ignore"), ("kuma", "kuma-sidecar", "--exclude-{}-ports"))
         for (mesh, proxy, flag), order in itertools.product(meshes, ORDERS):
@@ -97,6 +109,24 @@ class OtherWebhooks(Case):
                     self.assert_bypass(found, *(option(named(found, f"{mesh}-init"), flag.format(direction))
                                                 for direction in ("inbound", "outbound")))
                 self.assert_startup_probes_can_pass(waiter, proxy)
+
+    def test_kuma_with_settings_in_yaml(self):
+        for place, order in itertools.product(("argument", "annotation"), ORDERS):
+            with self.subTest(place=place, order=order):
+                found = self.pair(f"kuma-{place}", order)[1]
+                arguments = named(found, "kuma-init")["args"]
+                self.assertNotIn("--exclude", str(arguments))
+                settings = yaml.safe_load(found["metadata"]["annotations"].get(KUMA_SETTINGS, arguments[-1]))
+                inbound, outbound = (sorted(map(str, settings["redirect"][direction]["excludePorts"]))
+                                     for direction in ("inbound", "outbound"))
+                self.assertEqual((inbound, outbound), (["65530", "65531", "9001"], ["9444"]))
+                self.assertEqual((settings["redirect"]["dns"], settings["verbose"]), ({"enabled": True}, True))
+
+    def test_an_https_probe_that_kuma_redirects_is_recognized(self):
+        for order in ORDERS:
+            content = self.manifest("tls", "kuma", order, hook_annotations(LOCK, "tls", standby="ready"))
+            named(content, "app")["livenessProbe"]["httpGet"] |= {"scheme": "HTTPS", "port": 8443}
+            self.assertIn("cannot respond to the livenessProbe", self.refusal(content, dry_run=True))
 
     def test_consul(self):
         for order in ORDERS:
@@ -127,3 +157,54 @@ class OtherWebhooks(Case):
         for sidecar in self.sidecars(self.create(content)):
             self.assertNotIn("mirror.test", sidecar["image"])
             self.assertNotIn("HTTPS_PROXY", str(sidecar["env"]))
+
+    def test_tekton_can_stop_a_container_by_replacing_its_image(self):
+        for hook in (LOCK, SEMAPHORE):
+            annotations = hook_annotations(hook, self.unique("key"), length="1") | {
+                f"{hook}.kaidotio.github.io/image-commands": '{"sidecar-db": {"cmd": ["/db"]}}'}
+            found = self.create(pod(self.unique("task"), annotations, restartPolicy="Never", containers=[
+                {"name": "step-test", "image": "test:1", "command": ["/test"]},
+                {"name": "sidecar-db", "image": "db:1"}]))
+            containers = found["spec"]["containers"]
+            containers[1]["image"] = "nop:1"
+            self.api.patch("pods", self.namespace_a, found["metadata"]["name"], {"spec": {"containers": containers}})
+
+    def test_a_container_that_the_hooks_have_not_seen_is_refused(self):
+        """The injector acts in its own reinvocation, which leaves the Pod as a failed reinvocation of a hook does."""
+        def content(hook, injector, **more):
+            return self.manifest("late", injector, "last", hook_annotations(hook, "late", length="1", **more))
+
+        for hook in (LOCK, SEMAPHORE):
+            for injector in ("worker", "last-init", "new-command"):
+                with self.subTest(hook=hook, injector=injector):
+                    self.assertRegex(self.refusal(content(hook, injector), dry_run=True), f"is not supervised.*{hook}")
+            self.assertIn("is not supervised", self.refusal(
+                content(hook, "worker", **{"unguarded-containers": "worker-2,co-worker"}), dry_run=True))
+            for accepted in (content(hook, "worker", **{"unguarded-containers": "other,\n worker"}),
+                             content(hook, "first-init"), content(hook, "wrapper"), content(hook, "agents")):
+                self.assertNotIn("inject", self.create(accepted, dry_run=True)["metadata"]["annotations"])
+
+    def test_the_policy_accepts_every_injected_container_that_the_webhook_leaves_unguarded(self):
+        sources = ROOT / "Sources/Hooks/PodInjection/Plan"
+        names = re.findall(r'(?:proxy|setup): "(.*?)"', (sources / "ServiceMesh.swift").read_text())
+        exact, prefixes = (re.findall(r'"(.*?)"', part)
+                           for part in (sources / "InjectedContainers.swift").read_text().split("let prefixes"))
+        names += exact + [f"{prefix}x" for prefix in prefixes]
+        found = self.create(pod("all", hook_annotations(LOCK, "all"), containers=[
+            APPLICATION, *({"name": name, "image": "injected.test/any:1"} for name in names)]), dry_run=True)
+        self.assertEqual([each["name"] for each in containers(found) if "command" in each], ["app"])
+
+    def test_a_container_that_only_has_an_injectors_name_gets_a_warning(self):
+        warning = "not guarded, because the name is that of an injected container: container vault-agent"
+        for accepted in ("", "vault-agent"):
+            annotations = hook_annotations(LOCK, "own", **{"unguarded-containers": accepted})
+            content, owner = pod("own", annotations), workload("Deployment", "own", annotations)
+            for spec in (content["spec"], owner["spec"]["template"]["spec"]):
+                spec["containers"].append({"name": "vault-agent", "image": "example.test/own:1"})
+            for each in (content, owner):
+                self.assertEqual(warning in self.cluster.dry_run(each, self.namespace_a)[1], not accepted)
+        for order in ORDERS:
+            found, warnings = self.cluster.dry_run(
+                self.manifest("injected", "agents", order, hook_annotations(LOCK, "injected")), self.namespace_a)
+            self.assertTrue(named(found, "vault-agent"))
+            self.assertNotIn("injected container", warnings)

@@ -1,19 +1,14 @@
 """Pods without `command` whose images need the webhook's cloud identity."""
 
-import os
-
 import yaml
 
 from clouds import AZURE, ECR, ECR_API, ENTRA, GOOGLE, ROLE, STORAGE, STRANGER, STS, Clouds
-from fixture import Case
+from fixture import ChartCase
 from manifests import LOCK, cron_job, hook_annotations, job, pod, workload
 from testbed import eventually
 
-# Hides the developer's own AWS settings from the webhook.
-WITHOUT_AWS = {name: "" for name in os.environ if name.startswith("AWS_")} | {"HOME": ""}
 
-
-class PrivateImages(Case):
+class PrivateImages(ChartCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
@@ -21,11 +16,11 @@ class PrivateImages(Case):
         cls.digests = {name: cls.clouds.push(name, [f"/{name}"]) for name in ("app", "public", "forbidden")}
         cls.hook = cls.fixture.hooks[LOCK]
         cls.addClassCleanup(cls.fixture.wait_for, cls.hook)
-        cls.addClassCleanup(cls.hook.serve)
+        cls.addClassCleanup(cls.cluster.chart.restart_webhook, LOCK, {})
 
     def serve(self, **variables):
         """Restarts the webhook with the variables that a cloud would add to its Pod."""
-        self.hook.serve(variables=WITHOUT_AWS | dict(
+        self.cluster.chart.restart_webhook(LOCK, dict(
             HTTPS_PROXY=f"http://{self.clouds.address}", NO_PROXY="127.0.0.1", AWS_REGION="eu-central-1",
             REGISTRY_CA_FILE=f"{self.clouds.folder}/tls.crt", GCE_METADATA_HOST=self.clouds.address,
             PRIVATE_REGISTRIES=AZURE, **variables))
@@ -102,7 +97,7 @@ class PrivateImages(Case):
         problem, *lines = self.refusal(content).splitlines()
         self.assertIn("got none from its cloud identity", problem)
         self.assertNotIn(role, problem)
-        eventually(lambda: "wrong: AccessDenied" in self.hook.hook.output, "the log has the reason")
+        eventually(lambda: "wrong: AccessDenied" in self.cluster.chart.webhook(LOCK).output, "the log has the reason")
         self.assertTrue(lines[2].endswith(f" {ECR}/app:1"), lines)
 
         annotations = content["metadata"]["annotations"]

@@ -7,7 +7,7 @@ import tempfile
 
 from api import poll
 from cluster import Refused
-from fixture import Case
+from fixture import Case, ChartCase
 from manifests import LOCK, SEMAPHORE, cron_job, hook_annotations, job, workload
 from testbed import ROOT, TIMEOUT
 
@@ -16,7 +16,7 @@ RECREATE = {"type": "Recreate"}
 CHANGED = "changed spec.strategy to type: Recreate"
 
 
-class Rollouts(Case):
+class WorkloadCase(Case):
     def guarded(self, kind="Deployment", hook=LOCK, replicas=1, annotations=None, **spec):
         annotations = hook_annotations(hook, self.unique("key"), **annotations or {})
         return workload(kind, self.unique("web"), annotations, replicas, **spec)
@@ -37,6 +37,8 @@ class Rollouts(Case):
     def stored(self, content):
         return self.api.read("deployments", self.namespace_a, content["metadata"]["name"])
 
+
+class Rollouts(WorkloadCase):
     def test_a_single_replica_with_the_default_strategy_rolls_out_and_back(self):
         content = self.guarded()
         name = content["metadata"]["name"]
@@ -67,49 +69,6 @@ class Rollouts(Case):
                     self.assertEqual(CHANGED in self.apply(content, *flags), spec is explicit)
                     self.assertEqual(self.stored(content)["metadata"]["generation"], first["metadata"]["generation"])
                     self.assertEqual(self.kubectl("diff", *flags, "-f", "-", content=content), "")
-
-    def test_server_side_apply_changes_the_strategy_of_an_existing_deployment(self):
-        limits = {"maxSurge": 1, "maxUnavailable": 0}
-        for before, after in (({}, {}), ({}, {"strategy": RECREATE}), ({"strategy": {"rollingUpdate": limits}},) * 2):
-            with self.subTest(before=before, after=after):
-                guarded = self.guarded(**after)
-                content = workload("Deployment", guarded["metadata"]["name"], {}, **before)
-                self.apply(content, "--server-side")
-                self.apply(guarded, "--server-side")
-                self.assertEqual(self.stored(content)["spec"]["strategy"], RECREATE)
-                self.apply(content, "--server-side")
-                if before:
-                    self.assertEqual(self.stored(content)["spec"]["strategy"]["rollingUpdate"], limits)
-
-    def test_helm_rolls_back_a_release_whose_only_pod_does_not_run(self):
-        chart = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        (chart / "Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 1.0.0\n")
-        (chart / "templates").mkdir()
-        for program, atomic in (("helm-3", "--atomic"), ("helm", "--rollback-on-failure")):
-            with self.subTest(program):
-                content = self.guarded()
-                name, container = content["metadata"]["name"], content["spec"]["template"]["spec"]["containers"][0]
-                self.addCleanup(self.api.delete, "deployments", self.namespace_a, name)
-
-                def helm(*words):
-                    (chart / "templates/web.yaml").write_text(json.dumps(content))
-                    return subprocess.run(
-                        [ROOT / ".build/tools" / program, *words, name, chart, f"--namespace={self.namespace_a}",
-                         f"--kubeconfig={self.cluster.kubeconfig}"], capture_output=True, text=True, timeout=TIMEOUT)
-
-                installed = helm("install")
-                self.assertEqual(installed.returncode, 0, installed.stderr)
-                available = poll(lambda: [
-                    each["status"] for each in self.stored(content)["status"].get("conditions", [])
-                    if each["type"] == "Available"], "the controller has seen the Deployment")
-                self.assertEqual(available, ["False"])
-                container["image"] = "example.test/app:2"
-                # No Pod ever becomes Ready. Helm 3 checks every 2 s.
-                upgraded = helm("upgrade", atomic, f"--timeout={2.5 if program == 'helm-3' else 1}s")
-                self.assertRegex(upgraded.stderr, "deadline exceeded|timed out")
-                self.assertNotIn("conflict", upgraded.stderr)
-                self.assertEqual(self.stored(content)["spec"]["template"]["spec"]["containers"][0]["image"],
-                                 "example.test/app:1")
 
     def test_a_deployment_that_was_scaled_up_is_changed_when_its_rollout_begins(self):
         content = self.guarded(replicas=0)
@@ -170,3 +129,48 @@ class Rollouts(Case):
     def test_an_invalid_strategy_is_still_rejected(self):
         with self.assertRaisesRegex(Refused, "maxUnavailable"):
             self.dry_run(self.guarded(strategy={"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 0}}))
+
+
+class Releases(WorkloadCase, ChartCase):
+    def test_server_side_apply_changes_the_strategy_of_an_existing_deployment(self):
+        limits = {"maxSurge": 1, "maxUnavailable": 0}
+        for before, after in (({}, {}), ({}, {"strategy": RECREATE}), ({"strategy": {"rollingUpdate": limits}},) * 2):
+            with self.subTest(before=before, after=after):
+                guarded = self.guarded(**after)
+                content = workload("Deployment", guarded["metadata"]["name"], {}, **before)
+                self.apply(content, "--server-side")
+                self.apply(guarded, "--server-side")
+                self.assertEqual(self.stored(content)["spec"]["strategy"], RECREATE)
+                self.apply(content, "--server-side")
+                if before:
+                    self.assertEqual(self.stored(content)["spec"]["strategy"]["rollingUpdate"], limits)
+
+    def test_helm_rolls_back_a_release_whose_only_pod_does_not_run(self):
+        chart = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (chart / "Chart.yaml").write_text("apiVersion: v2\nname: web\nversion: 1.0.0\n")
+        (chart / "templates").mkdir()
+        for program, atomic in (("helm-3", "--atomic"), ("helm", "--rollback-on-failure")):
+            with self.subTest(program):
+                content = self.guarded()
+                name, container = content["metadata"]["name"], content["spec"]["template"]["spec"]["containers"][0]
+                self.addCleanup(self.api.delete, "deployments", self.namespace_a, name)
+
+                def helm(*words):
+                    (chart / "templates/web.yaml").write_text(json.dumps(content))
+                    return subprocess.run(
+                        [ROOT / ".build/tools" / program, *words, name, chart, f"--namespace={self.namespace_a}",
+                         f"--kubeconfig={self.cluster.kubeconfig}"], capture_output=True, text=True, timeout=TIMEOUT)
+
+                installed = helm("install")
+                self.assertEqual(installed.returncode, 0, installed.stderr)
+                available = poll(lambda: [
+                    each["status"] for each in self.stored(content)["status"].get("conditions", [])
+                    if each["type"] == "Available"], "the controller has seen the Deployment")
+                self.assertEqual(available, ["False"])
+                container["image"] = "example.test/app:2"
+                # No Pod ever becomes Ready. Helm 3 checks every 2 s.
+                upgraded = helm("upgrade", atomic, f"--timeout={2.5 if program == 'helm-3' else 1}s")
+                self.assertRegex(upgraded.stderr, "deadline exceeded|timed out")
+                self.assertNotIn("conflict", upgraded.stderr)
+                self.assertEqual(self.stored(content)["spec"]["template"]["spec"]["containers"][0]["image"],
+                                 "example.test/app:1")

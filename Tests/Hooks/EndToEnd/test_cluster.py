@@ -16,10 +16,11 @@ import uninstall
 import workloads
 
 # Uninstall is first, because it needs a cluster without guarded Pods.
+# Those from OtherWebhooks on use the chart, which replaces the overlays.
 CASES = (uninstall.Uninstall, stopped_pods.OrphanedClaims, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
-         other_webhooks.OtherWebhooks, rollouts.Rollouts, leases.Leases, namespace_policies.NamespacePolicies,
-         refused_pods.RefusedPods, refused_pods.RefusedPodsOnEtcd, private_images.PrivateImages,
-         holder_label.HolderLabel, outages.Outages)
+         other_webhooks.IstioWithOverlays, rollouts.Rollouts, leases.Leases, refused_pods.RefusedPods,
+         refused_pods.RefusedPodsOnEtcd, holder_label.HolderLabel, outages.Outages, other_webhooks.OtherWebhooks,
+         rollouts.Releases, namespace_policies.NamespacePolicies, private_images.PrivateImages)
 
 
 def load_tests(loader, *_):

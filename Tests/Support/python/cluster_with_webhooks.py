@@ -26,9 +26,10 @@ class ClusterWithWebhooks(contextlib.ExitStack):
     The API server reaches the Services through a proxy, so the chart's objects are used unchanged.
     A Pod whose image has the tag `missing` reports a pull error. The Pod of a Job runs to its end.
     A Pod with `hostNetwork` listens on the ports that it declares, and others on free ports.
+    `controllers` and `arguments` are those of `ControlPlane`.
     """
 
-    def __init__(self):
+    def __init__(self, controllers, arguments=()):
         super().__init__()
         self.folder = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory(prefix="install-")))
         # scripts/hooks prefers the user's own programs to those in .build/tools.
@@ -43,8 +44,7 @@ class ClusterWithWebhooks(contextlib.ExitStack):
             "egressSelections": [{"name": "cluster", "connection": {
                 "proxyProtocol": "HTTPConnect", "transport": {"uds": {"udsName": proxy.server_address}}}}]}))
         self.api = self.enter_context(ControlPlane(
-            ["deployment", "replicaset", "job", "namespace", "garbagecollector"],
-            [f"--egress-selector-config-file={self.folder}/egress.json", "--enable-priority-and-fairness=true"]))
+            controllers, [f"--egress-selector-config-file={self.folder}/egress.json", *arguments]))
         self.callback(self.stop_webhooks)
         threading.Thread(target=self._run_pods, daemon=True).start()
 
@@ -67,6 +67,12 @@ class ClusterWithWebhooks(contextlib.ExitStack):
     def webhook(self, hook):
         """Returns the process of a hook's webhook."""
         return self._processes[hook]
+
+    def restart_webhook(self, hook, variables):
+        """Replaces a hook's process by one with more variables, as a cloud adds them to a Pod."""
+        self._processes[hook].stop()
+        self._start_webhook(hook, self.api.request("GET", f"/api/v1/namespaces/{hook}/pods")[1]["items"][0]["spec"],
+                            variables)
 
     def stop_webhooks(self):
         while self._processes:
@@ -96,9 +102,9 @@ class ClusterWithWebhooks(contextlib.ExitStack):
         return {"phase": "Failed" if done.returncode else "Succeeded", "containerStatuses": [{
             "name": container["name"], "state": {"terminated": {"exitCode": done.returncode, "message": done.stdout}}}]}
 
-    def _start_webhook(self, hook, spec):
+    def _start_webhook(self, hook, spec, added=None):
         container = spec["containers"][0]
-        variables = {entry["name"]: entry.get("value", hook) for entry in container["env"]}
+        variables = {entry["name"]: entry.get("value", hook) for entry in container["env"]} | (added or {})
         for path, folder in self._mount_volumes(hook, spec).items():
             variables |= {name: f"{folder}{value.removeprefix(path)}" for name, value in variables.items()
                           if value.startswith(f"{path}/")}
