@@ -66,10 +66,12 @@ def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, evaluat
     def accepted(candidate: dict) -> bool:
         return all(evaluate(v["expression"], candidate) for v in policy["validations"])
 
-    found = [] if not accepted(pod) else [f"accepts {title}, which has no sidecar"]
     supervisor = f"/.hippocampus/{hook.sidecar}/pod-supervisor"
     spec = {kind: [{"name": container["name"], "command": [supervisor]} for container in pod["spec"].get(kind) or []]
             for kind in ("initContainers", "containers")}
+    found = [f"accepts {title}, which has no sidecar"] if accepted({**pod, "spec": spec}) else []
+    if accepted({**pod, "spec": {"containers": [{"name": hook.sidecar}, {"name": "added"}]}}):
+        found.append(f"accepts {title} with an unsupervised container")
     for kind in spec:
         for other in hooks:
             injected = {**pod, "spec": {**spec, kind: [{"name": other.sidecar}, *spec[kind]]}}

@@ -125,28 +125,6 @@ spec:
         has no container exactly-one-pod-sidecar: the exactly-one-pod-hook webhook did not see
         it, or another webhook removed the sidecar
       reason: Forbidden
-    # The API server ignores a failed reinvocation, so the webhook may not have seen what other
-    # webhooks added. The exceptions are the webhook's: the hooks' and known injectors' containers,
-    # those in the annotation, and init containers before the sidecar.
-    - expression: >-
-        request.operation == 'UPDATE' ||
-        [has(object.spec.initContainers) ? object.spec.initContainers : []].all(inits,
-        [(inits + object.spec.containers).map(c, c.name)].all(names,
-        (inits + object.spec.containers).all(c,
-        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install)(-|$)') ||
-        c.name.matches('^(istio-(proxy|init|validation)|enable-core-dump|linkerd-(proxy|init|network-validator|debug)|kuma-(sidecar|init|validation)|consul-(dataplane|connect-inject-init)(-.*)?|(vault|openbao)-agent(-init)?|copy-vault-env|copy-secret-init|azwi-proxy(-init)?|gke-gcsfuse-sidecar|dynatrace-operator|install-oneagent|elastic-java-agent|opentelemetry-auto-instrumentation.*|otel-agent-(attach-|source-container-clone).*|datadog-(init|lib)-.*|newrelic-instrumentation-.*)$') ||
-        ('exactly-one-pod-hook.kaidotio.github.io/unguarded-containers' in object.metadata.annotations &&
-        object.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/unguarded-containers']
-        .matches('(^|[,[:space:]])' + c.name + '([,[:space:]]|$)')) ||
-        (names.indexOf(c.name) < size(inits) &&
-        names.indexOf(c.name) < names.indexOf('exactly-one-pod-sidecar')) ||
-        ((has(c.command) ? c.command : []) + (has(c.args) ? c.args : [])).exists(word,
-        word.contains('/.hippocampus/exactly-one-pod-sidecar/pod-supervisor')))))
-      message: >-
-        a container of this Pod is not supervised, because another webhook added or changed it after the
-        last successful call to exactly-one-pod-hook: retry, or name the container in the annotation
-        exactly-one-pod-hook.kaidotio.github.io/unguarded-containers
-      reason: Forbidden
     # The webhook sees only new Pods, and trusts these annotations in the store API.
     - expression: >-
         request.operation == 'CREATE' ||
@@ -173,6 +151,28 @@ spec:
       message: >-
         the image of this container cannot be changed in place, because exactly-one-pod-hook filled in its
         command for the current image: replace the Pod, or set command in its manifest
+      reason: Forbidden
+    # The API server ignores a failed reinvocation, so the webhook may not have seen what other
+    # webhooks added. The exceptions are the webhook's: the hooks' and known injectors' containers,
+    # those in the annotation, and init containers before the sidecar.
+    - expression: >-
+        request.operation == 'UPDATE' ||
+        [has(object.spec.initContainers) ? object.spec.initContainers : []].all(inits,
+        [(inits + object.spec.containers).map(c, c.name)].all(names,
+        (inits + object.spec.containers).all(c,
+        c.name.matches('^(exactly-one|at-least-semaphore)-pod-(sidecar|install)(-|$)') ||
+        c.name.matches('^(istio-(proxy|init|validation)|enable-core-dump|linkerd-(proxy|init|network-validator|debug)|kuma-(sidecar|init|validation)|consul-(dataplane|connect-inject-init)(-.*)?|(vault|openbao)-agent(-init)?|copy-vault-env|copy-secret-init|azwi-proxy(-init)?|gke-gcsfuse-sidecar|dynatrace-operator|install-oneagent|elastic-java-agent|opentelemetry-auto-instrumentation.*|otel-agent-(attach-|source-container-clone).*|datadog-(init|lib)-.*|newrelic-instrumentation-.*)$') ||
+        ('exactly-one-pod-hook.kaidotio.github.io/unguarded-containers' in object.metadata.annotations &&
+        object.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/unguarded-containers']
+        .matches('(^|[,[:space:]])' + c.name + '([,[:space:]]|$)')) ||
+        (names.indexOf(c.name) < size(inits) &&
+        names.indexOf(c.name) < names.indexOf('exactly-one-pod-sidecar')) ||
+        ((has(c.command) ? c.command : []) + (has(c.args) ? c.args : [])).exists(word,
+        word.contains('/.hippocampus/exactly-one-pod-sidecar/pod-supervisor')))))
+      message: >-
+        a container of this Pod is not supervised, because another webhook added or changed it after the
+        last successful call to exactly-one-pod-hook: retry, or name the container in the annotation
+        exactly-one-pod-hook.kaidotio.github.io/unguarded-containers
       reason: Forbidden
 ---
 # RBAC cannot limit `patch` to two labels. Without this policy, the webhook's service account could
