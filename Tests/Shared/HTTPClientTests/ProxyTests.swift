@@ -59,9 +59,10 @@ struct ProxyTests {
   }
 
   @Test(
-    "A server at an IP address needs a trusted certificate for that address",
+    "A server behind a proxy needs a trusted certificate for its own name or address",
     arguments: [
       ("::1", true, nil), ("127.0.0.1", true, nil), ("192.0.2.1", true, "failedToValidateHostname"),
+      ("localhost", true, nil), ("other.test", true, "failedToValidateHostname"),
       ("::1", false, "CERTIFICATE_VERIFY_FAILED"),
     ] as [(String, Bool, String?)])
   func address(_ host: String, isTrusted: Bool, expected: String?) async throws {
