@@ -131,7 +131,9 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   package func handlerFactory(
     server: String, clientCAFile: String? = nil
   ) throws(FatalError) -> MonitorServer.TLSHandlerFactory {
-    let configuration = try serverConfiguration(clientCAFile: clientCAFile)
+    var configuration = try serverConfiguration(clientCAFile: clientCAFile)
+    // This timer keeps a closed connection's memory. HTTP servers flush before they close.
+    configuration.shutdownTimeout = .milliseconds(250)
     do {
       let context = try NIOSSLContext(configuration: configuration)
       return { NIOSSLServerHandler(context: context) }

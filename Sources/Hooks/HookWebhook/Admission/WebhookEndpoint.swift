@@ -143,6 +143,8 @@ struct WebhookEndpoint: Sendable {
     } catch {
       throw HTTPError(status: .badRequest, message: error.description)
     }
+    // All namespaces share the API server's address, so the connection now counts toward this one.
+    try? exchange.authenticate(client: review.namespace, tenant: review.namespace)
     let reservation = budget.makeReservation(owner: review.namespace)
     guard reservation.add(body.count) else { throw Self.overloaded }
     defer { reservation.resize(to: 0) }
