@@ -47,6 +47,7 @@ nav:
       - docs/tutorials/coding-client.md
   - How-to guides:
       - docs/how-to/install.md
+      - docs/how-to/managed-clusters.md
       - docs/how-to/private-images.md
       - cluster/manifests/README.md
       - docs/how-to/upgrade.md
