@@ -76,7 +76,7 @@ def linkerd(pod):
 
 
 def kuma(pod, settings=None):
-    """The init container gets options, or `settings` in YAML as an "argument" or through an "annotation"."""
+    """The init container gets options, or `settings` in YAML in one of the styles below."""
     for _, request in _http_probes(pod):
         if request.pop("scheme", None) == "HTTPS":
             request["httpHeaders"] = [{"name": "X-Kuma-Probes-Scheme", "value": "HTTPS"}]
@@ -84,6 +84,8 @@ def kuma(pod, settings=None):
     pod["metadata"]["annotations"]["kuma.io/application-probe-proxy-port"] = "9001"
     text = yaml.safe_dump({"redirect": {"dns": {"enabled": True}, "inbound": {"excludePorts": [9001]}}, "verbose": True})
     arguments = {None: ["--exclude-inbound-ports=9001"], "argument": ["--config", text],
+                 "indented": ["--config", text.replace("- 9001", "  - 9001")],
+                 "json": ["--config", json.dumps(yaml.safe_load(text))],
                  "annotation": ["--config=/tmp/transparent-proxy/base/config.yaml"]}[settings]
     if settings == "annotation":
         pod["metadata"]["annotations"][KUMA_SETTINGS] = text
@@ -125,7 +127,8 @@ INJECTORS = {
     "istio": istio, "istio-cni": lambda pod: istio(pod, has_cni=True),
     "istio-native": lambda pod: istio(pod, is_native=True), "istio-native-cni": lambda pod: istio(pod, True, True),
     "linkerd": linkerd, "kuma": kuma, "consul": consul, "agents": agents, "mirror": mirror, "wrapper": wrapper,
-    "kuma-argument": lambda pod: kuma(pod, "argument"), "kuma-annotation": lambda pod: kuma(pod, "annotation"),
+    **{f"kuma-{style}": lambda pod, style=style: kuma(pod, style)
+       for style in ("argument", "annotation", "indented", "json")},
     "worker": lambda pod: pod["spec"]["containers"].append(_container("worker", command=["/work"])),
     "first-init": lambda pod: pod["spec"]["initContainers"].insert(0, _container("setup")),
     "last-init": lambda pod: pod["spec"]["initContainers"].append(_container("setup")),

@@ -111,7 +111,7 @@ class OtherWebhooks(IstioWithOverlays, ChartCase):
                 self.assert_startup_probes_can_pass(waiter, proxy)
 
     def test_kuma_with_settings_in_yaml(self):
-        for place, order in itertools.product(("argument", "annotation"), ORDERS):
+        for place, order in itertools.product(("argument", "annotation", "indented"), ORDERS):
             with self.subTest(place=place, order=order):
                 found = self.pair(f"kuma-{place}", order)[1]
                 arguments = named(found, "kuma-init")["args"]
@@ -121,6 +121,10 @@ class OtherWebhooks(IstioWithOverlays, ChartCase):
                                      for direction in ("inbound", "outbound"))
                 self.assertEqual((inbound, outbound), (["65530", "65531", "9001"], ["9444"]))
                 self.assertEqual((settings["redirect"]["dns"], settings["verbose"]), ({"enabled": True}, True))
+
+    def test_kuma_settings_in_another_style_stay_valid(self):
+        found = self.pair("kuma-json", "after")[1]
+        self.assertTrue(json.loads(named(found, "kuma-init")["args"][-1])["verbose"])
 
     def test_an_https_probe_that_kuma_redirects_is_recognized(self):
         for order in ORDERS:
@@ -183,6 +187,12 @@ class OtherWebhooks(IstioWithOverlays, ChartCase):
             for accepted in (content(hook, "worker", **{"unguarded-containers": "other,\n worker"}),
                              content(hook, "first-init"), content(hook, "wrapper"), content(hook, "agents")):
                 self.assertNotIn("inject", self.create(accepted, dry_run=True)["metadata"]["annotations"])
+
+    def test_a_mesh_that_the_hooks_have_not_seen_is_refused(self):
+        for hook, mesh in itertools.product((LOCK, SEMAPHORE), ("istio", "istio-native", "linkerd", "kuma", "consul")):
+            with self.subTest(hook=hook, mesh=mesh):
+                content = self.manifest("late", mesh, "last", hook_annotations(hook, "late", length="1"))
+                self.assertIn("not exempt from its service mesh", self.refusal(content, dry_run=True))
 
     def test_the_policy_accepts_every_injected_container_that_the_webhook_leaves_unguarded(self):
         sources = ROOT / "Sources/Hooks/PodInjection/Plan"

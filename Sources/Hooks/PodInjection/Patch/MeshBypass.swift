@@ -118,6 +118,9 @@ struct MeshBypass {
   /// needs no change.
   private static func applying(_ changes: [Change], toYAML text: String) -> String? {
     let present = text.split(separator: "\n").map(String.init).filter { $0 != "{}" }
+    guard present.first.map({ $0.first?.isLetter == true && $0.contains(":") }) ?? true else {
+      return nil
+    }
     var lines = present
     for (exemption, entries) in changes where !exemption.keys.isEmpty {
       var start = 0
@@ -132,6 +135,7 @@ struct MeshBypass {
         start = (found ?? start) + 1
         guard lines[start - 1] == header else { return nil }
       }
+      if lines.dropFirst(start).first?.hasPrefix("\(indent)  - ") == true { indent += "  " }
       let items = Array(lines[start...].prefix { $0.hasPrefix("\(indent)- ") })
       let missing = entries.map { "\(indent)- \($0)" }.filter { !items.contains($0) }
       lines.insert(contentsOf: missing, at: start)
