@@ -27,6 +27,8 @@ DOMAIN = f"{LOCK}.kaidotio.github.io"
 SERVER_NAME = f"{LOCK}.{LOCK}.svc"
 LEASES = f"/apis/coordination.k8s.io/v1/namespaces/{LOCK}/leases"
 PODS = "/api/v1/namespaces/default/pods"
+# No webhook admits the Pods here, and the chart's policy accepts only supervised containers.
+SUPERVISED = {"name": "app", "image": "app", "command": ["/.hippocampus/exactly-one-pod-sidecar/pod-supervisor"]}
 BINDING = f"/apis/admissionregistration.k8s.io/v1/validatingadmissionpolicybindings/{LOCK}-renewal"
 LATER = {"metadata": {"managedFields": [{}]}, "spec": {"renewTime": "2200-01-01T00:00:00.000000Z"}}
 
@@ -73,8 +75,9 @@ class Holder:
         name = self.folder.name.replace("_", "x").lower()
         self.account = cluster.create("/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": name}})
         self.arguments = ["sidecar", f"default/{key}", name]
-        self.pod = cluster.create(PODS, pod(name, hook_annotations(LOCK, key), serviceAccountName=name, initContainers=[
-            {"name": "exactly-one-pod-sidecar", "image": "sidecar", "args": self.arguments}]))["metadata"]
+        self.pod = cluster.create(PODS, pod(
+            name, hook_annotations(LOCK, key), serviceAccountName=name, containers=[SUPERVISED], initContainers=[
+                {"name": "exactly-one-pod-sidecar", "image": "sidecar", "args": self.arguments}]))["metadata"]
         (self.folder / "token").write_text(token_of("default", name, audiences=[SERVER_NAME], boundObjectRef={
             "apiVersion": "v1", "kind": "Pod", "name": name, "uid": self.pod["uid"]}))
 
@@ -217,7 +220,7 @@ class Tenants(WithWebhook):
                    "args": ["sidecar", f"{namespace}/{name}", "token", "--expiration-seconds", str(expiration)]}
         uid = cluster.create(f"/api/v1/namespaces/{namespace}/pods", pod(
             name, hook_annotations(LOCK, name) if expiration else {}, serviceAccountName=name,
-            initContainers=[sidecar]))["metadata"]["uid"]
+            containers=[SUPERVISED], initContainers=[sidecar]))["metadata"]["uid"]
         token = token_of(namespace, name, audiences=[SERVER_NAME], boundObjectRef={
             "apiVersion": "v1", "kind": "Pod", "name": name, "uid": uid})
         connection = self.enterContext(contextlib.closing(http.client.HTTPConnection(SERVER_NAME)))
