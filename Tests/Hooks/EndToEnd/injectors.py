@@ -129,7 +129,7 @@ INJECTORS = {
     "linkerd": linkerd, "kuma": kuma, "consul": consul, "agents": agents, "mirror": mirror, "wrapper": wrapper,
     **{f"kuma-{style}": lambda pod, style=style: kuma(pod, style)
        for style in ("argument", "annotation", "indented", "json")},
-    "worker": lambda pod: pod["spec"]["containers"].append(_container("worker", command=["/work"])),
+    "worker": lambda pod: pod["spec"]["containers"].append(_container("worker", command=["worker"])),
     "first-init": lambda pod: pod["spec"]["initContainers"].insert(0, _container("setup")),
     "last-init": lambda pod: pod["spec"]["initContainers"].append(_container("setup")),
     "new-command": lambda pod: named(pod, "app").update(command=["/other"]),

@@ -50,9 +50,12 @@ import Testing
       { server in
         // Either may be registered first, and is then evicted by the other.
         let clients = [try await server.connect(), try await server.connect()]
-        while !clients.contains(where: \.received.current.isEnded) {
-          try await Task.sleep(for: .milliseconds(10))
+        try await withThrowingTaskGroup(of: String.self) { group in
+          for client in clients { group.addTask { try await client.textUntilClosed() } }
+          _ = try await group.next()
+          group.cancelAll()
         }
+        #expect(clients.contains { $0.received.current.isEnded })
         for client in clients { try? await client.closeWriting() }
       })
   }
