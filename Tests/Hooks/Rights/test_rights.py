@@ -301,3 +301,11 @@ class Evictions(unittest.TestCase):
                         {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):
             status, message = self.delete(**variant)
             self.assertEqual((status, f"{LOCK} may" in message), (403, True), f"{variant}: {message}")
+
+        # The API server reports one refusal, of a policy that it picks at random. So the other must not fail here.
+        path = BINDING.replace("-renewal", "-eviction")
+        binding = cluster.request("GET", path)[1]
+        self.addCleanup(cluster.create, path.rpartition("/")[0], binding | {"metadata": {"name": f"{LOCK}-eviction"}})
+        cluster.request("DELETE", path)
+        eventually(lambda: self.delete(owner=None) == (200, ""), "only the policy for nodes applies")
+        self.assertEqual(self.delete(node=""), (200, ""))

@@ -69,7 +69,7 @@ spec:
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:exactly-one-pod-hook$')
   validations:
     - expression: >-
-        params.metadata.name != oldObject.spec.nodeName ||
+        params.metadata.name != oldObject.spec.?nodeName.orValue('') ||
         params.spec.?taints.orValue([]).exists(taint,
         taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
       message: exactly-one-pod-hook may delete only Pods on unreachable nodes

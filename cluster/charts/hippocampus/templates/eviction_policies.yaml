@@ -66,7 +66,7 @@ spec:
       expression: request.userInfo.username.matches('^system:serviceaccount:[^:]+:{{ .name }}$')
   validations:
     - expression: >-
-        params.metadata.name != oldObject.spec.nodeName ||
+        params.metadata.name != oldObject.spec.?nodeName.orValue('') ||
         params.spec.?taints.orValue([]).exists(taint,
         taint.key == 'node.kubernetes.io/unreachable' && taint.effect == 'NoExecute')
       message: {{ .name }} may delete only Pods on unreachable nodes
