@@ -11,6 +11,9 @@ struct CommandResolver {
     var isTimeout = false
   }
 
+  /// Limits what look-ups add to one Pod, so that a small request cannot cause a large response.
+  private static let maximumBytes = 64 << 10
+
   let annotated: [String: ImageCommand]
   let pod: PodManifest
 
@@ -38,10 +41,18 @@ struct CommandResolver {
       try $0.field("name")?.string
     }
     let results = await lookUp(Set(pending.map { plans[$0].command.image }), secrets)
+    var bytes = 0
     for index in pending {
       let name = plans[index].container.name
       switch results[plans[index].command.image] {
-      case .success(let command): plans[index].command.resolve(with: command)
+      case .success(let command):
+        bytes += command.encodedSize
+        if bytes <= Self.maximumBytes {
+          plans[index].command.resolve(with: command)
+        } else {
+          let reason = "the commands of the Pod's images exceed \(Self.maximumBytes) bytes in total"
+          unknown.append(Unknown(name: name, reason: reason))
+        }
       case .failure(let error):
         unknown.append(Unknown(name: name, reason: error.description, isTimeout: error.isTimeout))
       case nil: unknown.append(Unknown(name: name, reason: "this webhook does not look up images"))

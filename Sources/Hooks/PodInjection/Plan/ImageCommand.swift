@@ -1,3 +1,5 @@
+import JSON
+
 /// The part of an image's configuration that says how to run it.
 ///
 /// See https://github.com/opencontainers/image-spec/blob/main/config.md.
@@ -22,5 +24,11 @@ package struct ImageCommand: Sendable, Hashable {
     self.stopSignal = stopSignal
     self.pinnedImage = pinnedImage
     self.staleReason = staleReason
+  }
+
+  /// The size in bytes of what the image has supplied, as JSON.
+  var encodedSize: Int {
+    let words = entrypoint + arguments + [stopSignal ?? ""]
+    return JSONValue.array(words.map(JSONValue.string)).encoded.count
   }
 }

@@ -8,6 +8,9 @@ package struct PodPlanner {
   /// Finds out what images run, given the names in the Pod's `imagePullSecrets`.
   package typealias LookUp = (_ images: Set<String>, _ pullSecrets: [String]) async -> ImageResults
 
+  /// The patch grows with each container, and Kubernetes does not limit their number.
+  private static let maximumContainers = 256
+
   private let identity: HookIdentity
   private let template: SidecarTemplate
   private let canLabelHolders: Bool
@@ -36,6 +39,12 @@ package struct PodPlanner {
   package func plan(lookUp: LookUp) async throws -> PodPlan {
     if try pod.spec?.field("os", "name")?.string == "windows" {
       throw PodRefusal(.windows, "windows pods are not supported")
+    }
+    guard pod.containers.count <= Self.maximumContainers else {
+      throw PodRefusal(
+        .cannotFence,
+        "the Pod has \(pod.containers.count) containers, but a guarded Pod can have at most "
+          + "\(Self.maximumContainers), including injected ones")
     }
     // A controller that selects this label would replace each Pod that loses it, without end. Copies
     // of admitted Pods only have it removed.

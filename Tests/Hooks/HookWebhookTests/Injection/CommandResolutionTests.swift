@@ -40,6 +40,17 @@ import Testing
     #expect(images.calls.count == (isLookedUp ? 1 : 0))
   }
 
+  @Test(arguments: [(5, "exceed 65536 bytes in total"), (257, "can have at most 256")])
+  func aSmallPodCannotCauseALargePatch(containers: Int, reason: String) async throws {
+    let images = StubImages(["nginx": (["sh", "-c"], [String(repeating: "x", count: 16_000)])])
+    var pod = Pods.withoutCommand()
+    for number in 2...containers {
+      pod.insertContainer(["name": .string("app-\(number)"), "image": "nginx"], in: "containers")
+    }
+    try await AdmissionFixture(images: images)
+      .expectRefusal(of: pod, .cannotFence, mentioning: reason)
+  }
+
   @Test func annotationReplacesTheLookUp() async throws {
     let images = StubImages([:])
     let text = #"{"app": {"entrypoint": null, "cmd": ["a", "$(B)"], "stopSignal": "SIGINT"}}"#
