@@ -252,6 +252,29 @@ class Tenants(WithWebhook):
                 if item["metadata"]["annotations"]["hippocampus.kaidotio.github.io/key"].startswith("hoarder/")}
         self.assertEqual(left, {"hoarder/short": 60, "hoarder/long": 3636})
 
+    def test_the_largest_pods_do_not_stop_the_reaper(self):
+        def create_large_pod(name):
+            # The API server escapes this character, which makes 8.7 MB of JSON.
+            content = pod(name, {}, containers=[{"name": "app", "image": "app", "args": ["<" * 1_450_000]}])
+            content["metadata"]["labels"] = {f"{DOMAIN}/managed": "true"}
+            cluster.create(PODS, content)
+            self.addCleanup(cluster.request, "DELETE", f"{PODS}/{name}")
+
+        create_large_pod("listed")
+        self.webhook.stop()
+        self.start_webhook("--enable-reaper")
+        for key in ("after-the-list", "after-an-event"):
+            holder = Holder(self, key)
+            path = f"{PODS}/{holder.pod['name']}"
+            cluster.request("PATCH", path, {"metadata": {"labels": {f"{DOMAIN}/managed": "true"}}})
+            holder.start("lock acquired")
+            create_large_pod(key)
+            cluster.request("DELETE", path, {"gracePeriodSeconds": 0})
+            lease = f"{holder.lease_path()}?dryRun=All"
+            eventually(lambda: request(holder.issued_token(), "PATCH", lease, LATER)[0] == 403,
+                       "the reaper revokes the token")
+        self.assertEqual(self.webhook.metric("reaper_watch_failures_total"), 0)
+
     def test_a_pod_that_floods_is_throttled_and_others_are_not(self):
         flooder, other = self.client("noisy", "flooder", 60), self.client("quiet", "other", 60)
         # These requests count but need no API server, so even a busy machine sends them fast enough.

@@ -103,13 +103,14 @@ package final class KubernetesClient: Sendable {
       let target =
         continueToken.map { selector.target(("limit", String(size)), ("continue", $0)) }
         ?? selector.target(("limit", String(size)))
+      let limit = size > 1 ? Self.pageBytes : WatchEvent.maximumBytes
       let page: ObjectPage
       do throws(KubernetesError) {
         page = try ObjectPage(
-          parsing: await perform(Request(target: target, maximumResponseBytes: Self.pageBytes)))
+          parsing: await perform(Request(target: target, maximumResponseBytes: limit)))
       } catch {
         guard error.kind == .tooLarge, size > 1 else { throw error }
-        // An object can be as large as 1 MiB. Retry from the same position with a smaller page.
+        // Retry from the same position with a smaller page.
         size = max(1, size / 8)
         continue
       }

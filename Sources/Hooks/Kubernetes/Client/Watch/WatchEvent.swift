@@ -10,8 +10,9 @@ enum WatchEvent {
   /// Only the resource version has advanced.
   case bookmark
 
-  /// The size limit of an event. A Kubernetes object has at most a few MiB.
-  static let maximumBytes = 8 << 20
+  /// The size limit of an event. etcd stores objects of up to 1.5 MiB, but escapes can make
+  /// their JSON six times as large.
+  static let maximumBytes = ObjectPage.limits.bytes
 
   /// Parses one line of a watch response.
   ///
@@ -25,7 +26,7 @@ enum WatchEvent {
     let version: String
     let status: (code: Int?, message: String?)
     do throws(JSONError) {
-      let root = try JSONDocument(parsing: line).root
+      let root = try JSONDocument(parsing: line, limits: ObjectPage.limits).root
       type = try root.field("type")?.string ?? ""
       guard let node = try root.field("object") else { throw JSONError(.unexpectedEnd, at: 0) }
       object = node
