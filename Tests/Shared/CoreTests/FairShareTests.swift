@@ -54,6 +54,18 @@ import Testing
     }
   }
 
+  @Test func aSecondKeyGetsAQuarterOfTheSlotsAndAThirdGetsOne() async throws {
+    let operations = Operations(slots: 16)
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      for (key, running, waiting) in [("a", 8, 2), ("b", 12, 8), ("c", 13, 17)] {
+        for number in 1...10 { group.addTask { await operations.run("\(key)\(number)") } }
+        await operations.time.settle(waiting)
+        #expect(try await operations.started(running).count == running)
+      }
+    }
+  }
+
   @Test func keysTakeTurnsAndUrgencyCountsOnlyWithinAKey() async throws {
     let operations = Operations(slots: 1)
     try await withThrowingTaskGroup(of: Void.self) { group in

@@ -3,9 +3,10 @@ import Synchronization
 /// Limits how many operations run at once, so that no key, such as a namespace, can keep the others
 /// waiting.
 ///
-/// Half of the slots are open to all keys, which take turns. The other half is kept for keys that
-/// have nothing running, so slow operations of a few keys cannot block the rest. There is no fixed
-/// rate: an operation waits only while the slots that it may use are taken.
+/// Keys take turns, and a key gets another slot only while it has fewer than are free. The last
+/// quarter is kept for keys that have nothing running, so slow operations of a few keys cannot block
+/// the rest. There is no fixed rate: an operation waits only while the slots that it may use are
+/// taken.
 ///
 /// ```swift
 /// let share = FairShare("store requests", slots: 64, waitingPerKey: 1000)
@@ -103,9 +104,10 @@ package final class FairShare: Sendable {
 
   private func assignSlots(_ state: inout State) {
     while state.total < slots {
-      let isOpen = state.total < slots / 2
-      let next = state.waiting.popFirst { [running = state.running] in
-        isOpen || running[$0] == nil
+      let free = slots - state.total
+      let next = state.waiting.popFirst { [running = state.running] key in
+        guard let own = running[key] else { return true }
+        return free > max(own, slots / 4)
       }
       guard let (key, ticket) = next else { return }
       state.running[key, default: 0] += 1
