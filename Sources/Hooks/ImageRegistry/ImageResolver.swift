@@ -60,7 +60,7 @@ package final class ImageResolver: Sendable {
   package func resolve(
     _ image: ImageReference, keyring: RegistryKeyring, tenant: String, timeout: Duration
   ) async throws(RegistryError) -> ResolvedImage {
-    let clients = clients(for: image, keyring: keyring)
+    let clients = clients(for: image, keyring: keyring, tenant: tenant)
     let key = Key(tenant: tenant, image: "\(image)", scopes: clients.joined().map(\.scope))
     if image.digest != nil, let known = images[key] { return known }
     do throws(RegistryError) {
@@ -83,9 +83,12 @@ package final class ImageResolver: Sendable {
   }
 
   /// Returns the clients to try, grouped by server.
-  private func clients(for image: ImageReference, keyring: RegistryKeyring) -> [[RepositoryClient]]
-  {
-    transport.settings.endpoints(for: image).map { endpoint in
+  private func clients(
+    for image: ImageReference, keyring: RegistryKeyring, tenant: String
+  ) -> [[RepositoryClient]] {
+    var transport = transport
+    transport.tenant = tenant
+    return transport.settings.endpoints(for: image).map { endpoint in
       let passwords = keyring.authorizations(registry: endpoint.name, repository: image.repository)
       var logins = passwords.map(RepositoryClient.Login.password) + [.anonymous]
       // It comes last, so that public images do not depend on an identity service.

@@ -29,11 +29,28 @@ struct RegistryTransport: Sendable {
     let body: [UInt8]
   }
 
+  /// Closes a server's connections once neither a cache nor a request uses them.
+  private final class Client: Sendable {
+    let upstream: HTTPUpstream
+
+    init(_ upstream: HTTPUpstream) { self.upstream = upstream }
+
+    deinit { upstream.shutDown() }
+  }
+
+  /// Longer than `getaddrinfo` takes to give up. That call cannot be cancelled, so an earlier
+  /// timeout would free a tenant's slot while its thread is still taken.
+  private static let resolverTimeout = TimeAmount.minutes(5)
+
+  /// On whose behalf this copy sends requests. Copies share their connections and limits.
+  var tenant = ""
   let settings: RegistrySettings
   let eventLoop: any EventLoop
-  /// Clients that are bound to a checked address. An evicted client's connections close when idle.
-  private let guarded = BoundedCache<HTTPOrigin, HTTPUpstream>(capacity: 32, lifetime: .seconds(60))
-  private let listed = BoundedCache<HTTPOrigin, HTTPUpstream>(capacity: 32)
+  /// Clients that are bound to a checked address.
+  private let guarded = BoundedCache<HTTPOrigin, Client>(capacity: 32, lifetime: .seconds(60))
+  private let listed = BoundedCache<HTTPOrigin, Client>(capacity: 32)
+  private let resolverShare = FairShare(
+    "DNS lookups", slots: SystemResolver.concurrency, waitingPerKey: 64)
 
   init(_ settings: RegistrySettings, eventLoop: any EventLoop) {
     self.settings = settings
@@ -76,7 +93,8 @@ struct RegistryTransport: Sendable {
     for address in addresses.prefix(3) {
       do throws(HTTPUpstreamError) {
         let client = if let known { known } else { try makeClient(for: origin, at: address) }
-        let response = try await exchange(request, with: client)
+        defer { extendLifetime(client) }
+        let response = try await exchange(request, with: client.upstream)
         if known == nil { clients[origin] = client }
         return response
       } catch {
@@ -97,9 +115,11 @@ struct RegistryTransport: Sendable {
     let advice = "to allow it, add \(origin) to --private-registries"
     guard origin.usesTLS else { throw RegistryError(.blocked, "\(origin) is not HTTPS; \(advice)") }
     do {
-      let addresses = settings.resolver.resolve(
-        origin.host, deadline: .now() + .seconds(5), on: eventLoop)
-      return try await addresses.get().map(\.description)
+      return try await resolverShare.run(for: tenant, deadline: SystemTime().now + .seconds(10)) {
+        let addresses = settings.resolver.resolve(
+          origin.host, deadline: .now() + Self.resolverTimeout, on: eventLoop)
+        return try await addresses.get().map(\.description)
+      }
     } catch is AddressGuard.BlockedAddressError {
       throw RegistryError(.blocked, "\(origin.host) has no public address; \(advice)")
     } catch {
@@ -111,7 +131,7 @@ struct RegistryTransport: Sendable {
 
   private func makeClient(
     for origin: HTTPOrigin, at address: String?
-  ) throws(HTTPUpstreamError) -> HTTPUpstream {
+  ) throws(HTTPUpstreamError) -> Client {
     var configuration = HTTPUpstreamConfiguration(origin: origin)
     configuration.address = address
     configuration.tlsContext = settings.tls
@@ -120,7 +140,7 @@ struct RegistryTransport: Sendable {
     configuration.responseTimeout = .seconds(8)
     // Content is verified by its digest, so truncation is detected.
     configuration.allowsCloseDelimitedBodies = true
-    return try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoop)
+    return Client(try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoop))
   }
 
   private func exchange(

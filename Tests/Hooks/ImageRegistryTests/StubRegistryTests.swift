@@ -1,4 +1,5 @@
 import Core
+import NIOCore
 import TestSupport
 import Testing
 
@@ -88,6 +89,36 @@ import Testing
       let found = try await resolver.resolve(name, tenant: "other")
       #expect(found.digest == image.digest)
     }
+  }
+
+  /// Answers with a private address. Names that start with `slow` wait until it is opened.
+  private struct SlowResolver: NameResolver {
+    let isOpen = Observed(false)
+    let waiting = Observed(0)
+
+    func addresses(of name: String, on eventLoop: any EventLoop) -> EventLoopFuture<[IPAddress]> {
+      eventLoop.makeFutureWithTask {
+        if name.hasPrefix("slow") {
+          waiting.update { $0 += 1 }
+          try await isOpen.first { $0 ? () : nil }
+        }
+        return [try #require(IPAddress("10.0.0.7"))]
+      }
+    }
+  }
+
+  @Test func aTenantsSlowNamesTakeHalfOfTheResolversThreads() async throws {
+    let names = SlowResolver()
+    defer { names.isOpen.update { $0 = true } }
+    let resolver = ImageResolver { $0.resolver.resolver = names }
+    for number in 1...32 {
+      _ = try? await resolver.resolve("slow\(number).example/app", timeout: .zero)
+    }
+    try await names.waiting.first { $0 >= SystemResolver.concurrency / 2 ? () : nil }
+    await expectFailure(.blocked, "no public address") {
+      try await resolver.resolve("quick.example/app", tenant: "other")
+    }
+    #expect(names.waiting.current == SystemResolver.concurrency / 2)
   }
 
   @Test func aTenantsLookUpsWaitForTheirTurn() async throws {

@@ -10,9 +10,11 @@ package protocol NameResolver: Sendable {
 
 /// Resolves names with `getaddrinfo`, which follows `/etc/nsswitch.conf`.
 package struct SystemResolver: NameResolver {
+  /// How many lookups run at once in a process. Further ones wait.
+  package static let concurrency = 16
   /// `getaddrinfo` blocks. A dedicated pool keeps slow lookups from delaying other work.
   private static let threads: NIOThreadPool = {
-    let threads = NIOThreadPool(numberOfThreads: 16)
+    let threads = NIOThreadPool(numberOfThreads: concurrency)
     threads.start()
     return threads
   }()
