@@ -19,15 +19,6 @@ import Tracing
 struct WebhookEndpoint: Sendable {
   /// The path if it is not secret.
   static let path = "/mutate"
-  /// The maximum body size in bytes. etcd limits a Pod to a few MiB.
-  static let bodyLimit = 8 << 20
-  /// The limit on all concurrent bodies in bytes, which keeps large requests from exhausting
-  /// memory. Parsing needs about four times a body's size. A body counts toward its address while
-  /// it arrives, and then toward its namespace. Each of those can use ``bodyLimit``.
-  static let bodyBudget = 24 << 20
-  /// The bytes of each body that do not count while it arrives. Its namespace is not known yet, and
-  /// large requests for other namespaces must not keep an ordinary one out.
-  private static let uncountedBytes = 128 << 10
   /// The API server's timeout if the request does not specify one.
   static let defaultTimeout = Duration.seconds(10)
 
@@ -40,7 +31,7 @@ struct WebhookEndpoint: Sendable {
   private let tracer: OTLPTracer
   /// `nil` if the status web page, which lists these events, is off.
   private let events: RecentEvents?
-  private let budget = ByteBudget(limit: bodyBudget, limitPerOwner: bodyLimit)
+  private let budget = BodyBudget()
   /// Whether spans are exported.
   private let isTracing: Bool
 
@@ -145,8 +136,9 @@ struct WebhookEndpoint: Sendable {
     }
     // All namespaces share the API server's address, so the connection now counts toward this one.
     try? exchange.authenticate(client: review.namespace, tenant: review.namespace)
-    let reservation = budget.makeReservation(owner: review.namespace)
-    guard reservation.add(body.count) else { throw Self.overloaded }
+    guard let reservation = budget.reserve(body.count, forNamespace: review.namespace) else {
+      throw Self.overloaded
+    }
     defer { reservation.resize(to: 0) }
     if let kind = WorkloadKind(review.kind) {
       return await reviewWorkload(review, kind: kind, deadline: deadline)
@@ -183,11 +175,11 @@ struct WebhookEndpoint: Sendable {
       throw HTTPError(status: .badRequest, message: "content type must be application/json")
     }
     let length = request.headers.first(name: "content-length").flatMap { Int($0) } ?? 0
-    guard length <= Self.bodyLimit else { throw Self.tooLarge }
+    guard length <= BodyBudget.bodyLimit else { throw Self.tooLarge }
   }
 
   private static let tooLarge = HTTPError(
-    status: .payloadTooLarge, message: "the body is larger than \(bodyLimit) bytes")
+    status: .payloadTooLarge, message: "the body is larger than \(BodyBudget.bodyLimit) bytes")
   private static let overloaded = HTTPError(
     status: .serviceUnavailable, message: "too many large requests at once")
 
@@ -195,14 +187,14 @@ struct WebhookEndpoint: Sendable {
     _ exchange: HTTPExchange, from address: String, timeLimit: Duration
   ) async throws(HTTPError) -> [UInt8] {
     let deadline = NIODeadline.now() + TimeAmount(timeLimit)
-    let reservation = budget.makeReservation(owner: address)
+    let reservation = budget.reservation(forAddress: address)
     defer { reservation.resize(to: 0) }
     var body: [UInt8] = []
     do {
       while let chunk = try await exchange.nextBodyChunk(deadline: deadline) {
         let size = body.count + chunk.readableBytes
-        guard size <= Self.bodyLimit else { throw Self.tooLarge }
-        guard reservation.resize(to: max(size - Self.uncountedBytes, 0)) else {
+        guard size <= BodyBudget.bodyLimit else { throw Self.tooLarge }
+        guard reservation.resize(to: max(size - BodyBudget.ordinaryBytes, 0)) else {
           throw Self.overloaded
         }
         body += chunk.readableBytesView
