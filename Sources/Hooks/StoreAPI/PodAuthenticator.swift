@@ -72,12 +72,16 @@ final class PodAuthenticator: Sendable {
     self.review = review
   }
 
-  /// - Parameter address: The client's IP address.
+  /// - Parameters:
+  ///   - address: The client's IP address.
+  ///   - beforeReview: Called with the namespace of a token that has a valid signature and needs a
+  ///     review.
   func authenticate(
-    _ token: String, from address: String, deadline: Duration
+    _ token: String, from address: String, deadline: Duration,
+    beforeReview: (_ namespace: String) -> Void
   ) async throws(StoreAPIError) -> AdmittedPod {
     guard (1...Self.maximumTokenBytes).contains(token.utf8.count),
-      let pod = try await verdict(token, address, deadline).get()
+      let pod = try await verdict(token, address, deadline, beforeReview).get()
     else {
       throw StoreAPIError(
         .unauthenticated, "a token for this Service is needed, of a Pod that the hook has admitted")
@@ -85,7 +89,9 @@ final class PodAuthenticator: Sendable {
     return pod
   }
 
-  private func verdict(_ token: String, _ address: String, _ deadline: Duration) async -> Verdict {
+  private func verdict(
+    _ token: String, _ address: String, _ deadline: Duration, _ beforeReview: (String) -> Void
+  ) async -> Verdict {
     let digest = SHA256.hash(data: Array(token.utf8))
     var knownSource: Source?
     repeat {
@@ -93,6 +99,7 @@ final class PodAuthenticator: Sendable {
       let entry = state.withLock { $0.entries[digest] }
       if let entry, now < entry.freshUntil { return .success(entry.pod) }
       let source = knownSource ?? namespace(token).map(Source.namespace) ?? .address(address)
+      if knownSource == nil, case .namespace(let name) = source { beforeReview(name) }
       knownSource = source
       let task = startReview(token, digest, source)
       if let entry, now < entry.usableUntil {

@@ -90,11 +90,15 @@ package struct StoreAPIServer: Service {
   private func perform(_ operation: StoreOperation, _ exchange: HTTPExchange) async throws {
     let start = time.now
     let header = exchange.request.headers.first(name: "authorization") ?? ""
+    let token = header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : ""
     // The body of an unknown client is never read.
     let pod = try await authenticator.authenticate(
-      header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : "",
-      from: exchange.channel.remoteAddress?.ipAddress ?? "",
-      deadline: start + StoreAPIClient.attemptTimeout * 0.9)
+      token, from: exchange.channel.remoteAddress?.ipAddress ?? "",
+      deadline: start + StoreAPIClient.attemptTimeout * 0.9
+    ) { namespace in
+      // A flood from the same address must not evict the connection during the review.
+      try? exchange.authenticate(client: token, tenant: namespace)
+    }
     try exchange.authenticate(client: pod.reference.uid, tenant: pod.reference.namespace)
     let bodyDeadline = NIODeadline.now() + Self.bodyTimeout
     var body: [UInt8] = []

@@ -13,6 +13,7 @@ import Testing
     var isDown = false
     var isBlocked = false
     var isRevoked = false
+    var announced: [String] = []
   }
 
   private let time = ManualTime()
@@ -43,7 +44,9 @@ import Testing
     _ token: String, from address: String = "a", timeout: Duration = .seconds(100)
   ) async -> StoreAPIError.Kind? {
     do throws(StoreAPIError) {
-      _ = try await authenticator.authenticate(token, from: address, deadline: time.now + timeout)
+      _ = try await authenticator.authenticate(token, from: address, deadline: time.now + timeout) {
+        namespace in reviewer.update { $0.announced.append(namespace) }
+      }
       return nil
     } catch {
       return error.kind
@@ -122,6 +125,15 @@ import Testing
     reviewer.update { $0.isBlocked = false }
     #expect(await [forged, alsoForged] == [.unauthenticated, .unauthenticated])
     #expect(await [first, second, third, quiet] == [nil, nil, nil, nil])
+  }
+
+  @Test func theNamespaceOfASignedTokenIsKnownBeforeItsReviewEnds() async throws {
+    reviewer.update { $0.isBlocked = true }
+    async let forged = refusal("bad")
+    async let signed = refusal("good@quiet")
+    #expect(try await reviewer.first { $0.reviews == 2 ? $0.announced : nil } == ["quiet"])
+    reviewer.update { $0.isBlocked = false }
+    #expect(await [forged, signed] == [.unauthenticated, nil])
   }
 
   @Test func sharesAndLimitsReviews() async throws {
