@@ -115,9 +115,9 @@ class Load:
     def _inspect(self):
         return request("/v1/locks/inspect", {"key": self.key}, self.token)
 
-    def _acquire(self, key):
+    def _acquire(self, key, ttl=10_000):
         holder = {"pod": "tenant", "podUID": self.uid, "since": 1}
-        return request("/v1/locks/acquire", {"key": key, "holder": holder, "ttl": LONG_TTL}, self.token)
+        return request("/v1/locks/acquire", {"key": key, "holder": holder, "ttl": ttl}, self.token)
 
     async def _repeat(self, kind, addresses, content):
         start = time.monotonic()
@@ -154,7 +154,7 @@ class Load:
         """Sends requests for the tenant's own key without waiting for the responses."""
         async def write(writer):
             while True:
-                writer.write((self._inspect() + self._acquire(self.key)) * 5)
+                writer.write((self._inspect() + self._acquire(self.key, LONG_TTL)) * 5)
                 await writer.drain()
                 await asyncio.sleep(10 / rate)
 

@@ -162,6 +162,8 @@ def five_minutes(case):
         require(found["forged review"].get("403"), f"the load did not reach the admission port: {found}")
         for kind in ("forged review", "guessed path", "invalid token", "another key", "the victim's key"):
             require("200" not in found.get(kind, {}), f"a hostile request succeeded: {kind}: {found}")
+    for kind in ("another key", "the victim's key"):
+        require(outcomes[1][kind].get("403"), f"no request for {kind} reached the check of its key: {outcomes[1]}")
     require(outcomes[1]["flood"].get("200"), f"the tenant's token was not accepted: {outcomes[1]}")
     taken = [key for key in keys_with_leases(case)
              if key.endswith(f"{case.namespace}/{FREE_KEY}") or f"{hostile}/own-" in key]
