@@ -49,7 +49,8 @@ struct GuardedPodAdmission {
     var result = try await attempt()
     for _ in 1...Self.maximumRetries {
       guard case .refused(_, _, mayHaveClaims: true) = result,
-        await claimCollector?.makeRoom(in: key, isDryRun: isDryRun, deadline: deadline) == true
+        await claimCollector?.makeRoom(
+          in: key, for: requester, isDryRun: isDryRun, deadline: deadline) == true
       else { break }
       if isDryRun { return .granted(ClaimResult.placeholder, fencingToken: nil) }
       result = try await attempt()
@@ -57,14 +58,18 @@ struct GuardedPodAdmission {
     return result
   }
 
-  private func attempt() async throws -> ClaimResult {
+  private var requester: Holder {
     var holder = Holder(
       pod: pod.name, isGeneratedName: pod.isGeneratedName, owner: pod.owner,
       since: time.unixSeconds)
     holder.issuer = claimCollector?.issuer
-    return isDryRun
-      ? try await claims.dryRunAcquire(key, annotations, for: holder, deadline: deadline)
-      : try await claims.acquire(key, annotations, for: holder, deadline: deadline)
+    return holder
+  }
+
+  private func attempt() async throws -> ClaimResult {
+    isDryRun
+      ? try await claims.dryRunAcquire(key, annotations, for: requester, deadline: deadline)
+      : try await claims.acquire(key, annotations, for: requester, deadline: deadline)
   }
 
   private func grant(_ token: Token, hasClaim: Bool, fencingToken: UInt64?)

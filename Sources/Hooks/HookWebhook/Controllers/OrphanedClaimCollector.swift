@@ -19,6 +19,10 @@ final class OrphanedClaimCollector: Sendable {
   private static let creationTime = Duration.seconds(2)
   /// The part of an admission's time that is left for acquiring what was released.
   private static let storeReserve = Duration.seconds(1)
+  /// How long other Pods can take an orphaned claim before the Pod that left it does.
+  private static let headStart = Duration.milliseconds(250)
+  /// The time that is left for releasing a claim after the ``headStart``.
+  private static let releaseReserve = Duration.milliseconds(500)
   /// The maximum number of claims in one request to the API server.
   private static let batchSize = 100
   /// The number of ``createdIDs`` at which they are forgotten, which costs one API request for each
@@ -54,14 +58,27 @@ final class OrphanedClaimCollector: Sendable {
   /// gets ``creationTime`` to appear. A Pod that appears even later waits like any other, because
   /// its sidecar must bind the claim in the store before the application starts.
   ///
-  /// - Parameter isDryRun: Only finds the claims.
+  /// - Parameters:
+  ///   - requester: The Pod. If it left one of the claims itself, other Pods go first, because it
+  ///     will probably be refused again.
+  ///   - isDryRun: Only finds the claims.
   /// - Returns: Whether there were such claims. False if that cannot be decided in time.
-  func makeRoom(in key: NamespacedKey, isDryRun: Bool, deadline: Duration) async -> Bool {
-    let deadline = deadline - Self.storeReserve
-    guard time.now < deadline else { return false }
+  func makeRoom(
+    in key: NamespacedKey, for requester: Holder, isDryRun: Bool, deadline: Duration
+  ) async -> Bool {
+    let searchDeadline = deadline - Self.storeReserve
+    guard time.now < searchDeadline else { return false }
     do {
-      let orphans = try await orphans(of: key, deadline: deadline)
-      await concurrentForEach(isDryRun ? [] : orphans) { [self] token in
+      let orphans = try await orphans(of: key, deadline: searchDeadline)
+      if isDryRun { return !orphans.isEmpty }
+      for holder in orphans.values
+      where holder.pod == requester.pod && holder.owner == requester.owner {
+        // No other Pod has a later due time, whenever it arrived.
+        let latestDueTime = time.now + Self.creationTime - minimumAge(of: holder)
+        let turn = min(latestDueTime + Self.headStart, searchDeadline - Self.releaseReserve)
+        if time.now < turn { try await time.sleep(until: turn) }
+      }
+      await concurrentForEach(Array(orphans.keys)) { [self] token in
         // After a failure, the next attempt to acquire shows whether the claim is gone.
         if (try? await claims.release(key, token: token, deadline: deadline)) == true {
           metrics.released(.unclaimed)
@@ -78,7 +95,7 @@ final class OrphanedClaimCollector: Sendable {
   }
 
   /// Waits until each claim's Pod exists, or some have had their time.
-  private func orphans(of key: NamespacedKey, deadline: Duration) async throws -> [Token] {
+  private func orphans(of key: NamespacedKey, deadline: Duration) async throws -> [Token: Holder] {
     let pending = try await claims.pendingClaims(key, deadline: deadline)
       .filter { $0.value.issuer == issuer }
     let unknown = createdIDs.withLock { ids in pending.filter { !ids.contains($0.key.publicID) } }
@@ -95,18 +112,22 @@ final class OrphanedClaimCollector: Sendable {
       }
       suspects.removeAll { found.contains($0.token.publicID) }
       guard let next = suspects.first?.dueAt, now < next, next < deadline else {
-        return suspects.filter { $0.dueAt <= now }.map(\.token)
+        let due = Set(suspects.filter { $0.dueAt <= now }.map(\.token))
+        return unknown.filter { due.contains($0.key) }
       }
       try await time.sleep(until: min(next, time.now + pause))
       pause *= 4
     }
-    return []
+    return [:]
   }
 
-  /// When a claim is at least ``creationTime`` old. Its time is rounded down, and may come from
-  /// another replica's clock.
+  /// When a claim is at least ``creationTime`` old.
   private func dueTime(of holder: Holder) -> Duration {
-    let age = Duration.milliseconds(time.unixMilliseconds) - .seconds(holder.since + 1)
-    return time.now + Self.creationTime - max(age, .zero)
+    time.now + Self.creationTime - max(minimumAge(of: holder), .zero)
+  }
+
+  /// Can be negative: a claim's time is rounded down, and may come from another replica's clock.
+  private func minimumAge(of holder: Holder) -> Duration {
+    Duration.milliseconds(time.unixMilliseconds) - .seconds(holder.since + 1)
   }
 }

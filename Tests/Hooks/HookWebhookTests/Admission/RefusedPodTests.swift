@@ -81,11 +81,29 @@ import Testing
   func onlyANewClaimIsWaitedFor(kind: ResourceKind) async throws {
     let hook = hook(kind) { _ in [] }
     let start = time.now
-    for _ in 1...2 { #expect(try await create(hook).outcome == .granted) }
+    for name in ["a", "b"] { #expect(try await create(hook, name: name).outcome == .granted) }
     #expect(time.now == start + .seconds(2))
     time.advance(by: .seconds(3))
     #expect(try await create(hook).outcome == .granted)
     #expect(time.now == start + .seconds(5))
+  }
+
+  @Test(
+    arguments: [
+      ("other", 2000, 4500, 3000), ("refused", 0, 4500, 3250), ("refused", 0, 3200, 2500),
+      ("refused", 4000, 4500, 4500),
+    ] as [(String, Int, Int, Int)])
+  func aRetryLetsOtherPodsGoFirstIfItHasTheTime(
+    name: String, delay: Int, timeLimit: Int, grantedAt: Int
+  ) async throws {
+    let hook = hook(.lock) { _ in [] }
+    let start = time.now
+    time.advance(by: .milliseconds(500))
+    _ = try await create(hook, name: "refused")
+    time.advance(by: .milliseconds(delay))
+    let verdict = try await create(hook, name: name, within: .milliseconds(timeLimit))
+    #expect(verdict.outcome == .granted)
+    #expect(time.now == start + .milliseconds(grantedAt))
   }
 
   @Test(arguments: [ResourceKind.lock, .permit])
