@@ -88,6 +88,20 @@ package struct ResourcePolicy: Sendable {
     return policy
   }
 
+  /// Returns the policy for one of a workload's Pods, which get equal parts of a quota.
+  package func divided(among replicas: Int) -> ResourcePolicy {
+    guard replicas > 1 else { return self }
+    var policy = self
+    for (index, rule) in rules.enumerated()
+    where rule.kind == .quotaRequests || rule.kind == .quotaLimits {
+      policy.rules[index] = Rule(
+        kind: rule.kind, resource: rule.resource,
+        amount: (rule.amount - rule.used) / Double(replicas),
+        source: "\(title), divided among \(replicas) replicas,")
+    }
+    return policy
+  }
+
   /// The rules that apply to a Pod.
   func rules(for pod: PodManifest) throws(JSONError) -> [Rule] {
     for scope in scopes where try !Self.matches(scope, pod) { return [] }

@@ -120,6 +120,16 @@ import Testing
     #expect(response.warnings.count { $0.hasPrefix("ResourceQuota") } == warnings)
   }
 
+  @Test(arguments: [("400m", 1), ("499m", 1), ("500m", 0)] as [(JSONValue, Int)])
+  func aQuotaNeedsRoomForTheSidecarsOfAllReplicas(hard: JSONValue, warnings: Int) async throws {
+    let fixture = try fixture(quota(["limits.cpu": hard]))
+    let workload: JSONValue = ["spec": ["replicas": 2, "template": pod()]]
+    let request = try Reviews.request(Reviews.creation(of: workload))
+    let response = await WorkloadAdmission(pods: fixture.hook)
+      .review(request, kind: .deployment, deadline: fixture.time.now + .seconds(4))
+    #expect(response.warnings.count { $0.contains("among 2 replicas, leaves") } == warnings)
+  }
+
   @Test func aHookLeavesRoomForTheOther() async throws {
     let other = HookIdentity.atLeastSemaphore(variant: "blue").guardAnnotation
     let pod = Pods.app(["resources": Self.burstable], annotations: [other: "true"])

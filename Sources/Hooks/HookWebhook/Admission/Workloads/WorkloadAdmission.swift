@@ -31,10 +31,14 @@ struct WorkloadAdmission: Sendable {
     var response =
       (try? reviewRollout(kind, spec: spec, annotations: annotations, merged: merged))
       ?? AdmissionResponse(patch: merged.map(Self.patch), warnings: [])
+    let replicas = (try? spec.field("replicas"))?.integer ?? 1
+    let isUpdate = request.operation == "UPDATE"
     var pods = pods
-    if request.operation == "UPDATE" {
+    pods.resourcePolicies = { namespace in
       // A quota's usage includes the workload's own Pods, which the new ones replace.
-      pods.resourcePolicies = { self.pods.resourcePolicies($0).map { $0.ignoringUsage() } }
+      self.pods.resourcePolicies(namespace).map {
+        (isUpdate ? $0.ignoringUsage() : $0).divided(among: replicas)
+      }
     }
     let podWarnings = await pods.warnings(
       forTemplate: template, namespace: request.namespace, deadline: deadline)
