@@ -39,17 +39,17 @@ class IstioWithOverlays(Case):
                  "the API server calls the injector")
 
     @staticmethod
-    def manifest(name, injector, order, annotations):
+    def manifest(name, injector, order, annotations, labels=None):
         content = pod(name, annotations | {"inject": injector}, containers=[copy.deepcopy(APPLICATION)])
-        content["metadata"]["labels"] = {"injector": order}
+        content["metadata"]["labels"] = {"injector": order} | (labels or {})
         return content
 
-    def pair(self, injector, order, **more):
+    def pair(self, injector, order, labels=None, **more):
         """Returns a Pod that has a lock and a permit, and one that waits for both."""
         key = self.unique("key")
         annotations = (hook_annotations(LOCK, key, policy="wait", **more)
                        | hook_annotations(SEMAPHORE, key, policy="wait", length="1", **more))
-        pods = [self.create(self.manifest(self.unique(name), injector, order, annotations))
+        pods = [self.create(self.manifest(self.unique(name), injector, order, annotations, labels))
                 for name in ("holder", "waiter")]
         self.assertEqual([f"{LOCK}.kaidotio.github.io/fencing-token" in each["metadata"]["annotations"]
                           for each in pods], [True, False])
@@ -79,9 +79,10 @@ class IstioWithOverlays(Case):
                 self.assertRegex(request["path"], "^/startupz/")
 
     def test_istio(self):
-        for injector, order in itertools.product(("istio", "istio-cni", "istio-native", "istio-native-cni"), ORDERS):
-            with self.subTest(injector=injector, order=order):
-                holder, waiter = self.pair(injector, order)
+        for injector, order, labels in itertools.product(("istio", "istio-cni", "istio-native", "istio-native-cni"),
+                                                         ORDERS, ({}, {"sidecar.istio.io/inject": "true"})):
+            with self.subTest(injector=injector, order=order, labels=labels):
+                holder, waiter = self.pair(injector, order, labels)
                 for found in (holder, waiter):
                     if setup := named(found, "istio-init"):
                         inbound, outbound = option(setup, "-d"), option(setup, "-o")

@@ -3,8 +3,8 @@ import JSON
 /// Exempts the sidecar's traffic from a service mesh. The mesh's proxy can start after the sidecar
 /// and stop before it, and with strict mTLS it rejects the kubelet's probes.
 ///
-/// An injector reads its annotations only once. If it has already run, this also changes what it
-/// made of them. So the order of the webhooks does not matter.
+/// An injector reads its annotations only once. It has already run, so this also changes what it
+/// made of them. The order of the webhooks does not matter.
 struct MeshBypass {
   let pod: PodManifest
   let inboundPorts: [Int]
@@ -22,7 +22,7 @@ struct MeshBypass {
 
   /// Writes nothing if the Pod is in no mesh, or has the exemptions.
   func write(to patch: inout JSONPatch) throws(JSONError) {
-    for mesh in ServiceMesh.all where try mesh.includes(pod) {
+    for mesh in ServiceMesh.all where mesh.includes(pod) {
       var changes: [Change] = [
         (mesh.inboundPorts, inboundPorts.map(String.init)),
         (mesh.outboundPorts, outboundPorts.map(String.init)),

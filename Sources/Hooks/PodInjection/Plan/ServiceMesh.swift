@@ -1,5 +1,3 @@
-import JSON
-
 /// A service mesh that redirects a Pod's traffic to a proxy container, and how to exempt traffic.
 struct ServiceMesh: Sendable {
   /// Where a mesh reads one list of exemptions.
@@ -20,8 +18,6 @@ struct ServiceMesh: Sendable {
   let proxy: String
   /// The name of the init container that sets up the redirection.
   let setup: String
-  /// Labels or annotations that show that the injector is still to come. The first one decides.
-  var optIns: [String] = []
   let inboundPorts: Exemption
   let outboundPorts: Exemption
   var outboundRanges: Exemption?
@@ -31,7 +27,6 @@ struct ServiceMesh: Sendable {
   /// See https://istio.io/latest/docs/reference/config/annotations/.
   private static let istio = ServiceMesh(
     proxy: "istio-proxy", setup: "istio-init",
-    optIns: ["sidecar.istio.io/inject", "istio.io/rev", "sidecar.istio.io/status"],
     inboundPorts: .init(annotation: "traffic.sidecar.istio.io/excludeInboundPorts", option: "-d"),
     outboundPorts: .init(annotation: "traffic.sidecar.istio.io/excludeOutboundPorts", option: "-o"),
     outboundRanges: .init(
@@ -48,7 +43,7 @@ struct ServiceMesh: Sendable {
 
   /// See https://kuma.io/docs/latest/reference/kubernetes-annotations/.
   private static let kuma = ServiceMesh(
-    proxy: "kuma-sidecar", setup: "kuma-init", optIns: ["kuma.io/sidecar-injection"],
+    proxy: "kuma-sidecar", setup: "kuma-init",
     inboundPorts: .init(
       annotation: "traffic.kuma.io/exclude-inbound-ports", option: "--exclude-inbound-ports",
       keys: ["redirect", "inbound", "excludePorts"]),
@@ -69,16 +64,9 @@ struct ServiceMesh: Sendable {
       annotation: "consul.hashicorp.com/transparent-proxy-exclude-outbound-cidrs",
       member: "ExcludeOutboundCIDRs"))
 
-  /// Whether a Pod has this mesh's proxy, or asks for it. Namespace labels are not visible here,
-  /// but the API server calls this webhook again after the mesh's injector.
-  func includes(_ pod: PodManifest) throws(JSONError) -> Bool {
-    if pod.containers.contains(where: { $0.name == proxy }) { return true }
-    for name in optIns {
-      for map in [pod.labels, pod.annotations] {
-        guard let value = try map?.field(name)?.string else { continue }
-        return value != "false" && value != "disabled"
-      }
-    }
-    return false
+  /// Whether a Pod has this mesh's proxy. If the injector is still to come, annotations would
+  /// replace the mesh-wide exemptions, and the API server calls this webhook again after it.
+  func includes(_ pod: PodManifest) -> Bool {
+    pod.containers.contains { $0.name == proxy }
   }
 }

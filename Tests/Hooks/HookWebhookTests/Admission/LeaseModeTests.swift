@@ -27,7 +27,10 @@ import Testing
   @Test func onlyTheSidecarGetsTheTokenAndTheRoute() async throws {
     let webhook = try fixture()
     let admitted = try await webhook.admit(
-      Pods.pod(labels: ["istio.io/rev": "a"], spec: ["automountServiceAccountToken": false]))
+      Pods.pod(spec: [
+        "containers": [Pods.container("app"), Pods.container("istio-proxy")],
+        "automountServiceAccountToken": false,
+      ]))
     let (pod, sidecar) = (admitted.pod, admitted.sidecar)
     #expect(sidecar.argument("--store-address") == "[fd00::1]:9444")
     #expect(sidecar.argument("--store-server-name") == "hook.ns.svc")

@@ -64,7 +64,7 @@ import Testing
     }
   }
 
-  private func pod(isHostNetwork: Bool = false) -> JSONValue {
+  private func pod(isHostNetwork: Bool = false, second: String = "log") -> JSONValue {
     var notes: [String: JSONValue?] = [:]
     for variant in [nil, "blue"] {
       let identity = HookIdentity.exactlyOne(variant: variant)
@@ -81,19 +81,19 @@ import Testing
       annotations: notes, labels: ["sidecar.istio.io/inject": "true"],
       spec: [
         "initContainers": [Pods.container("migrate")], "hostNetwork": .bool(isHostNetwork),
-        "containers": [Pods.container("app"), Pods.container("log")],
+        "containers": [Pods.container("app"), Pods.container(second)],
       ])
   }
 
   /// Admits the Pod by all four, then calls all four again.
   private func admit(
-    _ order: [Int], isHostNetwork: Bool = false,
+    _ order: [Int], isHostNetwork: Bool = false, second: String = "log",
     _ change: (inout SidecarTemplate) -> Void = { _ in }
   ) async throws -> (Installed, pod: JSONValue, tokens: [Hook: Token]) {
     let installed = Installed(change)
     let hooks = order.compactMap { Hook(rawValue: $0) }
     try #require(Set(hooks).count == 4)
-    var pod = pod(isHostNetwork: isHostNetwork)
+    var pod = pod(isHostNetwork: isHostNetwork, second: second)
     var tokens: [Hook: Token] = [:]
     for hook in hooks {
       let verdict = try await installed.create(hook, pod)
@@ -122,10 +122,10 @@ import Testing
 
   @Test(arguments: orders)
   func noConflictsInAnyOrder(_ order: [Int]) async throws {
-    let (installed, pod, tokens) = try await admit(order)
+    let (installed, pod, tokens) = try await admit(order, second: "istio-proxy")
     let names = pod.names(of: "initContainers")
     #expect(names.count == 5 && Set(names).count == 5 && names.last == "migrate")
-    #expect(pod.names(of: "containers") == ["app", "log"])
+    #expect(pod.names(of: "containers") == ["app", "istio-proxy"])
     var ports: Set<Int> = []
     for (hook, sidecar) in try sidecars(pod, installed) {
       let port = try #require(sidecar["readinessProbe"]?["httpGet"]?["port"]?.integer)
@@ -150,7 +150,7 @@ import Testing
 
   @Test(arguments: orders)
   func hostNetworkSocketsHaveDifferentNames(_ order: [Int]) async throws {
-    let (installed, pod, _) = try await admit(order, isHostNetwork: true)
+    let (installed, pod, _) = try await admit(order, isHostNetwork: true, second: "istio-proxy")
     let addresses = try sidecars(pod, installed).values.compactMap {
       $0.argument("--probe-address")
     }

@@ -9,6 +9,7 @@ import Testing
 @Suite struct IstioTests {
   private static let inbound = "traffic.sidecar.istio.io/excludeInboundPorts"
   private static let outbound = "traffic.sidecar.istio.io/excludeOutboundPorts"
+  private static let meshed: JSONValue = [Pods.container("app"), Pods.container("istio-proxy")]
 
   private var webhookFixture: AdmissionFixture {
     var template = AdmissionFixture.template
@@ -19,16 +20,9 @@ import Testing
   @Test(arguments: [
     ["sidecar.istio.io/inject": "true"], ["istio.io/rev": "stable"],
   ])
-  func aLabelledPodIsExcluded(labels: [String: String]) async throws {
+  func aLabelledPodIsLeftAloneUntilItHasTheProxy(labels: [String: String]) async throws {
     let pod = try await webhookFixture.admit(Pods.pod(labels: labels)).pod
-    #expect(pod.annotation(Self.inbound) == "65531")
-    #expect(pod.annotation(Self.outbound) == "6379,6380")
-  }
-
-  @Test(arguments: ["sidecar.istio.io/inject": "true", "sidecar.istio.io/status": "{}"])
-  func anAnnotatedPodIsExcluded(name: String, value: String) async throws {
-    let pod = try await webhookFixture.admit(Pods.pod(annotations: [name: .string(value)])).pod
-    #expect(pod.annotation(Self.inbound) == "65531")
+    #expect(pod.annotation(Self.inbound) == nil && pod.annotation(Self.outbound) == nil)
   }
 
   @Test(arguments: ["containers", "initContainers"])
@@ -42,10 +36,6 @@ import Testing
   @Test func otherPodsAreLeftAlone() async throws {
     let pod = try await webhookFixture.admit(Pods.pod()).pod
     #expect(pod.annotation(Self.inbound) == nil && pod.annotation(Self.outbound) == nil)
-    let refused = try await webhookFixture.admit(
-      Pods.pod(labels: ["sidecar.istio.io/inject": "false", "istio.io/rev": "stable"])
-    ).pod
-    #expect(refused.annotation(Self.inbound) == nil)
   }
 
   @Test(arguments: [
@@ -59,7 +49,7 @@ import Testing
   ) async throws {
     let pod = Pods.pod(
       annotations: [Self.inbound: .string(present), Self.outbound: .string(present)],
-      labels: ["sidecar.istio.io/inject": "true"])
+      spec: ["containers": Self.meshed])
     let admitted = try await webhookFixture.admit(pod).pod
     #expect(admitted.annotation(Self.inbound) == inbound)
     #expect(admitted.annotation(Self.outbound) == outbound)
@@ -68,14 +58,14 @@ import Testing
   @Test func thePortThatWasChosenIsExcluded() async throws {
     let app = Pods.container("app", ["ports": [["containerPort": 65531]]])
     let pod = try await webhookFixture.admit(
-      Pods.pod(labels: ["sidecar.istio.io/inject": "true"], spec: ["containers": [app]])
+      Pods.pod(spec: ["containers": [app, Pods.container("istio-proxy")]])
     ).pod
     #expect(pod.annotation(Self.inbound) == "65530")
   }
 
   @Test func hostNetworkPodHasNoInboundExclusion() async throws {
     let pod = try await webhookFixture.admit(
-      Pods.pod(labels: ["sidecar.istio.io/inject": "true"], spec: ["hostNetwork": true])
+      Pods.pod(spec: ["containers": Self.meshed, "hostNetwork": true])
     ).pod
     #expect(pod.annotation(Self.inbound) == nil)
     #expect(pod.annotation(Self.outbound) == "6379,6380")
