@@ -43,6 +43,11 @@ struct WorkloadAdmission: Sendable {
     let podWarnings = await pods.warnings(
       forTemplate: template, namespace: request.namespace, deadline: deadline)
     response.warnings.insert(contentsOf: mistakes + podWarnings, at: 0)
+    if replicas > 1, merged == nil, (try? Self.keepsSingleReplicaStrategy(request)) == true {
+      response.warnings.append(
+        "spec.strategy is still type: Recreate, which this webhook sets for one replica, so a "
+          + "rollout stops all \(replicas) Pods at once; set type: RollingUpdate to avoid that")
+    }
     return response
   }
 
@@ -86,6 +91,14 @@ struct WorkloadAdmission: Sendable {
     else { return nil }
     guard oldType == "Recreate" else { return recreate }
     return ["type": "RollingUpdate", "rollingUpdate": try JSONValue(limits)]
+  }
+
+  /// Whether a Deployment had one replica and `Recreate`, and the update keeps that strategy.
+  private static func keepsSingleReplicaStrategy(_ request: AdmissionRequest) throws -> Bool {
+    guard let old = try request.oldObject?.field("spec"), try old.field("replicas")?.integer == 1,
+      try old.field("strategy", "type")?.string == "Recreate"
+    else { return false }
+    return try request.object?.field("spec", "strategy", "type")?.string == "Recreate"
   }
 
   private static func patch(strategy: JSONValue) -> [UInt8] {

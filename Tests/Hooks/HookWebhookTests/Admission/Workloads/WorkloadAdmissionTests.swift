@@ -93,6 +93,24 @@ struct WorkloadAdmissionTests {
     }
   }
 
+  @Test("Recreate gets a warning when one replica becomes several", arguments: [1, 2], [1, 3])
+  func keptRecreate(before: Int, after: Int) async throws {
+    func deployment(_ replicas: Int) -> JSONValue {
+      let spec = Self.spec(
+        replicas: replicas, strategy: ["type": "Recreate"], annotations: ["standby": "ready"])
+      return ["spec": spec]
+    }
+    let request = try Reviews.request(
+      Reviews.creation(
+        of: deployment(after), ["operation": "UPDATE", "oldObject": deployment(before)]))
+    let response = await WorkloadAdmission(pods: fixture.hook)
+      .review(request, kind: .deployment, deadline: fixture.time.now + .seconds(4))
+    let isWarned = response.warnings.contains { $0.contains("still type: Recreate") }
+    let isScaledUp = before == 1 && after == 3
+    #expect(isWarned == isScaledUp)
+    #expect(response.patch == nil)
+  }
+
   @Test("A DaemonSet surges only in a rolling update")
   func daemonSets() throws {
     var onDelete = Self.rolling(1, 0)
