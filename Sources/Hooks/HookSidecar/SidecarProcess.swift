@@ -1,3 +1,4 @@
+import CLinux
 import Coordination
 import Core
 import Glibc
@@ -21,8 +22,10 @@ struct SidecarProcess {
 
   var logger: Logger { telemetry.logger }
 
-  /// Bootstraps the process's logs and metrics.
+  /// Protects the process's credentials, and bootstraps its logs and metrics.
   init(_ options: SidecarOptions, identity: HookIdentity) {
+    // The application can have the same user and PID namespace, and could read /proc/PID/root.
+    _ = linux_disable_dumping()
     configuration = options.configuration(now: SystemTime().unixSeconds)
     probeAddress = options.probeAddress(for: identity)
     telemetry = Telemetry(

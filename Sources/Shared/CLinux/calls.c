@@ -19,6 +19,8 @@ int linux_begin_writing(int descriptor, int64_t offset, int64_t count) {
 
 int linux_adopt_orphans(void) { return prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); }
 
+int linux_disable_dumping(void) { return prctl(PR_SET_DUMPABLE, 0UL, 0UL, 0UL, 0UL); }
+
 int linux_pipe(int ends[2]) { return pipe2(ends, O_CLOEXEC); }
 
 int linux_stamp_of(const char *path, struct linux_stamp *stamp) {

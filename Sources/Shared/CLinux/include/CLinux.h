@@ -38,6 +38,10 @@ pid_t linux_peek_ended_child(void);
 /// Makes this process the parent of its orphaned descendants (`PR_SET_CHILD_SUBREAPER`).
 int linux_adopt_orphans(void);
 
+/// Denies other processes of the same user access to this one's memory, environment and root
+/// directory (`PR_SET_DUMPABLE`). Returns 0, or -1 on failure.
+int linux_disable_dumping(void);
+
 /// `pipe2` with `O_CLOEXEC`.
 int linux_pipe(int ends[2]);
 

@@ -98,6 +98,20 @@ def zombies(case):
 
 
 @scenario()
+def sidecar_files_in_a_shared_pid_namespace(case):
+    """An application with the sidecar's user cannot read the sidecar's volumes."""
+    script = ("for pid in $(grep -ls 'probe-addres[s]' /proc/[0-9]*/cmdline | cut -d/ -f3); do "
+              "ls /proc/$pid/root/ >/dev/null 2>&1 && echo readable || echo protected; done; echo checked; exec sleep 600")
+    case.create("pod", container(command=shell(script), securityContext={"runAsUser": 1000, "runAsGroup": 1000}),
+                shareProcessNamespace=True)
+    wait_for_start(case, "pod")
+    case.wait("the application's check", lambda: "checked" in case.logs("pod"), 60)
+    found = case.logs("pod")
+    require("protected" in found and "readable" not in found, f"expected a protected sidecar, found {found!r}")
+    return "/proc/PID/root is denied"
+
+
+@scenario()
 def pid_files(case):
     """The supervisor's PIDs are below all of the application's, even if probes ran during a wait."""
     probe = workloads.probe(workloads.exec_action("true"))
