@@ -116,12 +116,15 @@ package struct PodPlanner {
           "container \(name) has nothing to run: it has no ENTRYPOINT or CMD; set command")
       }
       if let system = container.command.initSystem, try !pod.sharesProcessNamespace() {
-        throw PodRefusal(
-          .cannotFence,
-          "container \(name) runs \(system), which must be PID 1: add the capability SYS_ADMIN and "
-            + #"set command to ["unshare", "--pid", "sh", "-c", "\#(system) & trap 'kill $!' "#
-            + #"TERM; wait $! || wait $!"], or to the application itself, or to /.\#(system) "#
-            + "if that is not an init system")
+        var message =
+          "container \(name) runs \(system), which must be PID 1: set command to the application "
+          + "itself, or write /.\(system) if that is not an init system"
+        if container.command.isOnlyS6Overlay {
+          message +=
+            "; for s6-overlay, add the capability SYS_ADMIN and set command to "
+            + #"["unshare", "--pid", "sh", "-c", "/init & trap 'kill $!' TERM; wait $! || wait $!"]"#
+        }
+        throw PodRefusal(.cannotFence, message)
       }
     }
   }

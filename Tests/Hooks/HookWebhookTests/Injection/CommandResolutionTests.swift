@@ -141,7 +141,7 @@ import Testing
     (Pods.withoutCommand(["imagePullPolicy": "Never"]), "imagePullPolicy is Never"),
     (Pods.withoutCommand(["image": "s6"]), "container app runs /init"),
     (Pods.withoutCommand(["command": ["/sbin/init"]]), "must be PID 1"),
-    (Pods.withoutCommand(["command": ["sh", "-c", "setup; exec /init"]]), #"["unshare", "--pid""#),
+    (Pods.withoutCommand(["command": ["sh", "-c", "setup; exec /init"]]), "must be PID 1"),
     (Pods.withoutCommand(["command": ["/init"]]), "/./init if that is not an init system"),
   ]
 
@@ -152,6 +152,17 @@ import Testing
   @Test(arguments: obstacles)
   func podIsRefusedWithWhatToChange(pod: JSONValue, reason: String) async throws {
     try await fixture().expectRefusal(of: pod, .cannotFence, mentioning: reason, "set command")
+  }
+
+  @Test(
+    arguments: [
+      (["/init"], true), (["/init", "serve"], false), (["/sbin/init"], false),
+      (["sh", "-c", "setup; exec /init"], false),
+    ] as [(JSONValue, Bool)])
+  func unshareIsAdvisedOnlyForPlainS6Overlay(command: JSONValue, isAdvised: Bool) async throws {
+    let verdict = try await fixture().create(Pods.withoutCommand(["command": command]))
+    let message = try #require(verdict.response.denial?.message)
+    #expect(message.contains("unshare") == isAdvised)
   }
 
   @Test func withoutLookUpsTheRefusalSaysWhatToSet() async throws {
