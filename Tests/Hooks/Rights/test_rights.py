@@ -318,8 +318,11 @@ class Evictions(unittest.TestCase):
         self.assertEqual(self.delete(gracePeriodSeconds=0), (200, ""))
         self.assertEqual(self.delete(owner="StatefulSet", annotations={f"{DOMAIN}/force-delete": "true"},
                                      gracePeriodSeconds=0), (200, ""))
+        unattached = [{"name": "secrets", "csi": {"driver": "secrets-store.csi.k8s.io"}}, {"name": "tmp", "emptyDir": {}}]
+        self.assertEqual(self.delete(volumes=unattached, gracePeriodSeconds=0), (200, ""))
+        disk = {"name": "data", "fc": {"wwids": ["1"]}}
         claim = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
-        for variant in ({"node": "suspect"}, {"node": ""}, {"owner": None},
+        for variant in ({"node": "suspect"}, {"node": ""}, {"owner": None}, {"volumes": [disk], "gracePeriodSeconds": 0},
                         {"owner": "StatefulSet", "gracePeriodSeconds": 0}, {"volumes": [claim], "gracePeriodSeconds": 0},
                         {"labels": {f"{DOMAIN}/managed": None}}, {"labels": {f"{DOMAIN}/condition": "failing"}}):
             status, message = self.delete(**variant)

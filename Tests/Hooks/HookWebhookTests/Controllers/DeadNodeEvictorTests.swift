@@ -101,6 +101,7 @@ struct DeadNodeEvictorTests {
     let cases: [(JSONValue, ManagedPod.Eviction)] = [
       (["emptyDir": [:]], .forced), (["persistentVolumeClaim": ["claimName": "data"]], .graceful),
       (["ephemeral": ["volumeClaimTemplate": [:]]], .graceful),
+      (["name": "a", "iscsi": [:]], .graceful), (["name": "a", "csi": [:]], .forced),
     ]
     for (volume, expected) in cases {
       #expect(try pod { $0["spec"]?["volumes"] = [volume] }.eviction == expected)

@@ -35,7 +35,10 @@ spec:
         oldObject.metadata.?annotations[?'{{ $domain }}/force-delete'].orValue('') == 'true' ||
         (dyn(oldObject.metadata).?ownerReferences.orValue([]).exists(owner,
         has(owner.controller) && owner.controller && owner.kind == 'ReplicaSet') &&
-        !oldObject.spec.?volumes.orValue([]).exists(volume, has(volume.persistentVolumeClaim) || has(volume.ephemeral)))
+        oldObject.spec.?volumes.orValue([]).all(volume,
+        has(volume.configMap) || has(volume.csi) || has(volume.downwardAPI) || has(volume.emptyDir) ||
+        has(volume.hostPath) || has(dyn(volume).image) || has(volume.nfs) || has(volume.projected) ||
+        has(volume.secret)))
       message: >-
         {{ .name }} may force-delete only the Pods of a ReplicaSet without persistent volumes, and Pods with the
         annotation {{ $domain }}/force-delete
