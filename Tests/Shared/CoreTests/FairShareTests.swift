@@ -61,7 +61,8 @@ import Testing
       for (key, running, waiting) in [("a", 8, 2), ("b", 12, 8), ("c", 13, 17)] {
         for number in 1...10 { group.addTask { await operations.run("\(key)\(number)") } }
         await operations.time.settle(waiting)
-        #expect(try await operations.started(running).count == running)
+        let started = try await operations.started(running)
+        #expect(started.count == running)
       }
     }
   }
