@@ -23,7 +23,9 @@ SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
 TESTS := hippocampusPackageTests
 # Optimised builds have their own folders, so that they do not invalidate the build of demo and tests.
 # Swift exports every symbol of a static program, which also keeps the linker from dropping unused code.
-STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker --no-export-dynamic
+# A process reads all of its relocations at start, so packing them saves memory. That needs lld and glibc 2.36.
+STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker --no-export-dynamic \
+  -Xswiftc -use-ld=lld -Xlinker -zpack-relative-relocs
 SOAK_BUILD := -c release -Xswiftc -enable-testing --scratch-path .build/soak
 DIST := .build/dist
 
