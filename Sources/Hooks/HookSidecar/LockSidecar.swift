@@ -21,10 +21,8 @@ import ServiceKit
 ///                                               released
 /// ```
 final class LockSidecar: PodSidecar {
-  /// How often the first waiter polls. It is also notified when the lock is released.
-  private static let firstWaiterInterval = Duration.milliseconds(500)
-  /// How often the other waiters poll. This is about the longest time that the lock stays free if
-  /// all waiters ahead leave at once.
+  /// How often a waiter polls. The first one is also notified when the lock is released, so this is
+  /// about the longest time that the lock stays free if all waiters ahead leave at once.
   private static let waiterInterval = Duration.seconds(1)
   private static let minimumInterval = Duration.milliseconds(50)
 
@@ -231,8 +229,8 @@ final class LockSidecar: PodSidecar {
         return .queued(retryAfter: Self.waiterInterval, isNearFront: ahead == 1)
       }
       // Poll soon after a crashed holder's grant expires. Some stores report only whole seconds.
-      let untilExpiry = max(owner.timeLeft ?? Self.firstWaiterInterval, Self.minimumInterval)
-      return .queued(retryAfter: min(Self.firstWaiterInterval, untilExpiry), isNearFront: true)
+      let untilExpiry = max(owner.timeLeft ?? Self.waiterInterval, Self.minimumInterval)
+      return .queued(retryAfter: min(Self.waiterInterval, untilExpiry), isNearFront: true)
     }
   }
 

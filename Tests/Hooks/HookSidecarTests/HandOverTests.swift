@@ -46,13 +46,13 @@ import Testing
 
   @Test func whileAnotherHoldsItTheSidecarWaits() async throws {
     let fixture = LockSidecarFixture()
-    let other = try await fixture.occupy(ttl: .seconds(2))
+    let other = try await fixture.occupy(ttl: .seconds(4))
     try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(!fixture.isHeld)
       for _ in 0..<3 {
         let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
-        #expect(pause >= .milliseconds(400) && pause <= .milliseconds(600))
+        #expect(pause >= .milliseconds(800) && pause <= .milliseconds(1200))
         await fixture.time.step()
       }
       #expect(!fixture.isHeld && !fixture.sidecar.status.isGateOpen)
