@@ -66,7 +66,7 @@ let hooks: [Target] = [
   library("Hooks/Coordination", ["EtcdClient", "Kubernetes", "PodContract", "Redis", .metrics]),
   library("Hooks/StoreAPI", ["Coordination", "HTTPClient", "HTTPServer", "TLS", .cryptoExtras]),
   library("Hooks/StoreAccess", ["Coordination"]),
-  library("Hooks/HookSidecar", ["StoreAccess", "StoreAPI"]),
+  library("Hooks/HookSidecar", ["CLinux", "StoreAccess", "StoreAPI"]),
   library("Hooks/HookStatus", ["StoreAccess"]),
   library(
     "Hooks/HookWebhook",
