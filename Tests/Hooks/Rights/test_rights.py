@@ -252,13 +252,21 @@ class Tenants(WithWebhook):
                 if item["metadata"]["annotations"]["hippocampus.kaidotio.github.io/key"].startswith("hoarder/")}
         self.assertEqual(left, {"hoarder/short": 60, "hoarder/long": 3636})
 
-    def test_the_largest_pods_do_not_stop_the_reaper(self):
+    def test_the_largest_and_deepest_pods_do_not_stop_the_reaper(self):
         def create_large_pod(name):
             # The API server escapes this character, which makes 8.7 MB of JSON.
             content = pod(name, {}, containers=[{"name": "app", "image": "app", "args": ["<" * 1_450_000]}])
             content["metadata"]["labels"] = {f"{DOMAIN}/managed": "true"}
             cluster.create(PODS, content)
             self.addCleanup(cluster.request, "DELETE", f"{PODS}/{name}")
+            # The API server does not check these against the schema.
+            fields = {}
+            for _ in range(200):
+                fields = {"f:x": fields}
+            entry = {"manager": "a", "operation": "Apply", "apiVersion": "v1", "fieldsType": "FieldsV1",
+                     "fieldsV1": fields}
+            stored = cluster.request("PATCH", f"{PODS}/{name}", {"metadata": {"managedFields": [entry]}})[1]
+            self.assertIn(entry, stored["metadata"]["managedFields"])
 
         create_large_pod("listed")
         self.webhook.stop()

@@ -52,10 +52,11 @@ package final class KubernetesClient: Sendable {
   /// Returns the Pod with this UID, or nil if it does not exist.
   package func pod(_ pod: PodReference) async throws(KubernetesError) -> KubernetesPod? {
     let request = Request(
-      target: Self.path("pods", pod.name, in: pod.namespace), maximumResponseBytes: 8 << 20,
+      target: Self.path("pods", pod.name, in: pod.namespace),
+      maximumResponseBytes: ObjectPage.limits.bytes,
       timeout: .seconds(5))
     guard let body = try await performIfFound(request) else { return nil }
-    guard let root = try? JSONDocument(parsing: body).root else {
+    guard let root = try? JSONDocument(parsing: body, limits: ObjectPage.limits).root else {
       throw KubernetesError(.malformed, "the response is not a Pod")
     }
     let found = try KubernetesPod(decoding: root)

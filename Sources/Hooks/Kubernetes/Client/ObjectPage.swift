@@ -8,7 +8,9 @@ struct ObjectPage {
   /// Nil on the last page.
   let continueToken: String?
 
-  static let limits = JSONDocument.Limits(bytes: 32 << 20, depth: 64, values: 4 << 20)
+  /// A tenant chooses how deeply `managedFields` are nested. Parsing does not recurse, but making a
+  /// `JSONValue` does, so convert only fields that have a schema.
+  static let limits = JSONDocument.Limits(bytes: 32 << 20, depth: .max, values: 4 << 20)
 
   init(parsing bytes: [UInt8]) throws(KubernetesError) {
     do throws(JSONError) {
