@@ -22,7 +22,7 @@ final class OrphanedClaimCollector: Sendable {
   /// How long other Pods can take an orphaned claim before the Pod that left it does.
   private static let headStart = Duration.milliseconds(250)
   /// The time that is left for releasing a claim after the ``headStart``.
-  private static let releaseReserve = Duration.milliseconds(500)
+  private static let releaseReserve = Duration.milliseconds(250)
   /// The maximum number of claims in one request to the API server.
   private static let batchSize = 100
   /// The number of ``createdIDs`` at which they are forgotten, which costs one API request for each

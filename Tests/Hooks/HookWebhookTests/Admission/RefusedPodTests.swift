@@ -91,7 +91,7 @@ import Testing
   @Test(
     arguments: [
       ("other", 2000, 4500, 3000), ("refused", 0, 4500, 3250), ("refused", 0, 3200, 2500),
-      ("refused", 4000, 4500, 4500),
+      ("refused", 0, 4000, 3250), ("refused", 4000, 4500, 4500),
     ] as [(String, Int, Int, Int)])
   func aRetryLetsOtherPodsGoFirstIfItHasTheTime(
     name: String, delay: Int, timeLimit: Int, grantedAt: Int
