@@ -40,6 +40,8 @@ package final class HookIdentity: Sendable {
   package let resolvedCommandsAnnotation: String
   /// Contains the sidecar's `/etc/resolv.conf` in a Pod that does not use cluster DNS.
   package let resolverAnnotation: String
+  /// Lists the mesh proxies that the sidecar's traffic bypasses. An admission policy checks it.
+  package let bypassedProxiesAnnotation: String
   /// Records the fencing token of the claim. It is not updated after admission.
   package let fencingTokenAnnotation: String
   /// Whether a Pod that waits reports Ready: `ready` or `unready`.
@@ -78,6 +80,7 @@ package final class HookIdentity: Sendable {
     imageCommandsAnnotation = prefix + "image-commands"
     resolvedCommandsAnnotation = prefix + "resolved-commands"
     resolverAnnotation = prefix + "resolv-conf"
+    bypassedProxiesAnnotation = prefix + "bypassed-proxies"
     fencingTokenAnnotation = prefix + "fencing-token"
     standbyAnnotation = prefix + "standby"
     forceDeleteAnnotation = prefix + "force-delete"
@@ -113,7 +116,7 @@ package final class HookIdentity: Sendable {
     let common: Set = [
       guardAnnotation, keyAnnotation, expirationAnnotation, policyAnnotation, standbyAnnotation,
       unguardedContainersAnnotation, imageCommandsAnnotation, resolvedCommandsAnnotation,
-      resolverAnnotation,
+      resolverAnnotation, bypassedProxiesAnnotation,
     ]
     return common.union(
       isLock ? [fencingTokenAnnotation, forceDeleteAnnotation] : [lengthAnnotation])

@@ -195,6 +195,12 @@ class OtherWebhooks(IstioWithOverlays, ChartCase):
                 content = self.manifest("late", mesh, "last", hook_annotations(hook, "late", length="1"))
                 self.assertIn("not exempt from its service mesh", self.refusal(content, dry_run=True))
 
+    def test_a_pods_own_exemptions_do_not_count_for_the_sidecar(self):
+        for hook in (LOCK, SEMAPHORE):
+            annotations = hook_annotations(hook, "late", length="1", **{"bypassed-proxies": "istio-proxy"})
+            content = self.manifest("late", "istio", "last", annotations | {ISTIO_OUTBOUND: "5432"})
+            self.assertIn("not exempt from its service mesh", self.refusal(content, dry_run=True))
+
     def test_the_policy_accepts_every_injected_container_that_the_webhook_leaves_unguarded(self):
         sources = ROOT / "Sources/Hooks/PodInjection/Plan"
         names = re.findall(r'(?:proxy|setup): "(.*?)"', (sources / "ServiceMesh.swift").read_text())

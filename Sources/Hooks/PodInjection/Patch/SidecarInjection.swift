@@ -189,6 +189,9 @@ package struct SidecarInjection {
       outboundPorts: template.storeRoute?.address.port.map { [$0] } ?? template.storePorts,
       outboundRanges: template.apiServerRange.map { [$0] } ?? []
     ).write(to: &patch)
+    let proxies = ServiceMesh.all.filter { $0.includes(pod) }.map(\.proxy).joined(separator: ",")
+    try writeAnnotation(
+      identity.bypassedProxiesAnnotation, proxies.isEmpty ? nil : proxies, to: &patch)
     try writeVolumes(to: &patch)
     plan.resources.writePodLevel(to: &patch)
     // A copy of the holder must not receive its traffic.

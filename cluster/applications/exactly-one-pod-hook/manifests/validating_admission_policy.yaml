@@ -180,13 +180,10 @@ spec:
     # For the same reason, a mesh's proxy may have come without the sidecar's exemption from the mesh.
     - expression: >-
         request.operation == 'UPDATE' ||
-        [['istio-proxy', 'traffic.sidecar.istio.io/excludeOutboundPorts'],
-        ['linkerd-proxy', 'config.linkerd.io/skip-outbound-ports'],
-        ['kuma-sidecar', 'traffic.kuma.io/exclude-outbound-ports'],
-        ['consul-dataplane', 'consul.hashicorp.com/transparent-proxy-exclude-outbound-ports']].all(mesh,
-        mesh[1] in object.metadata.annotations ||
-        ((has(object.spec.initContainers) ? object.spec.initContainers : []) + object.spec.containers)
-        .all(c, c.name != mesh[0]))
+        ((has(object.spec.initContainers) ? object.spec.initContainers : []) + object.spec.containers).all(c,
+        !(c.name in ['istio-proxy', 'linkerd-proxy', 'kuma-sidecar', 'consul-dataplane']) ||
+        ('exactly-one-pod-hook.kaidotio.github.io/bypassed-proxies' in object.metadata.annotations &&
+        object.metadata.annotations['exactly-one-pod-hook.kaidotio.github.io/bypassed-proxies'].contains(c.name)))
       message: >-
         this Pod's sidecar is not exempt from its service mesh, because the mesh's proxy was added after the
         last successful call to exactly-one-pod-hook: retry
