@@ -4,6 +4,7 @@ Claims last an hour here, so none of these tests can pass by waiting for an expi
 """
 
 import itertools
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from api import poll
@@ -13,6 +14,8 @@ from fixture import Case
 from kubelet import Sidecar
 from manifests import HOOK_SETS, LOCK, SEMAPHORE, guards, hook_annotations, pod, workload
 
+# The seconds that a Pod has to be stored, before another Pod may take its claim.
+CREATION_TIME = 2
 LARGE = {"requests": {"ephemeral-storage": "1Gi"}}
 # What each step says, and what it refuses in a Pod.
 STEPS = {
@@ -84,17 +87,28 @@ class RefusedPods(Case):
         self.assertEqual([item["message"] for item in failures() if "exceeded quota" not in item["message"]], [])
 
     def test_pods_that_are_created_together_keep_their_claims(self):
-        def is_admitted(annotations):
+        def seconds_to_create(annotations):
+            """Returns None if the Pod is refused."""
+            start = time.monotonic()
             try:
-                return bool(self.create(pod(self.unique("rival"), annotations)))
+                self.create(pod(self.unique("rival"), annotations))
+                return time.monotonic() - start
             except Refused as refusal:
                 self.assertRegex(str(refusal), "lock already taken|no semaphore available")
+                return None
+
+        def admits_exactly(hook, count):
+            with ThreadPoolExecutor(6) as pool:
+                results = pool.map(seconds_to_create, [hook_annotations(hook, self.unique("key"), length="3")] * 6)
+            admitted = sorted(seconds for seconds in results if seconds is not None)
+            # A Pod that was stored late may rightly have lost its claim. Only then is the race repeated.
+            if len(admitted) > count and admitted[count - 1] >= CREATION_TIME:
                 return False
+            self.assertEqual(len(admitted), count, admitted)
+            return True
 
         for hook, count in ((LOCK, 1), (SEMAPHORE, 3)):
-            with ThreadPoolExecutor(6) as pool:
-                admitted = pool.map(is_admitted, [hook_annotations(hook, self.unique("key"), length="3")] * 6)
-                self.assertEqual(sum(admitted), count)
+            poll(lambda: admits_exactly(hook, count), f"{hook} admits {count} of the Pods")
 
     def test_a_pod_whose_claim_was_taken_waits(self):
         """A force-deleted Pod stands for one that is stored late: it is not listed, and its sidecar starts."""
