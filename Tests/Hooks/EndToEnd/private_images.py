@@ -1,11 +1,14 @@
 """Pods without `command` whose images need the webhook's cloud identity."""
 
+import socket
+from concurrent.futures import ThreadPoolExecutor
+
 import yaml
 
 from clouds import AZURE, ECR, ECR_API, ENTRA, GOOGLE, ROLE, STORAGE, STRANGER, STS, Clouds
 from fixture import ChartCase
 from manifests import LOCK, cron_job, hook_annotations, job, pod, workload
-from testbed import eventually
+from testbed import TIMEOUT, eventually
 
 
 class PrivateImages(ChartCase):
@@ -23,7 +26,7 @@ class PrivateImages(ChartCase):
         self.cluster.chart.restart_webhook(LOCK, dict(
             HTTPS_PROXY=f"http://{self.clouds.address}", NO_PROXY="127.0.0.1", AWS_REGION="eu-central-1",
             REGISTRY_CA_FILE=f"{self.clouds.folder}/tls.crt", GCE_METADATA_HOST=self.clouds.address,
-            PRIVATE_REGISTRIES=AZURE, **variables))
+            PRIVATE_REGISTRIES=AZURE) | variables)
         self.fixture.wait_for(self.hook)
         self.clouds.requests.clear()
 
@@ -89,6 +92,21 @@ class PrivateImages(ChartCase):
             for repository in ("moved", "foreign-realm"):
                 self.assertIn("status 401", self.refusal(self.pod(f"{host}/{repository}:1")))
         self.assert_contacted_without_credentials(STRANGER)
+
+    def test_a_namespace_whose_registry_hangs_leaves_lookups_for_others(self):
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        host = f"127.0.0.1:{silent.getsockname()[1]}"
+        self.serve(PRIVATE_REGISTRIES=f"http://{host}")
+        # More than the 32 slots of all namespaces. A lookup continues after its Pod has been refused.
+        contents = [self.pod(f"{host}/app-{number}:1") for number in range(36)]
+        with ThreadPoolExecutor(len(contents)) as pool:
+            for status, _ in pool.map(lambda content: self.cluster.dry_run(content, self.namespace_b), contents):
+                self.assertEqual(status["status"], "Failure")
+        self.assert_admitted(GOOGLE, "public")
+        # The namespace has used all 16 of its slots.
+        silent.settimeout(TIMEOUT)
+        for _ in range(16):
+            self.enterContext(silent.accept()[0])
 
     def test_the_refusal_and_the_warnings_show_the_lines_to_add(self):
         role = ROLE.replace("webhook", "wrong")

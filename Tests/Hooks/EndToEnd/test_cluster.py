@@ -12,6 +12,7 @@ import private_images
 import refused_pods
 import rollouts
 import stopped_pods
+import tenants
 import uninstall
 import workloads
 
@@ -20,7 +21,7 @@ import workloads
 CASES = (uninstall.Uninstall, stopped_pods.OrphanedClaims, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
          other_webhooks.IstioWithOverlays, rollouts.Rollouts, leases.Leases, refused_pods.RefusedPods,
          refused_pods.RefusedPodsOnEtcd, holder_label.HolderLabel, outages.Outages, other_webhooks.OtherWebhooks,
-         rollouts.Releases, namespace_policies.NamespacePolicies, private_images.PrivateImages)
+         rollouts.Releases, namespace_policies.NamespacePolicies, tenants.Tenants, private_images.PrivateImages)
 
 
 def load_tests(loader, *_):
