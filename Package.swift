@@ -99,7 +99,11 @@ let cortex: [Target] = [
   library(
     "Cortex/WebTools",
     ["Agent", "CGumbo", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
-  library("Cortex/Gateway", ["HTTPServer", "OTLP", "ResumableStreams", "WebTools", .heap]),
+  library("Cortex/Providers", ["LLMProtocols", "OTLP", "WebSocket"]),
+  library("Cortex/Accounting", ["Providers", "Redis", .heap]),
+  library("Cortex/Streaming", ["Accounting", "HTTPServer", "ResumableStreams"]),
+  library("Cortex/AgentService", ["Streaming", "WebTools"]),
+  library("Cortex/Gateway", ["AgentService"]),
   library("Cortex/ChatClient", ["HTTPClient", "LLMProtocols", "ServiceKit"]),
   executable("Cortex/cortex-api", ["ChatClient", "Gateway"]),
 
@@ -107,6 +111,9 @@ let cortex: [Target] = [
   tests("Cortex/ResumableStreams"),
   tests("Cortex/Agent"),
   tests("Cortex/WebTools"),
+  tests("Cortex/Providers"),
+  tests("Cortex/Accounting"),
+  tests("Cortex/Streaming"),
   tests("Cortex/Gateway"),
   tests("Cortex/ChatClient"),
 ]

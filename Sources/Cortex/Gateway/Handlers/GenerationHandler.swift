@@ -1,58 +1,68 @@
+import AgentService
 import JSON
 import LLMProtocols
+import NIOCore
+import Providers
 
 /// Serves `POST /v1/chat/completions`, `/v1/responses` and `/v1/messages` from any provider.
-struct GenerationHandler: APIHandler {
-  let api: ModelAPI
-  let client: CompletionClient
+struct GenerationHandler: Sendable {
+  private enum Outcome {
+    case reply(ProviderReply, includesUsage: Bool)
+    /// The request asked for a web search that no provider can run, so the gateway ran it.
+    case searched(Response)
+  }
+
+  let budget: BudgetMiddleware
+  let providers: ProviderPool
   let responder: ProviderResponder
+  let agents: AgentFactory
   let defaultModel: String?
   /// Whether to forward requests whose token usage the gateway cannot see.
   let allowsUncounted: Bool
 
-  func parse(_ context: RequestContext) async throws -> (GenerationRequest, RequestCost) {
-    try await context.parseBody { bytes, limits throws(APIError) in
-      let request = try GenerationRequest(parsing: bytes, as: api, limits: limits)
-      // A background response is fetched later, so its usage is not seen here.
-      if request.isBackground, !allowsUncounted {
-        throw UncountedOperation.error(param: "background")
+  func respond(to context: RequestContext, api: ModelAPI) async throws -> Response {
+    switch try await send(context, api: api) {
+    case .searched(let response): return response
+    case .reply(let reply, let includesUsage):
+      context.didReceive(reply)
+      ProviderResponder.report(ignoredFields: reply.ignoredFields, context: context)
+      if reply.isEventStream, reply.translation?.isStreaming != false {
+        return responder.streamed(reply, includesUsage: includesUsage, context: context)
       }
-      // A stored prompt can name its own model.
-      let hasStoredPrompt = api == .responses && request.root.member("prompt") != nil
-      let model = request.model ?? (hasStoredPrompt ? nil : defaultModel)
-      return (
-        request,
-        .generation(request.root, model: model, promptTokens: request.estimatedPromptTokens)
-      )
+      return try await responder.buffered(reply, context: context)
     }
   }
 
-  func execute(
-    _ request: GenerationRequest, context: RequestContext
-  ) async throws -> (reply: ProviderReply, includesUsage: Bool) {
-    (try await client.send(request, context: context), request.includesUsage)
+  /// The parsed request ends with this function, because its response can take minutes.
+  private func send(_ context: RequestContext, api: ModelAPI) async throws -> Outcome {
+    let request = try await context.parseBody { bytes, limits throws(APIError) in
+      try GenerationRequest(parsing: bytes, as: api, limits: limits)
+    }
+    try await budget.admit(cost(of: request), context)
+    context.usage?.recordRequestedTier(request.serviceTier)
+    let exchange = await GenerationExchange(
+      context.call, body: request.root, clientHeaders: context.headers,
+      account: context.caller.account, providers: providers)
+    do {
+      return .reply(try await exchange.send(request), includesUsage: request.includesUsage)
+    } catch let error as APIError {
+      guard let search = ServerSearch(request, refusedWith: error) else { throw error }
+      let body = try await search.run(with: agents, logger: context.logger)
+      let type = request.isStreaming ? ServerSentEventEncoder.contentType : "application/json"
+      // Recording a usage would give any made-up model name a label in the metrics.
+      return .searched(
+        Response(headers: [("content-type", type)], body: .bytes(ByteBuffer(bytes: body))))
+    }
   }
 
-  func makeResponse(
-    from output: (reply: ProviderReply, includesUsage: Bool), context: RequestContext
-  ) async throws -> Response {
-    let reply = output.reply
-    ProviderResponder.report(ignoredFields: reply.ignoredFields, context: context)
-    if let translation = reply.translation {
-      return try await responder.translated(reply, translation, context: context)
+  private func cost(of request: GenerationRequest) throws(APIError) -> RequestCost {
+    // A background response is fetched later, so its usage is not seen here.
+    if request.isBackground, !allowsUncounted {
+      throw UncountedOperation.error(param: "background")
     }
-    guard reply.isEventStream else { return try await responder.buffered(reply, context: context) }
-    let model = reply.modelAlias
-    // A concrete type in each case lets the compiler specialise the relay.
-    switch api {
-    case .chat:
-      let forwarder = ChatEventForwarder(hidesUsage: !output.includesUsage, model: model)
-      return responder.streamed(reply, forwarder, context: context)
-    case .responses:
-      let forwarder = ResponsesEventForwarder(model: model, repairs: reply.repairsResponsesEvents)
-      return responder.streamed(reply, forwarder, context: context)
-    case .messages:
-      return responder.streamed(reply, MessagesEventForwarder(model: model), context: context)
-    }
+    // A stored prompt can name its own model.
+    let hasStoredPrompt = request.api == .responses && request.root.member("prompt") != nil
+    let model = request.model ?? (hasStoredPrompt ? nil : defaultModel)
+    return .generation(request.root, model: model, promptTokens: request.estimatedPromptTokens)
   }
 }

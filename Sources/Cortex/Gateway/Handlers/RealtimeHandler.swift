@@ -3,16 +3,16 @@ import LLMProtocols
 import Logging
 import NIOCore
 import NIOHTTP1
+import Providers
+import Streaming
 import WebSocket
 
 /// Serves `GET /v1/realtime` by relaying a WebSocket between the client and a provider.
-struct RealtimeHandler: APIHandler {
+struct RealtimeHandler: Sendable {
+  let budget: BudgetMiddleware
   let providers: ProviderPool
-  let metrics: GatewayMetrics
 
-  func parse(_ context: RequestContext) throws -> (
-    (WebSocketUpgradeRequest, RealtimeQuery), RequestCost
-  ) {
+  func respond(to context: RequestContext) async throws -> Response {
     let handshake: WebSocketUpgradeRequest
     do throws(WebSocketUpgradeRequest.ValidationError) {
       handshake = try WebSocketUpgradeRequest(context.exchange.request)
@@ -22,26 +22,16 @@ struct RealtimeHandler: APIHandler {
         ErrorObject("Invalid WebSocket handshake: \(error).", type: "invalid_request_error"))
     }
     let query = try RealtimeQuery(context.call.query)
-    return ((handshake, query), .metered(model: query.model, promptTokens: 1))
-  }
-
-  func execute(
-    _ request: (WebSocketUpgradeRequest, RealtimeQuery), context: RequestContext
-  ) async throws -> Response {
-    let (handshake, query) = request
+    try await budget.admit(.metered(model: query.model, promptTokens: 1), context)
     let sender = try providers.preferredSender(for: context.call)
     context.log.provider = sender.provider.name
+    context.usage?.recordProvider(sender.provider.name)
     let channel: WebSocketChannel
     do throws(WebSocketError) {
-      channel = try await sender.provider.openRealtime(
-        query, key: sender.route.quota.key,
-        subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols),
-        headers: providers.headers(forwarding: context.headers),
-        on: context.exchange.channel.eventLoop)
+      channel = try await providers.openRealtime(
+        query, with: sender, subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols),
+        clientHeaders: context.headers, on: context.exchange.channel.eventLoop)
     } catch {
-      if let rejection = error.response {
-        providers.updateCooldown(of: sender, status: rejection.status, headers: rejection.headers)
-      }
       return try response(for: error, context)
     }
     var headers: HeaderList = [
@@ -71,13 +61,11 @@ struct RealtimeHandler: APIHandler {
       if error is ChannelError { throw APIError.badGateway("The provider ended the session.") }
       throw error
     }
-    metrics.streamBegan()
-    defer { metrics.streamEnded() }
     let bound = NIOLoopBound(relay, eventLoop: eventLoop)
     let closed = relay.start()
     await withTaskCancellationHandler {
-      await context.usage.meter(relay, caller: context.caller) { error in
-        relay.close(with: error.error, eventID: "event_\(context.id)")
+      if let usage = context.usage {
+        await relay.charge(usage, caller: context.caller, errorEventID: "event_\(context.id)")
       }
       // This future never fails.
       try? await closed.get()
@@ -100,8 +88,8 @@ struct RealtimeHandler: APIHandler {
         body: ByteBuffer(string: rejection.body),
         context: context)
     }
-    context.usage.update { $0.providerFailed = true }
     if error.kind == .cancelled { throw CancellationError() }
+    context.usage?.recordFailure(status: 502)
     context.logger.warning(
       "A realtime connection to a provider failed",
       metadata: ["request": "\(context.id)", "error": "\(error)", "kind": "\(error.kind)"])

@@ -3,20 +3,19 @@ import JSON
 import LLMProtocols
 import NIOCore
 import NIOHTTP1
+import Providers
 
 /// Serves `POST /v1/messages/count_tokens` from a provider that speaks the Messages API, or else
 /// with a local estimate.
-struct TokenCountHandler: APIHandler {
+struct TokenCountHandler: Sendable {
+  let budget: BudgetMiddleware
   let providers: ProviderPool
 
-  func parse(_ context: RequestContext) async throws -> (GenerationRequest, RequestCost) {
-    try await context.parseBody { bytes, limits throws(APIError) in
-      let request = try GenerationRequest(parsing: bytes, as: .messages, limits: limits)
-      return (request, .free(model: request.model))
+  func respond(to context: RequestContext) async throws -> Response {
+    let request = try await context.parseBody { bytes, limits throws(APIError) in
+      try GenerationRequest(parsing: bytes, as: .messages, limits: limits)
     }
-  }
-
-  func execute(_ request: GenerationRequest, context: RequestContext) async throws -> Response {
+    try await budget.admit(.free(model: request.model), context)
     if let count = try? await providerCount(request, context) { return .json(count) }
     try Task.checkCancellation()
     let estimate: JSONValue = ["input_tokens": .number("\(request.estimatedPromptTokens)")]
@@ -33,7 +32,7 @@ struct TokenCountHandler: APIHandler {
     headers.add(contentsOf: ForwardedHeaders.anthropicOptions(in: context.headers))
     headers.replaceOrAdd(name: "Content-Type", value: "application/json")
     let reply = try await providers.send(call) { sender in
-      let model = sender.provider.upstreamName(of: call.model)
+      let model = sender.model
       let quirks = sender.provider.learned.quirks(for: model, account: context.caller.account)
       guard quirks.api(for: .messages, request: request.root) == .messages else {
         throw APIError.badGateway("The provider cannot count tokens.")

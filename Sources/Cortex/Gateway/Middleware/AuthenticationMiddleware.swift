@@ -1,10 +1,11 @@
+import Accounting
 import Core
 import LLMProtocols
 import NIOHTTP1
 import ServiceKit
 
 /// Identifies the caller by the service mesh's user header or by an API key.
-struct AuthenticationMiddleware: Middleware {
+struct AuthenticationMiddleware: Sendable {
   /// The mesh in front of the gateway must set this header and strip it from client requests.
   private static let userHeader = "x-auth-request-user"
   private static let maximumNameBytes = 256
@@ -16,17 +17,10 @@ struct AuthenticationMiddleware: Middleware {
   /// otherwise use a gateway on its visitor's machine (CSRF).
   let rejectsBrowserOrigins: Bool
 
-  func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
-    try authenticate(context)
-    try await next(context)
-  }
-
-  @inline(never)
-  private func authenticate(_ context: RequestContext) throws {
+  func authenticate(_ context: RequestContext) throws(APIError) {
     context.caller = try caller(
       of: context.endpoint == .realtime
         ? RealtimeSubprotocols.credentials(context.headers) : context.headers)
-    context.log.user = context.caller.name
   }
 
   private func caller(of headers: HTTPHeaders) throws(APIError) -> Caller {
@@ -55,9 +49,7 @@ struct AuthenticationMiddleware: Middleware {
     guard !entry.isExpired(at: Int64(SystemTime().unixSeconds)) else {
       throw .unauthenticated("The API key has expired.")
     }
-    return Caller(
-      name: entry.owner, budgetKey: entry.budgetKey, models: entry.models,
-      tokenLimit: entry.tokenLimit, moneyBudget: entry.moneyBudget)
+    return Caller(entry)
   }
 
   private func meshUser(_ headers: HTTPHeaders) throws(APIError) -> Caller? {
@@ -69,7 +61,7 @@ struct AuthenticationMiddleware: Middleware {
     guard name.utf8.count <= Self.maximumNameBytes else {
       throw .invalidRequest("X-Auth-Request-User is longer than \(Self.maximumNameBytes) bytes.")
     }
-    return Caller(name: name, budgetKey: "user:\(name)")
+    return Caller(meshUser: name)
   }
 
   /// Reads the key from the headers that OpenAI, Anthropic and Azure clients use.

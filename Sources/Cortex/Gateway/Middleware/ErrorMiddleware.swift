@@ -8,18 +8,8 @@ import NIOHTTP1
 ///
 /// If part of a response was already sent, the error is rethrown. That closes the connection, so
 /// the client cannot mistake a truncated response for a complete one.
-struct ErrorMiddleware: Middleware {
-  func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
-    do {
-      try await next(context)
-    } catch {
-      try await context.writer.send(response(to: error, context))
-    }
-  }
-
-  @inline(never)
-  private func response(to error: any Error, _ context: RequestContext) throws -> Response {
-    context.body.release()
+struct ErrorMiddleware: Sendable {
+  func response(to error: any Error, _ context: RequestContext) throws -> Response {
     guard let failure = apiError(for: error, context) else {
       context.log.clientDisconnected = true
       throw HTTPServerError.closed
@@ -65,9 +55,4 @@ struct ErrorMiddleware: Middleware {
     if !error.allowsClientRetry { headers.append(("x-should-retry", "false")) }
     return headers
   }
-}
-
-extension APIError {
-  /// Identifies the error in the access log.
-  var logLabel: String { error.code ?? error.type }
 }

@@ -6,23 +6,20 @@ import ServiceKit
 
 /// Handles what needs no authentication: health checks, the OpenAPI document, unknown paths and
 /// unsupported methods.
-struct PublicRoutesMiddleware: Middleware {
+struct PublicRoutesMiddleware: Sendable {
   let readiness: Readiness
 
-  func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
+  /// Returns `nil` for a valid method and a path under `/v1/`.
+  func response(to context: RequestContext) async throws(APIError) -> Response? {
     try checkMethod(context)
-    if case .api = context.path { return try await next(context) }
-    try await withTemporaryStack { try await context.writer.send(response(to: context)) }
-  }
-
-  private func response(to context: RequestContext) async throws(APIError) -> Response {
     switch context.path {
+    case .api: return nil
     case .openAPIDocument: return .json(Array(OpenAPIDocument.text.utf8))
     case .health: return text("OK")
     case .readiness:
       guard case .unhealthy(let reason) = await readiness.health() else { return text("OK") }
       return text(reason, status: 503)
-    case .api, .unknown:
+    case .unknown:
       let request = context.exchange.request
       throw .unknownPath(
         method: request.method.rawValue,
@@ -30,9 +27,9 @@ struct PublicRoutesMiddleware: Middleware {
     }
   }
 
-  @inline(never)
   private func checkMethod(_ context: RequestContext) throws(APIError) {
-    let (method, allowed) = (context.call.method, context.path.allowedMethods)
+    let method = context.call.method
+    let allowed = context.path.allowedMethods
     if allowed.contains(method) || context.path == .unknown { return }
     // A browser's `EventSource` resumes a stream with GET.
     if method == .GET, context.lastEventID != nil { return }

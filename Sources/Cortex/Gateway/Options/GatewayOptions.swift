@@ -1,4 +1,7 @@
+import Accounting
+import AgentService
 import ArgumentParser
+import Providers
 import ServiceKit
 
 /// The options of `cortex-api serve`, except those for logging.
@@ -31,7 +34,6 @@ package struct GatewayOptions: ParsableArguments, Sendable {
   @OptionGroup(title: "Provider") var provider: ProviderOptions
   @OptionGroup(title: "Users and budgets") var users: UserOptions
   @OptionGroup(title: "Redis and streams") var store: StoreOptions
-  @OptionGroup(title: "Flex circuit breaker") var breaker: BreakerOptions
   @OptionGroup(title: "Agents") var agents: AgentOptions
 
   /// The size limit of one request body.

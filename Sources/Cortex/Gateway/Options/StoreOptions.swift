@@ -2,6 +2,7 @@ import ArgumentParser
 import Redis
 import ResumableStreams
 import ServiceKit
+import Streaming
 
 /// The options for Redis, and for the buffer that lets a client resume a streamed response.
 struct StoreOptions: ParsableArguments {
@@ -12,8 +13,8 @@ struct StoreOptions: ParsableArguments {
       return try RedisAddress(parsing: text)
     },
     help: """
-      The Redis server, as host:port, through which replicas share budgets, spend, streams and \
-      the circuit breaker. Without it, each replica keeps them in memory.
+      The Redis server, as host:port, through which replicas share budgets, spend and \
+      streams. Without it, each replica keeps them in memory.
       """)
   private var address: RedisAddress?
 
@@ -21,6 +22,10 @@ struct StoreOptions: ParsableArguments {
     secret: "redis-password",
     help: "A file with the Redis password. Alternatively, set REDIS_PASSWORD.")
   private var password: Secret?
+
+  @Flag(
+    "resume-by-default", help: "Make streams resumable unless they send Cortex-Resumable: false.")
+  var resumesByDefault = false
 
   @Option(
     "sse-buffer-ttl-seconds", .seconds(in: 1...86_400),

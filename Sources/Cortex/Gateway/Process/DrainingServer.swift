@@ -1,6 +1,8 @@
 import HTTPServer
 import Logging
+import Providers
 import ServiceLifecycle
+import Streaming
 
 /// Runs the HTTP server and the *generations* (tasks that produce streamed responses, and can
 /// outlive their connection), and drains both within the shutdown grace period.

@@ -2,19 +2,17 @@ import Core
 import CoreMetrics
 import Metrics
 import ResumableStreams
+import Streaming
 
 /// Samples the gateway's Prometheus gauges on each scrape.
 struct GatewayGauges: Sendable {
-  let breaker: CircuitBreaker
   let streams: ResumableStreams
   /// Streamed responses that continue after their client disconnected.
   let unattendedStreams: UnattendedStreams
   let bodyBudget: ByteBudget
 
   func record() async {
-    let state = await breaker.currentState()
     let statistics = streams.statistics
-    Gauge(label: "cortex_flex_breaker_state").record(state.rawValue)
     Gauge(label: "cortex_request_body_bytes").record(bodyBudget.used)
     Gauge(label: "cortex_buffer_bytes").record(statistics.bytes)
     Gauge(label: "cortex_buffer_lag_seconds").record(statistics.lag / .seconds(1))

@@ -1,11 +1,16 @@
+import Accounting
+import AgentService
 import HTTPServer
 import LLMProtocols
 import Logging
+import Metrics
 package import NIOCore
 package import OTLP
+import Providers
 import ResumableStreams
 package import ServiceKit
 import ServiceLifecycle
+import Streaming
 
 /// The assembled gateway: the API server, its background services, and the metrics server.
 package struct GatewayProcess: Sendable {
@@ -27,83 +32,61 @@ package struct GatewayProcess: Sendable {
     let logger = telemetry.logger
     let (upstreams, providersFile) = try options.provider.load()
     providerNames = upstreams.map(\.name)
-    let metrics = GatewayMetrics(providers: providerNames)
     let providers = try ProviderSet(
-      upstreams, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup)
+      upstreams, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup, logger: logger)
     let keys = try options.users.keysFile.map { path throws(FatalError) in
       try ReloadingFile(
         "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
         parse: { try APIKeys(parsing: $0, hasPrices: options.users.pricesFile != nil) })
     }
-    let prices = try options.users.pricesFile.map { path throws(FatalError) in
-      try ReloadingFile(
-        "prices file", path: path, limit: PriceTable.maximumBytes, logger: logger,
-        parse: { try PriceTable(parsing: $0) })
-    }
     let stores = GatewayStores(options.store, eventLoopGroup: eventLoopGroup, logger: logger)
     let agents = try AgentFactory(
       options.agents, network: options.provider, blobs: stores.agentCache,
       eventLoopGroup: eventLoopGroup, logger: logger)
-    let settlements = DeferredSettlements(store: stores.budgets, logger: logger)
     let streams = ResumableStreams(store: stores.streams)
     let generations = GenerationRunner(eventLoopGroup)
     let readiness = Readiness(checks: [])
     var routes = MonitorRoutes()
-    let breaker = CircuitBreaker(
-      options.breaker.circuit, store: stores.circuits, logger: logger)
     let unattended = UnattendedStreams(options.store.unattended)
     let bodyLimits = RequestBodyLimits(
       maximumBytes: GatewayOptions.maximumBodyBytes,
       totalBytes: options.maximumBodyBytesInFlight)
     let gauges = GatewayGauges(
-      breaker: breaker, streams: streams, unattendedStreams: unattended,
-      bodyBudget: bodyLimits.budget)
+      streams: streams, unattendedStreams: unattended, bodyBudget: bodyLimits.budget)
     routes.addMetrics(telemetry.registry, readiness: readiness) { await gauges.record() }
     routes.addHealth()
     routes.addReadiness(readiness)
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
-    let pool = ProviderPool(
-      providers, monitor: ProviderMonitor(metrics: metrics, logger: logger), tracing: tracing)
-    let limiter = TokenLimiter(
-      store: stores.budgets, settlements: settlements,
-      limit: TokenLimit(tokens: options.users.tokensPerInterval, interval: options.users.interval),
+    let pool = ProviderPool(providers, tracing: tracing)
+    let accountant = try Accountant(
+      options.users, stores: stores.budgets, providers: pool,
       holdFor: options.provider.maximumResponseTime, logger: logger)
-    let spend = SpendLimiter(
-      options.users, holdFor: options.provider.maximumResponseTime, prices: { prices?.value },
-      upstreams: { model throws(APIError) in
-        try pool.candidates(for: model).map { ($0.name, $0.upstreamName(of: model)) }
-      }, store: stores.moneyBudgets, logger: logger)
-    let spendHandler = SpendHandler(limiter: spend, ledger: stores.ledger)
-    routes.add("/spend") { await spendHandler.respond(to: $0) }
+    routes.add("/spend") { await accountant.spendReport.respond(to: $0) }
     let monitor = try MonitorServer(
       name: "monitor", address: options.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
     let socket = try ListenSocket(options.address, option: "address")
     let descriptor = try socket.takeDescriptor()
     let streamer = EventStreamer(
-      options, streams: streams, generations: generations, unattended: unattended,
-      metrics: metrics)
+      streams: streams, generations: generations, unattended: unattended,
+      bufferLimits: options.store.buffer, keepAliveInterval: options.keepAliveInterval)
+    let budget = BudgetMiddleware(
+      accountant: accountant, tracer: telemetry.exporter == nil ? nil : telemetry.tracer)
     let service = GatewayService(
-      tracing: TracingMiddleware(
-        tracing: tracing, tracer: telemetry.exporter == nil ? nil : telemetry.tracer),
-      accessLog: AccessLogMiddleware(metrics: metrics),
-      errors: ErrorMiddleware(),
+      tracing: tracing,
       publicRoutes: PublicRoutesMiddleware(readiness: readiness),
       authentication: AuthenticationMiddleware(
         trustsUserHeader: options.users.trustsUserHeader, keys: keys,
         allowsAnonymous: options.users.allowsAnonymous || options.users.reliesOnLoopback,
         rejectsBrowserOrigins: options.users.reliesOnLoopback),
-      usage: UsageMiddleware(limiter: limiter, spend: spend, breaker: breaker, metrics: metrics),
-      router: Router(
-        options, providers: pool, limiter: limiter, spend: spendHandler, breaker: breaker,
-        streamer: streamer,
-        agents: agents, metrics: metrics),
-      bodyLimits: bodyLimits, logger: logger)
+      router: Router(options, providers: pool, budget: budget, agents: agents),
+      writer: ResponseWriter(streamer: streamer), bodyLimits: bodyLimits, logger: logger)
+    let connections = Meter(label: "cortex_connections")
     let server = HTTPServer(
       descriptor: descriptor, limits: Self.limits(options), eventLoopGroup: eventLoopGroup,
-      logger: logger, onConnections: { metrics.connectionsChanged(by: $0) },
-      onRefusal: { _ in metrics.countInvalidRequest() },
+      logger: logger, onConnections: { connections.increment(by: Double($0)) },
+      onRefusal: { _ in service.accessLog.countInvalidRequest() },
       respond: { try await service.respond(to: $0) })
     let drainingServer = DrainingServer(
       server: server, generations: generations, providers: pool,
@@ -112,14 +95,12 @@ package struct GatewayProcess: Sendable {
     // Services stop in reverse order, so each comes after those it depends on.
     var services = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     services += stores.clients.map { .init($0, name: "redis") }
-    services += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
+    services += accountant.services + [.init(streams, name: "streams")]
     services.append(.init(agents.remoteTools, name: "MCP servers"))
     if let file = providersFile {
-      let reloader = ProvidersReloader(
-        file: file, providers: providers, metrics: metrics, logger: logger)
+      let reloader = ProvidersReloader(file: file, providers: providers, logger: logger)
       services.append(.init(reloader, name: "upstreams file"))
     }
-    if let prices { services += [.init(prices), .init(spend.settlements, name: "spend")] }
     if let keys { services.append(.init(keys)) }
     services += [.init(monitor), .init(drainingServer, name: "server")]
     runner = ServiceRunner(

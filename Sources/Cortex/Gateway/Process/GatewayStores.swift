@@ -1,3 +1,5 @@
+import Accounting
+import AgentService
 import Core
 import Logging
 import NIOCore
@@ -15,11 +17,8 @@ struct GatewayStores: Sendable {
   /// connection's event loop they would delay its events.
   private static let streamGroup = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
-  let budgets: any TokenBudgetStore
-  let moneyBudgets: any TokenBudgetStore
-  let ledger: any SpendLedger
+  let budgets: BudgetStores
   let streams: any EntryStore
-  let circuits: (any CircuitStore)?
   let agentCache: any BlobStore
   /// One client per event loop, and one for streams. They must run before the stores are used.
   let clients: [RedisClient]
@@ -30,12 +29,8 @@ struct GatewayStores: Sendable {
     guard let redis = options.redis else {
       logger.notice(
         "Redis is not configured, so budgets and streams are per replica and lost on restart")
-      budgets = MemoryTokenBudgetStore()
-      let ledger = MemorySpendLedger()
-      self.ledger = ledger
-      moneyBudgets = MemoryTokenBudgetStore(ledger: ledger)
+      budgets = BudgetStores()
       streams = MemoryEntryStore(limits: options.buffer)
-      circuits = nil
       agentCache = MemoryBlobStore()
       clients = []
       return
@@ -49,15 +44,10 @@ struct GatewayStores: Sendable {
     let streamLoop = Self.streamGroup.next()
     let streamClient = RedisClient(configuration: redis, eventLoopGroup: streamLoop, logger: logger)
     clients = perEventLoop.map(\.client) + [streamClient]
-    budgets = RedisTokenBudgetStore(clients: PerEventLoop(perEventLoop))
-    moneyBudgets = RedisTokenBudgetStore(
-      clients: PerEventLoop(perEventLoop),
-      configuration: .init(keyPrefix: RedisSpendLedger.keyPrefix))
-    ledger = RedisSpendLedger(client: clients[0])
+    budgets = BudgetStores(clients: PerEventLoop(perEventLoop), reportClient: clients[0])
     streams = RedisEntryStore(
       client: streamClient, connection: redis, limits: options.buffer,
       eventLoopGroup: eventLoopGroup, executor: EventLoopTaskExecutor(streamLoop), logger: logger)
     agentCache = RedisBlobStore(client: clients[0])
-    circuits = RedisCircuitStore(client: clients[0], name: "flex")
   }
 }

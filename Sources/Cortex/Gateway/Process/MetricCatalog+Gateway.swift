@@ -1,9 +1,10 @@
+import Accounting
 package import ServiceKit
 
 extension MetricCatalog {
   /// The metrics of `cortex-api`.
   package static let gateway = MetricCatalog(
-    help: helpTexts, buckets: bucketBounds, seriesLimit: GatewayMetrics.maximumSeries)
+    help: helpTexts, buckets: bucketBounds, seriesLimit: UsageMetrics.maximumSeries)
 
   /// OpenTelemetry's recommended buckets, extended because responses can take minutes.
   private static let bucketBounds: [String: [Double]] = [
@@ -40,8 +41,6 @@ extension MetricCatalog {
     "gen_ai_server_time_to_first_token_seconds":
       "Time from the request head to the first part of the response.",
     "gen_ai_client_token_usage": "Tokens per request.",
-    "cortex_flex_breaker_state":
-      "State of the flex circuit breaker: 0 closed, 1 half-open, 2 open.",
     "cortex_tool_duration_seconds": "Duration of agents' tool calls.",
     "cortex_request_body_bytes": "Bytes of buffered request bodies.",
     "cortex_buffer_bytes": "Bytes of stream events in memory or waiting to be written to Redis.",

@@ -15,7 +15,6 @@ package struct ChatCompletionRequest: Sendable {
   package let choiceCount: Int
   /// `service_tier`, such as `flex`.
   package let serviceTier: String?
-  package let reasoningEffort: String?
   package let messages: JSONNode
   package let tools: JSONNode?
 
@@ -34,7 +33,7 @@ package struct ChatCompletionRequest: Sendable {
     }
     choiceCount = try body.integer("n", in: 1...limits.choices) ?? 1
     serviceTier = try body.string("service_tier")
-    reasoningEffort = try body.string("reasoning_effort")
+    _ = try body.string("reasoning_effort")
     for name in ["max_completion_tokens", "max_tokens"] {
       _ = try body.integer(name, in: 0...Int.max)
     }

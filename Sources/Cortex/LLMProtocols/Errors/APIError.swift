@@ -8,6 +8,7 @@ package struct APIError: Error, Sendable, Hashable, CustomStringConvertible {
     var error: ErrorObject
     var retryAfter: Duration?
     var allowsClientRetry = true
+    var isUntranslatable = false
   }
 
   /// Keeps the fields on the heap. An async function reserves space for every copy of an error that
@@ -35,6 +36,15 @@ package struct APIError: Error, Sendable, Hashable, CustomStringConvertible {
     get { storage.fields.status }
     set { storage.fields.status = newValue }
   }
+
+  /// Whether the request is valid, but the provider's API has no equivalent for one of its fields.
+  package var isUntranslatable: Bool {
+    get { storage.fields.isUntranslatable }
+    set { storage.fields.isUntranslatable = newValue }
+  }
+
+  /// Identifies the error in a log line.
+  package var logLabel: String { error.code ?? error.type }
 
   package var error: ErrorObject {
     get { storage.fields.error }

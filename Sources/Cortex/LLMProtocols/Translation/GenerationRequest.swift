@@ -1,3 +1,4 @@
+import Core
 package import JSON
 
 /// A client's request for a model response, in any of the three APIs.
@@ -19,7 +20,6 @@ package struct GenerationRequest: Sendable {
   package private(set) var includesUsage = true
   /// OpenAI's `service_tier`, such as `flex`.
   package private(set) var serviceTier: String?
-  package private(set) var reasoningEffort: String?
   /// Whether the response runs in the background at the provider and is polled.
   package private(set) var isBackground = false
 
@@ -33,8 +33,10 @@ package struct GenerationRequest: Sendable {
     self.limits = limits
     if api == .chat {
       let chat = try ChatCompletionRequest(parsing: bytes, limits: limits)
-      (root, model, isStreaming) = (chat.root, chat.model, chat.isStreaming)
-      (serviceTier, reasoningEffort) = (chat.serviceTier, chat.reasoningEffort)
+      root = chat.root
+      model = chat.model
+      isStreaming = chat.isStreaming
+      serviceTier = chat.serviceTier
       includesUsage = chat.includesUsage
       estimatedPromptTokens = Self.promptTokens(in: root, of: api)
       return
@@ -54,7 +56,7 @@ package struct GenerationRequest: Sendable {
     isBackground = try body.bool("background") ?? false
     serviceTier = try body.string("service_tier")
     if let reasoning = try body.object("reasoning") {
-      reasoningEffort = try body.string("effort", in: reasoning)
+      _ = try body.string("effort", in: reasoning)
     }
     _ = try body.integer("max_output_tokens", in: 0...Int.max)
   }
@@ -74,17 +76,10 @@ package struct GenerationRequest: Sendable {
   ///
   /// A Chat Completions stream always requests usage. A ``ChunkRewriter`` hides it again.
   ///
-  /// - Parameters:
-  ///   - model: The provider's name for the model. Nil keeps the client's.
-  ///   - serviceTier: Replaces the client's tier.
-  package func forwardedBody(model: String? = nil, serviceTier: String? = nil) throws(APIError)
-    -> JSONDocument
-  {
+  /// - Parameter model: The provider's name for the model. Nil keeps the client's.
+  package func forwardedBody(model: String? = nil) throws(APIError) -> JSONDocument {
     var edits = JSONObjectEdits(root)
     if let model, model != self.model { edits.set("model", to: model) }
-    if let serviceTier, serviceTier != self.serviceTier {
-      edits.set("service_tier", to: serviceTier)
-    }
     if isStreaming, !includesUsage { edits.set("stream_options", to: try streamOptionsWithUsage()) }
     return try edits.editedBody() ?? root.document
   }
@@ -93,12 +88,10 @@ package struct GenerationRequest: Sendable {
   ///
   /// - Parameters:
   ///   - model: The provider's name for the model. Nil keeps the client's.
-  ///   - serviceTier: Replaces the client's tier.
   ///   - identity: What the client will see in the response.
   /// - Throws: Status 400 with the path of the invalid or untranslatable field in `param`.
   package func translatedBody(
-    to provider: ModelAPI, model: String? = nil, serviceTier: String? = nil,
-    identity: ResponseIdentity
+    to provider: ModelAPI, model: String? = nil, identity: ResponseIdentity
   ) throws(APIError) -> (body: JSONDocument, translation: Translation) {
     var request = try api.codec.decodeRequest(RequestField(body: root), limits: limits)
     guard request.messages.contains(where: { $0.role != .system || api != .messages }) else {
@@ -106,7 +99,6 @@ package struct GenerationRequest: Sendable {
       throw .invalidRequest("\(field): at least one message is required", param: field)
     }
     request.model = identity.model
-    request.serviceTier = serviceTier ?? request.serviceTier
     // OpenAI allows 64 characters. Clients that send more put the user's identity first.
     request.user = request.user.flatMap { $0.isEmpty ? nil : String($0.unicodeScalars.prefix(64)) }
     var sent = request
@@ -148,5 +140,10 @@ package struct ResponseIdentity: Sendable {
     self.id = id
     self.model = model
     self.created = created
+  }
+
+  /// Creates an identity with a random ID and the current time.
+  package init(model: String?) {
+    self.init(id: RandomID().text, model: model, created: SystemTime().unixSeconds)
   }
 }

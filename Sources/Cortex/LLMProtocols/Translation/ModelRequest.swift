@@ -200,8 +200,10 @@ extension APIError {
   /// The provider's API has no equivalent for `what`, which is at the path `field`.
   static func untranslatable(_ what: String, field: String, to api: ModelAPI? = nil) -> Self {
     let target = api.map { "the \($0.title) API" } ?? "another API"
-    return invalidRequest(
+    var error = invalidRequest(
       "\(field): \(what) is not supported, because this model is served through \(target).",
       param: field, code: "untranslatable")
+    error.isUntranslatable = true
+    return error
   }
 }

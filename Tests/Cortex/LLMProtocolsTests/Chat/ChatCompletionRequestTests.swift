@@ -30,7 +30,6 @@ import Testing
     #expect(request.model == "gpt-5")
     #expect(!request.isStreaming)
     #expect(request.serviceTier == "flex")
-    #expect(request.reasoningEffort == "low")
     #expect(request.messages.elements.count == 4)
     #expect(request.tools?.elements.count == 1)
     #expect(request.choiceCount == 1)
@@ -41,12 +40,12 @@ import Testing
     #expect(try ChatCompletionRequest(parsing: Fixture.bytes("stream-usage")).includesUsage)
   }
 
-  @Test func changesModelAndTierInTheirPlaces() throws {
+  @Test func changesTheModelInItsPlace() throws {
     let sent = #"{ "model" : "a", "x": 1e2, "service_tier":"flex" , "messages":[] }"#
     let request = try GenerationRequest(parsing: bytes(sent), as: .chat)
-    let body = try request.forwardedBody(model: "b\"", serviceTier: "auto").bytes
+    let body = try request.forwardedBody(model: "b\"").bytes
     #expect(
-      text(body) == #"{ "model" : "b\"", "x": 1e2, "service_tier":"auto" , "messages":[] }"#)
+      text(body) == #"{ "model" : "b\"", "x": 1e2, "service_tier":"flex" , "messages":[] }"#)
   }
 
   @Test func addsAModelWhereTheClientLeftItOut() throws {
@@ -141,10 +140,9 @@ import Testing
     #expect(request.isStreaming)
     #expect(!request.isBackground)
     #expect(request.serviceTier == "flex")
-    #expect(request.reasoningEffort == "low")
-    let changed = try request.forwardedBody(model: "other", serviceTier: "auto").bytes
+    let changed = try request.forwardedBody(model: "other").bytes
     #expect(
       text(changed)
-        == text(sent).replacing("gpt-5", with: "other").replacing("flex", with: "auto"))
+        == text(sent).replacing("gpt-5", with: "other"))
   }
 }

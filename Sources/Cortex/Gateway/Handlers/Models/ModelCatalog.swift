@@ -1,5 +1,6 @@
 import JSON
 import LLMProtocols
+import Providers
 
 /// The models that clients can request from all providers together, under the clients' names.
 struct ModelCatalog {

@@ -4,6 +4,7 @@ import JSON
 import LLMProtocols
 import NIOCore
 import NIOHTTP1
+import Providers
 
 /// Serves `GET /v1/models` and `/v1/models/{id}` in OpenAI's or Anthropic's format, with the models
 /// of all providers that the caller may use.
@@ -52,7 +53,7 @@ struct ModelsHandler: Sendable {
         return model.renamed(to: name)
       }
     } catch {
-      let list = ProviderCall(method: .GET, endpoint: .models, path: "models")
+      let list = ProviderCall(method: .GET, path: "models")
       let models = try? await catalog(of: candidates, list, headers)
       guard let model = models?.first(where: { $0.id == name }) else { throw error }
       return model
@@ -119,7 +120,7 @@ struct ModelsHandler: Sendable {
   ) async throws -> ProviderReply {
     try await providers.send(call, to: provider) { sender in
       var call = call
-      if let name = sender.provider.upstreamName(of: call.model), name != call.model {
+      if let name = sender.model, name != call.model {
         call.path = "models/\(PercentEncoding.encode(name, keepsSlash: true))"
       }
       let reply = try await sender.send(call, headers: headers, body: nil)

@@ -2,10 +2,11 @@ import HTTPClient
 import LLMProtocols
 import NIOCore
 import NIOHTTP1
+import Providers
 
 /// Forwards `/v1/` requests without a dedicated handler (embeddings, images, audio) to a provider.
-struct PassthroughHandler: APIHandler {
-  enum Body {
+struct PassthroughHandler: Sendable {
+  private enum Body {
     /// No body (`nil`), or an empty one, as in a request to cancel a job.
     case empty(ByteBuffer?)
     case json(PassthroughRequest)
@@ -15,12 +16,28 @@ struct PassthroughHandler: APIHandler {
     case streamed
   }
 
+  let budget: BudgetMiddleware
   let providers: ProviderPool
   let responder: ProviderResponder
   /// Whether to forward requests whose token usage the gateway cannot see, such as batch jobs.
   let allowsUncounted: Bool
 
-  func parse(_ context: RequestContext) async throws -> (Body, RequestCost) {
+  func respond(to context: RequestContext) async throws -> Response {
+    let reply = try await send(context)
+    context.didReceive(reply)
+    if reply.isEventStream { return responder.streamed(reply, context: context) }
+    let response = reply.response
+    let isEmpty =
+      context.call.method == .HEAD || response.status == 204
+      || response.header("content-length") == "0"
+    let isSmallEnough = reply.contentLength ?? 0 <= BufferedResponseReader.maximumBytes
+    guard response.status >= 400 || (!isEmpty && reply.isJSON && isSmallEnough) else {
+      return responder.unparsed(reply, context: context)
+    }
+    return try await responder.buffered(reply, context: context)
+  }
+
+  private func parse(_ context: RequestContext) async throws -> (Body, RequestCost) {
     let call = context.call
     if call.endpoint == .other, !allowsUncounted,
       UncountedOperation.matches(call.method, path: call.path[...])
@@ -37,7 +54,7 @@ struct PassthroughHandler: APIHandler {
       }
     }
     let needsModel =
-      context.caller.models != nil || providers.routesByModel || context.usage.isPriced
+      context.caller.models != nil || providers.routesByModel || budget.accountant.hasPrices
     if type == "multipart/form-data", needsModel {
       // Every Content-Type header counts, because a second one could name another boundary.
       let contentType = context.headers["content-type"].joined(separator: ";")
@@ -50,7 +67,9 @@ struct PassthroughHandler: APIHandler {
     return (.streamed, uploadCost(call, model: nil, bytes: context.body.declaredLength ?? 0))
   }
 
-  func execute(_ body: Body, context: RequestContext) async throws -> ProviderReply {
+  private func send(_ context: RequestContext) async throws -> ProviderReply {
+    let (body, cost) = try await parse(context)
+    try await budget.admit(cost, context)
     let call = context.call
     var headers = providers.headers(forwarding: context.headers)
     switch body {
@@ -73,28 +92,10 @@ struct PassthroughHandler: APIHandler {
       let reply = try await providers.send(
         call, headers: headers, length: context.body.declaredLength, from: context.body)
       if call.endpoint == .audio {
-        context.usage.update {
-          $0.promptTokens = MediaEstimate.inputAudioTokens(bytes: context.body.count)
-        }
+        context.usage?.recordAudioUpload(bytes: context.body.count)
       }
       return reply
     }
-  }
-
-  func makeResponse(from reply: ProviderReply, context: RequestContext) async throws -> Response {
-    if reply.isEventStream {
-      return responder.streamed(
-        reply, PassthroughEventForwarder(for: context.endpoint), context: context)
-    }
-    let response = reply.response
-    let isEmpty =
-      context.call.method == .HEAD || response.status == 204
-      || response.header("content-length") == "0"
-    let isSmallEnough = reply.contentLength ?? 0 <= BufferedResponseReader.maximumBytes
-    guard response.status >= 400 || (!isEmpty && reply.isJSON && isSmallEnough) else {
-      return responder.unparsed(reply, context: context)
-    }
-    return try await responder.buffered(reply, context: context)
   }
 
   private static func mediaType(_ headers: HTTPHeaders) -> String {

@@ -1,0 +1,71 @@
+package import ArgumentParser
+import ServiceKit
+
+/// The options for authentication, prices and budgets.
+package struct UserOptions: ParsableArguments, Sendable {
+  @Flag(
+    "trust-user-header",
+    help: """
+      Take the user from X-Auth-Request-User. A service mesh must set this header, and remove it \
+      from requests that it has not authenticated.
+      """)
+  package var trustsUserHeader = false
+
+  @Flag("allow-anonymous", help: "Allow unauthenticated requests, even from other machines.")
+  package var allowsAnonymous = false
+
+  @Flag(
+    "allow-uncounted",
+    help: """
+      Allow requests that bypass budgets because their usage cannot be counted: batches, \
+      background responses, fine-tuning, evals, videos, thread runs and ephemeral keys.
+      """)
+  package var allowsUncounted = false
+
+  @Option(
+    "api-keys-file", .file,
+    help: """
+      A JSON file of API key hashes with their owners and limits. Changes apply without a \
+      restart.
+      """)
+  package var keysFile: String?
+
+  // Coding clients send their whole context with each request, so the default allows 200,000
+  // tokens every three seconds.
+  @Option(
+    "rate-limit-per-interval", .integer(in: 0...1_000_000_000_000),
+    help: "The number of input and output tokens that each user may use per interval.")
+  var tokensPerInterval = 250_000_000
+
+  @Option(
+    "rate-limit-interval-seconds", .seconds(in: 1...31_622_400),
+    help: "The length of the sliding interval, in seconds.")
+  var interval = Duration.seconds(3600)
+
+  @Option(
+    "prices", .file,
+    help: """
+      A JSON file with each model's prices per million tokens. Changes apply without a restart.
+      """)
+  package var pricesFile: String?
+
+  @Option(
+    "budget", OptionFormat<Money>(allowed: Money.allowed) { Money(parsing: $0) },
+    help: "The amount that each user may spend per period. Requires --prices (default: no limit).")
+  var budget: Money?
+
+  @Option("budget-period", .choice, help: "The period of --budget: day or month, in UTC.")
+  var budgetPeriod = Period.Length.month
+
+  package init() {}
+
+  /// Whether only the loopback address protects the server. Any local process may then use it, but
+  /// web pages may not.
+  package var reliesOnLoopback: Bool { !trustsUserHeader && keysFile == nil && !allowsAnonymous }
+
+  package func validate() {
+    if budget != nil, pricesFile == nil {
+      OptionContext.reject("prices", value: nil, allowed: "a prices file, which --budget requires")
+    }
+  }
+}

@@ -1,0 +1,145 @@
+import Accounting
+import Agent
+import Core
+import JSON
+import LLMProtocols
+import Providers
+import Streaming
+import WebTools
+
+/// One response of an agent (a model that calls tools in a loop), with its browser session.
+package final class AgentRun: EventSource {
+  private let agent: Agent
+  private let browser: AgentBrowser?
+  private let request: ChatCompletionRequest
+  /// Nil if the client speaks Chat Completions, as the agent does.
+  private let translation: Translation?
+  private let bodyReservation: ByteBudget.Reservation?
+  private let owner: String
+  private let model: ProviderModel
+  private let tokens = TokenCounter()
+
+  /// - Parameters:
+  ///   - request: What to respond to.
+  ///   - agents: Provides the agent and its tools.
+  ///   - exchange: Sends each of the agent's calls to its model.
+  ///   - tracker: Limits the tokens, and learns which provider served each round.
+  ///   - owner: Identifies the user, whose stored results others must not see.
+  ///   - bodyReservation: Is kept until the end, because every model call sends the body again.
+  package init(
+    _ request: AgentRequest, agents: AgentFactory, exchange: GenerationExchange,
+    tracker: UsageTracker?, owner: String, bodyReservation: ByteBudget.Reservation?
+  ) async {
+    var exchange = exchange
+    exchange.receivesTranslations = request.translation != nil
+    model = ProviderModel(exchange: exchange) { [tokens] reply in
+      tracker?.recordProvider(
+        reply.provider.name, serviceTier: reply.serviceTier, after: tokens.reading.usage)
+    }
+    var (agent, browser) = await agents.makeAgent()
+    agent.limits.tokenBudget = min(agent.limits.tokenBudget, tracker?.availableTokens ?? .max)
+    if let span = exchange.call.span {
+      agent.report = { [count = agent.report] report in
+        count(report)
+        let errorType = [.done, .cached].contains(report.outcome) ? nil : report.outcome.rawValue
+        span.recordToolCall(report.tool, duration: report.duration, errorType: errorType)
+      }
+    }
+    self.agent = agent
+    self.browser = browser
+    self.request = request.chat
+    self.owner = owner
+    self.bodyReservation = bodyReservation
+    translation = request.translation
+  }
+
+  package var usage: UsageMeter.Reading { tokens.reading }
+
+  package func run(
+    to sink: inout some EventSink, willFinish: (UsageMeter.Reading) async -> Void
+  ) async throws -> APIError? {
+    var output = StreamedOutput(sink: sink, translator: translation?.makeStreamTranslator())
+    defer { sink = output.sink }
+    do {
+      try await generate(to: &output)
+    } catch let error as APIError where !output.sink.isUnsent {
+      await willFinish(usage)
+      try await output.fail(error.error)
+      return error
+    }
+    await willFinish(usage)
+    try await output.finish()
+    return nil
+  }
+
+  /// Runs the agent to its end and returns the body for the client.
+  package func collect() async throws -> [UInt8] {
+    var output = CollectedOutput()
+    try await generate(to: &output)
+    let completion = output.completion.encoded
+    guard let translation else { return completion }
+    return try translation.translate(
+      JSONDocument(parsing: completion, limits: .init(bytes: .max)).root
+    ).0
+  }
+
+  private func generate(to output: inout some AgentOutput) async throws {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      if let browser { group.addTask { await browser.run() } }
+      defer { group.cancelAll() }
+      try await agent.respond(
+        request, for: owner, using: model, named: model.call.model ?? "", to: &output, spent: tokens
+      )
+    }
+  }
+}
+
+/// Forwards chunks as events of the client's API. The last events wait until the tokens are charged.
+private struct StreamedOutput<Sink: EventSink>: AgentOutput {
+  var sink: Sink
+  private var translator: StreamTranslator?
+  private var pending: [ServerSentEvent] = []
+
+  init(sink: Sink, translator: StreamTranslator?) {
+    self.sink = sink
+    self.translator = translator
+  }
+
+  mutating func send(_ data: [UInt8]) async throws {
+    let event = ServerSentEvent(data: data)
+    switch translator?.translate(event, into: &pending) {
+    case nil: pending.append(event)
+    case false?: throw APIError(.malformedStream)
+    case true?: break
+    }
+    if let failure = translator?.failure { throw APIError(failure) }
+    guard !pending.isEmpty, data != ChunkEncoder.done, translator?.isFinished != true else {
+      return
+    }
+    try await sink.send(exchange(&pending, with: []))
+  }
+
+  mutating func finish() async throws { try await sink.send(pending) }
+
+  mutating func fail(_ error: ErrorObject) async throws {
+    if translator == nil { pending = [ServerSentEvent(data: error.encoded)] }
+    translator?.fail(error, into: &pending)
+    try await sink.send(failure: pending)
+  }
+
+  mutating func report(progress: String) async throws { try await sink.send(comment: progress) }
+}
+
+/// Accumulates chunks into one chat completion.
+private struct CollectedOutput: AgentOutput {
+  var completion = CompletionAccumulator()
+
+  mutating func send(_ data: [UInt8]) async throws {
+    guard case .chunk(let chunk) = try ChatStreamPayload(parsing: data) else { return }
+    do { try completion.add(chunk) } catch {
+      throw APIError.badGateway("The response cannot be assembled: \(error).")
+    }
+  }
+
+  mutating func report(progress: String) async throws {}
+}

@@ -1,0 +1,11 @@
+/// The fields of a request's log line that inner layers fill in.
+struct AccessLogEntry {
+  /// The status of the last response that was begun, if any.
+  var status: Int?
+  var provider: String?
+  /// The provider's `x-request-id`, which its support asks for.
+  var providerRequestID: String?
+  var failure: String?
+  /// Whether the client disconnected before the response was complete.
+  var clientDisconnected = false
+}

@@ -1,0 +1,87 @@
+import Accounting
+import Core
+import HTTPServer
+import JSON
+import LLMProtocols
+import Logging
+import NIOHTTP1
+import Providers
+
+/// One request, as middleware and handlers see it. Confined to the request's task.
+///
+/// Each middleware adds what it has learned. It is a class, because a copy in every layer's stack
+/// frame would cost time for each request and memory for each open stream.
+final class RequestContext {
+  let exchange: HTTPExchange
+  let id: String
+  let start = SystemTime().now
+  let path: RequestPath
+  /// Whether the client expects Anthropic's format. On paths that both APIs share, the
+  /// `anthropic-version` header decides.
+  let usesAnthropicFormat: Bool
+  let body: RequestBodyReader
+  let logger: Logger
+
+  var log = AccessLogEntry()
+  /// Headers for whichever response is sent, including an error response.
+  var responseHeaders: HeaderList = []
+  /// What to request from a provider. `BudgetMiddleware` sets the model.
+  var call: ProviderCall
+  /// Set by `AuthenticationMiddleware`.
+  var caller = Caller.anonymous
+  /// Set by `BudgetMiddleware`, unless the request is free.
+  var usage: UsageTracker?
+  /// Whether a streamed response continues after a disconnect. Set by `ResumeHandler`.
+  var isResumable = false
+
+  init(_ exchange: HTTPExchange, bodyLimits: RequestBodyLimits, logger: Logger) {
+    let request = exchange.request
+    self.exchange = exchange
+    self.logger = logger
+    id = RequestID.make(from: request.headers.first(name: "x-request-id"))
+    path = RequestPath(request.uri)
+    if case .api(let path, let query) = path {
+      call = ProviderCall(method: request.method, path: path, query: query)
+    } else {
+      call = ProviderCall(method: request.method, path: "")
+    }
+    usesAnthropicFormat =
+      switch call.endpoint {
+      case .messages: true
+      case .models, .other: request.headers.contains(name: "anthropic-version")
+      default: false
+      }
+    body = RequestBodyReader(exchange, limits: bodyLimits)
+  }
+
+  var headers: HTTPHeaders { exchange.request.headers }
+  var endpoint: Endpoint { call.endpoint }
+
+  /// The event after which the client wants a stream to resume. As in `EventSource`, an empty ID
+  /// means that there is none.
+  var lastEventID: String? {
+    guard endpoint.isResumable, let id = headers.first(name: "last-event-id") else { return nil }
+    return id.isEmpty ? nil : id
+  }
+
+  /// Records which provider serves the request, and frees the body, which no failover needs now.
+  func didReceive(_ reply: ProviderReply) {
+    body.release()
+    log.provider = reply.provider.name
+    log.providerRequestID = reply.response.header("x-request-id")
+    usage?.recordProvider(reply.provider.name, serviceTier: reply.serviceTier)
+  }
+
+  /// Reads the whole body and parses it, off the event loop if it is large.
+  func parseBody<Value>(
+    _ parse: (_ bytes: [UInt8], _ limits: RequestLimits) throws(APIError) -> Value
+  ) async throws -> Value {
+    let bytes = try await body.collect(for: caller)
+    var limits = RequestLimits(
+      json: .init(bytes: body.limits.maximumBytes, depth: 128, values: 1 << 20))
+    limits.allowsFallbackModels = caller.models == nil
+    return try await CPUOffload.run(byteCount: bytes.count) { () throws(APIError) in
+      try parse(bytes, limits)
+    }
+  }
+}

@@ -1,0 +1,79 @@
+import HTTPServer
+import LLMProtocols
+import Logging
+import NIOCore
+import NIOHTTP1
+import Providers
+import Streaming
+
+/// Response headers, in the order in which they are sent.
+typealias HeaderList = [(name: String, value: String)]
+
+/// What a handler returns.
+struct Response {
+  enum Body {
+    case bytes(ByteBuffer)
+    /// A provider's body, which is relayed as it arrives.
+    case relayed(ProviderReply)
+    case events(any EventSource)
+    /// The events of an earlier response that follow the one with this ID.
+    case resumedEvents(after: String)
+    /// Upgrades the connection with the given head, and returns when the new protocol has ended.
+    case upgrade((HTTPServerResponseHead) async throws -> Void)
+  }
+
+  /// `x-accel-buffering` stops nginx from buffering the events.
+  static let eventHeaders: HeaderList = [
+    ("content-type", "text/event-stream; charset=utf-8"), ("cache-control", "no-cache"),
+    ("x-accel-buffering", "no"),
+  ]
+
+  var status = 200
+  var headers: HeaderList
+  var body: Body
+  /// The tokens used, if they are known before the body is sent.
+  var usage: UsageMeter.Reading?
+
+  static func json(_ bytes: [UInt8], status: Int = 200, usage: UsageMeter.Reading? = nil)
+    -> Response
+  {
+    Response(
+      status: status, headers: [("content-type", "application/json")],
+      body: .bytes(ByteBuffer(bytes: bytes)),
+      usage: usage)
+  }
+
+  /// An error in the format of the API that the client uses.
+  static func error(_ error: APIError, headers: HeaderList, context: RequestContext) -> Response {
+    var response = json(
+      context.usesAnthropicFormat
+        ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded,
+      status: error.status)
+    response.headers += headers
+    return response
+  }
+
+  /// Records a provider's error response and converts it for the client.
+  static func providerError(
+    status: Int, headers: HTTPHeaders, body: ByteBuffer, context: RequestContext
+  ) -> Response {
+    context.log.failure = "provider: \(status)"
+    context.usage?.recordFailure(status: status)
+    if status == 401 {
+      context.logger.error(
+        "A provider rejected the gateway's API key",
+        metadata: ["provider": "\(context.log.provider ?? "")"])
+    }
+    return error(
+      APIError(providerStatus: status, body: body),
+      headers: ForwardedHeaders.toClient(headers).filter { $0.name.lowercased() != "content-type" },
+      context: context)
+  }
+}
+
+extension APIError {
+  static func methodNotAllowed(_ message: String) -> Self {
+    Self(
+      status: 405, ErrorObject(message, type: "invalid_request_error", code: "method_not_allowed"))
+  }
+}

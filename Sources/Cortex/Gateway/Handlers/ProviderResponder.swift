@@ -1,0 +1,115 @@
+import Accounting
+import Core
+import HTTPClient
+import JSON
+import LLMProtocols
+import NIOCore
+import Providers
+import Streaming
+
+/// Turns a provider's response into the response for the client.
+struct ProviderResponder: Sendable {
+  let reader: BufferedResponseReader
+
+  /// Relays server-sent events as they arrive.
+  func streamed(_ reply: ProviderReply, includesUsage: Bool = true, context: RequestContext)
+    -> Response
+  {
+    let upstream = reply.response
+    var headers = ForwardedHeaders.toClient(upstream.headers)
+    headers.append(("x-accel-buffering", "no"))
+    if upstream.header("cache-control") == nil { headers.append(("cache-control", "no-cache")) }
+    let relay = EventRelay(
+      reply, endpoint: context.endpoint, includesUsage: includesUsage,
+      promptTokens: context.usage?.promptTokens ?? 0)
+    return Response(status: upstream.status, headers: headers, body: .events(relay))
+  }
+
+  /// Relays a body as it arrives, without inspecting it. The usage is estimated from the request.
+  func unparsed(_ reply: ProviderReply, context: RequestContext) -> Response {
+    Response(
+      status: reply.response.status, headers: ForwardedHeaders.toClient(reply.response.headers),
+      body: .relayed(reply), usage: estimate(nil, context))
+  }
+
+  /// Reads a response in full, to find its usage and to convert it for the client.
+  func buffered(_ reply: ProviderReply, context: RequestContext) async throws -> Response {
+    let upstream = reply.response
+    func failure(_ body: ByteBuffer) -> Response {
+      .providerError(
+        status: upstream.status, headers: upstream.headers, body: body, context: context)
+    }
+    if let body = reply.errorBody { return failure(body) }
+    return try await reader.read(upstream) { body in
+      guard upstream.status < 400 else { return failure(body) }
+      return try await CPUOffload.run(byteCount: body.readableBytes) { () throws(APIError) in
+        reply.span?.recordResponse(body.readableBytesView)
+        do throws(APIError) {
+          guard let translation = reply.translation else {
+            return try forward(body, of: reply, context)
+          }
+          return try Self.translate(Array(buffer: body), of: reply, with: translation)
+        } catch {
+          context.usage?.recordFailure(error)
+          throw error
+        }
+      }
+    }
+  }
+
+  /// Names the fields that did not reach the provider, in a response header.
+  static func report(ignoredFields: [String], context: RequestContext) {
+    guard let names = headerValue(listing: ignoredFields) else { return }
+    context.responseHeaders.append(("cortex-ignored-fields", names))
+  }
+
+  /// Restores the client's name for the model in a JSON body.
+  private func forward(
+    _ body: ByteBuffer, of reply: ProviderReply, _ context: RequestContext
+  ) throws(APIError) -> Response {
+    let root = try ProviderJSON.parse(Array(buffer: body))
+    let usage = root.flatMap { TokenUsage.find(in: $0) }
+    let renamed = reply.modelAlias.flatMap { ProviderJSON.replacingModel(in: root, with: $0) }
+    return Response(
+      status: reply.response.status, headers: ForwardedHeaders.toClient(reply.response.headers),
+      body: .bytes(renamed.map { ByteBuffer(bytes: $0) } ?? body),
+      usage: usage.map { UsageMeter.Reading(usage: $0, isEstimate: false) }
+        ?? estimate(root, context))
+  }
+
+  /// Translates a whole body into the form that the client asked for, whichever form it has.
+  private static func translate(
+    _ body: [UInt8], of reply: ProviderReply, with translation: Translation
+  ) throws(APIError) -> Response {
+    let status = reply.response.status
+    if reply.isEventStream {
+      let (bytes, usage) = try translation.translate(stream: body)
+      return .json(bytes, status: status, usage: usage)
+    }
+    guard let root = try ProviderJSON.parse(body) else {
+      throw .badGateway("The provider's response is too large.")
+    }
+    guard translation.isStreaming else {
+      let (bytes, usage) = try translation.translate(root)
+      return .json(bytes, status: status, usage: usage)
+    }
+    let (bytes, usage) = try translation.translateToStream(root)
+    return Response(
+      status: status, headers: [("content-type", ServerSentEventEncoder.contentType)],
+      body: .bytes(ByteBuffer(bytes: bytes)), usage: usage)
+  }
+
+  /// The names come from the client, so they are encoded and limited. Returns `nil` for none.
+  private static func headerValue(listing names: [String]) -> String? {
+    let names = names.prefix(32).map {
+      PercentEncoding.encode(String($0.unicodeScalars.prefix(64)))
+    }
+    return names.isEmpty ? nil : names.joined(separator: ", ")
+  }
+
+  private func estimate(_ response: JSONNode?, _ context: RequestContext) -> UsageMeter.Reading {
+    UsageEstimator.estimate(
+      context.endpoint, path: context.call.path, promptTokens: context.usage?.promptTokens ?? 0,
+      response: response)
+  }
+}

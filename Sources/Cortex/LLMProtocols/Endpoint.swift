@@ -1,0 +1,52 @@
+/// The API family of a request. The raw values are metric labels.
+package enum Endpoint: String, CaseIterable, Sendable {
+  case chat
+  case messages
+  case responses
+  case embeddings
+  case images
+  case audio
+  case models
+  case realtime
+  /// Anything else under `/v1/`.
+  case other
+
+  /// - Parameter path: The path after `/v1/`.
+  package init(path: String) {
+    self =
+      switch path {
+      case "chat/completions": .chat
+      case "messages", "messages/count_tokens": .messages
+      case "responses": .responses
+      case "embeddings": .embeddings
+      case "models": .models
+      case "realtime": .realtime
+      case _ where path.hasPrefix("images/"): .images
+      case _ where path.hasPrefix("audio/"): .audio
+      case _ where path.hasPrefix("models/"): .models
+      default: .other
+      }
+  }
+
+  /// The value of OpenTelemetry's `gen_ai.operation.name`.
+  package var operation: String {
+    switch self {
+    case .chat, .messages, .responses: "chat"
+    case .embeddings: "embeddings"
+    case .images, .audio, .realtime: "generate_content"
+    case .models, .other: "other"
+    }
+  }
+
+  /// Whether its streams can be buffered for clients that reconnect.
+  package var isResumable: Bool { [.chat, .messages, .responses].contains(self) }
+
+  /// Whether a request that a provider may have processed can be sent again. For these endpoints
+  /// that costs tokens but has no side effects.
+  package var isRepeatable: Bool {
+    switch self {
+    case .chat, .messages, .responses, .embeddings, .models: true
+    case .images, .audio, .realtime, .other: false
+    }
+  }
+}

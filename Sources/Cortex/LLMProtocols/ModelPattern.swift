@@ -1,0 +1,16 @@
+/// A model name, or a prefix of model names followed by `*`.
+package struct ModelPattern: Sendable, Hashable {
+  package let text: String
+
+  /// Fails if `text` is empty or has a `*` before its end.
+  package init?(_ text: String) {
+    guard !text.isEmpty, !text.utf8.dropLast().contains(UInt8(ascii: "*")) else { return nil }
+    self.text = text
+  }
+
+  /// Compares bytes, as providers do, without Unicode normalization.
+  package func matches(_ model: String) -> Bool {
+    text.utf8.last == UInt8(ascii: "*")
+      ? model.utf8.starts(with: text.utf8.dropLast()) : model.utf8.elementsEqual(text.utf8)
+  }
+}

@@ -1,0 +1,139 @@
+import Core
+import HTTPClient
+package import JSON
+package import LLMProtocols
+import NIOCore
+package import NIOHTTP1
+
+/// Sends a generation request to a provider in the form that the provider accepts.
+///
+/// The request is forwarded if the provider speaks the client's API, and translated otherwise. If
+/// the provider refuses it for a recognised reason, it is adapted and sent again. A refusal has no
+/// output and no usage, so nothing is repeated or charged twice.
+package struct GenerationExchange: Sendable {
+  /// The statuses with which providers refuse the form of a request. llama-server reports errors
+  /// of its chat template as 500.
+  private static let refusalStatuses = [400, 404, 405, 422, 500, 501]
+  private static let maximumAdaptations = 5
+  private static let maximumErrorBytes = 1 << 20
+
+  package var call: ProviderCall
+  /// Whether the requests have already been translated from the client's API, for an agent.
+  package var receivesTranslations = false
+  private let headers: HTTPHeaders
+  private let clientHeaders: HTTPHeaders
+  private let providers: ProviderPool
+  private let account: String
+
+  /// - Parameters:
+  ///   - call: The request, without its headers and body.
+  ///   - body: Decides the affinity and whether to retry, for all requests of this exchange.
+  ///   - clientHeaders: The client's headers. Those that a provider may see are forwarded.
+  ///   - account: Identifies the user. Users share neither conversations nor learned quirks.
+  ///   - providers: Where to send the requests.
+  package init(
+    _ call: ProviderCall, body: JSONNode, clientHeaders: HTTPHeaders, account: String,
+    providers: ProviderPool
+  ) async {
+    var headers = providers.headers(forwarding: clientHeaders)
+    headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+    self.call = call
+    self.headers = headers
+    self.clientHeaders = clientHeaders
+    self.providers = providers
+    self.account = account
+    // OpenAI's cheaper tier often has no capacity, which says nothing about the other tiers.
+    self.call.allowsRetries = body.member("service_tier")?.isString("flex") != true
+    guard providers.hasSeveralRoutes else { return }
+    self.call.affinity = await CPUOffload.run(byteCount: body.byteCount) {
+      Affinity(request: body, headers: clientHeaders, caller: account)
+    }
+  }
+
+  /// Returns once a provider has sent a response head that ends the failover.
+  ///
+  /// - Throws: Status 400 if the request cannot be translated for any provider of its model, and
+  ///   what ``ProviderPool/send(_:to:exchange:)`` throws.
+  package func send(_ request: GenerationRequest) async throws -> ProviderReply {
+    try await providers.send(call) { sender in
+      let quirks = sender.provider.learned.quirks(for: sender.model, account: account)
+      let prepared = try await prepare(request, model: sender.model, quirks)
+      let reply = try await send(prepared, with: sender)
+      guard reply.errorBody != nil else { return reply }
+      return try await adapt(request, sentAs: prepared, refusal: reply, with: sender)
+    }
+  }
+
+  /// Repairs and repeats a request for as long as the provider's errors show how.
+  private func adapt(
+    _ request: GenerationRequest, sentAs first: PreparedRequest, refusal: ProviderReply,
+    with sender: ProviderSender
+  ) async throws -> ProviderReply {
+    var prepared = first
+    var reply = refusal
+    for _ in 0..<Self.maximumAdaptations {
+      guard let body = reply.errorBody else { break }
+      let error = APIError(providerStatus: reply.response.status, body: body)
+      guard
+        let adapted = prepared.quirks.adapted(
+          to: error, request: prepared.body.root, api: prepared.api,
+          isTranslated: prepared.translation != nil || receivesTranslations)
+      else { break }
+      // If the repair is only a guess and cannot be made, the provider's own error says more.
+      let next =
+        adapted.lasting == prepared.quirks.lasting
+        ? try? await prepare(request, model: sender.model, adapted)
+        : try await prepare(request, model: sender.model, adapted)
+      guard let next, next.api != prepared.api || next.body.bytes != prepared.body.bytes else {
+        break
+      }
+      prepared = next
+      reply = try await send(prepared, with: sender)
+    }
+    if prepared.quirks != first.quirks, reply.response.status < 300 {
+      sender.provider.learned.remember(prepared.quirks, for: sender.model, account: account)
+      sender.provider.monitor.recordAdaptations(
+        prepared.quirks.adaptations(since: first.quirks), model: sender.model)
+    }
+    return reply
+  }
+
+  private func prepare(
+    _ request: GenerationRequest, model: String?, _ quirks: ProviderQuirks
+  ) async throws(APIError) -> PreparedRequest {
+    let api = quirks.api(for: request.api, request: request.root)
+    // A translation to Messages also parses the arguments of tool calls, which are inside strings.
+    let size = max(
+      request.root.byteCount * (api == .messages && request.api != api ? 4 : 1),
+      request.root.document.valueCount * CPUOffload.bytesPerValue)
+    return try await CPUOffload.run(byteCount: size) { () throws(APIError) in
+      try PreparedRequest(
+        request, for: api, quirks: quirks, model: model, clientModel: call.model,
+        isTranslated: receivesTranslations)
+    }
+  }
+
+  /// Sends the request, and reads the body of a response that may be a refusal.
+  private func send(
+    _ request: PreparedRequest, with sender: ProviderSender
+  ) async throws -> ProviderReply {
+    var call = call
+    var headers = headers
+    call.path = request.api.path
+    if request.translation != nil {
+      call.query = nil
+    } else if request.api == .messages {
+      headers.add(contentsOf: ForwardedHeaders.anthropicOptions(in: clientHeaders))
+    }
+    let response = try await sender.response(
+      to: call, headers: headers, body: .bytes([ByteBuffer(bytes: request.body.bytes)]),
+      parsedBody: request.body.root)
+    var errorBody: ByteBuffer?
+    if Self.refusalStatuses.contains(response.status) {
+      // The status alone still tells the client what happened.
+      errorBody = (try? await response.collect(upTo: Self.maximumErrorBytes)) ?? ByteBuffer()
+    }
+    return ProviderReply(
+      response, from: sender.provider, to: call, request: request, errorBody: errorBody)
+  }
+}

@@ -1,0 +1,28 @@
+package import LLMProtocols
+package import NIOHTTP1
+
+/// A request to a provider, without its headers and body.
+package struct ProviderCall: Sendable {
+  package var method: HTTPMethod
+  package let endpoint: Endpoint
+  /// The path after `/v1/`.
+  package var path: String
+  package var query: String?
+  /// The client's name for the model.
+  package var model: String?
+  /// Whether to retry after a delay when all providers have failed. Failover happens either way.
+  package var allowsRetries = true
+  var affinity = Affinity()
+
+  /// Whether the call creates or refers to something that only one provider and API key can see.
+  var usesStoredState: Bool { affinity.usesStoredState || (endpoint == .other && model == nil) }
+  /// `nil` unless the request's trace is exported.
+  package var span: GenAISpan?
+
+  package init(method: HTTPMethod, path: String, query: String? = nil) {
+    self.method = method
+    self.path = path
+    self.query = query
+    endpoint = Endpoint(path: path)
+  }
+}

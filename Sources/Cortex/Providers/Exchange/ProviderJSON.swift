@@ -1,0 +1,30 @@
+package import JSON
+package import LLMProtocols
+
+/// Parses and edits the JSON body of a buffered provider response.
+package enum ProviderJSON {
+  private static let limits = JSONDocument.Limits(bytes: 64 << 20, depth: 512, values: 1 << 22)
+
+  /// Parsing also detects truncation, which HTTP cannot if the response has no declared length.
+  ///
+  /// - Returns: `nil` if the document exceeds the parser's limits.
+  /// - Throws: Status 502 if it is not valid JSON.
+  package static func parse(_ bytes: [UInt8]) throws(APIError) -> JSONNode? {
+    do {
+      return try JSONDocument(parsing: bytes, limits: limits).root
+    } catch {
+      switch error.kind {
+      case .tooDeep, .tooManyValues, .tooLong: return nil
+      default: throw .badGateway("The provider's response is truncated or not JSON.")
+      }
+    }
+  }
+
+  /// Returns the document with its `model` replaced, or `nil` if it has no such field.
+  package static func replacingModel(in root: JSONNode?, with model: String) -> [UInt8]? {
+    guard let root, root.isObject, root.member("model") != nil else { return nil }
+    var edits = JSONObjectEdits(root)
+    edits.set("model", to: model)
+    return try? edits.applied()
+  }
+}

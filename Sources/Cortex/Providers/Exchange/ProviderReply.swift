@@ -1,0 +1,81 @@
+package import HTTPClient
+import JSON
+package import LLMProtocols
+package import NIOCore
+
+/// A response whose head has arrived, and the provider that sends it.
+package final class ProviderReply: Sendable {
+  package let provider: Provider
+  package let response: HTTPUpstreamResponse
+  /// The client's name for the model, if the provider uses a different one.
+  package let modelAlias: String?
+  package let span: GenAISpan?
+  /// Set if the request was translated, and so the response must be too.
+  package let translation: Translation?
+  /// The fields of the request that translation or a repair left out.
+  package let ignoredFields: [String]
+  /// The `service_tier` that was sent, which a translation or a repair may have removed.
+  package let serviceTier: String?
+  /// The body of an error response, if it has already been read.
+  package let errorBody: ByteBuffer?
+  /// Whether the events of a forwarded Responses stream may lack required fields.
+  package let repairsResponsesEvents: Bool
+
+  init(
+    _ response: HTTPUpstreamResponse, from provider: Provider, to call: ProviderCall,
+    request: PreparedRequest? = nil, errorBody: ByteBuffer? = nil
+  ) {
+    self.provider = provider
+    self.response = response
+    self.errorBody = errorBody
+    modelAlias = provider.upstreamName(of: call.model) == call.model ? nil : call.model
+    span = call.span
+    translation = request?.translation
+    ignoredFields = request?.ignoredFields ?? []
+    serviceTier = request?.body.root.member("service_tier")?.string
+    repairsResponsesEvents = request?.quirks.repairsResponsesEvents ?? false
+  }
+
+  package var contentLength: Int? { response.header("content-length").flatMap { Int($0) } }
+
+  /// Whether this is a successful response with server-sent events.
+  package var isEventStream: Bool {
+    (200..<300).contains(response.status) && contentType.hasPrefix("text/event-stream")
+  }
+
+  /// Whether the body is a single JSON value, which excludes types such as `application/jsonl`.
+  package var isJSON: Bool {
+    let type = contentType.prefix { $0 != ";" && $0 != " " }
+    return type == "application/json" || type == "text/json" || type.hasSuffix("+json")
+  }
+
+  private var contentType: String { response.header("content-type")?.lowercased() ?? "" }
+}
+
+extension APIError {
+  package static let providerUnreachable = badGateway("The provider cannot be reached.")
+  package static let providerTimedOut = gatewayTimeout("The provider did not respond in time.")
+
+  /// Describes a transport failure to the client, without host names.
+  package init(_ error: HTTPUpstreamError) {
+    self =
+      switch error.kind {
+      case .notConnected, .configuration: .providerUnreachable
+      case .closed, .evicted: .badGateway("The provider closed the connection without a response.")
+      case .malformed: .badGateway("The provider's response is malformed.")
+      case .timedOut: .providerTimedOut
+      case .busy: .unavailable("Too many requests are waiting for the provider.")
+      case .shutDown: .stopping
+      case .sourceFailed, .cancelled: .internal()
+      }
+  }
+
+  /// Converts a provider's error response. A 401 becomes a 502, because the rejected API key is the
+  /// gateway's and the client cannot fix it.
+  package init(providerStatus status: Int, body: ByteBuffer) {
+    self =
+      status == 401
+      ? .badGateway("The provider rejected the gateway's API key.")
+      : .upstream(status: status, body: Array(body.readableBytesView))
+  }
+}

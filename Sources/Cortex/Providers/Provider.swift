@@ -1,0 +1,190 @@
+import Core
+import HTTPClient
+package import LLMProtocols
+import Logging
+import NIOCore
+import NIOHTTP1
+import ServiceKit
+import WebSocket
+
+/// One upstream LLM provider and its connection pool.
+package final class Provider: Sendable {
+  package let configuration: ProviderConfiguration
+  /// The configured profile, or else the detected one.
+  package let profile: ProviderProfile
+  package let learned: LearnedQuirks
+  let upstream: HTTPUpstream
+  let monitor: ProviderMonitor
+  /// The contents of the CA file, to detect a change.
+  private let authorities: [UInt8]?
+  /// The path of the base URL, without a trailing slash.
+  private let basePath: String
+
+  package var name: String { configuration.name }
+  var origin: HTTPOrigin { upstream.configuration.origin }
+
+  /// Its connections and learned quirks are taken from `previous`, as far as they still apply.
+  ///
+  /// - Throws: If the base URL or the CA file is invalid.
+  init(
+    _ configuration: ProviderConfiguration, replacing previous: Provider? = nil,
+    proxies: ProxyRules? = nil, eventLoopGroup: any EventLoopGroup, logger: Logger
+  ) throws(FatalError) {
+    guard let (origin, path) = HTTPOrigin.parse(configuration.baseURL) else {
+      throw FatalError(
+        "\(configuration.name): \(configuration.baseURL) is not a base URL: "
+          + "use http://host:port/path or https://…")
+    }
+    self.configuration = configuration
+    basePath = path
+    monitor = previous?.monitor ?? ProviderMonitor(provider: configuration.name, logger: logger)
+    profile =
+      configuration.profile
+      ?? (configuration.style == .azure ? ProviderProfile(named: "azure") : nil)
+      ?? .detect(host: origin.host, port: origin.port)
+    var quirks = profile.quirks
+    if let apis = configuration.apis { quirks.useOnly(apis) }
+    let previous = previous?.configuration.baseURL == configuration.baseURL ? previous : nil
+    if let previous, previous.profile == profile, previous.configuration.apis == configuration.apis,
+      previous.configuration.modelNames == configuration.modelNames
+    {
+      learned = previous.learned
+    } else {
+      learned = LearnedQuirks(base: quirks)
+    }
+    authorities = configuration.caFile.flatMap { try? SmallFile.read($0, limit: 16 << 20) }
+    if let previous, previous.configuration.caFile == configuration.caFile,
+      previous.authorities == authorities
+    {
+      upstream = previous.upstream
+      return
+    }
+    var settings = HTTPUpstreamConfiguration(
+      origin: origin, caFile: configuration.caFile)
+    settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
+    // Responses take minutes, and each one occupies a connection.
+    settings.maximumConnections = 4096
+    settings.maximumWaiting = 4096
+    settings.responseTimeout = configuration.responseTimeout
+    settings.bodyIdleTimeout = configuration.idleTimeout
+    // Some compatible servers use HTTP/1.0. Truncation is detected from the content instead.
+    settings.allowsCloseDelimitedBodies = true
+    do throws(HTTPUpstreamError) {
+      upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
+    } catch {
+      throw FatalError("\(configuration.name): \(error)")
+    }
+  }
+
+  /// Returns the HTTP request for a call, with the API key.
+  func request(
+    for call: ProviderCall, key: Secret?, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body
+  ) -> HTTPUpstreamRequest {
+    var headers = headers
+    let isMessages =
+      call.path == "messages" || call.path.hasPrefix("messages/")
+      || headers.contains(name: "anthropic-version") || configuration.apis == [.messages]
+    authorize(&headers, key: key, isMessages: isMessages)
+    return HTTPUpstreamRequest(call.method, target(of: call), headers: headers, body: body)
+  }
+
+  /// Adds the gateway's API key for this provider.
+  ///
+  /// Servers that imitate the Messages API differ in which header they read, so they get both.
+  private func authorize(_ headers: inout HTTPHeaders, key: Secret?, isMessages: Bool = false) {
+    let isAnthropic = profile.name == "anthropic"
+    if isAnthropic || isMessages, !headers.contains(name: "anthropic-version") {
+      headers.add(name: "anthropic-version", value: Self.anthropicVersion)
+    }
+    guard let key else { return }
+    if isAnthropic || isMessages { headers.replaceOrAdd(name: "x-api-key", value: key.reveal) }
+    if isAnthropic { return }
+    switch configuration.style {
+    case .openai: headers.replaceOrAdd(name: "Authorization", value: "Bearer \(key.reveal)")
+    case .azure: headers.replaceOrAdd(name: "api-key", value: key.reveal)
+    }
+  }
+
+  /// Maps a client's name for a model to this provider's.
+  package func upstreamName(of model: String?) -> String? {
+    model.map { configuration.modelNames[$0] ?? $0 }
+  }
+
+  /// Returns the path and query to request.
+  func target(of call: ProviderCall) -> String {
+    guard configuration.style == .azure else {
+      let path = "\(basePath)/\(call.path)"
+      return call.query.map { "\(path)?\($0)" } ?? path
+    }
+    let version = configuration.apiVersion ?? Self.azureVersion
+    // Dated versions have Responses only from 2025-03-01-preview on. The v1 API needs no version
+    // (https://learn.microsoft.com/azure/ai-foundry/openai/api-version-lifecycle).
+    if call.path.hasPrefix("responses"), !("2025-03"..<"3").contains(version) {
+      return "\(basePath)/openai/v1/\(call.path)" + (call.query.map { "?\($0)" } ?? "")
+    }
+    let query = (call.query.map { "\($0)&" } ?? "") + "api-version=\(version)"
+    guard Self.deploymentPaths.contains(call.path), let model = upstreamName(of: call.model) else {
+      return "\(basePath)/openai/\(call.path)?\(query)"
+    }
+    let deployment = PercentEncoding.encode(model)
+    return "\(basePath)/openai/deployments/\(deployment)/\(call.path)?\(query)"
+  }
+
+  /// The endpoints where Azure expects the model in the path instead of the body
+  /// (https://learn.microsoft.com/azure/ai-foundry/openai/reference).
+  private static let deploymentPaths: Set<String> = [
+    "completions", "chat/completions", "embeddings", "audio/transcriptions", "audio/translations",
+    "audio/speech", "images/generations", "images/edits",
+  ]
+
+  private static let azureVersion = "2024-10-21"
+  package static let anthropicVersion = "2023-06-01"
+
+  private static let handshakeTimeout = Duration.seconds(15)
+  /// Large enough for a complete JSON error body.
+  private static let maximumErrorBytes = 64 << 10
+
+  /// Completes the WebSocket handshake of a realtime session.
+  ///
+  /// - Parameters:
+  ///   - key: The API key.
+  ///   - subprotocols: The subprotocols to offer.
+  ///   - headers: The client's headers, already filtered for providers.
+  func openRealtime(
+    _ query: RealtimeQuery, key: Secret?, subprotocols: [String], headers: HTTPHeaders,
+    on eventLoop: any EventLoop
+  ) async throws(WebSocketError) -> WebSocketChannel {
+    var settings = WebSocketConfiguration()
+    for (name, value) in headers where !Self.isHandshakeHeader(name) {
+      settings.headers.add(name: name, value: value)
+    }
+    authorize(&settings.headers, key: key)
+    settings.subprotocols = subprotocols
+    settings.tls = upstream.tls
+    settings.proxy = upstream.configuration.proxy
+    settings.connectTimeout = min(Self.handshakeTimeout, configuration.responseTimeout)
+    settings.maximumErrorBodyBytes = Self.maximumErrorBytes
+    let url = WebSocketURL(
+      usesTLS: origin.usesTLS, host: origin.host, port: origin.port, target: target(of: query))
+    return try await WebSocketChannel.open(to: url, configuration: settings, on: eventLoop)
+  }
+
+  private static func isHandshakeHeader(_ name: String) -> Bool {
+    let name = name.lowercased()
+    return name.hasPrefix("sec-websocket-") || name == "content-type"
+  }
+
+  /// Returns the path and query of a realtime session.
+  private func target(of query: RealtimeQuery) -> String {
+    let model = upstreamName(of: query.model)
+    switch configuration.style {
+    case .openai:
+      let text = query.text(model: model)
+      return "\(basePath)/realtime" + (text.isEmpty ? "" : "?\(text)")
+    case .azure:
+      let version = configuration.apiVersion ?? Self.azureVersion
+      return "\(basePath)/openai/realtime?"
+        + query.azureText(deployment: model, version: version)
+    }
+  }
+}

@@ -1,0 +1,74 @@
+package import HTTPClient
+package import Logging
+package import NIOCore
+package import ServiceKit
+import Synchronization
+
+/// The configured providers. A request keeps those that it began with when they are replaced.
+package final class ProviderSet: Sendable {
+  private struct State {
+    var providers: [Provider] = []
+    /// The connection pools of removed providers, which may still have requests in flight.
+    var removed: [HTTPUpstream] = []
+    /// Removed pools that get no more requests, but may still be receiving responses.
+    var draining: [HTTPUpstream] = []
+  }
+
+  private let proxies: ProxyRules?
+  private let eventLoopGroup: any EventLoopGroup
+  private let logger: Logger
+  private let state = Mutex(State())
+
+  /// - Throws: If a base URL or a CA file is invalid.
+  package init(
+    _ configurations: [ProviderConfiguration], proxies: ProxyRules?,
+    eventLoopGroup: any EventLoopGroup, logger: Logger
+  ) throws(FatalError) {
+    self.proxies = proxies
+    self.eventLoopGroup = eventLoopGroup
+    self.logger = logger
+    try replace(with: configurations)
+  }
+
+  /// In configured order.
+  var all: [Provider] { state.withLock { $0.providers } }
+
+  /// Replaces all providers, or none if it throws. Calls must not overlap.
+  func replace(with configurations: [ProviderConfiguration]) throws(FatalError) {
+    let previous = all
+    let providers = try configurations.map { settings throws(FatalError) in
+      try Provider(
+        settings, replacing: previous.first { $0.name == settings.name }, proxies: proxies,
+        eventLoopGroup: eventLoopGroup, logger: logger)
+    }
+    let removed = previous.map(\.upstream).filter { old in
+      !providers.contains { $0.upstream === old }
+    }
+    state.withLock {
+      $0.providers = providers
+      $0.removed += removed
+    }
+  }
+
+  /// Closes the connections of removed providers that no request can use any more.
+  func closeRemoved() async {
+    let draining = state.withLock { state in
+      // A request that can still send holds a `Provider`, and so a reference to its pool.
+      for index in state.removed.indices.reversed()
+      where isKnownUniquelyReferenced(&state.removed[index]) {
+        state.removed[index].shutDown()
+        state.draining.append(state.removed.remove(at: index))
+      }
+      return state.draining
+    }
+    for upstream in draining where await upstream.connectionCount() == 0 {
+      state.withLock { $0.draining.removeAll { $0 === upstream } }
+    }
+  }
+
+  /// Fails all current and future requests.
+  func abort() {
+    let upstreams = state.withLock { $0.providers.map(\.upstream) + $0.removed + $0.draining }
+    for upstream in upstreams { upstream.abort() }
+  }
+}

@@ -1,0 +1,104 @@
+import HTTPClient
+package import LLMProtocols
+package import Providers
+
+/// Relays a provider's events through a translator, each as soon as it arrives.
+///
+/// While the client keeps up, events go from the provider's socket to the client's within one turn
+/// of the event loop. The task wakes only for backpressure and at the end.
+package final class EventRelay: EventSource {
+  private var reader: EventReader
+  private var translator: any EventTranslator
+  private let promptTokens: Int
+  /// Translated events that the sink has yet to take.
+  private var ready: [ServerSentEvent] = []
+  /// The events that end the response. They wait until the usage is charged.
+  private var last: [ServerSentEvent] = []
+  private var failure: ErrorObject?
+
+  /// - Parameters:
+  ///   - reply: A response with server-sent events.
+  ///   - endpoint: The client's endpoint.
+  ///   - includesUsage: Whether a client of Chat Completions has asked for the usage.
+  ///   - promptTokens: The estimate to use if the provider reports no usage.
+  package init(_ reply: ProviderReply, endpoint: Endpoint, includesUsage: Bool, promptTokens: Int) {
+    reader = EventReader(reply)
+    self.promptTokens = promptTokens
+    if let translation = reply.translation {
+      translator = translation.makeStreamTranslator()
+      return
+    }
+    let model = reply.modelAlias
+    translator =
+      switch endpoint {
+      case .chat: ChatEventForwarder(hidesUsage: !includesUsage, model: model)
+      case .responses: ResponsesEventForwarder(model: model, repairs: reply.repairsResponsesEvents)
+      case .messages: MessagesEventForwarder(model: model)
+      default: PassthroughEventForwarder(for: endpoint)
+      }
+  }
+
+  package var usage: UsageMeter.Reading { translator.usage(promptTokens: promptTokens) }
+
+  package func run(
+    to sink: inout some EventSink, willFinish: (UsageMeter.Reading) async -> Void
+  ) async throws -> APIError? {
+    do {
+      var hasMore = true
+      var hasEnded = false
+      while hasMore, !hasEnded {
+        hasMore = try await reader.read { events in
+          hasEnded = translate(events)
+          guard try ready.isEmpty || sink.trySend(ready) else { return false }
+          ready.removeAll(keepingCapacity: true)
+          return !hasEnded
+        }
+        if !ready.isEmpty { try await sink.send(exchange(&ready, with: [])) }
+      }
+    } catch let error as APIError {
+      failure = error.error
+    }
+    let reported = try conclude(isUnsent: sink.isUnsent)
+    await willFinish(usage)
+    if !last.isEmpty {
+      if reported == nil { try await sink.send(last) } else { try await sink.send(failure: last) }
+    }
+    return reported
+  }
+
+  /// Translates events up to the final or a malformed one, and returns whether there was one.
+  private func translate(_ events: [ServerSentEvent]) -> Bool {
+    for event in events {
+      let count = ready.count
+      guard translator.translate(event, into: &ready) else {
+        failure = .malformedStream
+        return true
+      }
+      guard translator.isFinished else { continue }
+      last = Array(ready[count...])
+      ready.removeLast(last.count)
+      return true
+    }
+    return false
+  }
+
+  /// Completes `last`, and returns the failure that it reports.
+  ///
+  /// - Throws: The failure, if it can still become the HTTP status.
+  private func conclude(isUnsent: Bool) throws(APIError) -> APIError? {
+    if translator.isFinished {
+      reader.response.finish()
+    } else if failure == nil, !translator.finish(into: &last) {
+      failure = .truncatedStream
+    }
+    if let failure {
+      if last.isEmpty, isUnsent { throw APIError(failure) }
+      translator.fail(failure, into: &last)
+      return APIError(failure)
+    }
+    // Use fixed texts instead of the provider's, because they end up in logs and metric labels.
+    return translator.failure.map {
+      APIError($0.isClientError ? .providerRejectedRequest : .providerError)
+    }
+  }
+}

@@ -1,0 +1,43 @@
+import JSON
+import LLMProtocols
+import Providers
+
+/// Converts a provider's events into the client's, and counts their tokens.
+protocol EventTranslator: Sendable {
+  /// Whether the stream's final event has been produced.
+  var isFinished: Bool { get }
+
+  /// The error event from the provider that was passed on to the client, if any.
+  var failure: ErrorObject? { get }
+
+  /// Appends any number of client events for one provider event.
+  ///
+  /// - Returns: `false` if the event is malformed.
+  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool
+
+  /// Handles the end of the provider's body.
+  ///
+  /// - Returns: Whether the response is complete. If not, the caller calls `fail(_:into:)`.
+  mutating func finish(into output: inout [ServerSentEvent]) -> Bool
+
+  /// Appends the error event that ends the stream, unless it has already ended.
+  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent])
+
+  /// The usage so far, as the provider reported it or else estimated.
+  func usage(promptTokens: Int) -> UsageMeter.Reading
+}
+
+extension StreamTranslator: EventTranslator {
+  func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
+}
+
+extension JSONNode {
+  /// Returns this event with another model name in its member `parent`, or `nil` to keep it.
+  func replacingModel(in parent: String, with model: String?) -> [UInt8]? {
+    guard let model, let inner = ProviderJSON.replacingModel(in: member(parent), with: model)
+    else { return nil }
+    var edits = JSONObjectEdits(self)
+    edits.set(parent, to: inner)
+    return try? edits.applied()
+  }
+}

@@ -1,0 +1,50 @@
+import JSON
+import LLMProtocols
+
+/// Forwards the events of `/v1/responses`, restoring the model name.
+struct ResponsesEventForwarder: EventTranslator {
+  private let model: String?
+  private var repair: ResponsesStreamRepair?
+  private(set) var failure: ErrorObject?
+  private var meter = UsageMeter()
+  private var lastSequenceNumber = -1
+  private(set) var isFinished = false
+
+  /// - Parameter repairs: Whether to add required fields that the provider omits.
+  init(model: String? = nil, repairs: Bool = false) {
+    self.model = model
+    repair = repairs ? ResponsesStreamRepair() : nil
+  }
+
+  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
+    guard !isFinished else { return true }
+    var data = (repair?.repair(event) ?? event).data
+    // Some servers end these streams like chat completions.
+    if data.starts(with: "[DONE]".utf8) {
+      isFinished = true
+    } else {
+      guard let parsed = try? ResponsesEvent(parsing: data) else { return false }
+      meter.observe(parsed)
+      lastSequenceNumber = parsed.sequenceNumber ?? lastSequenceNumber + 1
+      isFinished = parsed.isLast
+      failure = parsed.error
+      data = parsed.root.replacingModel(in: "response", with: model) ?? data
+      if parsed.root.isArray, let failure { data = failure.encoded }
+    }
+    output.append(ServerSentEvent(name: event.name, data: data))
+    return true
+  }
+
+  mutating func finish(into output: inout [ServerSentEvent]) -> Bool { isFinished }
+
+  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
+    guard !isFinished else { return }
+    isFinished = true
+    output.append(
+      ServerSentEvent(
+        name: "error",
+        data: ResponsesEvent.encodeError(error, sequenceNumber: lastSequenceNumber + 1)))
+  }
+
+  func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
+}

@@ -1,0 +1,39 @@
+package import LLMProtocols
+
+/// The ways in which a provider's stream can fail.
+extension ErrorObject {
+  /// The provider sent something that is not a valid event.
+  package static let malformedStream = ErrorObject(
+    "The provider sent a malformed event.", type: "server_error",
+    code: "upstream_error")
+
+  /// The body ended before the final event.
+  package static let truncatedStream = ErrorObject(
+    "The provider's response was truncated.", type: "server_error", code: "upstream_error")
+
+  /// The provider sent an error event.
+  static let providerError = ErrorObject(
+    "The provider reported an error.", type: "server_error", code: "upstream_error")
+
+  /// The provider sent an error event that blames the request.
+  static let providerRejectedRequest = ErrorObject(
+    "The provider refused the request.", type: "invalid_request_error")
+
+  /// The idle timeout expired.
+  static let stalledStream = ErrorObject(
+    "The provider's response stalled.", type: "server_error",
+    code: "upstream_timeout")
+}
+
+extension APIError {
+  /// Wraps a stream failure with the HTTP status that applies if nothing was sent yet.
+  package init(_ failure: ErrorObject) {
+    let status =
+      switch failure.code {
+      case APIError.stopping.error.code: APIError.stopping.status
+      case ErrorObject.stalledStream.code: 504
+      default: failure.isClientError ? 400 : 502
+      }
+    self.init(status: status, failure)
+  }
+}

@@ -1,0 +1,99 @@
+import LLMProtocols
+import ServiceKit
+import Testing
+
+@testable import Accounting
+
+extension PriceTable {
+  init(entries: String) throws { try self.init(parsing: Array(#"{"prices":[\#(entries)]}"#.utf8)) }
+}
+
+@Suite struct PriceTests {
+  private func rates(_ fields: String) throws -> Rates {
+    let table = try PriceTable(entries: #"{"model":"m",\#(fields)}"#)
+    return try #require(table.entry(for: ["m"], at: "a")).standard
+  }
+
+  @Test(arguments: [
+    ("0", "0"), ("2.50", "2.5"), ("1e-05", "0.00001"), ("1.5E+3", "1500"), ("1000000", "1000000"),
+    ("0.000000001", "0.000000001"), ("0.1000000000", "0.1"),
+  ])
+  func amountsAreExact(text: String, canonical: String) {
+    #expect(Money(parsing: text)?.description == canonical)
+  }
+
+  @Test(arguments: [
+    "", "-1", "+1", ".5", "1.", "1.2.3", "1e", "1e1e1", "0.0000000001", "1000000.1", "1e127",
+    "1e999",
+    "9223372036854775807", "nan", "$5", "５",
+  ])
+  func otherAmountsAreRejected(text: String) { #expect(Money(parsing: text) == nil) }
+
+  @Test func eachKindOfTokenHasItsPrice() throws {
+    var usage = TokenUsage(input: 6_000_000, output: 3_000_000)
+    (usage.cachedInput, usage.cacheWrite, usage.oneHourCacheWrite) = (
+      2_000_000, 2_000_000, 1_000_000
+    )
+    (usage.audioInput, usage.reasoning, usage.audioOutput) = (1_000_000, 1_000_000, 1_000_000)
+    let all = try rates(
+      """
+      "input":100,"cached_input":10,"cache_write":1,"cache_write_1h":0.1,"audio_input":0.01,
+      "output":0.001,"reasoning":0.0001,"audio_output":0.00001
+      """)
+    #expect(all.cost(of: usage).description == "121.11111")
+    #expect(try rates(#""input":100,"output":1"#).cost(of: usage).description == "603")
+  }
+
+  @Test func inconsistentAndHugeUsageIsBounded() throws {
+    var usage = TokenUsage(input: 1_000_000)
+    (usage.cachedInput, usage.cacheWrite, usage.reasoning) = (1 << 40, 1 << 40, 1 << 40)
+    #expect(try rates(#""input":2,"output":8"#).cost(of: usage).description == "2")
+    (usage.input, usage.output, usage.total) = (.max, .max, .max)
+    #expect(try rates(#""input":1e6,"output":1e6"#).cost(of: usage).description == "1000")
+    #expect(try rates(#""input":1e-9,"output":0"#).cost(of: TokenUsage(input: 1)).billionths == 1)
+  }
+
+  @Test(arguments: [
+    (["gpt-4.1"], "a", "gpt-4.1"), (["gpt-4.1-mini"], "a", "gpt-4*"), (["gpt-5"], "a", "gpt-*"),
+    (["o3"], "a", "*"), ([], "a", "*"), (["gpt-4.1"], "b", "g*"), (["o3"], "b", "*"),
+    (["gpt-5", "gpt-4.1"], "a", "gpt-*"), (["deployment", "gpt-4.1"], "a", "gpt-4.1"),
+  ])
+  func theMostSpecificEntryApplies(names: [String], upstream: String, pattern: String) throws {
+    let entries = [#""*""#, #""gpt-*""#, #""gpt-4.1""#, #""gpt-4*""#, #""g*","upstream":"b""#]
+    let table = try PriceTable(
+      entries: entries.map { #"{"model":\#($0),"input":1,"output":1}"# }.joined(separator: ","))
+    #expect(table.entry(for: names, at: upstream)?.model.text == pattern)
+  }
+
+  @Test func eachRoundOfAnAgentHasThePriceOfItsUpstream() throws {
+    let table = try PriceTable(
+      entries: """
+        {"model":"m","upstream":"a","input":1,"output":0},
+        {"model":"m","upstream":"b","input":10,"output":0}
+        """)
+    let quote = Quote(table, model: "m", upstreams: [("a", "m"), ("b", "m"), ("c", "m")])
+    var record = UsageRecord(endpoint: .chat, model: "m", user: "u", start: .zero, promptTokens: 0)
+    let total = TokenUsage(input: 4_000_000)
+    #expect(quote.cost(of: total, record)?.description == "40")
+    for (round, name) in ["a", "b", "a", "a"].enumerated() {
+      record.beginRound(at: name, after: TokenUsage(input: round * 1_000_000))
+    }
+    #expect(quote.cost(of: total, record)?.description == "13")
+    record.beginRound(at: "c", after: total)
+    #expect(quote.cost(of: total, record) == nil)
+  }
+
+  @Test(arguments: [
+    (#"{"model":"m","input":1}"#, #"entry 1: "output" is missing"#),
+    (#"{"model":"m","input":"1","output":1}"#, #"entry 1: "input" must be a number"#),
+    (#"{"model":"*m","input":1,"output":1}"#, #"entry 1: "model" must be a name"#),
+    (#"{"model":"m","input":1,"input":1}"#, #"entry 1: "input" appears twice"#),
+    (#"{"model":"m","cached":1}"#, #"entry 1: "cached" is unknown; allowed: model,"#),
+    (#"{"model":"m","service_tiers":{"flex":1}}"#, #"entry 1: service tier "flex": it must be"#),
+    (#"{"model":"m","input":1,"output":1},{"model":"m","input":2,"output":2}"#, "entry 2: an earl"),
+  ])
+  func errorsNameTheEntryAndField(entries: String, message: String) {
+    let error = #expect(throws: ConfigurationError.self) { try PriceTable(entries: entries) }
+    #expect(error?.description.hasPrefix(message) == true)
+  }
+}

@@ -1,0 +1,91 @@
+import ArgumentParser
+import LLMProtocols
+import Logging
+import Redis
+import ServiceKit
+import TestSupport
+import Testing
+
+@testable import Accounting
+
+@Suite(.sharedServers) struct SpendLimiterTests {
+  /// 2028-02-28T00:00:00Z, in a leap year.
+  private static let start: Int64 = 1_835_308_800
+  private let clock = ManualTime(.seconds(1_000_000), unixSeconds: Int(Self.start))
+  private let record = UsageRecord(
+    endpoint: .chat, model: "m", user: "anonymous", start: .zero, promptTokens: 0)
+
+  /// A budget of 10, at a price of 1 per token.
+  private func limiter(per period: Period.Length) throws -> SpendLimiter {
+    let options = try UserOptions.parse(
+      ["--prices", "unread", "--budget", "10", "--budget-period", period.rawValue], environment: [:]
+    )
+    let table = try PriceTable(entries: #"{"model":"m","input":1e6,"output":1e6}"#)
+    return SpendLimiter(
+      options, holdFor: .seconds(900), prices: { table }, upstreams: { [("a", $0)] },
+      store: MemoryTokenBudgetStore(time: clock), time: clock, logger: .silent)
+  }
+
+  private func admit(_ limiter: SpendLimiter, _ tokens: Int) async throws -> SpendLimiter.Hold {
+    try #require(try await limiter.admit(.anonymous, model: "m", expected: .init(input: tokens)))
+  }
+
+  private func refusal(_ limiter: SpendLimiter) async -> APIError? {
+    await #expect(throws: APIError.self) {
+      try await limiter.admit(.anonymous, model: "m", expected: TokenUsage(input: 1))
+    }
+  }
+
+  @Test(arguments: [(Period.Length.day, 1, "29 Feb"), (.month, 2, "01 Mar")])
+  func budgetResetsWithTheCalendar(period: Period.Length, days: Int, date: String) async throws {
+    let limiter = try limiter(per: period)
+    _ = await limiter.settle(try await admit(limiter, 1), usage: .init(input: 10), record: record)
+    clock.advance(by: .seconds(days * 86_400 - 1))
+    let error = await refusal(limiter)
+    #expect(error?.status == 402)
+    #expect(error?.error.message.hasSuffix("\(date) 2028 00:00:00 GMT.") == true)
+    clock.advance(by: .seconds(1))
+    #expect(try await admit(limiter, 1).availableTokens == 10)
+  }
+
+  @Test func theLastRequestReservesTheRest() async throws {
+    let limiter = try limiter(per: .day)
+    let first = try await admit(limiter, 7)
+    #expect(try await admit(limiter, 7).availableTokens == 3)
+    #expect(await refusal(limiter)?.status == 429)
+    await limiter.release(first)
+    #expect(try await admit(limiter, 1).availableTokens == 7)
+  }
+
+  @Test(arguments: StoreKind.allCases)
+  func ledgerCountsRepeatsOnceAndBoundsModels(kind: StoreKind) async throws {
+    let clients: [StoreKind: RedisClient?] = [
+      .redis6: SharedServers.redis6, .redis7: SharedServers.redis7, .redis8: SharedServers.redis8,
+    ]
+    let memory = MemorySpendLedger()
+    var ledger: any SpendLedger = memory
+    var store: any TokenBudgetStore = MemoryTokenBudgetStore(ledger: memory)
+    if case let client?? = clients[kind] {
+      ledger = RedisSpendLedger(client: client, keyPrefix: "ledger:")
+      store = try await StoreFixture(redis: client, name: "ledger").store
+    }
+    let limit = TokenLimit(tokens: 1_000_000, interval: .seconds(60))
+    for index in 0..<LedgerEntry.maximumModels + 2 {
+      let admission = try await store.admit("u", limit: limit, estimate: 1, holdFor: .seconds(600))
+      var reservation = try #require(admission.reservation)
+      reservation.ledgerEntry = LedgerEntry(
+        account: "user:a", model: "m:\(index)", time: Self.start)
+      reservation.ledgerEntry?.inputTokens = 3
+      for _ in 0..<2 { try await store.settle(reservation, used: 5) }
+    }
+    for name in ["2028-02", "2028-02-28"] {
+      let period = try #require(Period(parsing: name, now: 0))
+      let models = try await ledger.spend(of: "user:a", in: period)
+      #expect(models.count == LedgerEntry.maximumModels + 1)
+      #expect(models["m:0"] == SpendTotals(cost: Money(billionths: 5), requests: 1, inputTokens: 3))
+      #expect(models["other"]?.requests == 2)
+      #expect(try await ledger.accounts(in: period, after: "", limit: 9) == ["user:a"])
+      #expect(try await ledger.accounts(in: period, after: "user:a", limit: 9) == [])
+    }
+  }
+}

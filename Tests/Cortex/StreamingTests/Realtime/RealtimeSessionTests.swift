@@ -1,0 +1,137 @@
+import LLMProtocols
+import NIOCore
+import NIOHTTP1
+import Testing
+import WebSocket
+
+@testable import Providers
+@testable import Streaming
+
+@Suite struct RealtimeSessionTests {
+  @Test func readsTheModelFromTheQuery() throws {
+    let query = try RealtimeQuery("model=gpt%2Drealtime&intent=x&flag")
+    #expect(query.model == "gpt-realtime")
+    #expect(query.text(model: "gpt-realtime") == "model=gpt%2Drealtime&intent=x&flag")
+    #expect(query.text(model: "other one") == "model=other%20one&intent=x&flag")
+    #expect(
+      query.azureText(deployment: "d", version: "v") == "api-version=v&deployment=d&intent=x&flag")
+    let none = try RealtimeQuery(nil)
+    #expect(none.model == nil)
+    #expect(none.text(model: nil) == "")
+  }
+
+  @Test(arguments: [
+    "model=a&model=b", "model=a&%6Dodel=b", "model", "model=", "mod%zz=a", "model=%ff",
+  ])
+  func rejectsAmbiguousQueries(_ query: String) {
+    #expect(throws: APIError.self) { try RealtimeQuery(query) }
+  }
+
+  @Test func clientsOfAzureCannotChooseTheDeployment() throws {
+    let query = try RealtimeQuery("model=a&deployment=b&api-version=c")
+    #expect(query.azureText(deployment: "a", version: "v") == "api-version=v&deployment=a")
+  }
+
+  @Test func keyInASubprotocolOverridesHeaders() {
+    let headers: HTTPHeaders = [
+      "Authorization": "Bearer other", "x-api-key": "third",
+      "Sec-WebSocket-Protocol": "realtime, openai-insecure-api-key.sk-1",
+      "sec-websocket-protocol": "openai-project.p,v1",
+    ]
+    let credentials = RealtimeSubprotocols.credentials(headers)
+    #expect(credentials["authorization"] == ["Bearer sk-1"])
+    #expect(!credentials.contains(name: "x-api-key"))
+    #expect(
+      RealtimeSubprotocols.forwarded(WebSocketUpgradeRequest.subprotocols(headers)) == [
+        "realtime", "v1",
+      ])
+    let plain: HTTPHeaders = ["Authorization": "Bearer a", "Sec-WebSocket-Protocol": "realtime"]
+    #expect(RealtimeSubprotocols.credentials(plain) == plain)
+  }
+
+  // MARK: Usage
+
+  private static let done =
+    #"{"type":"response.done","response":{"usage":{"input_tokens":5,"output_tokens":2,"total_tokens":7}}}"#
+
+  /// Feeds messages to a meter in chunks of `pieces` bytes.
+  private func meter(_ messages: ByteBuffer, pieces: Int) throws -> RealtimeMeter {
+    var meter = RealtimeMeter()
+    var scanner = WebSocketFrameScanner(sentBy: .server, maximumMessageBytes: 1 << 30)
+    var rest = messages
+    var waiting = ByteBuffer()
+    while let part = rest.readSlice(length: min(pieces, rest.readableBytes)), part.readableBytes > 0
+    {
+      waiting.writeImmutableBuffer(part)
+      while let piece = try scanner.next(&waiting) { meter.observe(piece) }
+    }
+    return meter
+  }
+
+  @Test(arguments: [1, 3, 1000])
+  func sumsTheUsageOfAllResponses(_ pieces: Int) throws {
+    var messages = ByteBuffer()
+    messages.writeFrame(.text, Self.done)
+    messages.writeFrame(.text, #"{"type":"response.output_text.delta","delta":"response.done"}"#)
+    messages.writeFrame(.binary, Self.done)
+    messages.writeFrame(.text, "no JSON, response.done")
+    // A fragmented message with a ping in between.
+    messages.writeFrame(.text, String(Self.done.prefix(20)), isFinal: false)
+    messages.writeFrame(.ping, "response.done")
+    messages.writeFrame(.continuation, String(Self.done.dropFirst(20)))
+    var meter = try meter(messages, pieces: pieces)
+    #expect(meter.usage?.input == 10)
+    #expect(meter.usage?.output == 4)
+    #expect(meter.skippedEvents == 0)
+    #expect(meter.takeUnsettledUsage()?.total == 14)
+    #expect(meter.takeUnsettledUsage() == nil)
+    #expect(meter.usage?.total == 14)
+  }
+
+  @Test func estimatesAnUnfinishedResponse() throws {
+    let audio = String(repeating: "A", count: 64_000)
+    var messages = ByteBuffer()
+    messages.writeFrame(.text, #"{"type":"response.output_text.delta","delta":"a"}"#)
+    messages.writeFrame(.text, Self.done)
+    messages.writeFrame(.text, #"{"type":"response.created","response":{}}"#)
+    messages.writeFrame(.text, #"{"type":"response.output_audio_transcript.delta","delta":"a"}"#)
+    messages.writeFrame(.text, #"{"type":"response.output_audio.delta","delta":"\#(audio)"}"#)
+    messages.writeFrame(.text, #"{"type":"conversation.item.added","item":{"id":"i"}}"#)
+    var meter = try meter(messages, pieces: 1000)
+    #expect(meter.takeUnsettledUsage()?.total == 7)
+    let isEstimate = meter.finish()
+    #expect(isEstimate)
+    // One second of audio and one word.
+    #expect(meter.takeUnsettledUsage() == TokenUsage(output: 22))
+    let isMore = meter.finish()
+    #expect(!isMore)
+    #expect(meter.usage?.total == 29)
+  }
+
+  @Test func skipsOversizedMessages() throws {
+    let long = String(repeating: "x", count: RealtimeMeter.maximumMessageBytes)
+    var messages = ByteBuffer()
+    messages.writeFrame(.text, #"{"type":"response.done","x":"\#(long)"}"#)
+    messages.writeFrame(.text, #"{"type":"response.output_audio.delta","delta":"\#(long)"}"#)
+    messages.writeFrame(.text, Self.done)
+    for pieces in [100, 1 << 22] {
+      let meter = try meter(messages, pieces: pieces)
+      #expect(meter.skippedEvents == 1)
+      #expect(meter.usage?.total == 7)
+    }
+  }
+}
+
+extension ByteBuffer {
+  mutating func writeFrame(
+    _ opcode: WebSocketOpcode, _ text: String, isFinal: Bool = true, mask: UInt32? = nil
+  ) {
+    var payload = ByteBuffer(string: text)
+    let key = mask.map { WebSocketMaskKey($0) }
+    WebSocketFrameHeader(
+      isFinal: isFinal, opcode: opcode, maskKey: key, length: payload.readableBytes
+    ).write(to: &self)
+    key?.apply(to: &payload, at: 0)
+    writeImmutableBuffer(payload)
+  }
+}
