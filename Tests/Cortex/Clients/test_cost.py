@@ -126,17 +126,12 @@ class Cost(Case):
         self.chat(gateway, extra_headers={"Cortex-Mode": "true"})
         self.assertEqual(self.spend(gateway)["cost"], 0.000057)
 
-    def test_flex_costs_less_until_the_breaker_opens(self):
+    def test_flex_costs_less(self):
         gateway = self.priced(
-            "--flex-circuit-breaker-failure-threshold", "1",
             prices=[{**PRICE, "service_tiers": {"flex": {"input": 0, "output": 1000}}}])
         self.chat(gateway, service_tier="flex")
         self.assertEqual(self.spend(gateway)["cost"], 0.023)
-        self.provider.enqueue(shapes.error(500))
-        with self.assertRaises(openai.InternalServerError):
-            self.chat(gateway, service_tier="flex")
-        eventually(lambda: gateway.metrics()["cortex_flex_breaker_state"] == 2, "it is open")
-        self.chat(gateway, service_tier="flex")
+        self.chat(gateway, service_tier="auto")
         self.assertEqual(self.spend(gateway)["cost"], 0.272)
 
     def test_a_tier_that_was_not_sent_gives_no_discount(self):

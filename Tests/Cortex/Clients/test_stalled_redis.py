@@ -1,6 +1,5 @@
 """While Redis is connected but unresponsive, only the requests that detect it wait."""
 
-import json
 import os
 import re
 import signal
@@ -12,7 +11,6 @@ from test_errors import PROMPT, CHAT, STREAM
 from testbed import eventually, size
 
 TOKENS = shapes.USAGE["total_tokens"]
-FLEX = json.dumps({**PROMPT, "service_tier": "flex"}).encode()
 USED = ("local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
         "return tonumber(redis.call('HGET', keys[1], 'used'))")
 
@@ -90,14 +88,3 @@ class StalledRedis(Case):
 
         self.assertEqual([event.data for event in eventually(rest, "it is stored")],
                          [event.data for event in events[1:]])
-
-    def test_breaker_falls_back_to_local_state(self):
-        self.stop()
-        for _ in range(8):
-            self.call_api(CHAT, FLEX)
-        self.unpause()
-        # The breaker's script has two keys. With a responsive Redis it runs twice for each call.
-        self.assertLess(len([words for words in self.scripts() if words[1] == '"2"']), 8)
-        eventually(lambda: self.call_api(CHAT, FLEX)
-                   and "breaker store has recovered" in self.limited.text,
-                   "the breaker is shared again")

@@ -231,12 +231,21 @@ class Balancing(UpstreamsCase):
         self.assertEqual(self.call_api(gateway)[0], 200)
         self.assertEqual(len(self.provider.requests), 3)
 
-    def test_no_cooldown_for_the_flex_tier(self):
+    def test_flex_is_forwarded_unchanged_and_not_retried(self):
+        self.provider.script_model("gpt-4.1", BUSY)
+        body = shapes.dump({**PROMPT, "service_tier": "flex"})
+        for _ in range(5):
+            self.assertEqual(self.call_api(self.gateway, body)[0], 503)
+        self.assertEqual([request.body for request in self.provider.requests], [body] * 5)
+
+    def test_flex_fails_over_without_a_cooldown(self):
         gateway = self.both()
         for mode in ("false", "true"):
             self.provider.enqueue(BUSY_FOR_LONG)
             wire = self.wire(gateway).post(CHAT, {**PROMPT, "service_tier": "flex"}, Cortex_Mode=mode)
             self.assertEqual(wire.response()[0], 200)
+        for provider in (self.provider, self.second):
+            self.assertEqual([one.json["service_tier"] for one in provider.requests], ["flex"] * 2)
         self.assertEqual(gateway.metrics()['cortex_provider_cooldowns_total{provider="first"}'], 0)
 
     def test_a_forged_refusal_affects_only_its_user(self):

@@ -21,7 +21,6 @@ metrics:
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
   cortex_budget_refusals_total{reason}: "Requests rejected by a spending limit. `reason` is `spent`, `reserved` (by requests in flight) or `unpriced` (the model has no price)."
   cortex_unlimited_requests_total: "Requests admitted without a budget check while Redis was unavailable."
-  cortex_flex_breaker_state: "The flex circuit breaker: 0 closed, 1 half-open, 2 open."
   cortex_tool_duration_seconds{tool,outcome}: "Duration of agents' tool calls."
   cortex_unattended_streams: "Streams that continue after their client disconnected."
   cortex_buffer_bytes: "Bytes of stream events in memory or waiting to be written to Redis."

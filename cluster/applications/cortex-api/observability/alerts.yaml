@@ -72,20 +72,3 @@ groups:
             Redis is unavailable, so token and spending limits are not enforced. Streams may not be
             resumable. Restore Redis.
           runbook: docs/troubleshooting.md#the-token-budget-store-is-unavailable-limits-are-not-enforced
-
-      - alert: CortexFlexOff
-        # The breaker reopens whenever a flex request fails. Without flex requests the gauge stays
-        # at 1.
-        expr: |
-          max by (namespace) (max_over_time(cortex_flex_breaker_state[10m])) == 2
-          and
-          min by (namespace) (min_over_time(cortex_flex_breaker_state[10m])) > 0
-        for: 1h
-        labels:
-          severity: warning
-        annotations:
-          summary: cortex-api in {{ $labels.namespace }} has not been able to use the flex tier for an hour
-          description: >-
-            The flex tier fails or is too slow, so flex requests use the more expensive fallback tier.
-            Check the provider's status page.
-          runbook: docs/troubleshooting.md#cortexflexoff

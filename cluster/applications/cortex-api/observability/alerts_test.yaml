@@ -3,7 +3,7 @@ rule_files:
   - alerts.yaml
 evaluation_interval: 1m
 tests:
-  - name: an ordinary day, with clients that leave, spent budgets, a provider that stumbles, and flex off for a while
+  - name: an ordinary day, with clients that leave, spent budgets, and a provider that stumbles
     interval: 1m
     input_series:
       - series: cortex_connections{namespace="shop",pod="cortex-1"}
@@ -30,10 +30,6 @@ tests:
         values: 0x60 15x120
       - series: cortex_limited_requests_total{namespace="shop",pod="cortex-1"}
         values: 0+50x180
-      - series: cortex_flex_breaker_state{namespace="shop",pod="cortex-1"}
-        values: 0x60 2x10 1x110
-      - series: cortex_flex_breaker_state{namespace="bank",pod="cortex-1"}
-        values: 0x60 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3 2x3 0x3
     promql_expr_test:
       - expr: count_over_time(ALERTS{alertstate="firing"}[3h])
         eval_time: 3h
@@ -108,16 +104,4 @@ tests:
         eval_time: 25m
         exp_samples:
           - labels: ALERTS{alertname="CortexUncounted",alertstate="firing",namespace="shop",severity="warning"}
-            value: 1
-
-  - name: every attempt at flex fails for more than an hour
-    interval: 1m
-    input_series:
-      - series: cortex_flex_breaker_state{namespace="shop",pod="cortex-1"}
-        values: 0x10 2 2 1 2 1 2 2 1 2 1 2 1 2 2 1 2 1 2 2 1 2x60
-    promql_expr_test:
-      - expr: ALERTS
-        eval_time: 85m
-        exp_samples:
-          - labels: ALERTS{alertname="CortexFlexOff",alertstate="firing",namespace="shop",severity="warning"}
             value: 1

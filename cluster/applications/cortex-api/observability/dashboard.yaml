@@ -56,11 +56,6 @@ rows:
         queries:
           refused: sum(rate(cortex_limited_requests_total{namespace=~"$namespace"}[$__rate_interval]))
           not counted: sum(rate(cortex_unlimited_requests_total{namespace=~"$namespace"}[$__rate_interval]))
-      - title: Flex circuit breaker
-        about: At 0, requests use the flex tier. At 1, one request probes it. At 2, it is not used.
-        unit: short
-        queries:
-          "{{namespace}}": max by (namespace) (cortex_flex_breaker_state{namespace=~"$namespace"})
       - title: Interrupted streams
         about: Interrupted streams by cause. Clients that are still connected receive an error.
         unit: cps
