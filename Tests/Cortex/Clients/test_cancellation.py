@@ -4,8 +4,11 @@ import statistics
 import threading
 import time
 
+import anthropic
+import openai
+
 import shapes
-from servers import Case
+from servers import CLIENT_KEY, Case
 from test_errors import PROMPT, CHAT, OPEN, STREAM
 from testbed import SOAK, TIMEOUT, eventually, size
 
@@ -36,18 +39,17 @@ class Cancellation(Case):
             self.assertLess(statistics.median(taken), MAX_SECONDS)
 
     def test_before_the_first_token_of_a_stream(self):
-        self.disconnect([], STREAM, "waiting", Cortex_Resumable="false")
+        self.disconnect([], STREAM, "waiting")
 
     def test_between_head_and_first_token(self):
-        self.disconnect([shapes.head(kind="text/event-stream")], STREAM, "responding",
-                   Cortex_Resumable="false")
+        self.disconnect([shapes.head(kind="text/event-stream")], STREAM, "responding")
 
     def test_in_the_middle_of_a_stream(self):
         def read(wire):
             wire.head()
             next(wire.events())
 
-        self.disconnect([OPEN], STREAM, "responding", read=read, Cortex_Resumable="false")
+        self.disconnect([OPEN], STREAM, "responding", read=read)
 
     def test_without_a_stream(self):
         self.disconnect([], PROMPT, "waiting")
@@ -59,7 +61,7 @@ class Cancellation(Case):
         self.disconnect([], {"model": "gpt-4.1", "input": "Hi"}, "waiting", "/v1/responses")
         self.provider.reset()
         self.disconnect([OPEN], {"model": "gpt-4.1", "input": "Hi", "stream": True}, "responding",
-                   "/v1/responses", Cortex_Resumable="false")
+                   "/v1/responses")
 
     def test_images(self):
         self.disconnect([], {"model": "gpt-image-1", "prompt": "A dot."}, "waiting",
@@ -70,7 +72,7 @@ class Cancellation(Case):
         self.disconnect([], body, "waiting", "/v1/messages", anthropic_version="2023-06-01")
         self.provider.reset()
         self.disconnect([OPEN], {**body, "stream": True}, "responding", "/v1/messages",
-                   anthropic_version="2023-06-01", Cortex_Resumable="false")
+                   anthropic_version="2023-06-01")
 
     def test_disconnect_during_the_upload(self):
         wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nContent-Length: 1000\r\n\r\n"
@@ -81,7 +83,7 @@ class Cancellation(Case):
     def test_many_at_once(self):
         gates = [self.gate() for _ in range(size(20, 100))]
         self.provider.enqueue(*([OPEN, gate] for gate in gates))
-        wires = [self.wire().post(CHAT, STREAM, Cortex_Resumable="false") for _ in gates]
+        wires = [self.wire().post(CHAT, STREAM) for _ in gates]
         for gate in gates:
             gate.wait()
         requests = [self.provider.request(number) for number in range(len(gates))]
@@ -98,10 +100,73 @@ class Cancellation(Case):
         rest = shapes.stream(shapes.event(shapes.chunk(PROMPT, {"content": " on"})))[1:]
         self.provider.enqueue([OPEN, self.gate()], [OPEN, gate, *rest])
         first, second = self.wire(), self.wire()
-        first.post(CHAT, STREAM, Cortex_Resumable="false").head()
-        second.post(CHAT, STREAM, Cortex_Resumable="false").head()
+        first.post(CHAT, STREAM).head()
+        second.post(CHAT, STREAM).head()
         first.reset()
         self.assertTrue(self.provider.request(0).disconnected.wait(TIMEOUT))
         gate.open()
         self.assertEqual(list(second.events())[-1].data, b"[DONE]")
         self.assertFalse(self.provider.request(1).disconnected.is_set())
+
+
+class ClosingAnSDKStream(Case):
+    """A stop button cancels the provider request, and only the text so far is charged."""
+
+    options = ("--trust-user-header",)
+    variables = {"RATE_LIMIT_PER_INTERVAL": "1000000", "RATE_LIMIT_INTERVAL_SECONDS": "3600",
+                 # The gateway must notice the disconnect without a failed write.
+                 "SSE_KEEP_ALIVE_INTERVAL": "10m"}
+
+    def setUp(self):
+        super().setUp()
+        options = {"api_key": CLIENT_KEY, "max_retries": 0, "timeout": TIMEOUT}
+        self.openai = self.enterContext(openai.OpenAI(base_url=self.gateway.url, **options))
+        self.anthropic = self.enterContext(
+            anthropic.Anthropic(base_url=f"http://{self.gateway.address}", **options))
+
+    def four_words(self, request):
+        """A script that sends "It was a bright" and then stays silent."""
+        for step in shapes.default_response(request):
+            yield step
+            if b"bright" in step:
+                yield self.gate()
+
+    def tokens(self, user, usage):
+        name = f'processed_tokens_total{{model="gpt-4.1",usage="{usage}",user="{user}"}}'
+        return eventually(lambda: self.gateway.metrics().get(name), f"the {usage} is counted")
+
+    def remaining(self, user):
+        """Reads the budget with a request that fails, which is free."""
+        self.provider.enqueue(shapes.error(400))
+        with self.wire().post(CHAT, PROMPT, X_Auth_Request_User=user) as wire:
+            wire.response()
+            return int(wire.headers["x-ratelimit-remaining-tokens"])
+
+    def check(self, resource, **params):
+        for agent in ("false", "true"):
+            with self.subTest(agent=agent):
+                user = f"{type(resource).__name__}-{agent}".lower()
+                before = self.remaining(user)
+                self.provider.reset()
+                self.provider.enqueue(self.four_words)
+                headers = {"X-Auth-Request-User": user, "Cortex-Mode": agent}
+                with resource.create(**params, stream=True, extra_headers=headers) as stream:
+                    while "bright" not in repr(next(stream)):
+                        pass
+                    request = self.provider.request()
+                    self.assertFalse(request.disconnected.is_set())
+                self.assertTrue(request.disconnected.wait(TIMEOUT), "the request is cancelled")
+                self.assertEqual(self.tokens(user, "output"), 4)
+                self.assertEqual(len(self.provider.requests), 1)
+                used = self.tokens(user, "input") + 4
+                eventually(lambda: before - self.remaining(user) == used,
+                           "the rest of the reservation is released")
+
+    def test_cancels_a_chat_completion(self):
+        self.check(self.openai.chat.completions, **PROMPT, max_tokens=1000)
+
+    def test_cancels_a_response(self):
+        self.check(self.openai.responses, model="gpt-4.1", input="Hi", max_output_tokens=1000)
+
+    def test_cancels_a_message(self):
+        self.check(self.anthropic.messages, **PROMPT, max_tokens=1000)

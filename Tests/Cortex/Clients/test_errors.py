@@ -1,5 +1,6 @@
 """Errors use OpenAI's format: as a status, or as an event once the stream has begun."""
 
+import itertools
 import json
 import types
 
@@ -76,8 +77,9 @@ class ProviderFailures(ErrorCase):
 
     def fails(self, script, body):
         self.provider.script_model("gpt-4.1", script)
-        wire = self.wire().post(CHAT, body)
-        self.assert_error(wire, 502)
+        self.assert_error(self.wire().post(CHAT, body), 502)
+        if body is STREAM:
+            self.assert_error(self.wire().post(CHAT, body, Cortex_Resumable="true"), 502)
 
     def test_before_the_head(self):
         for end in (CLOSE, RESET):
@@ -155,7 +157,7 @@ class ProviderFailures(ErrorCase):
         broken = 'cortex_broken_streams_total{cause="provider_broke_off"}'
         before = self.gateway.metrics()[broken]
         for name, rest in rests.items():
-            for headers in ({}, {"Cortex_Resumable": "false"}):
+            for headers in ({}, {"Cortex_Resumable": "true"}):
                 with self.subTest(name, **headers):
                     self.provider.enqueue([OPEN, *rest])
                     self.error_in_stream(self.wire().post(CHAT, STREAM, **headers))
@@ -165,15 +167,16 @@ class ProviderFailures(ErrorCase):
     def test_in_the_middle_of_a_message(self):
         broken = 'cortex_broken_streams_total{cause="provider_broke_off"}'
         before = self.gateway.metrics()[broken]
-        for rest in ([CLOSE], [shapes.LAST]):
+        for rest, resumable in itertools.product(([CLOSE], [shapes.LAST]), ("false", "true")):
             self.provider.enqueue([OPEN, *rest])
-            wire = self.wire().post("/v1/messages", {**STREAM, "max_tokens": 9})
+            wire = self.wire().post("/v1/messages", {**STREAM, "max_tokens": 9},
+                                    Cortex_Resumable=resumable)
             wire.head()
             self.assertEqual([event.name for event in wire.events()][-1], "error")
-        eventually(lambda: self.gateway.metrics()[broken] == before + 2, "both are counted")
+        eventually(lambda: self.gateway.metrics()[broken] == before + 4, "all are counted")
 
     def test_missing_done_is_added(self):
-        for headers in ({}, {"Cortex_Resumable": "false"}):
+        for headers in ({}, {"Cortex_Resumable": "true"}):
             self.provider.enqueue(shapes.stream(
                 *map(shapes.event, shapes.chunks(STREAM)), done=False))
             wire = self.wire().post(CHAT, STREAM, **headers)
@@ -227,10 +230,14 @@ class Unavailable(ErrorCase):
         self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
 
     def test_stalled_stream(self):
-        self.provider.enqueue([OPEN, self.gate()])
-        gateway = self.start(UPSTREAM_IDLE_TIMEOUT="500ms")
-        self.error_in_stream(self.wire(gateway).post(CHAT, STREAM))
-        self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
+        for resumable in ("false", "true"):
+            with self.subTest(resumable=resumable):
+                self.provider.reset()
+                self.provider.enqueue([OPEN, self.gate()])
+                gateway = self.start(UPSTREAM_IDLE_TIMEOUT="500ms")
+                wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
+                self.error_in_stream(wire)
+                self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
 
 
 class Resending(Case):

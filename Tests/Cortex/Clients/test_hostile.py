@@ -1,5 +1,7 @@
 """A hostile client or provider gets at most an error, uses bounded memory, and affects no other."""
 
+import itertools
+
 import shapes
 from raw import ConnectionLost, Wire, text
 from servers import Case
@@ -159,7 +161,7 @@ class Providers(HostileCase):
         status, body = self.post_with_script(Slowly(whole)).response()
         self.assertEqual((status, body), (200, whole.partition(b"\r\n\r\n")[2]))
         script = b"".join(shapes.stream(*map(shapes.event, shapes.chunks(PROMPT))))
-        for headers in ({}, {"Cortex_Resumable": "false"}):
+        for headers in ({}, {"Cortex_Resumable": "true"}):
             self.provider.enqueue([Slowly(script)])
             wire = self.wire().post(CHAT, STREAM, **headers)
             wire.head()
@@ -172,13 +174,14 @@ class Providers(HostileCase):
             self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
 
     def test_endless_event(self):
-        for begun, more in ((b"data: ", b"x" * 1000),
-                            (b"", b"data: " + b"x" * size(2000, 100) + b"\n"),
-                            (b"event: ", b"x" * 1000)):
-            with self.subTest(begun=begun):
+        events = ((b"data: ", b"x" * 1000), (b"", b"data: " + b"x" * size(2000, 100) + b"\n"),
+                  (b"event: ", b"x" * 1000))
+        for (begun, more), resumable in itertools.product(events, ("false", "true")):
+            with self.subTest(begun=begun, resumable=resumable):
                 self.provider.reset()
                 wire = self.post_with_script(OPEN, shapes.http_chunk(begun or more),
-                                       Endless(shapes.http_chunk(more * 20)), stream=True)
+                                             Endless(shapes.http_chunk(more * 20)), stream=True,
+                                             Cortex_Resumable=resumable)
                 self.assertEqual(wire.head(), 200)
                 # The event can never be completed, so the stream ends with an error.
                 last = [event for event in wire.events() if event.data != b"[DONE]"][-1]
@@ -189,7 +192,7 @@ class Providers(HostileCase):
         # It takes no memory, and ends when the client disconnects.
         wire = self.post_with_script(OPEN, shapes.http_chunk(b": "),
                                      Endless(shapes.http_chunk(b"x" * 20_000)),
-                               stream=True, Cortex_Resumable="false")
+                               stream=True)
         self.assertEqual(wire.head(), 200)
         next(wire.events())
         for _ in range(size(5, 20)):
@@ -216,7 +219,7 @@ class Providers(HostileCase):
                      b'{"choices":[{"delta":"x"}]}', b'{"usage":"much"}', b"null", b"",
                      b'{"usage":{"total_tokens":-1}}', b'{"usage":{"total_tokens":1e300}}',
                      b'{"a":' * 20_000):
-            for headers in ({}, {"Cortex_Resumable": "false"}):
+            for headers in ({}, {"Cortex_Resumable": "true"}):
                 with self.subTest(data[:40], **headers):
                     self.provider.enqueue(shapes.stream(FIRST, shapes.event(data)))
                     wire = self.wire().post(CHAT, STREAM, **headers)

@@ -1,5 +1,6 @@
 """Keep-alives, comments and heartbeats must not disturb the OpenAI and Anthropic SDKs."""
 
+import itertools
 import json
 import re
 
@@ -15,6 +16,7 @@ from test_openai import PROMPT
 from testbed import TIMEOUT
 
 AGENT = {"Cortex-Mode": "true"}
+RESUMABLE = {"Cortex-Resumable": "true"}
 HEARTBEATS = [
     b": OPENROUTER PROCESSING\n\n", b":\n\n", b"\n\n", b"id: 7\n\n", b"retry: 3000\n\n",
     b"data:\n\n", b"data: \r\n\r\n", b"data\n\n", b"data: {}\n\n", b"data: ping\n\n",
@@ -122,7 +124,7 @@ class KeepAlive(AgentCase):
         return (self.chat, self.chat_helper, self.responses, self.responses_helper, self.messages,
                 self.messages_helper)
 
-    def check_all_streams(self, steps, variants=({}, {"Cortex-Resumable": "false"}, AGENT)):
+    def check_all_streams(self, steps, variants=({}, RESUMABLE, AGENT, AGENT | RESUMABLE)):
         for read in self.readers:
             for headers in variants:
                 with self.subTest(read.__name__, headers=headers):
@@ -141,14 +143,20 @@ class KeepAlive(AgentCase):
 
     def test_a_pause_in_a_resumed_stream(self):
         self.reconnects = True
-        self.check_all_streams(lambda event: [self.pause, event], variants=({}, AGENT))
+        self.check_all_streams(lambda event: [self.pause, event],
+                               variants=(RESUMABLE, AGENT | RESUMABLE))
         self.assertIn(b"\n: resumed\n", self.body.received)
 
     def test_codex_gets_events_that_reset_its_idle_timer(self):
-        self.insert(lambda event: [self.pause, event])
-        response = self.http.post(f"{self.gateway.url}/responses", headers={"originator": "codex_exec"},
-                                  json={"model": "gpt-4.1", "input": "Begin.", "stream": True})
-        self.assertIn('event: keepalive\ndata: {"type":"keepalive"}\n\n', response.text)
+        for resumable in ("false", "true"):
+            with self.subTest(resumable=resumable):
+                self.pause = self.gate()
+                self.insert(lambda event: [self.pause, event])
+                response = self.http.post(
+                    f"{self.gateway.url}/responses",
+                    headers={"originator": "codex_exec", "Cortex-Resumable": resumable},
+                    json={"model": "gpt-4.1", "input": "Begin.", "stream": True})
+                self.assertIn('event: keepalive\ndata: {"type":"keepalive"}\n\n', response.text)
 
     def test_progress_of_an_agent_after_its_first_words(self):
         def speak_and_call(request):
@@ -158,8 +166,8 @@ class KeepAlive(AgentCase):
             return shapes.stream(*map(shapes.event, chunks))
 
         self.site.pages["/"] = "text/plain", "Nine."
-        for read in self.readers:
-            with self.subTest(read.__name__):
+        for read, headers in itertools.product(self.readers, (AGENT, AGENT | RESUMABLE)):
+            with self.subTest(read.__name__, headers=headers):
                 self.provider.enqueue(speak_and_call, shapes.chat("At nine."))
-                self.assertRegex(read(AGENT), r"^Reading\.\s+At nine\.$")
+                self.assertRegex(read(headers), r"^Reading\.\s+At nine\.$")
                 self.assertIn(b"\n: reading 127.0.0.1", self.body.received)

@@ -67,8 +67,9 @@ class Budgets(LimitCase):
     def test_headers(self):
         with self.limited(1000) as gateway:
             remaining = []
-            for body in (PROMPT, PROMPT, STREAM, PROMPT):
-                headers = self.call_api(gateway, body=body).headers
+            for body, more in ((PROMPT, {}), (STREAM, {}), (STREAM, {"Cortex_Resumable": "true"}),
+                               (PROMPT, {})):
+                headers = self.call_api(gateway, body=body, **more).headers
                 self.assertEqual(headers["x-ratelimit-limit-tokens"], "1000")
                 self.assertRegex(headers["x-ratelimit-reset"],
                                  r"^(?=.)(\d+h)?(\d+m)?(\d+(\.\d+)?m?s)?$")
@@ -165,13 +166,14 @@ class Budgets(LimitCase):
                 session()
             self.assertEqual(raised.exception.response.status_code, 429)
 
-    def test_abandoned_stream_counts(self):
+    def test_abandoned_resumable_stream_counts(self):
         gate = self.gate()
         steps = [*map(shapes.event, shapes.chunks(
             {**STREAM, "stream_options": {"include_usage": True}}))]
         self.provider.enqueue(shapes.stream(steps[0], gate, *steps[1:]))
         with self.limited(TOKENS) as gateway:
-            wire = self.wire(gateway).post(CHAT, STREAM, X_Auth_Request_User="ada")
+            wire = self.wire(gateway).post(CHAT, STREAM, X_Auth_Request_User="ada",
+                                           Cortex_Resumable="true")
             wire.head()
             next(wire.events())
             wire.reset()
@@ -216,9 +218,10 @@ class Budgets(LimitCase):
         redis = Redis()
         self.addCleanup(redis.stop)
         params = [(CHAT, PROMPT, {}), (CHAT, STREAM, {}),
-                  (CHAT, STREAM, {"Cortex-Resumable": "false"}),
-                 ("/v1/messages", {**PROMPT, "max_tokens": 9}, {}),
-                 ("/v1/messages", {**STREAM, "max_tokens": 9}, {})]
+                  (CHAT, STREAM, {"Cortex-Resumable": "true"}),
+                  ("/v1/messages", {**PROMPT, "max_tokens": 9}, {}),
+                  ("/v1/messages", {**STREAM, "max_tokens": 9}, {}),
+                  ("/v1/messages", {**STREAM, "max_tokens": 9}, {"Cortex-Resumable": "true"})]
         spent = 0
         with self.limited(1_000_000, redis=redis) as gateway:
             def is_counted_at_its_end(path, body, headers):

@@ -145,7 +145,7 @@ class Chat(SDK):
         gate = self.gate()
         self.provider.enqueue(lambda request: shapes.stream(
             shapes.event(shapes.chunk(request.json, {"role": "assistant", "content": "So"})), gate))
-        stream = self.create(stream=True, extra_headers={"Cortex-Resumable": "false"})
+        stream = self.create(stream=True)
         self.assertEqual(next(stream).choices[0].delta.content, "So")
         gate.wait()
         stream.close()

@@ -137,7 +137,7 @@ class Requests(Case):
 class Responses(Case):
     def stream(self, *steps, **more):
         self.provider.enqueue(shapes.stream(*steps, **more))
-        wire = self.wire().post(CHAT, {**PROMPT, "stream": True}, Cortex_Resumable="false")
+        wire = self.wire().post(CHAT, {**PROMPT, "stream": True})
         self.assertEqual(wire.head(), 200)
         return wire
 
@@ -188,7 +188,7 @@ class Responses(Case):
         self.provider.enqueue([shapes.head(kind="text/event-stream"),
                               *[shapes.http_chunk(bytes([byte])) for byte in b"".join(sent)],
                               shapes.http_chunk(b"data: [DONE]\n\n"), shapes.LAST])
-        wire = self.wire().post(CHAT, {**PROMPT, "stream": True}, Cortex_Resumable="false")
+        wire = self.wire().post(CHAT, {**PROMPT, "stream": True})
         wire.head()
         self.assertEqual([event.data for event in wire.events()],
                          [data[6:-2] for data in sent] + [b"[DONE]"])
@@ -211,6 +211,9 @@ class Responses(Case):
         before = self.provider.connections
         wire = self.wire()
         for number in range(20):
-            wire.post(CHAT, {**PROMPT, "stream": bool(number % 2)},
-                      Cortex_Resumable="false").response()
+            wire.post(CHAT, {**PROMPT, "stream": bool(number % 2)}).response()
         self.assertLessEqual(self.provider.connections - before, 2)
+
+
+class ResumableResponses(Responses):
+    variables = {"RESUME_BY_DEFAULT": "true"}

@@ -34,7 +34,7 @@ class Shutdown(ProcessCase):
         sent = [shapes.event(shapes.chunk(STREAM, {"content": word})) for word in ("So", " on")]
         self.provider.enqueue(shapes.stream(sent[0], gates[0], sent[1]),
                              [gates[1], *shapes.buffered(shapes.completion(PROMPT, []))])
-        stream = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="false")
+        stream = self.wire(gateway).post(CHAT, STREAM)
         gates[0].wait()
         plain = self.wire(gateway).post(CHAT, PROMPT)
         gates[1].wait()
@@ -73,15 +73,15 @@ class Shutdown(ProcessCase):
         gateway = self.with_grace_period()
         words = shapes.http_chunk(shapes.event(shapes.chunk(STREAM, {"content": "x" * 100_000})))
         self.provider.enqueue([OPEN, *[words] * 200, self.gate()])
-        wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="false")
+        wire = self.wire(gateway).post(CHAT, STREAM)
         wire.head()
         self.end(gateway)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
 
-    def test_unresumable_streams_do_not_delay_exit(self):
+    def test_unattended_streams_do_not_delay_exit_without_redis(self):
         gateway = self.start_gateway()
         self.provider.enqueue([OPEN, self.gate()])
-        wire = self.wire(gateway).post(CHAT, STREAM)
+        wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="true")
         wire.head()
         next(wire.events())
         wire.reset()
@@ -95,22 +95,24 @@ class Shutdown(ProcessCase):
         limits = {"RATE_LIMIT_PER_INTERVAL": "1000000", "redis": redis}
         gateway = self.with_grace_period(**limits)
         words = shapes.http_chunk(shapes.event(shapes.chunk(STREAM, {"content": "spent " * 4_000})))
-        self.provider.enqueue([OPEN, words, self.gate()], [OPEN, words, self.gate()])
-        attended = self.wire(gateway).post(CHAT, STREAM)
-        left = self.wire(gateway).post(CHAT, STREAM)
+        self.provider.script_model("gpt-4.1", [OPEN, words, self.gate()])
+        *attended, left = (self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
+                           for resumable in ("false", "true", "true"))
         streams = []
-        for wire in (attended, left):
+        for wire in (*attended, left):
             wire.head()
             events = wire.events()
             next(events), next(events)
             streams.append(events)
         left.reset()
         self.end(gateway)
-        self.assertIn(b"gateway_stopping", list(streams[0])[-1].data)
+        for events in streams[:2]:
+            self.assertIn(b"gateway_stopping", list(events)[-1].data)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
         used = redis("EVAL", "local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
                      "return tonumber(keys[1] and redis.call('HGET', keys[1], 'used') or 0)", "0")
-        self.assertGreater(int(used[1:]), 2 * 4_000)
+        # Each stream is estimated at about 6,000 tokens, so two are not enough.
+        self.assertGreater(int(used[1:]), 3 * 5_000)
 
     def test_idle_gateway_exits_at_once(self):
         gateway = self.start_gateway()
@@ -123,7 +125,11 @@ class Shutdown(ProcessCase):
 
 class Observability(ProcessCase):
     def test_logs_and_metrics_contain_no_prompts_or_keys(self):
-        gateway = self.start_gateway(LOG_LEVEL="trace")
+        for resumable in ("false", "true"):
+            self.provider.reset()
+            self.check_secrets(self.start_gateway(LOG_LEVEL="trace", RESUME_BY_DEFAULT=resumable))
+
+    def check_secrets(self, gateway):
         messages = [{"role": "user", "content": SECRET}]
         self.provider.enqueue(
             shapes.chat(SECRET), shapes.chat(SECRET), shapes.error(500, SECRET),

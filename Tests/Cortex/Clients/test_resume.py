@@ -1,5 +1,7 @@
 """A stream that is interrupted anywhere and resumed delivers every event exactly once."""
 
+import itertools
+import json
 import socket
 import time
 
@@ -27,7 +29,7 @@ class ResumeCase(Case):
     variables = {"RATE_LIMIT_PER_INTERVAL": "1000000000"}
 
     def begin(self, gateway=None, body=STREAM, **headers):
-        wire = self.wire(gateway).post(CHAT, body, **headers)
+        wire = self.wire(gateway).post(CHAT, body, Cortex_Resumable="true", **headers)
         self.assertEqual(wire.head(), 200)
         return wire, wire.events()
 
@@ -183,7 +185,7 @@ class Resuming(ResumeCase):
 
     def test_responses_api_is_resumable(self):
         body = {"model": "gpt-4.1", "input": "Hi", "stream": True}
-        wire = self.wire().post("/v1/responses", body)
+        wire = self.wire().post("/v1/responses", body, Cortex_Resumable="true")
         wire.head()
         events = list(wire.events())
         wire = self.wire().post("/v1/responses", body, Last_Event_ID=events[5].id)
@@ -191,12 +193,65 @@ class Resuming(ResumeCase):
         self.assertEqual([(event.name, event.data) for event in wire.events()],
                          [(event.name, event.data) for event in events[6:]])
 
-    def test_opt_out_sends_no_ids(self):
-        _, events = self.begin(Cortex_Resumable="false")
-        self.assertEqual({event.id for event in events}, {None})
+
+class OptIn(ResumeCase):
+    BODIES = {CHAT: STREAM, "/v1/messages": {**STREAM, "max_tokens": 9},
+              "/v1/responses": {"model": "gpt-4.1", "input": "Hi", "stream": True}}
+
+    def test_header_overrides_the_default(self):
+        for gateway, default in ((self.gateway, False), (self.start("--resume-by-default"), True)):
+            values = {None: default, "true": True, "TRUE": True, "false": False, "False": False}
+            for path, value in itertools.product(self.BODIES, values):
+                with self.subTest(path, default=default, value=value):
+                    headers = {"Cortex_Resumable": value} if value else {}
+                    wire = self.wire(gateway).post(path, self.BODIES[path], **headers)
+                    self.assertEqual(wire.head(), 200)
+                    self.assertEqual({bool(event.id) for event in wire.events()}, {values[value]})
+
+    def test_with_resume_by_default_only_an_opt_out_is_cancelled(self):
+        gateway = self.start(RESUME_BY_DEFAULT="true")
+        gate = self.gate()
+        sent = events_of(*WORDS)
+        self.provider.script_model("gpt-4.1", shapes.stream(sent[0], gate, *sent[1:]))
+
+        def read_one_event(**headers):
+            with self.wire(gateway).post(CHAT, STREAM, **headers) as wire:
+                self.assertEqual(wire.head(), 200)
+                return next(wire.events())
+
+        first = read_one_event()
+        read_one_event(Cortex_Resumable="false")
+        self.assertTrue(self.provider.request(1).disconnected.wait(TIMEOUT))
+        gate.open()
+        self.assert_complete([first, *self.rest(first.id, gateway)])
+
+    def test_default_stream_is_not_buffered(self):
+        gateway = self.start()
+        self.assertEqual(self.wire(gateway).post(CHAT, STREAM).response()[0], 200)
+        self.assertEqual(gateway.metrics()["cortex_buffer_bytes"], 0)
+
+    def test_invalid_value_is_rejected_before_the_provider_is_called(self):
+        for path, value, stream in itertools.product(self.BODIES, ("yes", "1"), (True, False)):
+            with self.subTest(path, value=value, stream=stream):
+                body = {**self.BODIES[path], "stream": stream}
+                status, response = self.wire().post(path, body, Cortex_Resumable=value).response()
+                self.assertEqual(status, 400)
+                self.assertEqual(json.loads(response)["error"]["message"],
+                                 "Cortex-Resumable must be true or false.")
+        self.assertEqual(self.provider.requests, [])
 
 
 class Slow(ResumeCase):
+    def test_default_stream_applies_backpressure_to_the_provider(self):
+        # More than the socket buffers of both connections hold.
+        words = [f"{number:06d} " + "x" * 100_000 for number in range(400)]
+        self.provider.enqueue(shapes.stream(*events_of(*words)))
+        wire = self.wire()
+        wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+        self.assertEqual(wire.post(CHAT, STREAM).head(), 200)
+        self.assertFalse(self.provider.request().ended.wait(1), "the gateway stops reading")
+        self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
+
     def test_slow_client_gets_every_event(self):
         words = [f"{number:06d} " + "x" * size(20_000, 2_000)
                  for number in range(size(250, 5_000))]
@@ -207,7 +262,7 @@ class Slow(ResumeCase):
         gateway = self.start()
         wire = self.wire(gateway)
         wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
-        wire.post(CHAT, STREAM)
+        wire.post(CHAT, STREAM, Cortex_Resumable="true")
         self.assertEqual(wire.head(), 200)
         # The client reads nothing until the gateway applies backpressure.
         sizes = []
@@ -222,14 +277,16 @@ class Slow(ResumeCase):
         self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
 
     def test_slow_client_gets_events_that_exceed_the_buffer(self):
-        words = [f"{number} " + "x" * 1_200_000 for number in range(10)]
-        self.provider.enqueue(shapes.stream(
-            *(shapes.event(shapes.chunk(STREAM, {"content": word})) for word in words)))
-        wire = self.wire(self.gateway)
-        wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
-        wire.post(CHAT, STREAM)
-        self.assertEqual(wire.head(), 200)
-        self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
+        for resumable in ("false", "true"):
+            with self.subTest(resumable=resumable):
+                words = [f"{number} " + "x" * 1_200_000 for number in range(10)]
+                self.provider.enqueue(shapes.stream(
+                    *(shapes.event(shapes.chunk(STREAM, {"content": word})) for word in words)))
+                wire = self.wire(self.gateway)
+                wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+                wire.post(CHAT, STREAM, Cortex_Resumable=resumable)
+                self.assertEqual(wire.head(), 200)
+                self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
 
     def test_resumed_client_reads_more_than_the_buffer_holds(self):
         self.resume_slowly(self.gateway, self.gateway)
@@ -437,7 +494,8 @@ class Replicas(ResumeCase):
         self.addCleanup(gateway.stop)
         redis.kill()
         for body in (PROMPT, STREAM):
-            status, response = self.wire(gateway).post(CHAT, body).response()
+            wire = self.wire(gateway).post(CHAT, body, Cortex_Resumable="true")
+            status, response = wire.response()
             self.assertIn(status, (200, 503), response)
         gateway.check()
         redis.launch()

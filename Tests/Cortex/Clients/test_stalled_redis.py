@@ -72,7 +72,7 @@ class StalledRedis(Case):
     def test_streams_are_served_and_stored_later(self):
         self.stop()
         for _ in range(2):
-            wire = self.wire(self.limited).post(CHAT, STREAM)
+            wire = self.wire(self.limited).post(CHAT, STREAM, Cortex_Resumable="true")
             self.assertEqual(wire.head(), 200)
             events = list(wire.events())
             self.assertEqual(events[-1].data, b"[DONE]")

@@ -138,10 +138,11 @@ class Tracing(Case):
              {"error.type": "502", "gen_ai.response.finish_reasons": ["error"]}),
             (shapes.stream(first, *hosted.CHAT.failures(SECRET)), {"error.type": "502"}),
         ]:
-            self.provider.enqueue(script)
-            wire, trace = self.send({**CHAT, "stream": True})
-            wire.response()
-            calls.append((trace, expected))
+            for resumable in ("false", "true"):
+                self.provider.enqueue(script)
+                wire, trace = self.send({**CHAT, "stream": True}, Cortex_Resumable=resumable)
+                wire.response()
+                calls.append((trace, expected))
         for trace, expected in calls:
             span = self.span(trace, "chat gpt-4.1")
             self.assertEqual(span.status, Status.STATUS_CODE_ERROR)
@@ -178,11 +179,16 @@ class Tracing(Case):
         self.addCleanup(site.stop)
         site.pages[f"/{SECRET}"] = ("text/plain", SECRET)
         gateway = self.start("--agent-networks", "127.0.0.1/32", "--upstream-apis", "chat")
-        for api, stream in zip(hosted.APIS, (False, True, True)):
+        for api, stream, resumable in [
+            (hosted.CHAT, False, "false"), (hosted.RESPONSES, True, "false"),
+            (hosted.RESPONSES, True, "true"), (hosted.MESSAGES, True, "false"),
+            (hosted.MESSAGES, True, "true"),
+        ]:
             call = ("open_url", json.dumps({"url": f"{site.url}/{SECRET}"}))
             self.provider.enqueue(shapes.chat(tools=[call]), shapes.chat(SECRET))
             body = {"model": "gpt-4.1", "stream": stream, **BODIES[api.name]}
-            wire, trace = self.send(body, api.path, gateway, Cortex_Mode="true")
+            wire, trace = self.send(body, api.path, gateway, Cortex_Mode="true",
+                                    Cortex_Resumable=resumable)
             self.assertEqual(wire.response()[0], 200)
             agent = self.span(trace, "invoke_agent")
             self.assertEqual(agent.attributes["gen_ai.usage.output_tokens"], 46)

@@ -267,7 +267,7 @@ class ThroughGateway(Conversations, Routes):
         path, body = self.client.api.path, {
             "model": self.model, "stream": True,
             **self.client.params(self.client.history(QUESTION), tools=TOOLS, effort="low")}
-        wire = self.wire().post(path, body)
+        wire = self.wire().post(path, body, Cortex_Resumable="true")
         self.assertEqual(wire.head(), 200)
         first, second, third = itertools.islice(wire.events(), 3)
         wire.reset()

@@ -48,7 +48,7 @@ tables:
     rows:
       Authorization: ["request", "`Bearer` and the API key. `x-api-key` and `api-key` also work."]
       Cortex-Mode: ["request", "`true` runs an agent."]
-      Cortex-Resumable: ["request", "`false` omits event IDs, and cancels the stream on disconnect."]
+      Cortex-Resumable: ["request", "`true` adds event IDs, and continues the stream after a disconnect. With `false`, a disconnect cancels it. The default is `false`, unless `--resume-by-default` is set."]
       Last-Event-ID: ["request", "Resumes the user's stream after this event."]
       X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream."]
       Cortex-Ignored-Fields: ["response", "The top-level fields that the gateway dropped. Dropped `cache_control` and citations inside messages are not listed."]
