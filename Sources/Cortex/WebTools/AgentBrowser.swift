@@ -90,13 +90,18 @@ package final class AgentBrowser: Sendable {
 
   /// Loads a URL in a new page and returns its text.
   ///
+  /// - Parameter fragment: The URL's fragment, which may name an element.
   /// - Returns: Nil for a download, a failed load or an unavailable browser.
   /// - Throws: `CancellationError`.
-  func text(at address: WebAddress) async throws -> PageText? {
+  func text(at address: WebAddress, fragment: String?) async throws -> PageText? {
     do {
       let page = try await browser().openPage()
       let text: Result<PageText?, any Error>
-      do { text = .success(try await read(address, in: page)) } catch { text = .failure(error) }
+      do {
+        text = .success(try await read(address, fragment: fragment, in: page))
+      } catch {
+        text = .failure(error)
+      }
       await page.close()
       return try text.get()
     } catch {
@@ -105,26 +110,24 @@ package final class AgentBrowser: Sendable {
     }
   }
 
-  private func read(_ address: WebAddress, in page: Page) async throws -> PageText? {
+  private func read(
+    _ address: WebAddress, fragment: String?, in page: Page
+  ) async throws -> PageText? {
     let navigation = try await open(address, in: page)
     guard navigation?.isDownload != true else { return nil }
     var options = AccessibleText.Options()
     options.maximumBytes = ReadablePage.Options().maximumBytes
-    let text = try await page.accessibleText(options)
-    return PageText(
-      text: text.text + (text.isTruncated ? "\n[… there is more on the page …]" : ""),
-      status: navigation?.status)
+    let marker = SectionMarker()
+    if let fragment { try await marker.insert(at: fragment, in: page) }
+    let content = try await page.accessibleText(options)
+    var text = content.text.withoutInvisibleCharacters
+    let section = fragment == nil ? nil : marker.remove(from: &text)
+    if content.isTruncated { text += "\n[… there is more on the page …]" }
+    return PageText(text: text, status: navigation?.status, section: section)
   }
 }
 
 extension ToolError {
   /// Omits the underlying cause, which may reveal the browser's address.
   init(_ error: CDPError) { self.init("Browser error: \(error.message).") }
-}
-
-/// The text of a page as rendered by a browser.
-struct PageText: Sendable {
-  let text: String
-  /// The HTTP status. Nil if loading timed out or there was no response.
-  let status: Int?
 }

@@ -99,20 +99,17 @@ package struct OpenURLTool: AgentTool {
     } catch {
       // Some sites respond only to browsers.
       guard ![.refused, .cancelled].contains(error.kind),
-        let page = try await browser?.text(at: address), let status = page.status
+        let page = try await browser?.text(at: address, fragment: fragment),
+        let status = page.status
       else { throw Self.toolError(error, address) }
-      return result(page.text, address, status)
+      return result(page.text, address, status, section: page.section)
     }
     guard let browser, Self.documentLimit(response) == nil,
       ["text/html", "application/xhtml+xml"].contains(response.mediaType)
     else { return try await read(response, fragment: fragment) }
-    // The browser's text has no element IDs, so a section of a long page is read without it.
-    if fragment != nil {
-      let result = try await read(response, fragment: fragment)
-      if result.section != nil, Self.isLong(result) { return result }
-    }
-    if let page = try await browser.text(at: response.address) {
-      return result(page.text, response.address, page.status ?? response.status)
+    if let page = try await browser.text(at: response.address, fragment: fragment) {
+      return result(
+        page.text, response.address, page.status ?? response.status, section: page.section)
     }
     var result = try await read(response, fragment: fragment)
     // The browser may be back soon and render the page with its scripts.
@@ -167,10 +164,10 @@ package struct OpenURLTool: AgentTool {
     options.fragment = fragment
     do throws(ExtractionError) {
       let page = try await ReadablePage(response, options)
-      var result = result(page.text, response.address, response.status, page.notes)
+      var result = result(
+        page.text, response.address, response.status, page.notes, section: page.section)
       if !page.title.isEmpty { result.preamble += "\(page.title)\n\n" }
       if response.isTruncated { result.text += "\n[This is not the end: the rest was not read.]" }
-      result.section = page.section
       return result
     } catch {
       if error.kind == .cancelled { throw CancellationError() }
@@ -194,12 +191,13 @@ package struct OpenURLTool: AgentTool {
   }
 
   private func result(
-    _ text: String, _ address: WebAddress, _ status: Int, _ notes: [String] = []
+    _ text: String, _ address: WebAddress, _ status: Int, _ notes: [String] = [], section: Int?
   ) -> ToolResult {
     let isSuccess = (200..<300).contains(status)
     let notes = (isSuccess ? [] : ["The server responded with status \(status)."]) + notes
     var result = ToolResult(text, source: address.description)
     result.preamble = notes.map { "[\($0)]\n" }.joined()
+    result.section = section
     // Error responses are often transient.
     result.isCacheable = isSuccess
     return result

@@ -2,7 +2,7 @@
 
 import re
 
-from agents import AgentCase, pdf
+from agents import AgentCase, Browsers, pdf
 
 LINES = [f"Line {number}: ünïcödé and some more words to fill it." for number in range(6000)]
 TEXT = "\n".join(LINES)
@@ -13,7 +13,8 @@ def page(marked):
     """A page in the style of Sphinx, with `marked` in place of line 3000."""
     paragraphs = [f"<p>{line}</p>" for line in LINES]
     paragraphs[3000] = marked
-    return "text/html", (f"<title>Types</title><nav><a href=#name>Index</a></nav><main>"
+    return "text/html", ("<meta charset=utf-8><title>Types</title>"
+                         "<nav><a href=#name>Index</a></nav><main>"
                          f"{''.join(paragraphs)}</main><footer id=legal>Imprint.</footer>")
 
 
@@ -22,7 +23,9 @@ def first_line(result):
     return result.partition("come before this part …]\n")[2].partition("\n")[0]
 
 
-class LongDocuments(AgentCase):
+class Sections:
+    """What holds both with a browser and without one."""
+
     options = ("--agent-networks", "127.0.0.1/32", "--rate-limit-per-interval", "100000000")
 
     def serve(self, document):
@@ -45,7 +48,39 @@ class LongDocuments(AgentCase):
                 # An offset of 0 is what a model sends if it fills in every argument.
                 result = self.open(f"{self.serve(page(marked))}#{fragment}", offset=0)
                 self.assertEqual(first_line(result), expected)
-                self.assertIn("Types\n", result)
+
+    def test_an_unknown_fragment_is_reported_and_a_short_page_stays_whole(self):
+        result = self.open(self.serve(page("")) + "#missing")
+        self.assertIn("was not found", result)
+        self.assertIn(LINES[0], result)
+        self.assertIn("One.\nTwo.", self.open(self.serve(("text/html", "<p>One.<p id=b>Two.")) + "#b"))
+
+    def test_invisible_characters_are_removed(self):
+        self.assertIn("A cat.", self.open(self.serve(("text/html", "<p>A c&#xE0049;a&#x202E;t."))))
+
+
+class PagesInABrowser(Sections, AgentCase):
+    @classmethod
+    def setUpClass(cls):
+        browsers = Browsers("--allow-private-networks")
+        cls.addClassCleanup(browsers.stop)
+        cls.options = (*Sections.options, "--chrome-devtools-protocol-url", browsers.url)
+        super().setUpClass()
+
+    def test_a_fragment_names_an_element_that_a_script_adds(self):
+        script = "<script>document.write('<p id=late>Added.</p>')</script>"
+        self.assertEqual(first_line(self.open(self.serve(page(script)) + "#late")), "Added.")
+
+    def test_hidden_elements_are_omitted_and_every_named_reference_is_decoded(self):
+        result = self.open(self.serve(("text/html", (
+            "<p>One &RightArrow;</p><p hidden>x</p><p style='display: none'>x</p>"
+            "<p aria-hidden=true>x</p><dialog>x</dialog><p>two."))))
+        self.assertIn("One →\ntwo.", result)
+
+
+class LongDocuments(Sections, AgentCase):
+    def test_a_section_comes_with_the_title_of_its_page(self):
+        self.assertIn("Types\n", self.open(self.serve(page("")) + "#legal"))
 
     def test_a_fragment_names_a_place_in_a_text_or_a_pdf(self):
         text = self.serve(("text/plain", TEXT.replace(LINES[4000], "## Getting started!")))
@@ -57,14 +92,8 @@ class LongDocuments(AgentCase):
                 self.assertEqual(first_line(self.open(url)), expected)
         self.assertIn("[page 401]\nEnd.\n[end ", self.open(book))
 
-    def test_an_unknown_fragment_is_reported_and_a_short_page_stays_whole(self):
-        result = self.open(self.serve(page("")) + "#missing")
-        self.assertIn("was not found", result)
-        self.assertIn(LINES[0], result)
-        self.assertIn("One.\nTwo.", self.open(self.serve(("text/html", "<p>One.<p id=b>Two.")) + "#b"))
-
     def test_reading_on_yields_every_byte_once(self):
-        for document in (page(f"<p>{LINES[3000]}"), ("text/plain", TEXT)):
+        for document in (("text/html", "<p>".join(LINES)), ("text/plain", TEXT)):
             url, read, offset = self.serve(document), "", 0
             self.site.seen.clear()
             while True:

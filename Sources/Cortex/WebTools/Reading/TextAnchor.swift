@@ -23,6 +23,17 @@ enum TextAnchor {
     return line.map { text.utf8.distance(from: text.startIndex, to: $0.startIndex) }
   }
 
+  /// Returns the IDs or anchor names of the HTML elements that `fragment` may name.
+  static func elementNames(for fragment: String) -> [String] {
+    // GitHub and other Markdown renderers add a prefix to the IDs in user content.
+    [fragment, decoded(fragment), "user-content-" + decoded(fragment)]
+  }
+
+  /// Returns the offset of the line that contains `offset`.
+  static func lineStart(at offset: Int, in text: [UInt8]) -> Int {
+    text.prefix(offset).lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? 0
+  }
+
   static func decoded(_ fragment: some StringProtocol) -> String {
     PercentEncoding.decodeText(Array(fragment.utf8)) ?? String(fragment)
   }
