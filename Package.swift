@@ -92,13 +92,12 @@ let hooks: [Target] = [
 ]
 
 let cortex: [Target] = [
-  .systemLibrary(name: "CGumbo", path: "Sources/Cortex/CGumbo"),
   library("Cortex/LLMProtocols", ["Core", "JSON"]),
   library("Cortex/ResumableStreams", ["Redis"]),
   library("Cortex/Agent", ["Core", "LLMProtocols", .logging]),
   library(
     "Cortex/WebTools",
-    ["Agent", "CGumbo", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
+    ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
   library("Cortex/Providers", ["LLMProtocols", "OTLP", "WebSocket"]),
   library("Cortex/Accounting", ["Providers", "Redis", .heap]),
   library("Cortex/Streaming", ["Accounting", "HTTPServer", "ResumableStreams"]),

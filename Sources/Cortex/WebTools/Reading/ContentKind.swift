@@ -1,7 +1,7 @@
 /// The kind of a downloaded body, which selects how its text is extracted. It comes from the
 /// `Content-Type`, or is sniffed if the type is missing or generic.
 enum ContentKind: Hashable {
-  case html(isXML: Bool)
+  case html
   case text
   case pdf
   case other
@@ -21,7 +21,7 @@ enum ContentKind: Hashable {
     } else if isUnknown {
       self = Self.sniff(start)
     } else if type == "text/html" || type == "application/xhtml+xml" {
-      self = .html(isXML: type != "text/html")
+      self = .html
     } else if !Self.isText(start) {
       self = .other
     } else {
@@ -39,7 +39,7 @@ enum ContentKind: Hashable {
     let text = String(decoding: start.prefix(200), as: UTF8.self).lowercased()
       .drop { $0.isWhitespace || $0 == "\u{feff}" }
     let isPage = ["<!doctype html", "<html", "<head", "<body"].contains { text.hasPrefix($0) }
-    return isPage ? .html(isXML: false) : .text
+    return isPage ? .html : .text
   }
 
   /// Whether the bytes are UTF-16, or contain no binary control characters.

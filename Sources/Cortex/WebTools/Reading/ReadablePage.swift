@@ -2,16 +2,12 @@ import Core
 
 /// The untrusted content of a response, as text for a language model.
 ///
-/// HTML becomes Markdown-like text in the format of `AccessibleText`: headings, lists, table rows,
-/// `[text](url)`, `[textbox "Name"]` and `[image "A cat"]`. A PDF becomes the text of its pages.
-/// Other text is unchanged.
+/// A PDF becomes the text of its pages, and plain text is unchanged. HTML is reduced to its text,
+/// headings and links, as a fallback for ``AgentBrowser``.
 package struct ReadablePage: Sendable, Hashable {
   package struct Options: Sendable, Hashable {
     /// The size limit of the text in UTF-8. The end is truncated.
     package var maximumBytes = 16 << 20
-    /// Whether to omit menus, footers and the like if the page marks a main region that holds most
-    /// of its text.
-    package var prefersMainContent = true
     /// The URL's fragment, which may name an HTML element.
     package var fragment: String?
 
@@ -36,13 +32,14 @@ package struct ReadablePage: Sendable, Hashable {
     var notes: [String] = []
     let contentType = response.header("content-type") ?? ""
     switch ContentKind(response) {
-    case .html(let isXML):
+    case .html:
       let decoding = TextDecoding(response.body, contentType: contentType, isMarkup: true)
-      let page = HTMLPage(try decoding.decode(response.body), isXML: isXML, at: address, options)
+      let page = HTMLPage(try decoding.decode(response.body), at: address, options)
       title = page.title
-      text = page.text
-      notes = page.notes
-      section = page.section
+      text = String(String(decoding: page.text, as: UTF8.self).prefix(bytes: options.maximumBytes))
+      if page.text.count > options.maximumBytes { notes = ["Cut: there is more text."] }
+      if page.text.isEmpty { notes = ["The page has no text. Its scripts were not run."] }
+      if let offset = page.section, offset < text.utf8.count { section = offset }
     case .text:
       let isMarkup = response.mediaType.hasSuffix("xml")
       let decoding = TextDecoding(response.body, contentType: contentType, isMarkup: isMarkup)

@@ -34,7 +34,7 @@ enum TextAnchor {
     text.prefix(offset).lastIndex(of: UInt8(ascii: "\n")).map { $0 + 1 } ?? 0
   }
 
-  static func decoded(_ fragment: some StringProtocol) -> String {
+  private static func decoded(_ fragment: some StringProtocol) -> String {
     PercentEncoding.decodeText(Array(fragment.utf8)) ?? String(fragment)
   }
 

@@ -13,17 +13,17 @@ struct BoundedReadingTests {
     "\n", "<x a='", "<x a=\"b\"", "<br>", "<hr>", "<img alt=a>", "<input>", "<main>", "<nav>a",
     "\0",
     "<math>", "<![CDATA[", "é", "\u{200b}", "</script", "<a href=x><p></a>", "<a><b></a>",
-    "<table><a>", "<span hidden><div></span>", "a", "<base href=x>", "<div class=cookie-banner>",
+    "<table><a>", "<span hidden><div></span>", "a", "<base href=x>", "=", "/",
   ]
 
   @Test func boundsLinkResolutionAgainstALongBase() async throws {
     let base = "<base href=/\(String(repeating: "a", count: 3000))/>"
     let links = String(repeating: "<a href=x></a>", count: 1000)
     let page = try await read("\(base)<a href=/1>first</a>\(links) <a href=/2>last</a>")
-    #expect(page.text == #"[first](https://example.test/1) [link "last"]"#)
+    #expect(page.text == "[first](https://example.test/1) last")
   }
 
-  @Test(arguments: ["", "<table><tr><td>", "<a href=x>", "<pre>", "<main>", "<ul hidden>"])
+  @Test(arguments: ["", "<a href=x>", "<pre>", "<a ", "<script>"])
   func repetitivePagesTakeLinearTime(_ start: String) async throws {
     for part in Self.repeated {
       let count = Soak.size(1500, soaking: 20_000) / part.utf8.count
@@ -37,22 +37,11 @@ struct BoundedReadingTests {
     }
   }
 
-  @Test func truncatesTheEndAndReportsItsSize() async throws {
+  @Test func truncatesTheEndAndSaysSo() async throws {
     let text = (1...2000).map { "<p>word\($0)</p>" }.joined()
     let page = try await read(text, maximumBytes: 58)
     #expect(page.text == (1...9).map { "word\($0)" }.joined(separator: "\n") + "\nword")
-    let rest = (10...2000).reduce(0) { $0 + "word\($1)".count } - 4
-    let said = page.notes.first?.split(separator: " ").compactMap { Int($0) }.first ?? 0
-    #expect(abs(said - rest) < 10)
-  }
-
-  @Test func neverTruncatesInsideAURL() async throws {
-    let whole = try await read("a <a href=/long/address>b</a> c").text
-    for limit in 0...whole.utf8.count {
-      let text = try await read("a <a href=/long/address>b</a> c", maximumBytes: limit).text
-      #expect(whole.hasPrefix(text))
-      #expect(!text.contains("(") || text.contains(")"))
-    }
+    #expect(page.notes == ["Cut: there is more text."])
   }
 
   @Test func truncatedTextIsAPrefixOfTheFullText() async throws {
@@ -66,9 +55,25 @@ struct BoundedReadingTests {
       #expect(start.text.utf8.count <= options.maximumBytes)
       #expect(
         whole.text.utf8.starts(with: start.text.utf8), "\(String(decoding: page, as: UTF8.self))")
-      #expect(!whole.text.utf8.contains { $0 < 0x20 && $0 != 0x0a })
-      #expect(whole.text.first != "\n" && whole.text.last != "\n")
+      #expect(!whole.text.utf8.contains { $0 < 0x20 && $0 != 0x0a && $0 != 0x09 })
+      #expect(start.text == whole.text || start.notes == ["Cut: there is more text."])
     }
+  }
+
+  @Test(arguments: UInt64(0)..<20)
+  func escapedTextSurvivesAnyInlineMarkup(seed: UInt64) async throws {
+    let markup = ["", "<b>", "</b>", "<i title='>'>", "<!-- > -->", "<script>a<b</script>"]
+    var random = SeededRandom(seed: seed)
+    var html = ""
+    var text = ""
+    for _ in 0..<300 {
+      let scalar = "a<>&;#'é漢😀".unicodeScalars.randomElement(using: &random) ?? "a"
+      html += markup.randomElement(using: &random) ?? ""
+      html += scalar == "<" || scalar == "&" ? "&#\(scalar.value);" : String(scalar)
+      text += String(scalar)
+    }
+    let page = try await read(html)
+    #expect(page.text == text)
   }
 
   /// Random fragments, with some corruption.

@@ -54,13 +54,13 @@ struct TextDecoding {
       let name = parts.firstIndex { $0.hasSuffix("encoding=") }.map { $0 + 1 }
       declared = name.flatMap { $0 < parts.count ? TextEncoding(label: parts[$0]) : nil }
     }
-    var tokenizer = HTMLTokenizer(Array(start))
+    var tokenizer = HTMLTokenizer(start)
     while declared == nil, let token = tokenizer.next() {
-      guard case .start(let element) = token, element.tag == .meta else { continue }
-      if let label = element[.charset] {
+      guard case .start("meta", let attributes) = token else { continue }
+      if let label = attributes["charset"] {
         declared = TextEncoding(label: label)
-      } else if element.keyword(.httpEquiv) == "content-type", let content = element[.content] {
-        declared = charset(in: content).flatMap { TextEncoding(label: $0) }
+      } else if attributes["http-equiv"]?.lowercased() == "content-type" {
+        declared = charset(in: attributes["content"] ?? "").flatMap { TextEncoding(label: $0) }
       }
     }
     // The declaration was readable as ASCII, so the text is not UTF-16.
