@@ -103,8 +103,7 @@ let cortex: [Target] = [
   library("Cortex/Streaming", ["Accounting", "HTTPServer", "ResumableStreams"]),
   library("Cortex/AgentService", ["Streaming", "WebTools"]),
   library("Cortex/Gateway", ["AgentService"]),
-  library("Cortex/ChatClient", ["HTTPClient", "LLMProtocols", "ServiceKit"]),
-  executable("Cortex/cortex-api", ["ChatClient", "Gateway"]),
+  executable("Cortex/cortex-api", ["Gateway"]),
 
   tests("Cortex/LLMProtocols", fixtures: true),
   tests("Cortex/ResumableStreams"),
@@ -114,7 +113,6 @@ let cortex: [Target] = [
   tests("Cortex/Accounting"),
   tests("Cortex/Streaming"),
   tests("Cortex/Gateway"),
-  tests("Cortex/ChatClient"),
 ]
 
 let kvs: [Target] = [

@@ -9,7 +9,11 @@ SERVE = {".build/release/cortex-api": "serve cortex-api"}
 PROVIDER = HELPERS + "provider\nexport OPENAI_BASE_URL=http://127.0.0.1:11434/v1\n"
 # 12 input tokens at 2 USD per million, and 10 output tokens at 8.
 CHARGED = """
-CORTEX_API_KEY=$key cortex-api chat --model gpt-4.1 Hello
+OPENAI_API_KEY=$key python <<'END'
+import openai
+client = openai.OpenAI(base_url="http://127.0.0.1:8080/v1")
+client.chat.completions.create(model="gpt-4.1", messages=[{"role": "user", "content": "Hello"}])
+END
 curl -f http://127.0.0.1:8081/spend | grep '"user":"ada","cost":0.000104,'
 """
 

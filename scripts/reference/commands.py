@@ -7,12 +7,9 @@ import typing
 
 # Options whose environment variable is missing or irregular, keyed by "[command] option".
 _VARIABLES = {
-    **dict.fromkeys(("version", "help", "watch", "output", "value", "force", "pod", "path", "system"), ""),
+    **dict.fromkeys(("version", "help", "watch", "output", "value", "force", "pod", "path"), ""),
     "uninstall remove-finalizers": "",
     "check probe-address": "",
-    "chat url": "CORTEX_URL",
-    "chat model": "CORTEX_MODEL",
-    "chat api-key-file": "CORTEX_API_KEY",
     "exporter-merger url": "MERGER_URLS",
 }
 _DEFAULT = re.compile(r"\s*\(default: ([^()]*)\)|\s*\(default: (.*)\)(?=\.?$)")
