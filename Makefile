@@ -41,10 +41,13 @@ demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars an
 	@scripts/build demo
 	@.build/release/demo
 
+DEMO_CORTEX = python=$$(scripts/python-environment Tests/Support/python/local_models.txt) && \
+  "$$python" -B Tests/Support/python/demo_cortex.py
+
 .PHONY: demo-cortex
 demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MODEL=… names another, or a path
 	@scripts/install python3 ollama
-	@python3 -B Tests/Support/python/demo_cortex.py $(if $(MODEL),'$(MODEL)')
+	@$(DEMO_CORTEX) $(if $(MODEL),'$(MODEL)')
 
 .PHONY: test
 test: build-tests ## Run all tests, or some: ONLY=KVS names folders in Tests/, FILTER=text names tests
@@ -57,8 +60,8 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 	@python3 -B Tests/Support/python/local_models.py
 	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/run-tests --filter '$(FILTER)' \
 	  Cortex/Clients/test_{real_models,coding_clients}
-	@python3 -B Tests/Support/python/demo_cortex.py .build/models/test.gguf </dev/null
-	@python3 -B Tests/Support/python/demo_cortex.py </dev/null
+	@$(DEMO_CORTEX) .build/models/test.gguf </dev/null
+	@$(DEMO_CORTEX) </dev/null
 	@MODELS=real scripts/run-tests --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}
 
 .PHONY: soak

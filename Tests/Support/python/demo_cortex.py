@@ -1,17 +1,16 @@
 """Usage: demo_cortex.py [MODEL]
 
-Runs a local model in Ollama with cortex-api in front of it, and chats with it. MODEL is a Hugging Face
-name, a folder or a GGUF file. Without a terminal, it asks two fixed questions.
+Runs a local model in Ollama with cortex-api in front of it, and chats with it through the openai SDK.
+MODEL is a Hugging Face name, a folder or a GGUF file. Without a terminal, it asks two fixed questions.
 """
 
 import contextlib
-import json
 import os
 import signal
 import socket
 import sys
-import urllib.error
-import urllib.request
+
+import openai
 
 from local_models import ModelError, Ollama, serve
 from testbed import PROGRAMS, free_port
@@ -41,24 +40,18 @@ def questions():
     print()
 
 
-def reply(url, messages):
+def reply(client, messages):
     """Prints the model's reply as it arrives, and returns its text."""
-    body = {"model": "local", "messages": messages, "max_tokens": 400, "temperature": 0, "stream": True}
-    request = urllib.request.Request(
-        f"{url}/v1/chat/completions", json.dumps(body).encode(), {"Content-Type": "application/json"})
     print("model> ", end="", flush=True)
     text = ""
     try:
-        with urllib.request.urlopen(request, timeout=600) as response:
-            for chunk in (json.loads(line[6:]) for line in response if line.startswith(b"data: {")):
-                if "error" in chunk:
-                    raise ModelError(chunk["error"]["message"])
-                for choice in chunk["choices"]:
-                    piece = choice["delta"].get("content") or ""
+        with client.chat.completions.create(
+                model="local", messages=messages, max_tokens=400, temperature=0, stream=True) as stream:
+            for chunk in stream:
+                for choice in chunk.choices:
+                    piece = choice.delta.content or ""
                     print(piece, end="", flush=True)
                     text += piece
-    except urllib.error.HTTPError as error:
-        raise ModelError(json.load(error)["error"]["message"]) from None
     finally:
         print()
     return text
@@ -79,10 +72,11 @@ def main(model=DEFAULT_MODEL):
                        "ADDRESS": f"127.0.0.1:{port}", "MONITOR_ADDRESS": f"127.0.0.1:{available_port(8081)}"}
         with serve([PROGRAMS / "cortex-api"], f"{url}/readyz", environment):
             print(f'cortex-api serves {model} as "local" at {url}/v1')
+            client = openai.OpenAI(base_url=f"{url}/v1", api_key="unused")
             messages = []
             for question in questions():
                 messages.append({"role": "user", "content": question})
-                messages.append({"role": "assistant", "content": reply(url, messages)})
+                messages.append({"role": "assistant", "content": reply(client, messages)})
 
 
 if __name__ == "__main__":
@@ -92,5 +86,5 @@ if __name__ == "__main__":
         main(*sys.argv[1:])
     except KeyboardInterrupt:
         print()
-    except ModelError as error:
+    except (ModelError, openai.APIError) as error:
         sys.exit(f"error: {error}")
