@@ -8,7 +8,7 @@ import Core
 ///
 /// An ID is a secret: it lets the stream's owner decrypt the stream.
 struct EventID: Sendable, Hashable {
-  static let version: UInt8 = 2
+  static let version: UInt8 = 1
   /// The length of an ID in characters.
   static let length = 76
   private static let prefixLength = 60
@@ -24,17 +24,10 @@ struct EventID: Sendable, Hashable {
     let keyEnd = identifierEnd + StreamSecret.keyLength
     secret = StreamSecret(
       identifier: Array(bytes[1..<identifierEnd]), key: Array(bytes[identifierEnd..<keyEnd]))
-    if bytes[0] == 1 {
-      // A stream that began before a rolling upgrade: base64url of the number and a truncated HMAC.
-      number = bytes[keyEnd..<keyEnd + 4].reduce(0) { $0 << 8 | UInt32($1) }
-      let checksum = StreamCipher.version1Checksum(of: number, secret: secret)
-      guard checksum.elementsEqual(bytes[(keyEnd + 4)...]) else { return nil }
-    } else {
-      guard let parsed = UInt32(text.dropFirst(Self.prefixLength).prefix(8), radix: 16),
-        EventIDEncoder(secret).id(parsed) == text
-      else { return nil }
-      number = parsed
-    }
+    guard let parsed = UInt32(text.dropFirst(Self.prefixLength).prefix(8), radix: 16),
+      EventIDEncoder(secret).id(parsed) == text
+    else { return nil }
+    number = parsed
   }
 }
 

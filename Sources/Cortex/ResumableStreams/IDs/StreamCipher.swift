@@ -28,11 +28,6 @@ package struct StreamCipher: Sendable {
     self.owner = OwnerTag(bytes: Self.hash(Array(owner.utf8), for: "owner", root, length: 16))
   }
 
-  /// The checksum in an event ID of version 1.
-  static func version1Checksum(of number: UInt32, secret: StreamSecret) -> [UInt8] {
-    hash(number.bigEndianBytes, for: "ids", rootKey(secret), length: 8)
-  }
-
   private static func rootKey(_ secret: StreamSecret) -> HashedAuthenticationCode<SHA256> {
     HKDF.extract(inputKeyMaterial: SymmetricKey(data: secret.key), salt: secret.identifier)
   }

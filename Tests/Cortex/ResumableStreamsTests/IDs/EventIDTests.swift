@@ -20,18 +20,6 @@ import Testing
     }
   }
 
-  /// Replicas with version 1 of the ID share Redis with newer ones during a rolling upgrade.
-  @Test func streamsOfTheFirstVersionCanBeResumed() throws {
-    let id = try #require(
-      EventID("AQABAgMEBQYHCAkKC2RlZmdoaWprbG1ub3BxcnN0dXZ3eHl6e3x9fn-AgYKDAAAAB9syvVInnW0o"))
-    let cipher = StreamCipher(id.secret, owner: "ann")
-    #expect(id.number == 7)
-    #expect(cipher.name.text == "idvg_S6EBGSBdtLBiTjHIw3Y")
-    let entry = cipher.open(
-      try #require([UInt8](base64URL: "rdISs_vqQG67Yg5gM7kuD27GxvPc8mVV2h1Fgf1c")), number: 8)
-    #expect(entry == Entry(number: 8, payload: Array("data: hello\n\n".utf8)))
-  }
-
   @Test func idsFitInHeadersAndLines() {
     let (_, ids) = Self.ids(1)
     for number in 0..<1000 as Range<UInt32> {
@@ -73,7 +61,7 @@ import Testing
       texts.append(String(decoding: bytes, as: UTF8.self))
       // Valid length, alphabet and version, but a random number and checksum.
       let wellFormed = (0..<57).map { index in
-        index == 0 ? .random(in: 1...2, using: &random) : UInt8.random(in: 0...255, using: &random)
+        index == 0 ? EventID.version : UInt8.random(in: 0...255, using: &random)
       }
       texts.append(wellFormed.base64URL)
     }
