@@ -2,7 +2,7 @@
 --   BODY_FILE, URL_PATH: send this body to this path instead.
 --   EXPECT: count a response without this text as an error.
 --   PACE: the average pause between a connection's requests, in milliseconds.
---   STREAM_EVERY: make every nth request a stream that is not resumable.
+--   STREAM_EVERY: make every nth request a stream.
 local function completion(fields)
   local prompt = string.rep("The quick brown fox jumps over the lazy dog, again. ", 20):sub(1, 1024)
   return '{"model":"constant",' .. fields .. '"messages":[{"role":"user","content":"' .. prompt .. '"}]}'
@@ -38,7 +38,6 @@ if every then
   local plain, streamed, count = nil, nil, 0
   function init()
     plain = wrk.format()
-    wrk.headers["Cortex-Resumable"] = "false"
     streamed = wrk.format(nil, nil, nil, completion('"stream":true,'))
   end
   function request()
