@@ -1,5 +1,6 @@
 """The subjects of Benchmarks/cortex-api: a provider and the gateways in front of it."""
 
+import functools
 import os
 import pathlib
 import subprocess
@@ -12,6 +13,11 @@ from measured import ROOT, MeasuredProcess, free_port, wait_for_port
 # Disable network and proxy access.
 OFFLINE_ENVIRONMENT = {"NO_PROXY": "*", "no_proxy": "*"}
 BODY = b'{"model":"constant","messages":[{"role":"user","content":"Hello."}]}'
+
+
+def package_version(python, package):
+    return subprocess.check_output(
+        [python, "-c", f"import importlib.metadata as m; print(m.version({package!r}))"], text=True).strip()
 
 
 class Subject(MeasuredProcess):
@@ -32,6 +38,18 @@ class Subject(MeasuredProcess):
             if b"Hello there." not in answer.read():
                 sys.exit(f"{self.process.args[0]} returned an unexpected response")
         return self
+
+    def wait_until_ready(self, limit=60):
+        """Repeats `check` until it succeeds, for a server that listens before it can respond."""
+        end = time.monotonic() + limit
+        while True:
+            try:
+                return self.check()
+            except OSError:
+                if time.monotonic() > end:
+                    self.process.terminate()
+                    raise
+                time.sleep(0.2)
 
 
 class Direct(Subject):
@@ -87,6 +105,32 @@ http {{
         self.check()
 
 
+class SMG(Subject):
+    """Shepherd Model Gateway, written in Rust, in front of an OpenAI-compatible provider."""
+
+    @staticmethod
+    @functools.cache
+    def python():
+        """Installs smg.txt into a virtual environment if needed, and returns its interpreter."""
+        return pathlib.Path(subprocess.check_output(
+            [ROOT / "scripts/python-environment", "Benchmarks/smg.txt"], text=True).strip())
+
+    @classmethod
+    def version(cls):
+        return package_version(cls.python(), "smg")
+
+    def __init__(self, directory, provider):
+        program = self.python().with_name("smg")
+        port = free_port()
+        super().__init__(
+            port, program, "launch", "--backend", "openai", "--worker-urls", f"http://127.0.0.1:{provider.port}",
+            # By default, both listeners accept connections on all interfaces.
+            "--host", "127.0.0.1", "--port", port,
+            "--prometheus-host", "127.0.0.1", "--prometheus-port", free_port(),
+            "--log-level", "warn", log=pathlib.Path(directory) / f"smg-{port}.log")
+        self.wait_until_ready()
+
+
 class Redis(Subject):
     def __init__(self, directory):
         port = free_port()
@@ -114,10 +158,7 @@ litellm_settings: {{telemetry: false, set_verbose: false, num_retries: 0}}
             subprocess.run([cls.HOME / "bin/pip", "install", "--quiet",
                             "--disable-pip-version-check", "litellm[proxy]"], check=True)
             (cls.HOME / "complete").touch()
-        return subprocess.run(
-            [cls.HOME / "bin/python", "-c",
-             "import importlib.metadata; print(importlib.metadata.version('litellm'))"],
-            check=True, capture_output=True, text=True).stdout.strip()
+        return package_version(cls.HOME / "bin/python", "litellm")
 
     def __init__(self, directory, provider):
         port = free_port()
@@ -139,17 +180,11 @@ litellm_settings: {{telemetry: false, set_verbose: false, num_retries: 0}}
             "--timeout_worker_healthcheck", 300, env=environment,
             log=pathlib.Path(directory) / f"litellm-{port}.log", limit=300)
         # The port opens before the workers start, and each worker's first responses take seconds.
-        end, answers = time.monotonic() + 60, 0
-        while answers < 20:
-            try:
-                self.check()
-                answers += 1
-            except OSError:
-                if time.monotonic() > end: raise
-                time.sleep(0.5)
+        for _ in range(20): self.wait_until_ready()
         # One worker can respond while the other is still starting.
+        end = time.monotonic() + 120
         used = 0
         while self.cpu - used > 0.2:
-            if time.monotonic() > end + 60: raise RuntimeError("LiteLLM does not become idle")
+            if time.monotonic() > end: raise RuntimeError("LiteLLM does not become idle")
             used = self.cpu
             time.sleep(1)
