@@ -35,7 +35,7 @@ package final class Accountant: Sendable {
   ///   - logger: Reports outages of the stores, and missing prices.
   /// - Throws: If the prices file is invalid.
   package init(
-    _ options: UserOptions, stores: BudgetStores, providers: ProviderPool, holdFor: Duration,
+    _ options: UserOptions, stores: BudgetStores, providers: ProviderSet, holdFor: Duration,
     logger: Logger
   ) throws(FatalError) {
     let prices = try options.pricesFile.map { path throws(FatalError) in

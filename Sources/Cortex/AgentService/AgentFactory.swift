@@ -2,10 +2,10 @@ import Agent
 import ChromeDevTools
 import Core
 import HTTPClient
-import Logging
-import NIOCore
-import Providers
-import ServiceKit
+package import Logging
+package import NIOCore
+package import Providers
+package import ServiceKit
 import WebTools
 
 /// Builds an agent (a model that calls tools in a loop) for each request with the header

@@ -1,5 +1,5 @@
 import JSON
-import LLMProtocols
+package import LLMProtocols
 
 /// A request for an agent's response, in any of the three APIs.
 package struct AgentRequest {

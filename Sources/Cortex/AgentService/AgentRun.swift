@@ -1,10 +1,10 @@
-import Accounting
+package import Accounting
 import Agent
-import Core
+package import Core
 import JSON
-import LLMProtocols
-import Providers
-import Streaming
+package import LLMProtocols
+package import Providers
+package import Streaming
 import WebTools
 
 /// One response of an agent (a model that calls tools in a loop), with its browser session.

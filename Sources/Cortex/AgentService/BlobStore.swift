@@ -1,5 +1,5 @@
 import NIOCore
-import Redis
+package import Redis
 import Synchronization
 
 /// A best-effort cache for the encrypted data of agents, such as tool results, under opaque names.
@@ -38,13 +38,13 @@ package struct RedisBlobStore: BlobStore {
 
   package init(client: RedisClient) { self.client = client }
 
-  func read(_ name: String) async -> [UInt8]? {
+  package func read(_ name: String) async -> [UInt8]? {
     let reply = try? await client.send(RESPCommand("GET", "\(key(name))"), timeout: Self.timeout)
     guard case .bulkString(let bytes)? = reply else { return nil }
     return Array(bytes.readableBytesView)
   }
 
-  func write(_ value: [UInt8], under name: String, for time: Duration) async {
+  package func write(_ value: [UInt8], under name: String, for time: Duration) async {
     let milliseconds = max(1, Int(time / .milliseconds(1)))
     _ = try? await client.evaluate(
       Self.writeScript, keys: [key(name), key("written")],
@@ -78,14 +78,14 @@ package final class MemoryBlobStore: BlobStore {
   /// - Parameter limit: The total size of all values, in bytes.
   package init(limit: Int = 64 << 20) { self.limit = limit }
 
-  func read(_ name: String) async -> [UInt8]? {
+  package func read(_ name: String) async -> [UInt8]? {
     entries.withLock { entries in
       guard let entry = entries.all[name], entry.expiry > .now else { return nil }
       return entry.value
     }
   }
 
-  func write(_ value: [UInt8], under name: String, for time: Duration) async {
+  package func write(_ value: [UInt8], under name: String, for time: Duration) async {
     entries.withLock { entries in
       entries.remove(name)
       entries.all[name] = Entry(value: value, expiry: .now + time)

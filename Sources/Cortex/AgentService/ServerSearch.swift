@@ -1,7 +1,7 @@
 import Core
 import JSON
-import LLMProtocols
-import Logging
+package import LLMProtocols
+package import Logging
 import WebTools
 
 /// A Messages request whose only tool is Anthropic's web search, as Claude Code's WebSearch sends it

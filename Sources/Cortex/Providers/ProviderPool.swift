@@ -33,9 +33,7 @@ package final class ProviderPool: Sendable {
 
   /// Returns the providers that serve a model, or throws a 404 if there are none.
   package func candidates(for model: String?) throws(APIError) -> [Provider] {
-    let candidates = providers.all.filter { $0.configuration.serves(model) }
-    guard !candidates.isEmpty else { throw .modelNotFound(model ?? "") }
-    return candidates
+    try providers.candidates(for: model)
   }
 
   /// Returns the client's headers that a provider may see, plus the current trace context.
@@ -67,12 +65,15 @@ package final class ProviderPool: Sendable {
     _ call: ProviderCall, to provider: Provider? = nil,
     exchange: (ProviderSender) async throws -> ProviderReply
   ) async throws -> ProviderReply {
-    let candidates = try provider.map { [$0] } ?? candidates(for: call.model)
+    let all =
+      try provider.map { try ModelRoutes(for: call.model, among: [$0]) }
+      ?? providers.routes(for: call.model)
+    let candidates = all.candidates
     retryBudget.withLock { $0.callBegan(at: SystemTime().now) }
     var spent: Set<Int> = []
     var attemptNumber = 1
     while true {
-      let routes = routes(for: call, among: candidates).filter { !spent.contains($0.index) }
+      let routes = order(all, for: call).filter { !spent.contains($0.index) }
       let failover = try await attempt(call, routes, candidates, exchange)
       spent.formUnion(failover.spentProviders)
       guard call.allowsRetries, spent.count < candidates.count,
@@ -114,9 +115,9 @@ package final class ProviderPool: Sendable {
 
   /// Returns the provider and API key for a request that cannot fail over.
   package func preferredSender(for call: ProviderCall) throws(APIError) -> ProviderSender {
-    let candidates = try candidates(for: call.model)
-    let route = routes(for: call, among: candidates)[0]
-    return ProviderSender(provider: candidates[route.index], route: route)
+    let routes = try providers.routes(for: call.model)
+    let route = order(routes, for: call)[0]
+    return ProviderSender(provider: routes.candidates[route.index], route: route)
   }
 
   /// Completes the WebSocket handshake of a realtime session.
@@ -154,12 +155,8 @@ package final class ProviderPool: Sendable {
   /// Fails all current and future requests.
   package func abort() { providers.abort() }
 
-  private func routes(for call: ProviderCall, among candidates: [Provider]) -> [LoadBalancer.Route]
-  {
-    // Stored state is created at the first route, and found there unless a session leads elsewhere.
-    let seed = call.affinity.key ?? (call.usesStoredState ? nil : RandomID().bits.x)
-    let routes = LoadBalancer.routes(
-      among: candidates.map(\.configuration), model: call.model, seed: seed)
+  private func order(_ routes: ModelRoutes, for call: ProviderCall) -> [LoadBalancer.Route] {
+    let routes = routes.ordered(for: call)
     if call.usesStoredState { return routes }
     return balancer.withLock { $0.applyingCooldowns(to: routes, at: SystemTime().now) }
   }

@@ -1,4 +1,5 @@
 package import HTTPClient
+package import LLMProtocols
 package import Logging
 package import NIOCore
 package import ServiceKit
@@ -8,11 +9,16 @@ import Synchronization
 package final class ProviderSet: Sendable {
   private struct State {
     var providers: [Provider] = []
+    var routes: [String?: ModelRoutes] = [:]
     /// The connection pools of removed providers, which may still have requests in flight.
     var removed: [HTTPUpstream] = []
     /// Removed pools that get no more requests, but may still be receiving responses.
     var draining: [HTTPUpstream] = []
   }
+
+  /// Clients choose the model names, so their number and length are limited.
+  private static let maximumCachedModels = 1024
+  private static let maximumCachedNameBytes = 256
 
   private let proxies: ProxyRules?
   private let eventLoopGroup: any EventLoopGroup
@@ -33,6 +39,26 @@ package final class ProviderSet: Sendable {
   /// In configured order.
   var all: [Provider] { state.withLock { $0.providers } }
 
+  /// Returns the providers that serve a model, or throws a 404 if there are none.
+  package func candidates(for model: String?) throws(APIError) -> [Provider] {
+    try routes(for: model).candidates
+  }
+
+  func routes(for model: String?) throws(APIError) -> ModelRoutes {
+    // Patterns compare bytes, but other strings than ASCII can be equal with different bytes.
+    let name = (model ?? "").utf8
+    guard name.count <= Self.maximumCachedNameBytes, name.allSatisfy({ $0 < 0x80 }) else {
+      return try ModelRoutes(for: model, among: all)
+    }
+    return try state.withLock { state throws(APIError) in
+      if let routes = state.routes[model] { return routes }
+      let routes = try ModelRoutes(for: model, among: state.providers)
+      if state.routes.count == Self.maximumCachedModels { state.routes = [:] }
+      state.routes[model] = routes
+      return routes
+    }
+  }
+
   /// Replaces all providers, or none if it throws. Calls must not overlap.
   func replace(with configurations: [ProviderConfiguration]) throws(FatalError) {
     let previous = all
@@ -46,6 +72,7 @@ package final class ProviderSet: Sendable {
     }
     state.withLock {
       $0.providers = providers
+      $0.routes = [:]
       $0.removed += removed
     }
   }

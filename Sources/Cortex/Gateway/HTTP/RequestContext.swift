@@ -1,5 +1,6 @@
 import Accounting
 import Core
+import HTTPClient
 import HTTPServer
 import JSON
 import LLMProtocols

@@ -1,3 +1,4 @@
+import Accounting
 import HTTPServer
 import LLMProtocols
 import Logging

@@ -1,7 +1,10 @@
+import Accounting
+import HTTPClient
 import HTTPServer
 import LLMProtocols
 import Metrics
 import NIOHTTP1
+import Providers
 import Streaming
 
 /// Sends responses to clients.

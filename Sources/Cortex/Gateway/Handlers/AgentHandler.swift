@@ -1,3 +1,4 @@
+import Accounting
 import AgentService
 import LLMProtocols
 import Providers

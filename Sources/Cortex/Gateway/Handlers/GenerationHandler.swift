@@ -1,3 +1,4 @@
+import Accounting
 import AgentService
 import JSON
 import LLMProtocols

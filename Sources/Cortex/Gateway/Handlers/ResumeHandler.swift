@@ -1,5 +1,6 @@
 import LLMProtocols
 import NIOHTTP1
+import Providers
 
 /// Decides whether a stream is resumable, and serves the rest of one to a client that reconnects
 /// with `Last-Event-ID`.

@@ -1,3 +1,4 @@
+import Accounting
 import HTTPClient
 import JSON
 import LLMProtocols

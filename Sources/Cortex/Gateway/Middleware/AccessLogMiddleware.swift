@@ -1,7 +1,9 @@
+import Accounting
 import Core
 import LLMProtocols
 import Logging
 import Metrics
+import Providers
 
 /// Counts each request and logs one line for it at debug level. Bodies are never logged.
 struct AccessLogMiddleware: Sendable {

@@ -3,6 +3,7 @@ import HTTPServer
 import LLMProtocols
 import Logging
 import NIOHTTP1
+import Providers
 
 /// Turns a thrown error into an error response.
 ///

@@ -2,6 +2,7 @@ import HTTPServer
 import LLMProtocols
 import NIOCore
 import NIOHTTP1
+import Providers
 import ServiceKit
 
 /// Handles what needs no authentication: health checks, the OpenAPI document, unknown paths and

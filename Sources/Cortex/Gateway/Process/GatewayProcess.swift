@@ -60,7 +60,7 @@ package struct GatewayProcess: Sendable {
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let pool = ProviderPool(providers, tracing: tracing)
     let accountant = try Accountant(
-      options.users, stores: stores.budgets, providers: pool,
+      options.users, stores: stores.budgets, providers: providers,
       holdFor: options.provider.maximumResponseTime, logger: logger)
     routes.add("/spend") { await accountant.spendReport.respond(to: $0) }
     let monitor = try MonitorServer(

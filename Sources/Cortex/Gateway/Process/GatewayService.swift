@@ -1,5 +1,7 @@
+import Accounting
 import HTTPServer
 import Logging
+import NIOHTTP1
 import OTLP
 
 /// The gateway's request pipeline: the middleware in order, the router, and the response.

@@ -1,3 +1,4 @@
+import Accounting
 import Core
 import HTTPClient
 import JSON

@@ -1,3 +1,4 @@
+import Accounting
 import HTTPClient
 import LLMProtocols
 import NIOCore
