@@ -1,3 +1,4 @@
+import LLMProtocols
 import ServiceKit
 import TestSupport
 import Testing

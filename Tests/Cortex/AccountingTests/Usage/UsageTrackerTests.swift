@@ -1,6 +1,7 @@
 import ArgumentParser
 import LLMProtocols
 import Logging
+import NIOHTTP1
 import NIOPosix
 import Providers
 import ServiceKit
@@ -34,7 +35,7 @@ import Testing
     return [status.used, status.held]
   }
 
-  @Test func settlesOnceBeforeTheResponseIsSent() async throws {
+  @Test func endOfASettledRequestChargesNothingMore() async throws {
     let tracker = try await admit()
     #expect(try await usedAndHeld() == [0, 100])
     tracker.recordUsage(usage)
