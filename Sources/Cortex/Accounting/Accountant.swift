@@ -20,6 +20,7 @@ package final class Accountant: Sendable {
     package let headers: [(name: String, value: String)]
   }
 
+  /// Answers queries about what users have spent.
   package let spendReport: SpendReport
   /// They reload the prices and retry settlements. Stop them after the last request has ended.
   package let services: [ServiceRunner.Entry]

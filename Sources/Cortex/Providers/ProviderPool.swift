@@ -17,6 +17,9 @@ package final class ProviderPool: Sendable {
   private let retryBudget = Mutex(RetryBudget(now: SystemTime().now))
   private let balancer = Mutex(LoadBalancer())
 
+  /// - Parameters:
+  ///   - providers: Where requests go. A replacement applies from the next request on.
+  ///   - tracing: Adds the current trace context to each request.
   package init(_ providers: ProviderSet, tracing: RequestTracing) {
     self.providers = providers
     self.tracing = tracing

@@ -18,6 +18,7 @@ package struct APIKey: Sendable, Hashable {
   /// The Unix time from which the key is invalid, if it expires.
   let expiry: Int64?
 
+  /// Whether the key is invalid at `now`, a Unix time in seconds.
   package func isExpired(at now: Int64) -> Bool { expiry.map { now >= $0 } ?? false }
 
   /// The ID under which the rate limiter counts this key's tokens. It survives edits of the file.

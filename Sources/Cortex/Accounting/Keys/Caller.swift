@@ -22,6 +22,7 @@ package struct Caller: Sendable {
   /// `user:NAME` for a service mesh user, or `anonymous`.
   package var account: String { budgetKey.hasPrefix("key:") ? "owner:\(name)" : budgetKey }
 
+  /// Returns the user's name in an ``account``.
   package static func name(ofAccount account: String) -> String {
     guard let colon = account.utf8.firstIndex(of: UInt8(ascii: ":")) else { return account }
     return String(decoding: account.utf8[colon...].dropFirst(), as: UTF8.self)

@@ -30,5 +30,4 @@ struct UsageRecord: Sendable {
     if let provider, provider != name { earlierProviders.append((provider, usage)) }
     provider = name
   }
-
 }

@@ -133,6 +133,7 @@ package final class GenAISpan: Sendable {
     state.withLock { $0.errorType = $0.errorType ?? type }
   }
 
+  /// Ends the span as failed, without usage.
   package func end(throwing error: any Error) {
     recordFailure(error)
     end(usage: nil)

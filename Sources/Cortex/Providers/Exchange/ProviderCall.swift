@@ -19,6 +19,12 @@ package struct ProviderCall: Sendable {
   /// `nil` unless the request's trace is exported.
   package var span: GenAISpan?
 
+  /// Creates a call whose model is not known yet.
+  ///
+  /// - Parameters:
+  ///   - method: The client's method.
+  ///   - path: The normalized path after `/v1/`.
+  ///   - query: The query string without its `?`.
   package init(method: HTTPMethod, path: String, query: String? = nil) {
     self.method = method
     self.path = path
