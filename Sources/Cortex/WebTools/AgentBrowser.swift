@@ -118,7 +118,8 @@ package final class AgentBrowser: Sendable {
     var options = AccessibleText.Options()
     options.maximumBytes = ReadablePage.Options().maximumBytes
     let marker = SectionMarker()
-    if let fragment { try await marker.insert(at: fragment, in: page) }
+    // A page that is just redirecting cannot be marked, but it can still be read.
+    if let fragment { try? await marker.insert(at: fragment, in: page) }
     let content = try await page.accessibleText(options)
     var text = content.text.withoutInvisibleCharacters
     let section = fragment == nil ? nil : marker.remove(from: &text)

@@ -26,7 +26,8 @@ struct SectionMarker {
     }
     """
 
-  private let word = "section\(UInt64.random(in: .min ... .max))marker"
+  /// Only digits, because the page's text has `text-transform` applied.
+  private let word = String(UInt64.random(in: .max / 2 ... .max))
 
   /// Marks the element that `fragment` names, if the page has one.
   func insert(at fragment: String, in page: Page) async throws(CDPError) {

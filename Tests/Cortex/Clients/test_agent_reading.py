@@ -71,6 +71,12 @@ class PagesInABrowser(Sections, AgentCase):
         script = "<script>document.write('<p id=late>Added.</p>')</script>"
         self.assertEqual(first_line(self.open(self.serve(page(script)) + "#late")), "Added.")
 
+    def test_a_fragment_names_an_element_whose_case_is_transformed(self):
+        for transform in ("uppercase", "capitalize", "lowercase"):
+            with self.subTest(transform):
+                heading = f"<h2 id=b style='text-transform: {transform}'>Bytes</h2>"
+                self.assertEqual(first_line(self.open(self.serve(page(heading)) + "#b")).lower(), "## bytes")
+
     def test_hidden_elements_are_omitted_and_every_named_reference_is_decoded(self):
         result = self.open(self.serve(("text/html", (
             "<p>One &RightArrow;</p><p hidden>x</p><p style='display: none'>x</p>"
