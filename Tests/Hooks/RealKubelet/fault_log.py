@@ -68,10 +68,20 @@ class FaultLog:
     def _merged_outages(self, pod):
         """Returns the Pod's outages including their recovery, with those that overlap joined."""
         merged = []
-        for outage in sorted(self._outages[pod] + self._store_outages, key=lambda period: period.start):
+        outages = self._outages[pod] + self._store_outages
+        for outage in sorted(outages, key=lambda period: period.start):
+            if outage in self._store_outages and _is_tolerated(outage, outages):
+                continue
             end = outage.end + RECOVERY_SECONDS
             if merged and outage.start <= merged[-1].end:
                 merged[-1].end = max(merged[-1].end, end)
             else:
                 merged.append(Period(outage.start, end))
         return merged
+
+
+def _is_tolerated(outage, outages):
+    """Returns whether an outage is shorter than the documented pause, and no other adjoins it."""
+    return outage.end - outage.start < SHORTEST_FATAL_OUTAGE and not any(
+        other is not outage and other.start <= outage.end + RECOVERY_SECONDS
+        and outage.start <= other.end + RECOVERY_SECONDS for other in outages)

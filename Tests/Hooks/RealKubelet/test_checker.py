@@ -108,6 +108,12 @@ class Attribution(unittest.TestCase):
         self.log.store_outage(100, 110)
         self.assertEqual(self.explained(52, 57, 101, 108, 120), [108])
 
+    def test_store_outage_within_the_tolerated_pause_counts_only_next_to_another_outage(self):
+        self.log.store_outage(50, 55.9)
+        self.log.store_outage(100, 105)
+        self.log.outage("a", 106).end = 108
+        self.assertEqual(self.explained(57, 58, 108), [108])
+
     def test_consecutive_outages_add_up(self):
         self.log.outage("a", 100).end = 103
         self.log.outage("a", 104).end = 107

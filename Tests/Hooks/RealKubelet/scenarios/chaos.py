@@ -50,6 +50,9 @@ class Chaos:
         self.cluster = case.cluster
         self.log = FaultLog()
         self.injected = collections.Counter()
+        # The seconds of each API server outage, and how many began or ended while a webhook was being replaced.
+        self.api_outages = []
+        self.overlaps = 0
         self._pods = {key: {} for key in KEYS}
         self._faults_of_pod = collections.Counter()
         self._numbers = itertools.count()
@@ -179,15 +182,21 @@ class Chaos:
         # Sidecars reconnect, and their renewals put the locks on a Redis server again.
         self.case.sleep(EXPIRATION)
 
+    def _interrupt_api_server(self, outage, seconds):
+        webhook = self._busy[self.delete_webhook]
+        with outage as start:
+            overlaps = webhook.locked()
+            self.case.sleep(seconds)
+        end = time.time()
+        self.log.store_outage(start, end)
+        self.api_outages.append(end - start)
+        self.overlaps += overlaps or webhook.locked()
+
     def pause_api_server(self, _):
-        with self.case.api_server_paused() as start:
-            self.case.sleep(2)
-        self.log.store_outage(start, time.time())
+        self._interrupt_api_server(self.case.api_server_paused(), seconds=2)
 
     def kill_api_server(self, _):
-        with self.case.api_server_killed() as start:
-            pass
-        self.log.store_outage(start, time.time())
+        self._interrupt_api_server(self.case.api_server_killed(), seconds=0)
         # A slow restart excuses every stop, so it must be rare.
         self.case.sleep(4 * EXPIRATION)
 
@@ -238,5 +247,8 @@ def random_faults(case):
     require(gaps, "no fault stopped a holder; increase CHAOS_SECONDS")
     require(max(gaps) <= LONGEST_GAP, f"a key had no application for {max(gaps):.0f} s")
     faults = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in chaos.injected.most_common())
+    if chaos.api_outages:
+        faults += (f"; API server outages of {', '.join(f'{seconds:.1f}' for seconds in sorted(chaos.api_outages))} s,"
+                   f" {chaos.overlaps} of them during a webhook replacement")
     return (f"seed {case.seed}: overlap 0, {stops} stops, none of a healthy holder, longest gap {max(gaps):.1f} s"
             f" ({faults})")

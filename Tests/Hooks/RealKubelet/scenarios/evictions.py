@@ -4,6 +4,7 @@ import contextlib
 import time
 
 from case import require, scenario
+from installation import LOCK
 from workloads import LABELS, application, deployment, lock, permit, pod, stateful_set
 
 EXPIRATION = 60
@@ -46,8 +47,28 @@ def fault(case, text, begin, end):
         case.wait("the node to recover", lambda: not case.cluster.get("node", case.holder_node)["spec"].get("taints"))
 
 
-@scenario(alone=True, limit=600)
+def move_leader_to_holder_node(case):
+    """Gives each node a webhook replica, as the scheduler does. The one that evicts Pods is on the holder's node."""
+    hooks = case.cluster.hooks
+    case.cleanup.callback(hooks.restart, LOCK)
+    for replica, other_node in zip(hooks.webhooks(), (case.standby_node, case.holder_node), strict=True):
+        case.cluster.kubectl("cordon", other_node)
+        try:
+            case.cluster.kubectl("delete", "pod", replica["metadata"]["name"], f"--namespace={LOCK}")
+            hooks.wait_until_ready()
+        finally:
+            case.cluster.kubectl("uncordon", other_node)
+
+    def leaders():
+        return {replica["spec"]["nodeName"]: "elected as the reaper's leader" in case.cluster.kubectl(
+            "logs", replica["metadata"]["name"], f"--namespace={LOCK}").stdout for replica in hooks.webhooks()}
+
+    case.wait("the leader on the holder's node", lambda: leaders() == {case.holder_node: True, case.standby_node: False})
+
+
+@scenario(alone=True, limit=720)
 def dead_node(case):
+    move_leader_to_holder_node(case)
     replaced = {"wait": (deployment, lock("wait", "wait", EXPIRATION)),
                 "deny": (deployment, lock("deny", None, EXPIRATION)),
                 "forced": (stateful_set, lock("forced", None, EXPIRATION, force_delete="true"))}

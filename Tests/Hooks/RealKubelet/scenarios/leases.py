@@ -1,10 +1,10 @@
-"""Locks in Leases survive a deleted Lease, and only a Pod of their namespace can use them."""
+"""Locks in Leases survive a deleted Lease and a dead waiter, and only a Pod of their namespace can use them."""
 
 import json
 
 from case import require, scenario
 from installation import LOCK
-from workloads import EXPIRATION, KEY, LOCK_SIDECAR, application, pod
+from workloads import EXPIRATION, KEY, LOCK_SIDECAR, application, lock, pod
 
 SERVER_NAME = f"{LOCK}.{LOCK}.svc"
 STORE_TOKEN = "var/run/secrets/hippocampus-store/token"
@@ -31,6 +31,28 @@ def deleted_lease(case):
     before, after = (run.fencing_token for run in case.history().runs)
     require(before < after, f"the fencing token went from {before} to {after}")
     return f"0 restarts; then {figures}, tokens {before} and {after}"
+
+
+@scenario(store="leases", limit=240)
+def waiters(case):
+    """Waiting Pods cost no regular writes, and a dead one at the head of the wait queue delays a handover only briefly."""
+    seconds, renewal_interval, delay_limit = 40, 8, 15
+    annotations = lock(expiration=60)
+    case.create("holder", annotations=annotations)
+    case.wait_for_heartbeat("holder")
+    for name in ("dead", "standby"):
+        case.start_standby(name, annotations=annotations)
+        case.wait(f"{name} to wait", lambda: "waiting for the lock" in case.logs(name, LOCK_SIDECAR))
+    writes = len(case.cluster.kubectl("get", "lease", lease_of(case)["metadata"]["name"], f"--namespace={LOCK}",
+                                      "--watch-only", "--output=name", f"--request-timeout={seconds}s").stdout.split())
+    renewals = seconds // renewal_interval
+    require(renewals - 1 <= writes <= renewals + 1, f"{writes} writes in {seconds} s, for {renewals} renewals")
+    with case.partitioned("dead"):
+        case.delete("holder")
+        case.expect_handover()
+        delay = case.history().handover("holder", "standby")
+    require(delay <= delay_limit, f"the dead waiter delayed the handover by {delay:.1f} s")
+    return f"{writes} writes in {seconds} s with two waiters; a dead one delayed the handover by {delay:.1f} s"
 
 
 @scenario(store="leases")
