@@ -1,6 +1,6 @@
 """A Pod that a later admission step refuses leaves a claim, which must not block the retry or hide the reason.
 
-Claims last an hour here, so none of these tests can pass by waiting for an expiry.
+With the overlays, claims last an hour, so none of these tests can pass by waiting for an expiry.
 """
 
 import itertools
@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from api import poll
 from cluster import Refused
 from control_plane import ADMISSION
-from fixture import Case
+from fixture import Case, ChartCase
 from kubelet import Sidecar
 from manifests import HOOK_SETS, LOCK, SEMAPHORE, guards, hook_annotations, pod, workload
 
@@ -27,7 +27,7 @@ STEPS = {
 }
 
 
-class RefusedPods(Case):
+class Retries(Case):
     def install(self, plural, content):
         self.cluster.control_plane.create(f"{ADMISSION}/{plural}", {"metadata": {"name": "later"}, **content})
         self.addCleanup(self.cluster.control_plane.request, "DELETE", f"{ADMISSION}/{plural}/later")
@@ -86,6 +86,12 @@ class RefusedPods(Case):
         self.run_pod(self.pods(f"app={name}", namespace=namespace)[0])
         self.assertEqual([item["message"] for item in failures() if "exceeded quota" not in item["message"]], [])
 
+
+class RetriesWithTheChart(Retries, ChartCase):
+    pass
+
+
+class RefusedPods(Retries):
     def test_pods_that_are_created_together_keep_their_claims(self):
         def seconds_to_create(annotations):
             """Returns None if the Pod is refused."""

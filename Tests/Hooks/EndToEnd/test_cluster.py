@@ -21,7 +21,8 @@ import workloads
 CASES = (uninstall.Uninstall, stopped_pods.OrphanedClaims, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
          other_webhooks.IstioWithOverlays, rollouts.Rollouts, leases.Leases, refused_pods.RefusedPods,
          refused_pods.RefusedPodsOnEtcd, holder_label.HolderLabel, outages.Outages, other_webhooks.OtherWebhooks,
-         rollouts.Releases, namespace_policies.NamespacePolicies, tenants.Tenants, private_images.PrivateImages)
+         rollouts.Releases, namespace_policies.NamespacePolicies, refused_pods.RetriesWithTheChart,
+         tenants.Tenants, private_images.PrivateImages)
 
 
 def load_tests(loader, *_):
