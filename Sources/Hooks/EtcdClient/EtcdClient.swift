@@ -48,6 +48,8 @@ package final class EtcdClient: Service, Sendable {
   ///
   /// It must be idempotent, because it is retried on another member even if an unresponsive one may
   /// have applied it. ``EtcdTransactionResult/mayHaveRunBefore`` reports that case.
+  ///
+  /// - Throws: `EtcdError`, whose `mayHaveRun` says whether a member may have applied it.
   package func transaction(
     _ transaction: EtcdTransaction, timeout: Duration
   ) async throws(EtcdError) -> EtcdTransactionResult {
@@ -65,6 +67,8 @@ package final class EtcdClient: Service, Sendable {
   }
 
   /// Performs a linearizable read, which sees every write that completed before the call.
+  ///
+  /// - Throws: `.unavailable` if no member completes it within `timeout`, including retries.
   package func range(
     _ range: EtcdRange, timeout: Duration
   ) async throws(EtcdError) -> EtcdRangeResult {
@@ -131,6 +135,8 @@ package final class EtcdClient: Service, Sendable {
   ///
   /// A recently deposed leader may renew a lease that its successor has expired. To detect this,
   /// compare ``EtcdResponseHeader/raftTerm`` with that of a later linearizable read.
+  ///
+  /// - Returns: A result whose `ttl` is nil if the lease no longer exists. That is not an error.
   package func keepAlive(
     _ lease: EtcdLease, timeout: Duration
   ) async throws(EtcdError) -> EtcdKeepAlive {
@@ -165,6 +171,8 @@ package final class EtcdClient: Service, Sendable {
   }
 
   /// Reads a lease's remaining TTL without renewing it.
+  ///
+  /// - Returns: A state whose `timeLeft` is nil if the lease no longer exists.
   package func timeToLive(
     of lease: EtcdLease, timeout: Duration
   ) async throws(EtcdError) -> EtcdLeaseState {

@@ -28,6 +28,7 @@ package struct EtcdConfiguration: Sendable {
   /// The index of the member to try first. If nil, a random one is chosen to spread the load.
   package var preferredMember: Int?
 
+  /// Creates a configuration with the default timeouts. `addresses` must not be empty.
   package init(
     addresses: [EtcdAddress], credentials: EtcdCredentials? = nil, tls: EtcdTLS? = nil
   ) {

@@ -113,6 +113,7 @@ package struct StoreFactory: Sendable {
   ///   - queue: Selects the lock store.
   ///   - name: The owner that others see while this process holds a queue's lock.
   /// - Returns: A semaphore whose `run()` runs both stores.
+  /// - Throws: If `queue` selects Leases for its lock, but there is no access to the API server.
   package func makeSemaphore(
     over permits: any PermitHolderStore, _ queue: QueueOptions, name: String
   ) throws(UsageError) -> Semaphore {

@@ -41,6 +41,12 @@ extension LeaseLockStore {
   }
 
   /// Ends the direct renewals of this Pod's lock. The lock itself stays until it expires.
+  ///
+  /// - Parameters:
+  ///   - key: The lock.
+  ///   - podUID: Nothing changes unless this Pod holds the lock.
+  ///   - deadline: When to give up, on the store's `TimeSource`.
+  /// - Throws: `StoreError` if the Lease cannot be read or written in time.
   package func revokeCredentials(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {

@@ -24,6 +24,8 @@ package struct Holder: Sendable, Hashable {
   /// them, and they are not part of the stored or transmitted description.
   package var credentialIDs: [String] = []
 
+  /// Describes a Pod that holds or waits since `since`, in Unix seconds. Without `podUID`, it
+  /// describes a claim.
   package init(
     pod: String, isGeneratedName: Bool = false, podUID: String? = nil, node: String? = nil,
     owner: String? = nil, since: Int

@@ -15,6 +15,7 @@ package struct EtcdRange: Sendable {
   /// Whether to return only ``EtcdRangeResult/count``.
   package var countOnly: Bool
 
+  /// Creates a read. A `limit` of 0 returns all keys, and `keysOnly` omits their values.
   package init(
     _ range: EtcdKeyRange, limit: Int = 0, order: Order = .key,
     keysOnly: Bool = false, countOnly: Bool = false

@@ -16,6 +16,7 @@ package struct EtcdTransaction: Sendable {
       .put(key: Array(key.utf8), value: Array(value.utf8), lease: lease)
     }
 
+    /// Writes a binary value. The key is deleted when `lease` expires, or never if that is nil.
     package static func put(_ key: String, _ value: [UInt8], lease: EtcdLease?) -> Operation {
       .put(key: Array(key.utf8), value: value, lease: lease)
     }
@@ -30,6 +31,7 @@ package struct EtcdTransaction: Sendable {
   /// The operations to run otherwise.
   package var failure: [Operation]
 
+  /// Creates a transaction. Without conditions, it always runs `success`.
   package init(
     if conditions: [EtcdCompare] = [], then success: [Operation], else failure: [Operation] = []
   ) {

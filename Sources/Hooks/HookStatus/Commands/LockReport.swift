@@ -28,6 +28,7 @@ package struct LockReport: StatusReport {
       waiters: waiters)
   }
 
+  /// Formats the locks and their waiters. Ages count up to `now`, in Unix seconds.
   package static func table(
     _ reports: [LockReport], now: Int, _ style: TextTable.Style = .plain
   ) -> String {

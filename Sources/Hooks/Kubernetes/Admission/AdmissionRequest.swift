@@ -27,6 +27,8 @@ package struct AdmissionRequest: Sendable {
   package let oldObject: JSONNode?
 
   /// Parses an AdmissionReview. A body that exceeds `limits` is rejected.
+  ///
+  /// - Throws: `AdmissionReviewError` unless `bytes` is a valid `admission.k8s.io/v1` request.
   package init(
     parsing bytes: [UInt8], limits: JSONDocument.Limits = .init()
   ) throws(AdmissionReviewError) {

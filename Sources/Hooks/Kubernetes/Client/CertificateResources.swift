@@ -92,6 +92,8 @@ package struct CertificateResources: Sendable {
   }
 
   /// Reads the MutatingWebhookConfiguration consistently.
+  ///
+  /// - Throws: `.notFound` if it does not exist.
   package func configuration() async throws(KubernetesError) -> Configuration {
     let object = try await send("get", configurationDescription, .GET, configurationPath)
     guard let version = object["metadata"]?["resourceVersion"]?.string else {
@@ -104,6 +106,8 @@ package struct CertificateResources: Sendable {
   }
 
   /// Sets the `caBundle` of every webhook, and changes nothing else.
+  ///
+  /// Pass `bundle` as PEM text. This call encodes it as Base64.
   package func setBundle(
     _ bundle: String, in configuration: Configuration
   ) async throws(KubernetesError) {

@@ -8,6 +8,8 @@ extension KubernetesClient {
   /// (https://kubernetes.io/docs/reference/kubernetes-api/authentication-resources/token-review-v1).
   ///
   /// - Returns: Nil unless the token is valid for `audience`.
+  /// - Throws: `KubernetesError` if the review fails or takes more than 3 seconds. That says
+  ///   nothing about the token.
   package func review(
     token: String, audience: String
   ) async throws(KubernetesError) -> TokenUser? {
@@ -27,6 +29,8 @@ extension KubernetesClient {
 
   /// Returns the JSON Web Keys that verify service account tokens. Every service account may read
   /// them (https://kubernetes.io/docs/tasks/configure-pod-container/configure-service-account).
+  ///
+  /// - Throws: `.malformed` if the response is not a key set.
   package func tokenKeys() async throws(KubernetesError) -> [JSONValue] {
     let body = try await perform(
       Request(target: "/openid/v1/jwks", accept: "application/jwk-set+json", timeout: .seconds(3)))
@@ -42,6 +46,7 @@ extension KubernetesClient {
   /// - Parameters:
   ///   - audiences: If empty, those of the API server.
   ///   - lifetime: At least 10 minutes. The API server may shorten it.
+  /// - Throws: `.notFound` if there is no such account, or `.malformed` if the token is not a JWT.
   package func requestToken(
     of serviceAccount: String, in namespace: String, audiences: [String], lifetime: Duration
   ) async throws(KubernetesError) -> ServiceAccountToken {
@@ -66,6 +71,7 @@ extension KubernetesClient {
   /// Reads a Service's primary ClusterIP and the number of one of its ports.
   ///
   /// - Returns: A nil `clusterIP` for a headless Service, and a nil `port` if none has this name.
+  /// - Throws: `.notFound` if there is no such Service.
   package func serviceAddress(
     _ name: String, in namespace: String, portName: String
   ) async throws(KubernetesError) -> (clusterIP: String?, port: Int?) {

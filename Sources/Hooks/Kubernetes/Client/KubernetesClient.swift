@@ -36,6 +36,10 @@ package final class KubernetesClient: Sendable {
 
   /// Returns those of `values` that Pods of a namespace have in the label `name`. This is a
   /// consistent read.
+  ///
+  /// The values go into a label selector as they are, so they must be valid label values.
+  ///
+  /// - Throws: `.tooLarge` if the list of matching Pods exceeds 8 MiB.
   package func podLabels(
     _ name: String, among values: [String], in namespace: String, timeout: Duration
   ) async throws(KubernetesError) -> Set<String> {
@@ -77,6 +81,8 @@ package final class KubernetesClient: Sendable {
 
   /// Sets a label of the Pod with this UID, or removes it if `value` is nil. Does nothing if the
   /// Pod is gone, and fails if its name was reused.
+  ///
+  /// - Throws: `KubernetesError` if the patch is refused or takes more than 5 seconds.
   package func setLabel(
     _ name: String, to value: String?, of pod: PodReference
   ) async throws(KubernetesError) {
@@ -128,6 +134,9 @@ package final class KubernetesClient: Sendable {
   // MARK: Secrets
 
   /// Returns the Docker configuration file in an image pull Secret.
+  ///
+  /// - Returns: The contents of `.dockerconfigjson` or `.dockercfg`, decoded from Base64.
+  /// - Throws: `.notFound` if there is no such Secret, or `.malformed` if it has no such file.
   package func pullSecret(
     _ name: String, in namespace: String, timeout: Duration
   ) async throws(KubernetesError) -> [UInt8] {
@@ -148,6 +157,8 @@ package final class KubernetesClient: Sendable {
   }
 
   /// Returns the names in a ServiceAccount's `imagePullSecrets`.
+  ///
+  /// - Throws: `.notFound` if there is no such ServiceAccount.
   package func pullSecrets(
     ofAccount name: String, in namespace: String, timeout: Duration
   ) async throws(KubernetesError) -> [String] {

@@ -23,6 +23,7 @@ extension KubernetesClient {
   ///
   /// - Parameter name: The configuration's name.
   /// - Returns: Nil if the configuration does not exist.
+  /// - Throws: `KubernetesError` if the request fails or takes more than 5 seconds.
   package func webhookPaths(of name: String) async throws(KubernetesError) -> WebhookPaths? {
     let request = Request(
       target: Self.webhookConfigurationPath(name), maximumResponseBytes: 4 << 20,

@@ -27,6 +27,7 @@ package struct PodAnnotations: Sendable, Hashable {
     /// The number of permits that one Kubernetes Lease can store; `nil` with any other store.
     let maximumLeaseLength: Int?
 
+    /// Creates rules. `expiration` is in seconds, and both lengths are numbers of permits.
     package init(
       expiration: ClosedRange<Int>, length: ClosedRange<Int>? = nil, maximumLeaseLength: Int? = nil
     ) {
@@ -49,6 +50,8 @@ package struct PodAnnotations: Sendable, Hashable {
   /// What images run, by container name. An entry replaces the registry look-up.
   let imageCommands: [String: ImageCommand]
 
+  /// Parses and validates the annotations of the hook `identity`.
+  ///
   /// - Parameter annotations: The Pod's `metadata.annotations`.
   /// - Throws: `PodRefusal`, or `JSONError` if an annotation appears twice.
   package init(reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules) throws {

@@ -140,12 +140,17 @@ package struct PodManifest {
   }
 
   /// The Pod's `name`, or its `generateName` prefix if it has no name yet.
+  ///
+  /// - Throws: `JSONError` if a field that it reads appears twice.
   package func name() throws(JSONError) -> (text: String, isGenerated: Bool) {
     if let name = try metadata?.field("name")?.string, !name.isEmpty { return (name, false) }
     return (try metadata?.field("generateName")?.string ?? "", true)
   }
 
   /// The controlling owner as `Kind/name`.
+  ///
+  /// - Returns: Nil if the Pod has no controller.
+  /// - Throws: `JSONError` if a field that it reads appears twice.
   package func owner() throws(JSONError) -> String? {
     for reference in try metadata?.field("ownerReferences")?.elements ?? []
     where try reference.field("controller")?.bool == true {
@@ -156,6 +161,9 @@ package struct PodManifest {
   }
 
   /// The name of the Pod's ServiceAccount.
+  ///
+  /// - Returns: `default` if the Pod names none.
+  /// - Throws: `JSONError` if a field that it reads appears twice.
   package func serviceAccount() throws(JSONError) -> String {
     try spec?.field("serviceAccountName")?.string ?? "default"
   }

@@ -6,6 +6,7 @@ package struct PodRefusal: Error {
   /// Whether the same Pod may be admitted later.
   package let isTemporary: Bool
 
+  /// Creates a refusal. Set `isTemporary` if a retry may succeed, as after a registry timeout.
   package init(_ outcome: AdmissionOutcome, _ message: String, isTemporary: Bool = false) {
     self.outcome = outcome
     self.message = message

@@ -15,6 +15,7 @@ package struct PodEvent: Sendable, Hashable {
   /// The human-readable message.
   package let note: String
 
+  /// Creates an Event. The recorder truncates `note` to 1,024 bytes.
   package init(
     _ pod: PodReference, reason: String, action: String, severity: Severity = .normal, note: String
   ) {

@@ -27,11 +27,15 @@ package struct LeaseClient: Sendable {
   }
 
   /// Creates a Lease. The error is `conflict` if it exists.
+  ///
+  /// - Returns: The stored Lease, with the UID and version that the API server gave it.
   package func create(_ lease: KubernetesLease) async throws(KubernetesError) -> KubernetesLease {
     try decode(await client.perform(.init(method: .POST, target: path, body: lease.encoded)))
   }
 
   /// Replaces a Lease. The error is `conflict` or `notFound` if it changed since it was read.
+  ///
+  /// - Returns: The stored Lease, with the version that the next write needs.
   package func update(_ lease: KubernetesLease) async throws(KubernetesError) -> KubernetesLease {
     try decode(
       await client.perform(.init(method: .PUT, target: path(of: lease.name), body: lease.encoded)))
@@ -41,6 +45,7 @@ package struct LeaseClient: Sendable {
   ///
   /// - Parameter unixMilliseconds: From 0 to the year 9999.
   /// - Returns: The Lease after the change.
+  /// - Throws: `.forbidden` if `token` is not accepted, or `.notFound` if the Lease is gone.
   package func renew(
     _ name: String, at unixMilliseconds: Int, token: String, isDryRun: Bool = false
   ) async throws(KubernetesError) -> KubernetesLease {

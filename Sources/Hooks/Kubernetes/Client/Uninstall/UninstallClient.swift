@@ -22,6 +22,8 @@ package struct UninstallClient: Sendable {
   }
 
   /// Returns the display names of the matching workloads and Pods in all namespaces, Pods last.
+  ///
+  /// - Throws: `KubernetesError` if any kind cannot be listed. There is no partial result.
   package func workloads(
     where isIncluded: (Workload) -> Bool
   ) async throws(KubernetesError) -> [String] {
@@ -37,6 +39,8 @@ package struct UninstallClient: Sendable {
   }
 
   /// Whether a Deployment in the hook's namespace matches the label selector.
+  ///
+  /// - Throws: `KubernetesError` if the Deployments cannot be listed.
   package func hasDeployment(label: String) async throws(KubernetesError) -> Bool {
     let path = "/apis/apps/v1/namespaces/\(namespace)/deployments"
     var isFound = false
@@ -45,6 +49,8 @@ package struct UninstallClient: Sendable {
   }
 
   /// Removes one finalizer from a Lease in the hook's namespace, unless the Lease is gone.
+  ///
+  /// - Throws: `KubernetesError` if the patch fails for any other reason.
   package func removeFinalizer(
     _ finalizer: String, fromLease name: String
   ) async throws(KubernetesError) {

@@ -79,6 +79,8 @@ package struct Reflector<Object: Sendable>: Sendable {
   private static var backoffResetInterval: Duration { .seconds(120) }
 
   /// Passes each change to `receive`, until the task is cancelled.
+  ///
+  /// - Throws: Only `CancellationError`. Failed requests are retried with backoff.
   package func run(_ receive: (Change) async -> Void) async throws {
     var backoff = Self.backoff
     var lastFailure: Duration?
