@@ -51,19 +51,23 @@ def move_leader_to_holder_node(case):
     """Gives each node a webhook replica, as the scheduler does. The one that evicts Pods is on the holder's node."""
     hooks = case.cluster.hooks
     case.cleanup.callback(hooks.restart, LOCK)
-    for replica, other_node in zip(hooks.webhooks(), (case.standby_node, case.holder_node), strict=True):
-        case.cluster.kubectl("cordon", other_node)
-        try:
-            case.cluster.kubectl("delete", "pod", replica["metadata"]["name"], f"--namespace={LOCK}")
-            hooks.wait_until_ready()
-        finally:
-            case.cluster.kubectl("uncordon", other_node)
-
-    def leaders():
-        return {replica["spec"]["nodeName"]: "elected as the reaper's leader" in case.cluster.kubectl(
-            "logs", replica["metadata"]["name"], f"--namespace={LOCK}").stdout for replica in hooks.webhooks()}
-
-    case.wait("the leader on the holder's node", lambda: leaders() == {case.holder_node: True, case.standby_node: False})
+    first, second = (replica["metadata"]["name"] for replica in hooks.webhooks())
+    case.cluster.kubectl("cordon", case.standby_node)
+    try:
+        case.cluster.kubectl("delete", "pod", first, f"--namespace={LOCK}")
+        hooks.wait_until_ready()
+        leader = next(replica["metadata"]["name"] for replica in hooks.webhooks()
+                      if replica["spec"]["nodeName"] == case.holder_node)
+        # The next replica stays pending, so that it cannot win the election.
+        case.cluster.kubectl("cordon", case.holder_node)
+        case.cluster.kubectl("delete", "pod", second, f"--namespace={LOCK}")
+        case.wait("the election", lambda: "elected as the reaper's leader" in case.cluster.kubectl(
+            "logs", leader, f"--namespace={LOCK}").stdout)
+    finally:
+        case.cluster.kubectl("uncordon", case.standby_node, case.holder_node)
+    hooks.wait_until_ready()
+    nodes = sorted(replica["spec"]["nodeName"] for replica in hooks.webhooks())
+    require(nodes == sorted(case.cluster.nodes), f"the webhook's replicas are on {nodes}")
 
 
 @scenario(alone=True, limit=720)
