@@ -1,3 +1,4 @@
+import LLMProtocols
 import Core
 import LocalServers
 import Redis

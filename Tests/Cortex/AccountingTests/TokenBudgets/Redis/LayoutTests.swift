@@ -1,3 +1,4 @@
+import LLMProtocols
 import LocalServers
 import Redis
 import Testing
