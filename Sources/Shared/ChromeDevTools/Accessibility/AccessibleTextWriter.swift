@@ -95,6 +95,8 @@ struct AccessibleTextWriter {
       lines.append("[\(node.role) \"\(node.name.collapsingWhitespace)\"]", .item)
       writeBlock(node.children, tree, depth)
     case "Iframe", "IframePresentational": writeFrame(node, depth)
+    // The target of a link, such as `<a name="x"></a>`, can be in the middle of a sentence.
+    case "generic" where node.children.isEmpty && node.name.isEmpty: lines.endWord()
     case _ where Self.inlineRoles.contains(node.role): writeChildren(node.children, tree, depth)
     default:
       if node.children.isEmpty { lines.append(node.name, .item) }

@@ -54,6 +54,9 @@ struct TextLines {
     }
   }
 
+  /// Separates the next piece from the previous one on the same line.
+  mutating func endWord() { if let last = line.last, last != " " { line.append(" ") } }
+
   /// Ends the current line unless it is blank.
   mutating func endLine(keepsSpaces: Bool = false) {
     let keepsSpaces = keepsSpaces || self.keepsSpaces
