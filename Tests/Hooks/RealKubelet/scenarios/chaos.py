@@ -74,6 +74,8 @@ class Chaos:
 
         # A request can reach a webhook Pod that is being deleted. A controller would try again, too.
         wait_until(f"the admission of {name}", create, timeout=60, interval=1)
+        # After API server restarts, the watches of the scheduler and the kubelet back off. Together that has taken 130 s.
+        self.case.wait_for_pod(name, "to reach its kubelet", lambda pod: "startTime" in pod["status"], timeout=240)
         self._pods[key][name] = self.case.wait_for_pod(
             name, "to start", lambda pod: is_running(pod, LOCK_SIDECAR), timeout=90)
 
