@@ -25,7 +25,8 @@ struct GatewayService: Sendable {
       accessLog.requestBegan()
       defer { accessLog.requestEnded(context) }
       do {
-        try await writer.send(response(to: context), context)
+        let response = try await withTemporaryStack { try await handle(context) }
+        try await writer.send(response, context)
         await context.usage?.requestEnded(throwing: nil)
       } catch {
         await context.usage.take()?.requestEnded(throwing: error)
@@ -35,7 +36,7 @@ struct GatewayService: Sendable {
     }
   }
 
-  private func response(to context: RequestContext) async throws -> Response {
+  private func handle(_ context: RequestContext) async throws -> Response {
     if let response = try await publicRoutes.response(to: context) { return response }
     try authentication.authenticate(context)
     defer { context.body.release() }

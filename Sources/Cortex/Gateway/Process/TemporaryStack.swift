@@ -1,0 +1,20 @@
+/// Runs `body` in a child task, whose stack is freed when it returns.
+///
+/// A task's stack never shrinks. Without this, every open stream and idle connection would keep the
+/// 14 KiB or so that handling a request takes. The child runs on the caller's executor while the
+/// caller is suspended, so they may share values that are not `Sendable`.
+func withTemporaryStack<Result>(
+  isolation: isolated (any Actor)? = #isolation, _ body: () async throws -> Result
+) async throws -> Result {
+  try await withoutActuallyEscaping(body) { body in
+    _ = isolation
+    let work = Transfer(value: body)
+    async let result = Transfer(value: work.value())
+    return try await result.value
+  }
+}
+
+/// Safe because the parent task only waits while the child uses the value.
+private struct Transfer<Value>: @unchecked Sendable {
+  let value: Value
+}
