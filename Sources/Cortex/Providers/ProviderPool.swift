@@ -17,6 +17,8 @@ package final class ProviderPool: Sendable {
   private let retryBudget = Mutex(RetryBudget(now: SystemTime().now))
   private let balancer = Mutex(LoadBalancer())
 
+  /// Creates a pool with no cooldowns.
+  ///
   /// - Parameters:
   ///   - providers: Where requests go. A replacement applies from the next request on.
   ///   - tracing: Adds the current trace context to each request.

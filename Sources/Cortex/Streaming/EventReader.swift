@@ -11,7 +11,7 @@ package struct EventReader: Sendable {
   private var parser = ServerSentEventParser(
     limits: .init(lineBytes: 16 << 20, eventBytes: 16 << 20))
 
-  /// - Parameter reply: A response with server-sent events, whose body nothing else reads.
+  /// Creates a reader for a response with server-sent events, whose body nothing else reads.
   package init(_ reply: ProviderReply) {
     response = reply.response
     span = reply.span

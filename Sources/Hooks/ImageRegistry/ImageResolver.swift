@@ -57,7 +57,8 @@ package final class ImageResolver: Sendable {
   ///   - keyring: The passwords to try before anonymous access and the cloud identity.
   ///   - tenant: Who asks, such as a namespace. Tenants take turns.
   ///   - timeout: How long to wait. The look-up continues afterwards, so that a retry succeeds.
-  /// - Returns: The last known result, with `staleReason` set, if the look-up fails or is too slow.
+  /// - Returns: The image's configuration. If the look-up fails or is too slow, it is the last
+  ///   known one, with `staleReason` set.
   /// - Throws: `RegistryError` in those cases if no earlier result is cached.
   package func resolve(
     _ image: ImageReference, keyring: RegistryKeyring, tenant: String, timeout: Duration

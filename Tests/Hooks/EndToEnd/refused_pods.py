@@ -1,6 +1,6 @@
 """A Pod that a later admission step refuses leaves a claim, which must not block the retry or hide the reason.
 
-With the overlays, claims last an hour, so none of these tests can pass by waiting for an expiry.
+Claims last at least two minutes, and no retry here waits for that.
 """
 
 import itertools

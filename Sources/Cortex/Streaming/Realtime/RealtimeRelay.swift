@@ -39,7 +39,7 @@ package final class RealtimeRelay: WebSocketRelay {
   let usageUpdates: AsyncStream<Void>
   private let usageContinuation: AsyncStream<Void>.Continuation
 
-  /// - Parameter eventLoop: The event loop of both connections. Use the relay only there.
+  /// Creates a relay for two connections on `eventLoop`. Use it only there.
   package init(on eventLoop: any EventLoop) {
     self.eventLoop = eventLoop
     func peer(_ sender: WebSocketSide) -> RealtimePeer {

@@ -12,7 +12,7 @@ package final class GenerationRunner: Sendable {
   private let jobs: AsyncStream<Job>
   private let continuation: AsyncStream<Job>.Continuation
 
-  /// - Parameter group: The server's event loops. A job runs on that of its client's connection.
+  /// Creates a runner for the server's event loops. A job runs on that of its client's connection.
   package init(_ group: any EventLoopGroup) {
     executors = EventLoopTaskExecutors(group)
     // Unbounded, because the server already limits the requests that add jobs.

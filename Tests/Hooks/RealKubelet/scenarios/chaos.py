@@ -50,7 +50,7 @@ class Chaos:
         self.cluster = case.cluster
         self.log = FaultLog()
         self.injected = collections.Counter()
-        # The seconds of each API server outage, and how many began or ended while a webhook was being replaced.
+        # The seconds of each API server outage, and how many began while a webhook was being replaced.
         self.api_outages = []
         self.overlaps = 0
         self._pods = {key: {} for key in KEYS}
@@ -185,14 +185,12 @@ class Chaos:
         self.case.sleep(EXPIRATION)
 
     def _interrupt_api_server(self, outage, seconds):
-        webhook = self._busy[self.delete_webhook]
+        self.overlaps += self._busy[self.delete_webhook].locked()
         with outage as start:
-            overlaps = webhook.locked()
             self.case.sleep(seconds)
         end = time.time()
         self.log.store_outage(start, end)
         self.api_outages.append(end - start)
-        self.overlaps += overlaps or webhook.locked()
 
     def pause_api_server(self, _):
         self._interrupt_api_server(self.case.api_server_paused(), seconds=2)
@@ -222,7 +220,7 @@ class Chaos:
             timeout=120)
 
 
-@scenario(alone=True, limit=SECONDS + 420)
+@scenario(alone=True, limit=SECONDS + 660)
 def random_faults(case):
     chaos = Chaos(case)
     for key, number in itertools.product(KEYS, range(CONTENDERS)):

@@ -1,5 +1,5 @@
-import LLMProtocols
 import Core
+import LLMProtocols
 import LocalServers
 import Redis
 import Testing
