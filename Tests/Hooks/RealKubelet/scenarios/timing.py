@@ -7,6 +7,9 @@ from case import require, scenario
 from workloads import application, exec_action, lock, probe
 
 ROUNDS = 7
+# The kubelet starts the application at its first cycle after the sidecar's start, so single starts differ by a second.
+# The median of only seven would vary by 0.17 s.
+START_ROUNDS = 25
 HANDOVER_LIMIT = 0.5
 START_OVERHEAD_LIMIT = 1.0
 GUARANTEED = {"limits": {"cpu": "100m", "memory": "32Mi"}}
@@ -61,7 +64,7 @@ def compare_starts(case, resources):
 
     measure("image-pull", lock("image-pull", policy=None))
     unguarded, guarded = [], []
-    for number in range(ROUNDS):
+    for number in range(START_ROUNDS):
         unguarded.append(measure(f"unguarded-{number}", {}))
         guarded.append(measure(f"guarded-{number}", lock(f"guarded-{number}", policy=None)))
     overhead = statistics.median(guarded) - statistics.median(unguarded)
@@ -70,11 +73,11 @@ def compare_starts(case, resources):
     return figures
 
 
-@scenario(alone=True)
+@scenario(alone=True, limit=480)
 def start(case):
     return compare_starts(case, resources={})
 
 
-@scenario(alone=True, limit=240)
+@scenario(alone=True, limit=600)
 def start_guaranteed(case):
     return compare_starts(case, GUARANTEED)
