@@ -100,6 +100,8 @@ import Testing
     var expected = pod
     expected["metadata"]?["annotations"]?[Self.inbound] = "65530"
     expected["metadata"]?["annotations"]?[Self.outbound] = "6379,6380"
+    let bypassed = "exactly-one-pod-hook.kaidotio.github.io/bypassed-proxies"
+    expected["metadata"]?["annotations"]?[bypassed] = "istio-proxy"
     #expect(second.pod == expected)
     #expect(try await webhookFixture.create(second.pod).response.patch == nil)
   }
