@@ -7,13 +7,14 @@ import atexit
 import functools
 import random
 import signal
+import tempfile
 import time
 import unittest
 
 from api import poll
 from cluster import Cluster, Refused
 from installation import KINDS, Installation
-from kubelet import RunningPod
+from kubelet import RunningPod, store_access
 from manifests import LOCK, SEMAPHORE, hook_annotations, pod
 from testbed import ROOT, eventually, free_port
 
@@ -102,9 +103,12 @@ class Case(unittest.TestCase):
             self.create(content, dry_run=dry_run)
         return str(caught.exception)
 
+    def sidecar_overrides(self, found, hook):
+        return ()
+
     def run_pod(self, found):
         """Runs a Pod's sidecars and waits until they hold their locks and permits."""
-        running = RunningPod(self.cluster, found)
+        running = RunningPod(self.cluster, found, functools.partial(self.sidecar_overrides, found))
         self.addCleanup(running.stop)
         return running
 
@@ -137,3 +141,10 @@ class ChartCase(Case):
     def setUpClass(cls):
         super().setUpClass()
         cls.fixture.install_chart()
+
+    def sidecar_overrides(self, found, hook):
+        """Nothing routes the ClusterIP or mounts the token here."""
+        port, token = store_access(self.cluster, hook, found)
+        file = self.enterContext(tempfile.NamedTemporaryFile("w"))
+        print(token, end="", file=file, flush=True)
+        return "--store-address", f"127.0.0.1:{port}", "--store-token-file", file.name

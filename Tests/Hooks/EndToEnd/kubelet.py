@@ -15,6 +15,16 @@ FIELDS = {
 }
 
 
+def store_access(cluster, hook, pod):
+    """Returns the local port of the store API of the chart's webhook, and a token of the Pod for it."""
+    metadata, arguments = pod["metadata"], cluster.chart.webhook(hook).process.args
+    token = cluster.control_plane.create(
+        cluster.api.path("serviceaccounts", metadata["namespace"], "default", "token"), {"spec": {
+            "audiences": [f"{hook}.{hook}.svc"], "boundObjectRef": {
+                "apiVersion": "v1", "kind": "Pod", "name": metadata["name"], "uid": metadata["uid"]}}})["status"]["token"]
+    return int(arguments[arguments.index("--store-port") + 1]), token
+
+
 class Sidecar(Process):
     def __init__(self, pod, container, earlier=(), overrides=()):
         self.port = free_port()
@@ -41,13 +51,15 @@ class Sidecar(Process):
 
 
 class RunningPod:
-    def __init__(self, cluster, pod):
+    def __init__(self, cluster, pod, overrides=lambda hook: ()):
+        """`overrides` returns further arguments for a hook's sidecar."""
         self.cluster, self.spec = cluster, pod["spec"]
         self.name, self.namespace = pod["metadata"]["name"], pod["metadata"]["namespace"]
         self.sidecars = []
         for container in pod["spec"].get("initContainers", []):
             if container["name"].endswith("-sidecar"):
-                sidecar = Sidecar(pod, container, earlier=self.sidecars)
+                sidecar = Sidecar(pod, container, earlier=self.sidecars,
+                                  overrides=overrides(f"{container['name'].partition('-sidecar')[0]}-hook"))
                 self.sidecars.append(sidecar)
                 sidecar.wait_until(sidecar.is_holder, f"{self.name}: {container['name']} holds its lock or permit")
         self.report("Running", True)

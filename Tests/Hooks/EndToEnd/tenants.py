@@ -12,6 +12,7 @@ from cluster import Refused
 from control_plane import ADMISSION
 from fixture import ChartCase
 from hostile_client import TLS
+from kubelet import store_access
 from manifests import LOCK, SEMAPHORE, guards, pod
 from testbed import TIMEOUT
 
@@ -27,15 +28,10 @@ class StoreClient:
 
     def __init__(self, cluster, hook, found):
         metadata = found["metadata"]
-        arguments = cluster.chart.webhook(hook).process.args
         self._hook = hook
-        self._port = int(arguments[arguments.index("--store-port") + 1])
+        self._port, self._bearer = store_access(cluster, hook, found)
         self._key, self._claim = found["spec"]["initContainers"][0]["args"][1:3]
         self._holder = {"pod": metadata["name"], "podUID": metadata["uid"], "since": 1}
-        self._bearer = cluster.control_plane.create(
-            cluster.api.path("serviceaccounts", metadata["namespace"], "default", "token"), {"spec": {
-                "audiences": [f"{hook}.{hook}.svc"], "boundObjectRef": {
-                    "apiVersion": "v1", "kind": "Pod", "name": metadata["name"], "uid": metadata["uid"]}}})["status"]["token"]
 
     def call(self, operation, **fields):
         """Returns the body of the response. Times are in milliseconds."""
