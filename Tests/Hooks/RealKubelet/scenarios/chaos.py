@@ -52,7 +52,7 @@ class Chaos:
         self.injected = collections.Counter()
         # The seconds of each API server outage, and how many began while a webhook was being replaced.
         self.api_outages = []
-        self.overlaps = 0
+        self.outages_during_replacement = 0
         self._pods = {key: {} for key in KEYS}
         self._faults_of_pod = collections.Counter()
         self._numbers = itertools.count()
@@ -185,7 +185,7 @@ class Chaos:
         self.case.sleep(EXPIRATION)
 
     def _interrupt_api_server(self, outage, seconds):
-        self.overlaps += self._busy[self.delete_webhook].locked()
+        self.outages_during_replacement += self._busy[self.delete_webhook].locked()
         with outage as start:
             self.case.sleep(seconds)
         end = time.time()
@@ -249,6 +249,6 @@ def random_faults(case):
     faults = ", ".join(f"{count} {name.replace('_', ' ')}" for name, count in chaos.injected.most_common())
     if chaos.api_outages:
         faults += (f"; API server outages of {', '.join(f'{seconds:.1f}' for seconds in sorted(chaos.api_outages))} s,"
-                   f" {chaos.overlaps} of them during a webhook replacement")
+                   f" {chaos.outages_during_replacement} of them during a webhook replacement")
     return (f"seed {case.seed}: overlap 0, {stops} stops, none of a healthy holder, longest gap {max(gaps):.1f} s"
             f" ({faults})")
