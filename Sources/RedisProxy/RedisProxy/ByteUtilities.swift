@@ -2,7 +2,6 @@ import NIOCore
 
 extension ByteBuffer {
   /// Returns the readable bytes at `offsets` from the reader index, without copying.
-  @inline(__always)
   func slice(offsets: Range<Int>) -> ByteBuffer {
     if offsets.count == readableBytes { return self }
     return getSlice(at: readerIndex + offsets.lowerBound, length: offsets.count) ?? ByteBuffer()

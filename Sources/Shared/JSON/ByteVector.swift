@@ -74,13 +74,10 @@ struct ByteVector {
   /// The bytes that a JSON string can contain only as an escape.
   var needingEscape: Matches { matches("\"") | matches("\\") | controlCharacters }
 
-  @inline(always)
   var hexDigits: Matches { matches(from: "0", count: 10) | hexLetters }
 
-  @inline(always)
   private var hexLetters: Matches { matches(from: "a", count: 6) | matches(from: "A", count: 6) }
 
-  @inline(always)
   private func matches(from first: Unicode.Scalar, count: UInt8) -> Matches {
     Matches(lanes: bytes &- SIMD16(repeating: UInt8(ascii: first)) .< SIMD16(repeating: count))
   }

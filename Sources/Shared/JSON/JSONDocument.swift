@@ -86,8 +86,9 @@ final class JSONStorage: Sendable {
     var found: Int?
     var key = object + 1
     let end = Int(tape[object].next)
+    let length = name.utf8.count
     while key < end {
-      if isString(at: key, name) {
+      if tape[key].mayHave(length: length), compareString(at: key, to: name) {
         if found != nil { throw JSONError(.duplicateKey(name), at: Int(tape[key].start)) }
         found = key
       }
@@ -97,11 +98,8 @@ final class JSONStorage: Sendable {
   }
 
   /// Whether the string at a tape index is `text`, however it is escaped.
-  @inline(always)
   func isString(at index: Int, _ text: String) -> Bool {
-    let entry = tape[index]
-    let length = Int(entry.end - entry.start) - 2
-    return (entry.isEscaped || length == text.utf8.count) && compareString(at: index, to: text)
+    tape[index].mayHave(length: text.utf8.count) && compareString(at: index, to: text)
   }
 
   /// - Precondition: The string is escaped, or as long as `text`.
@@ -139,6 +137,9 @@ struct JSONTapeEntry: Sendable {
   var end: UInt32 = 0
   /// The tape index after the value and all its children.
   var next: UInt32 = 0
+
+  /// Whether a string can have this many bytes once it is decoded.
+  func mayHave(length: Int) -> Bool { isEscaped || Int(end - start) - 2 == length }
 
   /// A small text has up to one value per six bytes. A large one is often mostly long strings.
   static func expectedCount(forBytes count: Int) -> Int { min(count / 6 + 8, 2048) }

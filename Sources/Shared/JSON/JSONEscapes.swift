@@ -75,7 +75,6 @@ enum JSONEscapes {
   }
 
   /// Reads one escape, a surrogate pair or an unescaped byte, and returns its value and length.
-  @inline(always)
   private static func readScalar(
     in text: UnsafeBufferPointer<UInt8>, at start: Int
   ) -> (Unicode.Scalar, length: Int) {

@@ -124,7 +124,6 @@ package struct JSONNode: Sendable {
   }
 
   /// The tape indices of the elements or keys, if this value is of `kind`.
-  @inline(always)
   func children(of kind: JSONTapeEntry.Kind) -> JSONChildren {
     let entry = entry
     return JSONChildren(

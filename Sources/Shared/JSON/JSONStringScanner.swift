@@ -18,7 +18,6 @@ struct JSONStringScanner {
     contentsStart = position
   }
 
-  @inline(always)
   mutating func scan() throws(JSONError) {
     skipPlainASCII()
     if position == bytes.count || bytes[position] != UInt8(ascii: "\"") { try scanRest() }
@@ -26,7 +25,6 @@ struct JSONStringScanner {
   }
 
   /// Skips whole keys, IDs and base64, which need no further checks.
-  @inline(always)
   private mutating func skipPlainASCII() {
     // A local variable can stay in a register; a stored property cannot.
     var position = position

@@ -23,7 +23,6 @@ enum UTF8Validator {
   /// Returns one bit for each byte that is not allowed in its place.
   ///
   /// - Parameter earlier: Returns the vector that starts the given number of bytes earlier.
-  @inline(always)
   private static func errors(_ earlier: (Int) -> ByteVector) -> UInt64 {
     let bytes = earlier(0)
     if (bytes.nonASCII | earlier(3).nonASCII).bits == 0 { return 0 }

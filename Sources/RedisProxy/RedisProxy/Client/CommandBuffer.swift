@@ -67,7 +67,6 @@ struct CommandBuffer {
   var capacity: Int { bytes.capacity }
 
   /// Scans the next command without removing it. Repeated calls do not scan the same bytes again.
-  @inline(__always)
   mutating func peek() throws(RESPScanError) -> Peeked {
     let step = try scan()
     if step == .command { return .complete(Complete(name: scanner.name, length: scanner.length)) }
@@ -97,7 +96,6 @@ struct CommandBuffer {
     }
   }
 
-  @inline(__always)
   private mutating func scan() throws(RESPScanError) -> RESPCommandScanner.Step {
     if let inlineCommand {
       try Self.scan(&scanner, inlineCommand)
@@ -106,7 +104,6 @@ struct CommandBuffer {
     }
   }
 
-  @inline(__always)
   private static func scan(
     _ scanner: inout RESPCommandScanner, _ bytes: borrowing ByteBuffer
   ) throws(RESPScanError) -> RESPCommandScanner.Step {
@@ -127,7 +124,6 @@ struct CommandBuffer {
   }
 
   /// Returns the index of a command's entry in `table`.
-  @inline(__always)
   func index(in table: CommandTable, _ name: Range<Int>) -> Int {
     if let inlineCommand { return table.index(inlineCommand.readableBytesUInt8Span, name) }
     return table.index(bytes.readableBytesUInt8Span, name)

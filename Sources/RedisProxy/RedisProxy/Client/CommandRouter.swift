@@ -167,7 +167,6 @@ final class CommandRouter {
   }
 
   /// Records that the next buffered command may write.
-  @inline(__always)
   private func recordWrite(
     _ command: CommandBuffer.Complete?, keyIndex: Int, on upstream: UpstreamConnection
   ) {

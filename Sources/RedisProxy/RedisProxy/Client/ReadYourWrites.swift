@@ -13,7 +13,6 @@ struct ReadYourWrites {
   mutating func wrote(_ sequenceNumber: Int) { lastWrite = sequenceNumber }
 
   /// - Parameter completed: The number of the client's commands that have their reply.
-  @inline(__always)
   mutating func completed(_ completed: Int, now: NIODeadline, lasting duration: TimeAmount) {
     guard lastWrite > 0, completed >= lastWrite else { return }
     lastWrite = 0

@@ -16,7 +16,6 @@ struct SharedRoute {
   /// Returns the kind of server that should run a command.
   ///
   /// - Parameter completed: The number of the client's commands that have their reply.
-  @inline(__always)
   func role(for entry: CommandTable.Entry, completed: Int, on worker: ProxyWorker) -> UpstreamRole {
     // MONITOR shows only what the primary runs.
     if worker.splitsReads, entry.isRead, !readYourWrites.needsPrimary(at: worker.cachedNow),

@@ -26,7 +26,6 @@ struct WriteHistory {
   /// Records a command that may write.
   ///
   /// - Parameter epoch: The current ``ProxyWorker/primaryEpoch``.
-  @inline(__always)
   mutating func recordWrite(on upstream: UpstreamConnection, epoch: Int) {
     if lastConnection !== upstream {
       spansServers = mayBeMissing(on: upstream, epoch: epoch)

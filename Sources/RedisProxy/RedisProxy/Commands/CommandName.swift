@@ -8,7 +8,6 @@ struct CommandName: Hashable {
   private let third: UInt64
 
   /// Reads the name at `range`, in any case. Returns nil if it is empty or too long.
-  @inline(__always)
   init?(_ bytes: Span<UInt8>, _ range: Range<Int>) {
     let count = range.count
     guard count > 0, count <= Self.maximumLength else { return nil }
@@ -22,7 +21,6 @@ struct CommandName: Hashable {
     self.init(bytes.span, 0..<bytes.count)
   }
 
-  @inline(__always)
   private static func word(_ bytes: Span<UInt8>, _ start: Int, _ end: Int) -> UInt64 {
     var word: UInt64 = 0
     for index in start..<min(end, start + 8) {
@@ -34,7 +32,6 @@ struct CommandName: Hashable {
   }
 
   /// A fast, non-cryptographic hash for ``CommandTable``.
-  @inline(__always)
   var hash: Int {
     let mixed =
       (first ^ (second &* 0x9E37_79B9_7F4A_7C15) ^ (third &* 0xC2B2_AE3D_27D4_EB4F))

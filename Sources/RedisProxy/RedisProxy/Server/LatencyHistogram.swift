@@ -11,7 +11,6 @@ struct LatencyHistogram: Sendable {
   /// The sum of all latencies in seconds.
   var sumSeconds: Double { Double(sumNanoseconds) / 1e9 }
 
-  @inline(__always)
   mutating func record(_ duration: TimeAmount) {
     let nanoseconds = max(0, duration.nanoseconds)
     sumNanoseconds &+= nanoseconds

@@ -41,7 +41,6 @@ struct WorkerMetrics: Sendable {
   /// Clients closed because they did not read their replies.
   var slowClients = 0
 
-  @inline(__always)
   mutating func count(_ index: Int, _ role: UpstreamRole) {
     switch role {
     case .primary: commands[index].primary += 1
@@ -49,7 +48,6 @@ struct WorkerMetrics: Sendable {
     }
   }
 
-  @inline(__always)
   mutating func replied(_ role: UpstreamRole, after duration: TimeAmount) {
     switch role {
     case .primary: primaryLatency.record(duration)

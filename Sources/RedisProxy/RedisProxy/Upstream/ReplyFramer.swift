@@ -15,7 +15,6 @@ struct ReplyFramer {
   var isSimpleString: Bool { type == UInt8(ascii: "+") }
 
   /// Scans from `position`, which must be within `bytes`, toward the end of the current reply.
-  @inline(__always)
   mutating func scan(
     _ bytes: Span<UInt8>, from position: Int
   ) throws(RESPScanError) -> (position: Int, isComplete: Bool) {

@@ -43,8 +43,6 @@ struct HTTPConnection: Sendable {
     try? await channel.closeFuture.get()
   }
 
-  /// Not inlined, because its variables would stay in the task's stack while the connection is open.
-  @inline(never)
   private func abort(_ handler: HTTPConnectionHandler, after error: any Error, _ logger: Logger) {
     let wasClosed = handler.state.isClosed
     // Closing lets the client see that the response is incomplete.

@@ -6,6 +6,7 @@ import Glibc
 package final class ByteSink {
   private var memory: UnsafeMutablePointer<UInt8>
   private var capacity: Int
+  // Never accessed re-entrantly. Checking that costs a fifth more instructions for protobuf.
   @exclusivity(unchecked) package private(set) var count = 0
 
   package init(capacity: Int = 4096) {
@@ -35,7 +36,7 @@ package final class ByteSink {
   subscript(_: UnboundedRange) -> UnsafeBufferPointer<UInt8> { self[0..<count] }
 
   /// Ensures capacity for `more` additional bytes.
-  @inline(__always)
+  @inline(always)
   func reserve(_ more: Int) {
     if count &+ more > capacity { grow(more) }
   }
@@ -54,27 +55,26 @@ package final class ByteSink {
     return block.bindMemory(to: UInt8.self, capacity: capacity)
   }
 
-  @inline(__always)
+  @inline(always)
   func append(_ byte: UInt8) {
     reserve(1)
     memory[count] = byte
     count &+= 1
   }
 
-  @inline(__always)
+  @inline(always)
   func append(_ start: UnsafePointer<UInt8>, _ length: Int) {
     reserve(length)
     (memory + count).update(from: start, count: length)
     count &+= length
   }
 
-  @inline(__always)
+  @inline(always)
   func append(_ bytes: UnsafeBufferPointer<UInt8>) {
     if let start = bytes.baseAddress, !bytes.isEmpty { append(start, bytes.count) }
   }
 
   /// Appends `length` bytes, which `body` writes. It may overrun them by one word.
-  @inline(__always)
   func append(count length: Int, _ body: (UnsafeMutablePointer<UInt8>) -> Void) {
     reserve(length &+ 8)
     body(memory + count)
@@ -88,7 +88,6 @@ package final class ByteSink {
     text.withUTF8 { append($0) }
   }
 
-  @inline(__always)
   func append(_ other: ByteSink) { append(other[...]) }
 
   /// Appends bytes and returns their range.

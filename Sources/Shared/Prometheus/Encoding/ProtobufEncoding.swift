@@ -1,6 +1,5 @@
 /// The protobuf wire format: https://protobuf.dev/programming-guides/encoding/.
 extension ByteSink {
-  @inline(__always)
   func writeVarint(_ value: UInt64) {
     var value = value
     while value >= 0x80 {
@@ -16,7 +15,6 @@ extension ByteSink {
 
   /// Writes a field's tag. The wire `type` is 0 for a varint, 1 for 64 bits, 2 for
   /// length-delimited.
-  @inline(__always)
   private func writeKey(_ fieldNumber: UInt64, _ type: UInt64) {
     writeVarint(fieldNumber << 3 | type)
   }
@@ -26,7 +24,6 @@ extension ByteSink {
     writeVarint(value)
   }
 
-  @inline(__always)
   func writeField(_ fieldNumber: UInt64, _ value: Double) {
     writeKey(fieldNumber, 1)
     withUnsafeBytes(of: value.bitPattern.littleEndian) {
@@ -39,14 +36,12 @@ extension ByteSink {
     append(text)
   }
 
-  @inline(__always)
   func writeField(_ fieldNumber: UInt64, _ bytes: UnsafeBufferPointer<UInt8>) {
     beginMessage(fieldNumber, count: bytes.count)
     append(bytes)
   }
 
   /// Writes the key and length of an embedded message. The caller appends its `count` bytes.
-  @inline(__always)
   func beginMessage(_ fieldNumber: UInt64, count: Int) {
     writeKey(fieldNumber, 2)
     writeVarint(UInt64(count))
@@ -55,7 +50,7 @@ extension ByteSink {
   /// Writes an embedded message whose length is not known until `body` has appended it.
   ///
   /// - Parameter minimum: A lower bound on the length. It can save moving the message.
-  @inline(__always)
+  @inline(always)
   func writeMessage(_ fieldNumber: UInt64, minimum: Int = 0, _ body: () -> Void) {
     beginMessage(fieldNumber, count: minimum)
     let (start, reserved) = (count, Self.varintLength(minimum))
@@ -86,7 +81,6 @@ extension ByteSink {
   func writeLabel(_ label: SeriesLabel) { label.withUTF8(writeLabel) }
 
   /// Writes a label of a text line, with its escapes resolved.
-  @inline(__always)
   func writeLabel(_ name: LineReader.Token, _ value: LineReader.Token) {
     let length = name.bytes.count &+ value.bytes.count &+ 4
     if name.hasEscapes || value.hasEscapes { return writeUnescapedLabel(name, value) }
@@ -110,7 +104,7 @@ extension ByteSink {
   }
 
   /// Writes a `Metric` field of a family. `values` appends the fields of the message for `kind`.
-  @inline(__always)
+  @inline(always)
   func writeMetric(
     _ kind: FamilyKind, labels: UnsafeBufferPointer<UInt8>, timestamp: Int64?, values: () -> Void
   ) {

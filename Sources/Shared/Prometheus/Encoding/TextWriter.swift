@@ -170,7 +170,6 @@ struct TextWriter {
     return false
   }
 
-  @inline(__always)
   private func copy(
     _ record: SampleRecord, _ bytes: UnsafePointer<UInt8>, _ label: UnsafeBufferPointer<UInt8>
   ) {

@@ -45,7 +45,6 @@ extension StaticString {
 
 extension UnsafeBufferPointer<UInt8> {
   /// Returns whether both buffers hold the same bytes.
-  @inline(__always)
   func equals(_ other: UnsafeBufferPointer<UInt8>) -> Bool {
     guard count == other.count else { return false }
     guard let one = baseAddress, let other = other.baseAddress else { return true }

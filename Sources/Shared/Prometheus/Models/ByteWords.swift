@@ -2,19 +2,16 @@
 enum ByteWords {
   static let padding = 16
 
-  @inline(__always)
   static func load(_ pointer: UnsafePointer<UInt8>) -> UInt64 {
     UInt64(littleEndian: UnsafeRawPointer(pointer).loadUnaligned(as: UInt64.self))
   }
 
   /// Keeps the first `count` bytes of a word and zeroes the rest. `count` is less than 8.
-  @inline(__always)
   static func prefix(_ word: UInt64, _ count: Int) -> UInt64 {
     word & ((1 &<< UInt64(truncatingIfNeeded: count &* 8)) &- 1)
   }
 
   /// Sets the high bit of each byte that equals `byte`. Only the lowest match is reliable.
-  @inline(__always)
   static func matches(_ word: UInt64, _ byte: UInt8) -> UInt64 {
     let difference = word ^ (0x0101_0101_0101_0101 &* UInt64(byte))
     return (difference &- 0x0101_0101_0101_0101) & ~difference & 0x8080_8080_8080_8080
@@ -32,7 +29,6 @@ enum ByteWords {
   }
 
   /// Copies whole words, so it may write up to seven bytes more than `source` has.
-  @inline(__always)
   static func copy(_ source: UnsafeBufferPointer<UInt8>, to target: UnsafeMutableRawPointer) {
     guard let start = source.baseAddress else { return }
     var offset = 0
@@ -44,7 +40,6 @@ enum ByteWords {
   }
 
   /// Returns the index of the first `byte` from `position` on, or `end` if there is none.
-  @inline(__always)
   static func firstIndex(
     of byte: UInt8, in bytes: UnsafePointer<UInt8>, from position: Int, end: Int
   ) -> Int {

@@ -8,14 +8,13 @@ enum SeriesHash {
   )
 
   /// Mixes eight bytes into the hash. The multiplier is 2^64 divided by the golden ratio.
-  @inline(__always)
   static func fold(_ hash: UInt64, _ word: UInt64) -> UInt64 {
     let (high, low) = (hash ^ word).multipliedFullWidth(by: 0x9E37_79B9_7F4A_7C15)
     return high ^ low
   }
 
   /// Hashes `count` bytes, which must be followed by ``ByteWords/padding`` readable bytes.
-  @inline(__always)
+  @inline(always)
   static func name(_ bytes: UnsafePointer<UInt8>, count: Int, seed: UInt64) -> UInt64 {
     var hash = seed
     var offset = 0
@@ -27,7 +26,6 @@ enum SeriesHash {
   }
 
   /// Finishes the hash of `count` bytes. The last `rest` bytes, fewer than 8, are in `word`.
-  @inline(__always)
   static func end(_ hash: UInt64, _ word: UInt64, of count: Int, tailLength rest: Int) -> UInt64 {
     fold(hash &+ UInt64(truncatingIfNeeded: count), ByteWords.prefix(word, rest))
   }
@@ -45,7 +43,6 @@ enum SeriesHash {
     return fold(name(label.name, seed: seeds.name), name(label.value, seed: seeds.value))
   }
 
-  @inline(__always)
   static func series(name: UInt64, labels: UInt64) -> UInt32 {
     let hash = fold(name, labels)
     return UInt32(truncatingIfNeeded: hash ^ (hash >> 32))

@@ -55,7 +55,6 @@ private struct DecimalNumber {
   }
 
   /// Appends the leading digits of `rest` to the number, and returns how many there were.
-  @inline(__always)
   private mutating func readDigits(_ rest: inout Slice<UnsafeBufferPointer<UInt8>>) -> Int {
     var count = 0
     for byte in rest {

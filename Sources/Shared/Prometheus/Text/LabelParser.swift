@@ -1,6 +1,9 @@
 /// Validates and hashes the labels between the braces of a sample or an exemplar in a Prometheus
 /// text response, without copying. The flag `irregular` marks a line that must be re-encoded on
 /// output.
+///
+/// Without the forced inlining here and in ``TextParser``, merging text takes a tenth more
+/// instructions.
 struct LabelParser {
   typealias Flags = SampleRecord.Flags
 
@@ -25,7 +28,7 @@ struct LabelParser {
   /// Reads labels up to and including the closing brace.
   ///
   /// Set `expectsComma` if an item inside the braces has already been read.
-  @inline(__always)
+  @inline(always)
   mutating func readLabels(
     _ scanner: inout TextScanner, _ labels: inout SampleLabels, _ flags: inout Flags,
     expectsComma: Bool
@@ -64,7 +67,7 @@ struct LabelParser {
     }
   }
 
-  @inline(__always)
+  @inline(always)
   mutating func readLabel(
     _ scanner: inout TextScanner, _ labels: inout SampleLabels, _ flags: inout Flags
   ) throws(ExpositionError) {
@@ -119,7 +122,7 @@ struct LabelParser {
   }
 
   /// Reads a label value, including its closing quote, and returns the hash of the unescaped value.
-  @inline(__always)
+  @inline(always)
   private mutating func readValue(_ scanner: inout TextScanner, _ flags: inout Flags)
     throws(ExpositionError) -> UInt64
   {
@@ -196,14 +199,13 @@ struct LabelParser {
     }
   }
 
-  @inline(__always)
   private func flagIfReserved(_ name: UnsafePointer<UInt8>, _ flags: inout Flags) {
     for index in reservedLabelName.indices where name[index] != reservedLabelName[index] { return }
     if !reservedLabelName.isEmpty { flags.insert(.reservedLabel) }
   }
 
   /// Rejects a repeated label name, which would make Prometheus reject the whole response.
-  @inline(__always)
+  @inline(always)
   private mutating func recordName(
     _ scanner: inout TextScanner, _ name: UInt64, _ labels: inout SampleLabels
   ) throws(ExpositionError) {

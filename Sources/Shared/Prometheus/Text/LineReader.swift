@@ -23,7 +23,6 @@ struct LineReader {
   private var isInBraces = false
 
   /// Starts at the line that `record` locates in `bytes`, which are padded for ``ByteWords``.
-  @inline(__always)
   init(_ record: SampleRecord, in bytes: UnsafePointer<UInt8>) {
     self.bytes = bytes
     end = Int(record.end)
@@ -37,7 +36,6 @@ struct LineReader {
   }
 
   /// Returns the next label, or nil after the last one.
-  @inline(__always)
   mutating func nextLabel() -> (name: Token, value: Token)? {
     guard isInBraces else { return nil }
     guard isPlain else { return nextGeneralLabel() }
@@ -75,7 +73,6 @@ struct LineReader {
   }
 
   /// Returns the value and the timestamp that follow the labels.
-  @inline(__always)
   mutating func numbers() -> (
     value: UnsafeBufferPointer<UInt8>, timestamp: UnsafeBufferPointer<UInt8>?
   ) {
@@ -85,14 +82,12 @@ struct LineReader {
   }
 
   /// Moves to the labels of the exemplar. Returns false if the line has none.
-  @inline(__always)
   mutating func beginExemplar() -> Bool {
     isInBraces = skip(UInt8(ascii: "#")) && skip(UInt8(ascii: "{"))
     return isInBraces
   }
 
   /// Reads from after an opening quote up to and including the closing quote.
-  @inline(__always)
   private mutating func quoted() -> Token {
     let start = position
     var hasEscapes = false
@@ -118,7 +113,6 @@ struct LineReader {
     return Token(bytes: slice(from: start))
   }
 
-  @inline(__always)
   private mutating func word() -> UnsafeBufferPointer<UInt8> {
     skipBlanks()
     let start = position
@@ -127,7 +121,6 @@ struct LineReader {
   }
 
   /// Skips blanks, then `byte` if it is next. Returns whether it was.
-  @inline(__always)
   private mutating func skip(_ byte: UInt8) -> Bool {
     skipBlanks()
     guard position < end, bytes[position] == byte else { return false }
@@ -135,12 +128,10 @@ struct LineReader {
     return true
   }
 
-  @inline(__always)
   private mutating func skipBlanks() {
     while bytes[position].isBlank { position &+= 1 }
   }
 
-  @inline(__always)
   private func slice(from start: Int) -> UnsafeBufferPointer<UInt8> {
     UnsafeBufferPointer(start: bytes + start, count: position &- start)
   }

@@ -28,7 +28,6 @@ enum TextEscapes {
   }
 
   /// Passes each byte of the unescaped text to `append`.
-  @inline(__always)
   static func unescape(
     _ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true, to append: (UInt8) -> Void
   ) {

@@ -149,7 +149,7 @@ struct TextParser {
   }
 
   /// Reads a sample line, including its newline.
-  @inline(__always)
+  @inline(always)
   private mutating func readSample() throws(ExpositionError) {
     let start = scanner.position
     guard result.records.count < limits.samples else {
@@ -206,7 +206,7 @@ struct TextParser {
   }
 
   /// Reads an unquoted metric name, with a fast path for a repeat of the previous name.
-  @inline(__always)
+  @inline(always)
   private mutating func readPlainName() throws(ExpositionError) {
     let start = scanner.position
     let count = lastName.count
@@ -295,7 +295,6 @@ struct TextParser {
   /// Reads the rest of the line after the value, including the newline.
   ///
   /// - Returns: The end of the line, without trailing whitespace.
-  @inline(__always)
   private mutating func readRestOfLine(
     _ flags: inout Flags, _ hash: inout UInt64
   ) throws(ExpositionError) -> Int {

@@ -23,10 +23,8 @@ struct TextScanner {
     self.limits = limits
   }
 
-  @inline(__always)
   var current: UInt8 { bytes[position] }
 
-  @inline(__always)
   mutating func skipBlanks() {
     while current == UInt8(ascii: " ") || current == UInt8(ascii: "\t") {
       position &+= 1
@@ -93,7 +91,6 @@ struct TextScanner {
   }
 
   /// Validates a number, with a fast path for plain decimals. `what` names it in errors.
-  @inline(__always)
   mutating func readNumber(_ what: StaticString) throws(ExpositionError) {
     let start = position
     if current == UInt8(ascii: "-") { position &+= 1 }
@@ -162,14 +159,11 @@ struct TextScanner {
 }
 
 extension UInt8 {
-  @inline(__always)
   var isBlank: Bool { self == UInt8(ascii: " ") || self == UInt8(ascii: "\t") }
 
-  @inline(__always)
   var isDigit: Bool { self &- UInt8(ascii: "0") < 10 }
 
   /// Whether this is a letter, a digit, `_` or `:`, which follows `9` in ASCII.
-  @inline(__always)
   var isNameByte: Bool {
     (self | 0x20) &- UInt8(ascii: "a") < 26 || self &- UInt8(ascii: "0") < 11
       || self == UInt8(ascii: "_")
