@@ -19,6 +19,9 @@ package final class Provider: Sendable {
   private let authorities: [UInt8]?
   /// The path of the base URL, without a trailing slash.
   private let basePath: String
+  private let keyHeaders: [Secret?: KeyHeaders]
+  /// Whether every request needs the headers of the Messages API.
+  private let speaksOnlyMessages: Bool
 
   package var name: String { configuration.name }
   var origin: HTTPOrigin { upstream.configuration.origin }
@@ -42,6 +45,12 @@ package final class Provider: Sendable {
       configuration.profile
       ?? (configuration.style == .azure ? ProviderProfile(named: "azure") : nil)
       ?? .detect(host: origin.host, port: origin.port)
+    let isAnthropic = profile.name == "anthropic"
+    speaksOnlyMessages = isAnthropic || configuration.apis == [.messages]
+    keyHeaders = configuration.keys.reduce(into: [:]) { headers, key in
+      headers[key.secret] = KeyHeaders(
+        key.secret, isAnthropic: isAnthropic, isAzure: configuration.style == .azure)
+    }
     var quirks = profile.quirks
     if let apis = configuration.apis { quirks.useOnly(apis) }
     let previous = previous?.configuration.baseURL == configuration.baseURL ? previous : nil
@@ -77,32 +86,21 @@ package final class Provider: Sendable {
   }
 
   /// Returns the HTTP request for a call, with the API key.
+  ///
+  /// - Parameter headers: They must have no credentials; see ``ForwardedHeaders``.
   func request(
     for call: ProviderCall, key: Secret?, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body
   ) -> HTTPUpstreamRequest {
-    var headers = headers
+    var request = HTTPUpstreamRequest(call.method, target(of: call), headers: headers, body: body)
+    let hasVersion = headers.contains(name: "anthropic-version")
     let isMessages =
-      call.path == "messages" || call.path.hasPrefix("messages/")
-      || headers.contains(name: "anthropic-version") || configuration.apis == [.messages]
-    authorize(&headers, key: key, isMessages: isMessages)
-    return HTTPUpstreamRequest(call.method, target(of: call), headers: headers, body: body)
-  }
-
-  /// Adds the gateway's API key for this provider.
-  ///
-  /// Servers that imitate the Messages API differ in which header they read, so they get both.
-  private func authorize(_ headers: inout HTTPHeaders, key: Secret?, isMessages: Bool = false) {
-    let isAnthropic = profile.name == "anthropic"
-    if isAnthropic || isMessages, !headers.contains(name: "anthropic-version") {
-      headers.add(name: "anthropic-version", value: Self.anthropicVersion)
+      speaksOnlyMessages || hasVersion || call.path == "messages"
+      || call.path.hasPrefix("messages/")
+    if isMessages, !hasVersion {
+      request.headers.add(name: "anthropic-version", value: Self.anthropicVersion)
     }
-    guard let key else { return }
-    if isAnthropic || isMessages { headers.replaceOrAdd(name: "x-api-key", value: key.reveal) }
-    if isAnthropic { return }
-    switch configuration.style {
-    case .openai: headers.replaceOrAdd(name: "Authorization", value: "Bearer \(key.reveal)")
-    case .azure: headers.replaceOrAdd(name: "api-key", value: key.reveal)
-    }
+    request.commonHeaders = keyHeaders[key].map { isMessages ? $0.encodedForMessages : $0.encoded }
+    return request
   }
 
   /// Maps a client's name for a model to this provider's.
@@ -158,7 +156,7 @@ package final class Provider: Sendable {
     for (name, value) in headers where !Self.isHandshakeHeader(name) {
       settings.headers.add(name: name, value: value)
     }
-    authorize(&settings.headers, key: key)
+    if let key = keyHeaders[key] { settings.headers.add(contentsOf: key.headers) }
     settings.subprotocols = subprotocols
     settings.tls = upstream.tls
     settings.proxy = upstream.configuration.proxy

@@ -41,7 +41,11 @@ final class ClientConnection: ChannelInboundHandler {
   private var output: ChannelHandlerContext?
   private var phase = Phase.opening
   /// When the current wait times out.
-  private(set) var deadline: NIODeadline?
+  private(set) var deadline: NIODeadline? {
+    didSet {
+      if let deadline, deadline < oldValue ?? .distantFuture { pool.scheduleSweep(for: deadline) }
+    }
+  }
   /// A description of the current wait, for the timeout error.
   private var waitDescription = "TLS"
   /// Whether the connection has been idle or used before. If so, the server may be closing it.
@@ -262,8 +266,7 @@ final class ClientConnection: ChannelInboundHandler {
     if case .busy(let exchange) = phase { exchange.readComplete() }
     if exchange(&isReleasePending, with: false), isAvailable { pool.release(self) }
     // Requesting the read before the event loop moves on saves a system call.
-    if wantsRead { context.read() }
-    context.fireChannelReadComplete()
+    if wantsRead { socket.read() }
   }
 
   func resumeReading(for exchange: ClientExchange) {

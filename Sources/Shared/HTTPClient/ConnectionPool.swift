@@ -22,9 +22,9 @@ final class ConnectionPool: Sendable {
     var isShutDown = false
   }
 
-  /// How often deadlines are checked. One periodic sweep replaces a timer for each request.
+  /// The least time between two checks of all deadlines. One such sweep replaces a timer for each
+  /// request.
   private static let sweepInterval = TimeAmount.milliseconds(25)
-  private static let idleSweepInterval = TimeAmount.seconds(1)
 
   let eventLoop: any EventLoop
   /// The value of the `Host` header.
@@ -77,7 +77,7 @@ final class ConnectionPool: Sendable {
       return exchange.fail(exchange.error(.shutDown, "was refused: the client was shut down"))
     }
     while !exchange.isFinished, let connection = state.value.idle.popLast() {
-      if connection.start(exchange) { return sweepSoon() }
+      if connection.start(exchange) { return }
       // The exchange may have just been cancelled, which leaves the connection available.
       if connection.isAvailable { state.value.idle.append(connection) }
     }
@@ -152,6 +152,8 @@ final class ConnectionPool: Sendable {
   func remove(_ connection: ClientConnection) {
     state.value.connections[ObjectIdentifier(connection)] = nil
     state.value.idle.removeAll { $0 === connection }
+    // A distant timer would retain the pool.
+    if state.value.connections.isEmpty { state.value.nextSweep.take()?.task.cancel() }
     if !state.value.waiting.isEmpty { openAsNeeded() }
   }
 
@@ -169,10 +171,12 @@ final class ConnectionPool: Sendable {
 
   // MARK: Deadlines
 
-  private func sweepSoon() { scheduleSweep(in: Self.sweepInterval) }
+  private func sweepSoon() { scheduleSweep(for: .distantPast) }
 
-  private func scheduleSweep(in delay: TimeAmount) {
-    let time = eventLoop.now + delay
+  /// Ensures that a sweep runs when `deadline` has passed.
+  func scheduleSweep(for deadline: NIODeadline) {
+    if let next = state.value.nextSweep?.at, next <= deadline { return }
+    let time = max(deadline, eventLoop.now + Self.sweepInterval)
     if let next = state.value.nextSweep {
       if next.at <= time { return }
       next.task.cancel()
@@ -202,12 +206,10 @@ final class ConnectionPool: Sendable {
         connection.evict()
       }
     }
-    let isBusy =
-      state.value.idle.count < state.value.connections.count || !state.value.waiting.isEmpty
-    if isBusy {
+    if !state.value.waiting.isEmpty {
       sweepSoon()
-    } else if !state.value.connections.isEmpty {
-      scheduleSweep(in: Self.idleSweepInterval)
+    } else if let next = state.value.connections.values.lazy.compactMap(\.deadline).min() {
+      scheduleSweep(for: next)
     }
   }
 }

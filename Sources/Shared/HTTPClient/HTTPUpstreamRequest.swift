@@ -16,6 +16,8 @@ package struct HTTPUpstreamRequest: Sendable {
   package var target: String
   /// The headers, without `Content-Length` and `Transfer-Encoding`. `Host` is added if missing.
   package var headers: HTTPHeaders
+  /// Further headers, which many requests have in common.
+  package var commonHeaders: EncodedHeaders?
   package var body: Body
   /// Whether the request is idempotent; the default depends on the method (RFC 9110, section
   /// 9.2.2).
@@ -51,16 +53,14 @@ package struct HTTPUpstreamRequest: Sendable {
 
   /// Returns the request line and headers (RFC 9112, section 3).
   func serializedHead(host: String) -> ByteBuffer {
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(512)
-    for part in [method.rawValue, " ", target, " HTTP/1.1\r\n"] { bytes += part.utf8 }
-    func add(_ name: String, _ value: String) {
-      bytes += name.utf8
-      bytes += ": ".utf8
-      bytes += value.utf8
-      bytes += "\r\n".utf8
-    }
+    var bytes = ByteBufferAllocator().buffer(capacity: 512)
+    func add(_ name: String, _ value: String) { bytes.writeHeader(name, value) }
+    bytes.writeString(method.rawValue)
+    bytes.writeStaticString(" ")
+    bytes.writeString(target)
+    bytes.writeStaticString(" HTTP/1.1\r\n")
     for (name, value) in headers { add(name, value) }
+    if let commonHeaders { bytes.writeImmutableBuffer(commonHeaders.bytes) }
     if !headers.contains(name: "host") { add("Host", host) }
     switch body {
     case .none where method == .PUT || method == .POST: add("Content-Length", "0")
@@ -70,8 +70,8 @@ package struct HTTPUpstreamRequest: Sendable {
     case .stream(let length?): add("Content-Length", String(length))
     case .stream(nil): add("Transfer-Encoding", "chunked")
     }
-    bytes += "\r\n".utf8
-    return ByteBuffer(bytes: bytes)
+    bytes.writeStaticString("\r\n")
+    return bytes
   }
 }
 

@@ -46,6 +46,9 @@ final class SocketProgressHandler: ChannelDuplexHandler {
     }
   }
 
+  /// Requests a read, past the handlers above, none of which holds one back.
+  func read() { context?.read() }
+
   /// Closes the socket without waiting for the handlers above.
   func close() { context?.close(promise: nil) }
 

@@ -58,6 +58,8 @@ package final class UsageMetrics: Sendable {
     let cached: Counter
     let output: Counter
     let reasoning: Counter
+    /// Created with the first charge, so that a gateway without prices has no such series.
+    private let spend = Mutex<FloatingPointCounter?>(nil)
 
     init(user: String, model: String) {
       let labels = [("model", model), ("user", user)]
@@ -69,6 +71,13 @@ package final class UsageMetrics: Sendable {
       cached = counter("cached_input")
       output = counter("output")
       reasoning = counter("reasoning")
+    }
+
+    func add(_ cost: Money) {
+      spend.withLock { spend in
+        spend = spend ?? FloatingPointCounter(label: "cortex_spend_total", dimensions: labels)
+        spend?.increment(by: cost.approximation)
+      }
     }
   }
 
@@ -92,12 +101,11 @@ package final class UsageMetrics: Sendable {
 
   /// Adds to a user's spend, or counts a request whose model has no price if `cost` is `nil`.
   func recordCost(_ cost: Money?, of record: UsageRecord) {
-    let labels = series(record).1.labels
+    let (_, counters) = series(record)
     if let cost {
-      FloatingPointCounter(label: "cortex_spend_total", dimensions: labels)
-        .increment(by: cost.approximation)
+      counters.add(cost)
     } else {
-      Counter(label: "cortex_unpriced_requests_total", dimensions: labels).increment()
+      Counter(label: "cortex_unpriced_requests_total", dimensions: counters.labels).increment()
     }
   }
 

@@ -10,22 +10,29 @@ enum RequestPath: Equatable {
   case openAPIDocument
   case unknown
 
+  /// The frequent targets, which need no parsing.
+  private static let common = Dictionary(
+    uniqueKeysWithValues: ["chat/completions", "responses", "messages", "embeddings"].map {
+      ("/v1/\($0)", $0)
+    })
+
   init(_ target: String) {
+    if let path = Self.common[target] {
+      self = .api(path, query: nil)
+      return
+    }
     let beforeFragment = target.utf8.prefix { $0 != UInt8(ascii: "#") }
     let pathBytes = beforeFragment.prefix { $0 != UInt8(ascii: "?") }
     let rest = beforeFragment[pathBytes.endIndex...]
     let query = rest.isEmpty ? nil : String(Substring(rest.dropFirst()))
     let path = String(Substring(pathBytes))
     switch path {
-    case "/v1/chat/completions": self = .api("chat/completions", query: query)
-    case "/v1/responses": self = .api("responses", query: query)
-    case "/v1/messages": self = .api("messages", query: query)
-    case "/v1/embeddings": self = .api("embeddings", query: query)
     case "/healthz": self = .health
     case "/readyz": self = .readiness
     case "/openapi.json": self = .openAPIDocument
     case _ where path.hasPrefix("/v1/"):
-      self = Self.normalized(path.dropFirst(4)).map { .api($0, query: query) } ?? .unknown
+      let normalized = Self.common[path] ?? Self.normalized(path.dropFirst(4))
+      self = normalized.map { .api($0, query: query) } ?? .unknown
     default: self = .unknown
     }
   }

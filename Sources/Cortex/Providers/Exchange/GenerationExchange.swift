@@ -36,7 +36,9 @@ package struct GenerationExchange: Sendable {
     providers: ProviderPool
   ) async {
     var headers = providers.headers(forwarding: clientHeaders)
-    headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+    if headers["content-type"] != ["application/json"] {
+      headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+    }
     self.call = call
     self.headers = headers
     self.clientHeaders = clientHeaders

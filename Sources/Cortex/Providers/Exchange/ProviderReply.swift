@@ -40,16 +40,17 @@ package final class ProviderReply: Sendable {
 
   /// Whether this is a successful response with server-sent events.
   package var isEventStream: Bool {
-    (200..<300).contains(response.status) && contentType.hasPrefix("text/event-stream")
+    let type = (response.header("content-type") ?? "").utf8
+    return (200..<300).contains(response.status)
+      && type.starts(with: "text/event-stream".utf8) { $0 | 0x20 == $1 }
   }
 
   /// Whether the body is a single JSON value, which excludes types such as `application/jsonl`.
   package var isJSON: Bool {
+    let contentType = response.header("content-type")?.lowercased() ?? ""
     let type = contentType.prefix { $0 != ";" && $0 != " " }
     return type == "application/json" || type == "text/json" || type.hasSuffix("+json")
   }
-
-  private var contentType: String { response.header("content-type")?.lowercased() ?? "" }
 }
 
 extension APIError {
