@@ -148,13 +148,17 @@ class Proxy(Process):
     def wait_for_log(self, text):
         eventually(lambda: text in pathlib.Path(self.path).read_text(), f"the log has {text!r}")
 
-    def is_ready(self):
+    def readiness(self):
+        """Returns why the proxy is not ready, or an empty string."""
         try:
             urllib.request.urlopen(f"http://127.0.0.1:{self.monitor}/readyz").close()
         except urllib.error.HTTPError as response:
-            response.close()
-            return False
-        return True
+            with response:
+                return response.read().decode()
+        return ""
+
+    def is_ready(self):
+        return not self.readiness()
 
     def has_abandoned_a_stalled_server(self):
         """Whether a server was stalled for so long that the proxy rightly stopped using it."""

@@ -49,6 +49,30 @@ class SessionTests:
 
     # A lost server
 
+    def test_invalidations_are_redirected_to_a_client_that_subscribes_before_or_after(self):
+        self.start(proxy=("--threads", 2))
+        for subscribes_first in (True, False):
+            listener, reader = self.connect(), self.connect()
+            tracking = ("CLIENT", "TRACKING", "ON", "REDIRECT", int(listener("CLIENT", "ID")[1:]))
+            if subscribes_first:
+                listener("SUBSCRIBE", "__redis__:invalidate")
+            self.assertEqual(reader(*tracking), OK)
+            listener("SUBSCRIBE", "__redis__:invalidate")
+            reader("GET", "cached")
+            self.server("SET", "cached", 1)
+            self.assertTrue(listener.reply().endswith(RawClient.encode("cached")))
+        unknown = ("CLIENT", "TRACKING", "ON", "REDIRECT", 1 << 50)
+        self.assertEqual(self.connect()(*unknown), self.server(*unknown))
+
+    def test_a_login_keeps_a_database_that_its_user_may_not_select(self):
+        self.start("--user", "limited", "on", ">secret", "~*", "+get")
+        commands = ("SELECT 9", "SET k nine", "AUTH limited wrong", "AUTH limited secret", "GET k", "SELECT 8",
+                    "SELECT 9", "GET k")
+        with RawClient(self.server.port) as direct:
+            through = self.connect()
+            for command in commands:
+                self.assertEqual(through(*command.split()), direct(*command.split()), command)
+
     def test_a_lost_server_closes_clients_in_every_state(self):
         self.start()
         clients = [

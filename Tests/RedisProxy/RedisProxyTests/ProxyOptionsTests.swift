@@ -51,7 +51,7 @@ import Testing
     #expect(sentinel.credentials?.password == "hunter2")
     #expect(options.addresses(.primary).isEmpty)
     #expect(options.security.credentials == nil)
-    #expect(options.security.remoteTLS == nil)
+    #expect(options.security.tls(for: nil) == nil)
     #expect(!"\(options)".contains("hunter2"))
   }
 

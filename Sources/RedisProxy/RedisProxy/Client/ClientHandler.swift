@@ -137,6 +137,7 @@ final class ClientHandler: ChannelDuplexHandler {
   func flush() {
     isFlushScheduled = false
     guard context != nil else { return }
+    router.cluster?.writeReplies()
     writer.flush()
     routeCommands()
     closeIfDone()
@@ -171,7 +172,7 @@ final class ClientHandler: ChannelDuplexHandler {
     routeCommands()
     // As in Redis, a blocked command must not consume an element for a client that is leaving. A
     // tunnel has no last reply to wait for.
-    if router.pinning.pin == .tunnel || router.pinning.isBlocked { return closeGracefully() }
+    if router.pinning.pin == .tunnel || router.isBlocked { return closeGracefully() }
     closeIfDone()
   }
 
@@ -201,6 +202,7 @@ final class ClientHandler: ChannelDuplexHandler {
     guard lifecycle.isActive, let context else { return }
     lifecycle.beginClosing()
     router.releaseDedicated()
+    router.cluster?.reset()
     router.clearInput()
     writer.close(writingBacklog: true)
     let written = context.eventLoop.makePromise(of: Void.self)

@@ -95,8 +95,14 @@ struct ClientSession {
     key = change.key
     if let name = change.name { self.name = ByteBuffer(copying: name) }
     guard var entries = hello.entries else { return hello }
-    for index in entries.indices where entries[index].key.string == "id" {
-      entries[index].value = .integer(Int64(id))
+    let isCluster = hello["mode"]?.string == "cluster"
+    for index in entries.indices {
+      switch entries[index].key.string {
+      case "id": entries[index].value = .integer(Int64(id))
+      case "mode" where isCluster: entries[index].value = "standalone"
+      case "role" where isCluster: entries[index].value = "master"
+      default: break
+      }
     }
     return .map(entries)
   }
@@ -158,6 +164,7 @@ struct ClientSession {
     guard database >= 0 else { return .error("ERR DB index is out of range") }
     var change = Change(key: key)
     change.key.database = Int(database)
+    change.key.selectedBy = nil
     return .verify(change)
   }
 
@@ -176,10 +183,7 @@ struct ClientSession {
       }
       if mode != .skip || replyMode != .off { replyMode = mode }
       return mode == .on ? .ok : .none
-    case "MAINT_NOTIFICATIONS", "CAPA", "IMPORT-SOURCE":
-      return .error("ERR unknown subcommand '\(arguments[1] ?? "")'. Try CLIENT HELP.")
-    case let subcommand:
-      return .error("ERR redis-proxy: this form of CLIENT \(subcommand) is not supported")
+    default: return .error("ERR unknown subcommand '\(arguments[1] ?? "")'. Try CLIENT HELP.")
     }
   }
 

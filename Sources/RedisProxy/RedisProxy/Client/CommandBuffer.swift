@@ -133,10 +133,11 @@ struct CommandBuffer {
   ///
   /// - Parameter command: Nil for a large command, of which only the complete arguments are
   ///   returned.
-  func words(of command: Complete?) -> CommandArguments {
-    let length = command?.length ?? bytes.readableBytes
-    return CommandArguments(
-      inlineCommand ?? bytes.getSlice(at: bytes.readerIndex, length: length) ?? ByteBuffer())
+  func words(of command: Complete?) -> CommandArguments { CommandArguments(bytes(of: command)) }
+
+  /// Returns a command as a RESP array, without removing it.
+  func bytes(of command: Complete?) -> ByteBuffer {
+    inlineCommand ?? bytes.slice(offsets: 0..<(command?.length ?? bytes.readableBytes))
   }
 
   /// Removes and returns the next command.

@@ -8,9 +8,6 @@ final class CommandRouter {
   /// The result of trying to route the next command.
   enum Step { case done, blocked, needsInput }
 
-  /// Whether the client has sent `MONITOR`, and whether the server has accepted it.
-  private enum Monitoring { case off, requested, on }
-
   private static let maximumInFlight = 1024
 
   // Never accessed re-entrantly. Checking that at run time costs 9 % more instructions per command.
@@ -21,6 +18,8 @@ final class CommandRouter {
   private(set) var dedicated: UpstreamConnection?
   /// The most recent dedicated connection, even after it was released.
   private(set) var lastDedicated: UpstreamConnection?
+  /// Runs most commands instead, once the server has turned out to be a cluster.
+  private(set) var cluster: ClusterRouter?
   private(set) var wait = WaitReason.none
   private(set) var lastCommand: (name: String, time: NIODeadline)
 
@@ -29,23 +28,23 @@ final class CommandRouter {
   private let writer: ReplyWriter
   private var dedicatedPool: DedicatedConnectionPool?
   private var writes = WriteHistory()
-  private var monitoring = Monitoring.off {
-    didSet {
-      guard (oldValue == .off) != (monitoring == .off) else { return }
-      worker.registry.addMonitors(monitoring == .off ? -1 : 1)
-    }
-  }
+  private var monitoring: MonitorMode
+  /// Whether another client wants the server to send invalidations to this one.
+  private var needsTunnel = false
 
   init(client: ClientHandler) {
     self.client = client
     worker = client.worker
     writer = client.writer
     session = ClientSession(id: client.id)
+    monitoring = MonitorMode(worker.registry)
     lastCommand = ("NULL", client.connectedAt)
   }
 
   var hasLostTunnel: Bool { dedicated == nil && pinning.pin == .tunnel }
+  var isBlocked: Bool { pinning.isBlocked || cluster?.isBlocked == true }
 
+  func suppressesNextReply() -> Bool { session.suppressesNextReply() }
   func receive(_ bytes: ByteBuffer) { input.append(bytes) }
   func releaseEmptyBuffer() { input.releaseIfEmpty() }
   func clearInput() { input.clear() }
@@ -59,7 +58,8 @@ final class CommandRouter {
 
   /// Releases all server connections after the client has disconnected.
   func tearDown() {
-    monitoring = .off
+    monitoring.end()
+    cluster?.reset()
     writes = WriteHistory()
     lastDedicated = nil
     releaseDedicated()
@@ -71,6 +71,9 @@ final class CommandRouter {
 
   /// Tries to route the next buffered command.
   func step() -> Step {
+    if needsTunnel, pinning.pin == .none, writer.queue.outstanding == 0 {
+      return acquireDedicated(.tunnel, session.key)
+    }
     guard input.count > 0 else { return .needsInput }
     if input.isStreaming { return streamNextChunk() }
     do throws(RESPScanError) {
@@ -93,17 +96,13 @@ final class CommandRouter {
     let index = input.index(in: worker.table, name)
     let entry = worker.table.entries[index]
     lastCommand = (entry.name, worker.cachedNow)
-    var kind = entry.kind
-    var blocks = false
-    switch kind {
-    case .optionallyBlocking: blocks = command == nil || input.words(of: command).contains("BLOCK")
-    case .script: kind = CommandKind(script: input.words(of: command), isComplete: command != nil)
-    case .session(.client) where command != nil:
-      // New clients send SETINFO, and must be able to read from replicas while the primary is down.
-      let handlesSetInfo = worker.table.supportsSetInfo || worker.isPrimaryDown
-      kind = CommandKind(client: input.words(of: command), handlesSetInfo: handlesSetInfo)
-    default: break
-    }
+    // New clients send SETINFO, and must be able to read from replicas while the primary is down.
+    let kind = CommandKind(
+      entry, input.words(of: command), isComplete: command != nil,
+      handlesSetInfo: worker.table.supportsSetInfo || worker.isPrimaryDown || worker.cluster != nil)
+    if let step = sendToCluster(command, index, kind) { return step }
+    let blocks =
+      kind == .optionallyBlocking && (command == nil || input.words(of: command).contains("BLOCK"))
     switch pinning.nextAction(
       kind, blocks: blocks, isLarge: command == nil, outstanding: writer.queue.outstanding)
     {
@@ -148,6 +147,30 @@ final class CommandRouter {
     }
   }
 
+  /// Returns nil if there is no cluster, or the command is not for it.
+  private func sendToCluster(
+    _ command: CommandBuffer.Complete?, _ index: Int, _ kind: CommandKind
+  ) -> Step? {
+    guard let nodes = worker.cluster, pinning.pin == .none else { return nil }
+    guard nodes.serves(session.key) else {
+      // A tunnel would outlast the login, and lead to only one node.
+      if kind == .changesMode { failCommand(.refused("NOAUTH Authentication required.")) }
+      return kind == .changesMode ? .done : nil
+    }
+    let router = cluster ?? ClusterRouter(client: client, cluster: nodes)
+    cluster = router
+    guard router.handles(kind, input.words(of: command)) else { return nil }
+    releaseUnusedDedicated()
+    if writer.hasBacklog, !input.isFull { return .blocked }
+    guard let command else {
+      if writer.queue.outstanding == 0 { input.beginStreaming() }
+      return input.isStreaming ? .done : .blocked
+    }
+    guard router.start(input.bytes(of: command), index: index) else { return .blocked }
+    if client.isActive { _ = input.take(command) }
+    return .done
+  }
+
   private func discardInput() -> Step {
     client.discardInput()
     return .needsInput
@@ -159,21 +182,14 @@ final class CommandRouter {
     return discardInput()
   }
 
-  /// Returns whether `upstream` accepts more bytes. If not, the client is flushed once it does.
-  private func checkWritable(_ upstream: UpstreamConnection) -> Bool {
-    if upstream.isWritable { return true }
-    upstream.notifyWhenWritable(client)
-    return false
-  }
-
   /// Records that the next buffered command may write.
   private func recordWrite(
-    _ command: CommandBuffer.Complete?, keyIndex: Int, on upstream: UpstreamConnection
+    _ command: CommandBuffer.Complete?, keys: KeyPositions, on upstream: UpstreamConnection
   ) {
     writes.recordWrite(on: upstream, epoch: worker.primaryEpoch)
-    if keyIndex > 0, writes.sampleKey == nil {
-      writes.sampleKey = input.words(of: command).key(at: keyIndex)
-    }
+    guard writes.sampleKey == nil, keys != .none else { return }
+    let key = keys.find(in: input.words(of: command)).first
+    writes.sampleKey = key.map { ByteBuffer(bytes: $0.readableBytesView.prefix(1024)) }
   }
 
   // MARK: Replies
@@ -181,9 +197,7 @@ final class CommandRouter {
   /// Passes reply bytes to the writer and updates the state that depends on them.
   func deliver(_ bytes: ByteBuffer, replies: Int, from upstream: UpstreamConnection) {
     if pinning.pin == .tunnel {
-      if monitoring == .requested {
-        monitoring = bytes.readableBytesView.first == UInt8(ascii: "-") ? .off : .on
-      }
+      monitoring.receive(bytes)
       return writer.relay(bytes, replies: replies, from: upstream)
     }
     writer.write(bytes, replies: replies, from: upstream)
@@ -254,20 +268,14 @@ final class CommandRouter {
 
   /// Applies a change once the server accepts its user, protocol version and database.
   private func verify(_ change: ClientSession.Change) {
-    // An open connection with these settings is proof enough, except for a password. No pool is
-    // created before the check, because it would keep reconnecting with rejected settings.
-    if !change.hasCredentials,
-      let pool = worker.pools[worker.loginKey(for: change.key)],
-      let upstream = pool.shared.connections.first(where: \.isSharable)
-    {
-      return apply(change, upstream.serverInfo)
-    }
+    let verifier = SessionVerifier(worker: worker, current: session.key)
+    if let info = verifier.knownInfo(for: change) { return apply(change, info) }
     wait = .internalRequest
-    worker.logins.check(change.key) { [self, client] result in
+    verifier.verify(change) { [self, client] result in
       guard !client.isClosed else { return }
       resume()
       switch result {
-      case .success(let info): apply(change, info)
+      case .success(let accepted): apply(accepted.change, accepted.info)
       case .failure(let failure):
         worker.metrics.refusedClients[RefusalReason(failure), default: 0] += 1
         // The following commands must not run as another user or in another database.
@@ -290,7 +298,8 @@ final class CommandRouter {
     session.reset()
     sessionChanged(from: identity)
     route.readYourWrites = ReadYourWrites()
-    monitoring = .off
+    monitoring.end()
+    cluster?.reset()
   }
 
   private func sessionChanged(from identity: ClientIdentity) {
@@ -304,14 +313,17 @@ final class CommandRouter {
     _ command: CommandBuffer.Complete, _ index: Int, _ entry: CommandTable.Entry
   ) -> Step {
     let role = route.role(for: entry, completed: writer.queue.completed, on: worker)
-    guard let upstream = sharedConnection(role) else {
+    let choice = route.connection(
+      for: role, key: session.key, hasCommandsInFlight: writer.queue.outstanding > 0, on: worker)
+    guard case .connection(let upstream) = choice else {
+      if case .waitForConnection(let pool) = choice { waitForConnection(in: pool) }
       // The proxy handles CLIENT SETINFO itself once the primary is down.
       route.mayUseReplica =
         role == .reader || entry.name == "client"
         || route.replicaCanRun(entry, completed: writer.queue.completed, at: worker.cachedNow)
       return .blocked
     }
-    guard checkWritable(upstream) else { return .blocked }
+    guard upstream.checkWritable(for: client) else { return .blocked }
     worker.metrics.count(index, upstream.key.role)
     let dropsReply = session.suppressesNextReply()
     let continuesRun = writer.expectReply(from: upstream)
@@ -320,44 +332,13 @@ final class CommandRouter {
     }
     if entry.mayWrite {
       route.lastWrite = writer.queue.expected
-      recordWrite(command, keyIndex: entry.keyIndex, on: upstream)
+      recordWrite(command, keys: entry.keys, on: upstream)
     }
     if entry.runsScript, upstream.key.role == .primary { upstream.isRunningScript = true }
     upstream.send(
       input.take(command), of: client, continuesRun: continuesRun, dropsReply: dropsReply,
       now: worker.cachedNow)
     return .done
-  }
-
-  /// Returns the connection for `role`, or nil if the client has to wait. Reads fall back to the
-  /// primary.
-  private func sharedConnection(_ role: UpstreamRole) -> UpstreamConnection? {
-    if role == .reader {
-      if let reader = route.reader, reader.isSharable { return reader }
-      let pool = worker.pool(session.key.with(.reader)).shared
-      if let selected = pool.select() {
-        route.reader = selected
-        return selected
-      }
-      if pool.expectsConnectionSoon {
-        waitForConnection(in: pool)
-        return wait == .none ? route.reader : nil
-      }
-      pool.connect()
-      worker.metrics.replicaFallbacks += 1
-    }
-    if let primary = route.primary {
-      // Commands in flight must finish before the client changes connections.
-      if writer.queue.outstanding > 0 { return primary.isSharable ? primary : nil }
-      if primary.isAvailable { return primary }
-    }
-    let pool = worker.pool(session.key).shared
-    guard let selected = pool.select() else {
-      waitForConnection(in: pool)
-      return nil
-    }
-    route.primary = selected
-    return selected
   }
 
   private func waitForConnection(in pool: SharedConnectionPool) {
@@ -433,7 +414,7 @@ final class CommandRouter {
     _ command: CommandBuffer.Complete?, _ index: Int, _ entry: CommandTable.Entry,
     _ kind: CommandKind, blocks: Bool
   ) -> Step {
-    guard let upstream = dedicated, checkWritable(upstream) else { return .blocked }
+    guard let upstream = dedicated, upstream.checkWritable(for: client) else { return .blocked }
     if kind == .clientAdmin, !pinning.transaction.isOpen, let command {
       worker.metrics.count(index, .primary)
       runAdminCommand(CommandArguments(input.take(command)), on: upstream)
@@ -463,7 +444,7 @@ final class CommandRouter {
     pinning.sent(kind, blocks: blocks)
     let continuesRun = writer.expectReply(from: upstream)
     if !entry.isRead, worker.tracksWrites { route.readYourWrites.wrote(writer.queue.expected) }
-    if entry.mayWrite { recordWrite(command, keyIndex: entry.keyIndex, on: upstream) }
+    if entry.mayWrite { recordWrite(command, keys: entry.keys, on: upstream) }
     let bytes = command.map { input.take($0) } ?? ByteBuffer()
     upstream.send(
       substitute?.encoded ?? bytes, of: client, continuesRun: continuesRun,
@@ -480,9 +461,11 @@ final class CommandRouter {
 
   /// Forwards the part of a large command that has arrived.
   private func streamNextChunk() -> Step {
-    guard let upstream = dedicated, checkWritable(upstream) else { return .blocked }
+    guard dedicated?.checkWritable(for: client) ?? (cluster != nil) else { return .blocked }
     do throws(RESPScanError) {
-      if let chunk = try input.takeChunk() { upstream.sendRaw(chunk) }
+      guard let chunk = try input.takeChunk() else { return .needsInput }
+      dedicated?.sendRaw(chunk)
+      if dedicated == nil { cluster?.append(chunk: chunk, isLast: !input.isStreaming) }
     } catch {
       // The server already has part of the command, so only closing the connection can abort it.
       client.close()
@@ -545,7 +528,15 @@ final class CommandRouter {
 
   // MARK: Tunnels
 
+  /// Returns the server's ID of the client's tunnel. If there is none yet, it is opened soon.
+  func requestTunnel() -> Int64? {
+    needsTunnel = pinning.pin != .tunnel
+    client.scheduleFlush()
+    return needsTunnel ? nil : dedicated?.serverInfo.hello?["id"]?.integer
+  }
+
   private func startTunnel(_ upstream: UpstreamConnection) {
+    needsTunnel = false
     if session.name.readableBytes > 0 {
       upstream.sendInternal(RESPCommand("CLIENT", "SETNAME", .bytes(session.name)))
     }
@@ -565,7 +556,7 @@ final class CommandRouter {
 
   /// Forwards the next command, and watches for the `RESET` that ends the tunnel.
   private func sendThroughTunnel() throws(RESPScanError) -> Step {
-    guard let upstream = dedicated, checkWritable(upstream) else { return .blocked }
+    guard let upstream = dedicated, upstream.checkWritable(for: client) else { return .blocked }
     switch try input.peek() {
     case .incomplete: return .needsInput
     case .large:
@@ -575,8 +566,8 @@ final class CommandRouter {
       let index = input.index(in: worker.table, command.name)
       worker.metrics.count(index, .primary)
       let entry = worker.table.entries[index]
-      if entry.mayWrite { recordWrite(command, keyIndex: entry.keyIndex, on: upstream) }
-      if entry.name == "monitor", monitoring == .off { monitoring = .requested }
+      if entry.mayWrite { recordWrite(command, keys: entry.keys, on: upstream) }
+      if entry.name == "monitor" { monitoring.commandSent() }
       if entry.kind == .session(.reset), input.words(of: command).count == 1 {
         // The following commands go to shared connections again.
         wait = .internalRequest
@@ -584,7 +575,12 @@ final class CommandRouter {
       }
       let isUnsupported = waitNeedingBarrier(command, entry.kind, on: upstream) != nil
       let bytes = input.take(command)
-      upstream.sendRaw(isUnsupported ? WaitCommand.unsupported.encoded : bytes)
+      if entry.kind == .session(.client), let redirect = TrackingRedirect(bytes, of: client) {
+        wait = .internalRequest
+        redirect.resolve { [self] in if resume(after: upstream) { upstream.sendRaw($0) } }
+      } else {
+        upstream.sendRaw(isUnsupported ? WaitCommand.unsupported.encoded : bytes)
+      }
     }
     return .done
   }

@@ -5,11 +5,13 @@ import Synchronization
 ///
 /// The bytes are copied into chunks of one size, so ``count`` is close to the memory in use.
 final class ReplyBacklog {
-  /// The number of bytes in the backlogs of all clients.
+  /// The number of bytes that are buffered for all clients.
   final class Total: Sendable {
-    fileprivate let bytes = Atomic(0)
+    private let bytes = Atomic(0)
 
     var count: Int { bytes.load(ordering: .relaxed) }
+
+    func add(_ count: Int) { bytes.add(count, ordering: .relaxed) }
   }
 
   private static let chunkSize = 64 << 10
@@ -19,12 +21,12 @@ final class ReplyBacklog {
   private var tail = ByteBuffer()
   /// The number of bytes held.
   private(set) var count = 0 {
-    didSet { total.bytes.add(count - oldValue, ordering: .relaxed) }
+    didSet { total.add(count - oldValue) }
   }
 
   init(total: Total) { self.total = total }
 
-  deinit { total.bytes.subtract(count, ordering: .relaxed) }
+  deinit { total.add(-count) }
 
   func append(_ bytes: ByteBuffer) {
     var rest = bytes

@@ -77,6 +77,21 @@ final class ReplyWriter {
     send(bytes, from: upstream)
   }
 
+  /// Reserves the next position for a reply that ``write(whole:replies:)`` will bring.
+  func expectWholeReply() { _ = queue.append(ObjectIdentifier(self)) }
+
+  /// Writes complete replies or messages from a cluster. Its nodes cannot be paused for one client,
+  /// so a client whose backlog is full is closed.
+  func write(whole bytes: ByteBuffer, replies: Int) {
+    if backlog == nil, context?.channel.isWritable == false {
+      backlog = ReplyBacklog(total: worker.registry.bufferedReplies)
+    }
+    guard backlogHasCapacity else { return closeSlowClient() }
+    send(bytes, from: nil)
+    for next in queue.written(replies) { send(next, from: nil) }
+    if replies == 0 { client.scheduleFlush() }
+  }
+
   /// Writes a reply that the proxy generated, after all earlier replies.
   func write(local reply: ByteBuffer) {
     if !queue.append(local: reply) { send(reply, from: nil) }

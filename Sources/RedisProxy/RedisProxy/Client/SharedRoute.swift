@@ -3,6 +3,13 @@ import NIOCore
 /// The Redis connections that one client currently shares with others, and the rules for sending
 /// its reads to a replica (the `reader`).
 struct SharedRoute {
+  enum Choice {
+    case connection(UpstreamConnection)
+    case waitForConnection(in: SharedConnectionPool)
+    /// Commands in flight must finish before the client changes connections.
+    case waitForReplies
+  }
+
   var primary: UpstreamConnection?
   var reader: UpstreamConnection?
   var readYourWrites = ReadYourWrites()
@@ -16,7 +23,9 @@ struct SharedRoute {
   /// Returns the kind of server that should run a command.
   ///
   /// - Parameter completed: The number of the client's commands that have their reply.
-  func role(for entry: CommandTable.Entry, completed: Int, on worker: ProxyWorker) -> UpstreamRole {
+  func role(
+    for entry: CommandTable.Entry, completed: @autoclosure () -> Int, on worker: ProxyWorker
+  ) -> UpstreamRole {
     // MONITOR shows only what the primary runs.
     if worker.splitsReads, entry.isRead, !readYourWrites.needsPrimary(at: worker.cachedNow),
       !worker.registry.hasMonitors
@@ -24,7 +33,36 @@ struct SharedRoute {
       return .reader
     }
     guard worker.isPrimaryDown else { return .primary }
-    return replicaCanRun(entry, completed: completed, at: worker.cachedNow) ? .reader : .primary
+    return replicaCanRun(entry, completed: completed(), at: worker.cachedNow) ? .reader : .primary
+  }
+
+  /// Selects the connection for `role`. Reads fall back to the primary.
+  mutating func connection(
+    for role: UpstreamRole, key: @autoclosure () -> UpstreamKey,
+    hasCommandsInFlight: @autoclosure () -> Bool,
+    on worker: ProxyWorker
+  ) -> Choice {
+    if role == .reader {
+      if let reader, reader.isSharable { return .connection(reader) }
+      let pool = worker.pool(key().with(.reader)).shared
+      if let selected = pool.select() {
+        reader = selected
+        return .connection(selected)
+      }
+      if pool.expectsConnectionSoon { return .waitForConnection(in: pool) }
+      pool.connect()
+      worker.metrics.replicaFallbacks += 1
+    }
+    if let primary {
+      if primary.isAvailable { return .connection(primary) }
+      if hasCommandsInFlight() {
+        return primary.isSharable ? .connection(primary) : .waitForReplies
+      }
+    }
+    let pool = worker.pool(key()).shared
+    guard let selected = pool.select() else { return .waitForConnection(in: pool) }
+    primary = selected
+    return .connection(selected)
   }
 
   /// Returns whether a command may go to a replica while the primary is down.

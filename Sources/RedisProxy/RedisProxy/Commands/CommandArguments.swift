@@ -48,17 +48,13 @@ struct CommandArguments {
     words.indices.dropFirst().contains { has(word, at: $0) }
   }
 
-  /// A copy of the start of the key at `index`; nil if there is none.
-  func key(at index: Int) -> ByteBuffer? {
-    // In a script call, the number of keys precedes the first one.
-    guard words.indices.contains(index), index == 1 || self[index - 1] != "0" else { return nil }
-    return ByteBuffer(bytes: words[index].readableBytesView.prefix(1024))
-  }
-
   /// Reads a header line such as `$5` and returns its number.
   private static func readHeaderNumber(_ rest: inout ByteBuffer) -> Int? {
-    guard let end = rest.readableBytesView.firstIndex(of: 0x0A) else { return nil }
-    guard let line = rest.readString(length: end - rest.readerIndex + 1) else { return nil }
-    return Int(line.dropFirst().dropLast())
+    let header = rest.withUnsafeReadableBytes { bytes -> (number: Int, length: Int)? in
+      guard let end = bytes.firstIndex(of: UInt8(ascii: "\n")), end > 2 else { return nil }
+      return Int(String(decoding: bytes[1..<end - 1], as: UTF8.self)).map { ($0, end + 1) }
+    }
+    rest.moveReaderIndex(forwardBy: header?.length ?? 0)
+    return header?.number
   }
 }

@@ -52,6 +52,20 @@ enum CommandKind: Hashable, Sendable {
     }
   }
 
+  /// Classifies a command, by its subcommand where that matters. The initializers below describe
+  /// the parameters.
+  init(
+    _ entry: CommandTable.Entry, _ words: @autoclosure () -> CommandArguments,
+    isComplete: Bool = true, handlesSetInfo: @autoclosure () -> Bool
+  ) {
+    switch entry.kind {
+    case .script: self.init(script: words(), isComplete: isComplete)
+    case .session(.client) where isComplete:
+      self.init(client: words(), handlesSetInfo: handlesSetInfo())
+    default: self = entry.kind
+    }
+  }
+
   /// Classifies `SCRIPT` or `FUNCTION` by its subcommand.
   ///
   /// - Parameter isComplete: False for a large command, whose subcommand may not have arrived.
@@ -73,7 +87,6 @@ enum CommandKind: Hashable, Sendable {
     case ("INFO", 2), ("LIST", _), ("KILL", 3...), ("UNBLOCK", 3...): self = .clientAdmin
     case ("UNPAUSE", _): self = .urgent
     case ("SETINFO", 4): self = handlesSetInfo ? .session(.client) : .plain
-    case ("TRACKING", 3...) where words.contains("REDIRECT"): self = .session(.client)
     case ("TRACKING", 3...): self = words.has("ON", at: 2) ? .changesMode : .plain
     case ("NO-EVICT", 3), ("NO-TOUCH", 3): self = .changesMode
     // Optional per-connection state of newer servers, which the proxy reports as unknown.

@@ -14,8 +14,9 @@ struct CommandTable: Sendable {
     var mayWrite = true
     /// May keep the server busy until it is killed.
     var runsScript = false
-    /// The position of a key that it writes; 0 if unknown.
-    var keyIndex = 0
+    var keys = KeyPositions.none
+    /// The number of words, or the negative of the minimum; 0 if unknown.
+    var arity = 0
   }
 
   /// The entry for unlisted commands. They may write, so they go to the primary.
@@ -92,8 +93,12 @@ struct CommandTable: Sendable {
       // Before Redis 7, only the ACL category marks a blocking command.
       let categories = parts.count > 6 ? parts[6].array ?? [] : []
       if categories.contains(where: { $0.string == "@blocking" }) { flags.insert("blocking") }
-      let firstKey = parts.count > 3 ? Int(clamping: parts[3].integer ?? 0) : 0
-      listed.append(Self.entry(name.lowercased(), flags: flags, firstKey: firstKey))
+      let numbers = parts.map { Int(Int32(clamping: $0.integer ?? 0)) } + [0, 0, 0]
+      var entry = Self.entry(name.lowercased(), flags: flags)
+      entry.arity = numbers[1]
+      entry.keys = KeyPositions(
+        of: entry.name, first: numbers[3], last: numbers[4], step: numbers[5])
+      listed.append(entry)
       if name.lowercased() == "client", parts.count > 9 {
         supportsSetInfo = (parts[9].array ?? []).contains {
           $0.array?.first?.string?.lowercased() == "client|setinfo"
@@ -105,11 +110,12 @@ struct CommandTable: Sendable {
   }
 
   /// Derives an entry from a command's flags and the exceptions listed below.
-  private static func entry(_ name: String, flags: Set<String>, firstKey: Int = 0) -> Entry {
+  private static func entry(_ name: String, flags: Set<String>, hasKey: Bool = false) -> Entry {
     var entry = route(name, flags: flags)
     entry.mayWrite = !flags.contains("readonly") && !neverReplicated.contains(name)
     entry.runsScript = scripts.contains(name)
-    if entry.mayWrite { entry.keyIndex = entry.runsScript ? 3 : max(0, firstKey) }
+    entry.keys = KeyPositions(
+      of: name, first: hasKey && !noLeadingKey.contains(name) ? 1 : 0, last: 1, step: 1)
     return entry
   }
 
@@ -149,14 +155,14 @@ struct CommandTable: Sendable {
   /// The table used until the server's has been loaded, or if `COMMAND` is forbidden.
   static let builtIn: CommandTable = {
     var entries = special.map { entry($0, flags: []) }
-    entries += blocking.map { entry($0, flags: ["blocking"], firstKey: 1) }
-    entries += reads.map { entry($0, flags: ["readonly"]) }
-    entries += writes.map { entry($0, flags: [], firstKey: noLeadingKey.contains($0) ? 0 : 1) }
+    entries += blocking.map { entry($0, flags: ["blocking"], hasKey: true) }
+    entries += reads.map { entry($0, flags: ["readonly"], hasKey: true) }
+    entries += writes.map { entry($0, flags: [], hasKey: true) }
     return CommandTable(entries + httpRequest)
   }()
 
   private static let noLeadingKey = words(
-    "bitop flushall flushdb lmpop memory publish spublish xgroup xinfo zmpop")
+    "bitop cluster command config echo flushall flushdb info keys lolwut ping publish scan")
 
   private static let special = words(
     """
@@ -195,7 +201,7 @@ struct CommandTable: Sendable {
     setex setnx setrange sinterstore smove sort spop spublish srem sunionstore time unlink xack
     xadd xautoclaim xclaim xdel xgroup xinfo xsetid xtrim zadd zdiffstore zincrby zinterstore
     zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore
-    zunionstore command config memory
+    zunionstore command config memory cluster
     """)
 
   private static func words(_ text: String) -> [String] {

@@ -17,8 +17,8 @@ package struct ProxyOptions: ParsableArguments, Sendable {
     "remote-address", .servers,
     help: """
       The primary, as host:port or a redis:// or rediss:// URL. With a comma-separated list, or \
-      a name with several addresses, the proxy finds the primary among them (default: \
-      127.0.0.1:6379).
+      a name with several addresses, the proxy finds the primary among them. For a cluster, \
+      name any of its nodes (default: 127.0.0.1:6379).
       """)
   var primary: [RedisAddress]?
 
@@ -106,10 +106,19 @@ package struct ProxyOptions: ParsableArguments, Sendable {
       OptionContext.reject(
         "remote-address", value: nil, allowed: "either this or --sentinel-address, not both")
     }
+    for address in addresses(.primary) + addresses(.reader) {
+      do {
+        _ = try address.login(fallback: security.credentials)
+      } catch {
+        return OptionContext.reject("remote-address", value: nil, allowed: "a login (\(error))")
+      }
+    }
     let sentinelsUseTLS = sentinel?.addresses.contains(where: \.usesTLS) ?? false
-    if security.tls != RedisTLS(), security.remoteTLS == nil, !sentinelsUseTLS {
+    let urlWithTLS = (addresses(.primary) + addresses(.reader)).first(where: \.usesTLS)
+    if security.tls != RedisTLS(), security.tls(for: urlWithTLS) == nil, !sentinelsUseTLS {
       OptionContext.reject(
-        "remote-tls", value: nil, allowed: "true if a CA, a certificate or a server name is set")
+        "remote-tls", value: nil,
+        allowed: "true, or a rediss:// address, if a CA, a certificate or a server name is set")
     }
   }
 }

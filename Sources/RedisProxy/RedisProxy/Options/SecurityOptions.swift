@@ -20,7 +20,7 @@ struct SecurityOptions: ParsableArguments, LoginOptions {
       """)
   var password: Secret?
 
-  @Flag("remote-tls", help: "Connect to the servers with TLS.")
+  @Flag("remote-tls", help: "Use TLS even without rediss://, as for servers that sentinels report.")
   private var usesTLS = false
 
   @Option("remote-ca-file", .file, help: "The CA bundle (PEM) that verifies the servers.")
@@ -51,8 +51,10 @@ struct SecurityOptions: ParsableArguments, LoginOptions {
       caFile: caFile, certificateFile: certificateFile, keyFile: keyFile, serverName: serverName)
   }
 
-  /// Nil unless `--remote-tls` is set.
-  var remoteTLS: RedisTLS? { usesTLS ? tls : nil }
+  /// Returns nil unless the address has the scheme `rediss`, or `--remote-tls` is set.
+  func tls(for address: RedisAddress?) -> RedisTLS? {
+    usesTLS || address?.usesTLS == true ? tls : nil
+  }
 
   func validate() {
     validateLogin("remote")

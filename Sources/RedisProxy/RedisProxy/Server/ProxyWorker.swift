@@ -32,6 +32,9 @@ final class ProxyWorker {
   var endpoints: [UpstreamRole: EndpointSet]
   /// The primary is unavailable and there may be replicas to read from. Set by ``monitor``.
   var isPrimaryDown = false
+  /// Nil unless a server has said that it is a node of a cluster. ``pools`` then only serve logins
+  /// and `CLIENT` commands, at any node.
+  private(set) var cluster: Cluster?
   private(set) var table = CommandTable.builtIn
   /// The counts by command name from before ``table`` was last replaced.
   private var earlierCommands: [String: WorkerMetrics.Commands] = [:]
@@ -77,12 +80,18 @@ final class ProxyWorker {
   /// of service, and with it the reads that still work.
   var health: Health {
     if credentialsMonitor.isRefused {
-      return .unhealthy("the server refuses the proxy's credentials")
+      return .unhealthy("the server refuses the proxy's credentials; check --remote-password-file")
     }
-    let hasPrimary = !isPrimaryDown && sharedConnections(.primary).contains(where: \.isOpen)
+    if let cluster { return cluster.health }
+    if monitor.reachesOnlyReplica {
+      return .unhealthy("the server is a replica; set --remote-address to the primary")
+    }
+    let hasPrimary =
+      !isPrimaryDown && !monitor.isPrimarySilent
+      && sharedConnections(.primary).contains(where: \.isOpen)
     let hasReplica = sharedConnections(.reader).contains(where: \.isOpen)
     guard hasPrimary || hasReplica || monitor.isFailingOver else {
-      return .unhealthy("there is no connection to the primary")
+      return .unhealthy("there is no connection to the primary: \(monitor.lastFailure)")
     }
     return .healthy
   }
@@ -112,7 +121,21 @@ final class ProxyWorker {
     isClosed = true
     for client in clients.values { client.close() }
     for pool in pools.values { pool.closeAll() }
+    for connection in cluster?.nodes.connections ?? [] { connection.close() }
     monitor.close()
+  }
+
+  /// Routes commands by slot from now on.
+  ///
+  /// - Parameter identity: A user whom the cluster has just accepted.
+  func foundCluster(as identity: ClientIdentity) {
+    if let cluster {
+      if identity == .proxy { cluster.identity = identity }
+    } else if options.sentinel == nil {
+      cluster = Cluster(seeds: options.addresses(.primary), identity: identity, worker: self)
+      isPrimaryDown = false
+      monitor.close()
+    }
   }
 
   // MARK: Flushing
@@ -248,7 +271,7 @@ final class ProxyWorker {
   /// They stay connected if replicas can serve their reads.
   func lostPrimaryConnection(_ upstream: UpstreamConnection, wasLeased: Bool) {
     metrics.lostConnections += 1
-    guard !monitor.hasReplicas else { return }
+    guard !monitor.hasReplicas, cluster == nil else { return }
     // The server's `timeout` closes single idle connections; a restart closes all of them.
     let isPoolLost = pools[upstream.key]?.connections.contains(where: \.isOpen) != true
     for client in clients.values where client.router.dedicated == nil {
@@ -300,7 +323,8 @@ final class ProxyWorker {
     followDNS(.primary, now)
     monitor.checkPrimary()
     credentialsMonitor.verify()
-    if splitsReads || isPrimaryDown {
+    cluster?.performMaintenance(now: now)
+    if cluster == nil, splitsReads || isPrimaryDown {
       followDNS(.reader, now)
       roleChecker.checkReplicas()
     } else {

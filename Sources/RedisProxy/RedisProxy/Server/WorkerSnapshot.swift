@@ -24,6 +24,11 @@ struct WorkerSnapshot: Sendable {
       if client.router.dedicated != nil { pinnedClients += 1 }
       waitingClients[wait, default: 0] += 1
     }
+    for connection in worker.cluster?.nodes.connections ?? [] {
+      connections[connection.key.role, default: 0] += 1
+      pending[connection.key.role, default: 0] += connection.pendingReplies
+    }
+    idleConnections[.primary] = worker.cluster?.nodes.idle.count
     for (key, pool) in worker.pools {
       connections[key.role, default: 0] +=
         pool.connections.count

@@ -77,7 +77,7 @@ final class RoleChecker {
   }
 
   /// Retires the connections to `address`, which is then tried last.
-  private func avoid(_ address: SocketAddress, as role: UpstreamRole) {
+  func avoid(_ address: SocketAddress, as role: UpstreamRole) {
     worker.endpoints[role]?.failed(address, at: worker.now)
     for pool in worker.pools(for: role) {
       pool.retire { $0.address == address }

@@ -57,7 +57,7 @@ final class SentinelLink {
   }
 
   private func connect() {
-    let login = credentials.current() ?? configuredAddress.credentials
+    let login = credentials.current(at: configuredAddress)
     let newConnection = ControlConnection(credentials: login) { [self] reason in
       connection = nil
       if !isClosed { finishPoll(nil, failure: reason) }

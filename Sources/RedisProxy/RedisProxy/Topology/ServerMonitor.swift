@@ -22,12 +22,19 @@ final class ServerMonitor {
 
   /// Changes whenever connections to the primary that are still being opened become invalid.
   private(set) var generation = 0
+  /// Whether the primary has stopped replying, and no new connection has succeeded since.
+  private(set) var isPrimarySilent = false
+  /// Whether the primary's address leads to a replica, and has never led to a primary.
+  private(set) var reachesOnlyReplica = false
+  /// Why the latest attempt to connect to the primary failed.
+  private(set) var lastFailure = "it has not replied"
 
   private unowned let worker: ProxyWorker
   private let sentinels: SentinelDiscovery?
   private var probes: RoleProbes?
   private var postponed: [Postponed] = []
   private var primarySeenAt: NIODeadline?
+  private var hasReachedPrimary = false
   private var refusedCommands: Set<String> = []
 
   init(_ worker: ProxyWorker) {
@@ -45,12 +52,12 @@ final class ServerMonitor {
 
   func close() {
     sentinels?.close()
-    probes?.close()
+    probes.take()?.close()
     resumePostponed()
   }
 
   private func tick() {
-    guard !worker.isClosed else { return }
+    guard !worker.isClosed, discoversPrimary else { return }
     worker.eventLoop.assumeIsolated().scheduleTask(in: Self.tickInterval) { [self] in tick() }
     sentinels?.tick()
     probes?.tick()
@@ -59,7 +66,9 @@ final class ServerMonitor {
 
   /// Starts to probe roles once the configured names resolve to several servers.
   func startProbesIfNeeded() {
-    guard !discoversPrimary, worker.endpoints[.primary]?.hasSeveralServers == true else { return }
+    guard !discoversPrimary, worker.cluster == nil,
+      worker.endpoints[.primary]?.hasSeveralServers == true
+    else { return }
     probes = RoleProbes(worker: worker)
     tick()
   }
@@ -131,12 +140,16 @@ final class ServerMonitor {
 
   /// Updates the primary's availability from the result of a connection attempt.
   func record(_ result: UpstreamResult, for role: UpstreamRole) {
+    guard role == .primary else { return }
     switch result {
     case .success(let upstream):
-      if role == .primary, reachesPrimary(upstream) { setPrimaryDown(false) }
-    case .failure(.unreachable):
-      if role == .primary, primaryConnections.isEmpty { setPrimaryDown(true) }
-    case .failure(.refused): break
+      isPrimarySilent = false
+      if upstream.serverInfo.status?.role != .replica { hasReachedPrimary = true }
+      reachesOnlyReplica = !hasReachedPrimary
+      if reachesPrimary(upstream) { setPrimaryDown(false) }
+    case .failure(let failure):
+      lastFailure = failure.reason
+      if case .unreachable = failure, primaryConnections.isEmpty { setPrimaryDown(true) }
     }
   }
 
@@ -187,16 +200,18 @@ final class ServerMonitor {
 
   // MARK: Availability
 
-  /// Checks that the primary responds, if replicas could serve reads instead. Call once a second.
+  /// Checks that the primary responds. Call once a second.
   ///
-  /// Connections to an unresponsive primary stay open: it may only be busy.
+  /// Connections to an unresponsive primary stay open for their clients: it may only be busy.
   func checkPrimary() {
     let connections = primaryConnections
-    guard hasReplicas, !connections.isEmpty else { return }
+    defer { if !discoversPrimary { followAddress() } }
+    guard !connections.isEmpty else { return }
     var responds = false
     for upstream in connections {
       if upstream.isIdle {
         responds = true
+        guard hasReplicas else { continue }
         upstream.query(StatusQuery.hello.command) { [self] reply in
           let status = ServerStatus(reply)
           if rejectionReason(for: status, at: upstream.address, as: .primary) != nil {
@@ -210,9 +225,29 @@ final class ServerMonitor {
     setPrimaryDown(!responds)
   }
 
+  /// Replaces the connections to a frozen or demoted server, because new ones to the same address
+  /// may reach its successor, as behind a Kubernetes Service.
+  private func followAddress() {
+    let connections = worker.sharedConnections(.primary)
+    for upstream in connections where upstream.isRetiring && !upstream.hasClients() {
+      upstream.abort()
+    }
+    for upstream in connections where upstream.isSharable {
+      let isDemoted = upstream.serverInfo.status?.role == .replica && worker.cluster == nil
+      guard upstream.isSilent || isDemoted else { continue }
+      if upstream.isSilent, !exchange(&isPrimarySilent, with: true) {
+        worker.logger.warning("The primary does not respond; new clients get new connections")
+      }
+      worker.endpoints[.primary]?.expire()
+      worker.roleChecker.avoid(upstream.address, as: .primary)
+      worker.pool(UpstreamKey(role: .primary)).shared.connect()
+    }
+  }
+
   /// Whether other servers could serve reads while the primary is down.
   var hasReplicas: Bool {
-    discoversPrimary || (worker.splitsReads && worker.options.reader != nil)
+    discoversPrimary
+      || (worker.splitsReads && worker.options.reader != nil && worker.cluster == nil)
   }
 
   private var primaryConnections: [UpstreamConnection] {

@@ -16,10 +16,10 @@ final class CredentialsMonitor {
 
   init(_ worker: ProxyWorker) {
     self.worker = worker
-    verified = worker.options.security.credentials
     credentials = ReloadingCredentials(
       worker.options.security.credentials, files: worker.options.security.credentialFiles,
       logger: worker.logger)
+    verified = credentials.current(at: worker.options.primary?.first)
   }
 
   /// Records the result of a connection attempt.
@@ -42,7 +42,7 @@ final class CredentialsMonitor {
 
   /// Tries credentials that have changed or were refused. Call once a second.
   func verify() {
-    let current = credentials.current()
+    let current = credentials.current(at: worker.options.primary?.first)
     guard !isVerifying, isRefused || current != verified else { return }
     isVerifying = true
     worker.connector.open(UpstreamKey(role: .primary)) { [self] result in
@@ -55,6 +55,7 @@ final class CredentialsMonitor {
       for pool in worker.pools.values where pool.key.identity == .proxy {
         pool.retire { _ in true }
       }
+      worker.cluster?.nodes.retire { $0.key.identity == .proxy }
       worker.pool(upstream.key).add(upstream)
     }
   }

@@ -55,6 +55,16 @@ final class EndpointResolver {
     resolve(servers.configuredAddresses, for: role)
   }
 
+  /// Resolves one name without caching it. A failure gives no addresses.
+  func addresses(of name: RedisAddress, _ completion: @escaping ([SocketAddress]) -> Void) {
+    if let literal = try? SocketAddress(ipAddress: name.host, port: name.port) {
+      return completion([literal])
+    }
+    lookUp([name], worker.eventLoop).assumeIsolated().whenComplete {
+      completion((try? $0.get().first) ?? [])
+    }
+  }
+
   private func resolve(_ configuredAddresses: [RedisAddress], for role: UpstreamRole) {
     lookUp(configuredAddresses, worker.eventLoop).assumeIsolated().whenComplete { [self] result in
       // The sentinels may have reported other servers in the meantime.

@@ -27,7 +27,14 @@ struct ReloadingCredentials {
   }
 
   /// Returns the credentials, after reading any file that has changed.
-  func current() -> RedisCredentials? {
+  ///
+  /// - Parameter address: The server. What its URL says takes precedence.
+  func current(at address: RedisAddress?) -> RedisCredentials? {
+    let configured = fromOptions()
+    return (try? address?.login(fallback: configured)) ?? configured
+  }
+
+  private func fromOptions() -> RedisCredentials? {
     guard let initial else { return nil }
     _ = username?.refresh()
     _ = password?.refresh()

@@ -170,7 +170,8 @@ final class SharedConnectionPool {
         "Cannot connect to the server",
         metadata: ["upstream": "\(key.role.name)", "reason": "\(failure.reason)"])
     }
-    retryAt = worker.retryTime(afterFailures: failures)
+    // An attempt at a silent primary has already taken its time.
+    retryAt = worker.retryTime(afterFailures: worker.monitor.isPrimarySilent ? 1 : failures)
     if case .refused = failure { return wake(failure) }
     if key.role == .reader { return wake(failure) }
     failExpired(failure)

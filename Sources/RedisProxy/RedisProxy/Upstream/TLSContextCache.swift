@@ -16,8 +16,7 @@ final class TLSContextCache {
 
   /// Returns the settings for the server configured as `address`, or nil for plain TCP.
   func settings(for address: RedisAddress?, tls configured: RedisTLS?) throws -> UpstreamTLS? {
-    guard let address, let tls = configured ?? (address.usesTLS ? RedisTLS() : nil)
-    else { return nil }
+    guard let address, let tls = address.tls(fallback: configured) else { return nil }
     let stamps = [tls.caFile, tls.certificateFile, tls.keyFile].map { path in
       path.flatMap { FileStamp($0) }
     }

@@ -92,8 +92,9 @@ final class UpstreamConnection: ChannelDuplexHandler {
   var isSharable: Bool { state == .open && !isRetiring && pausedBy == nil }
   /// Whether it is sharable and a new command would not queue behind a script.
   var isAvailable: Bool { isSharable && !isRunningScript }
-  var isWritable: Bool { context?.channel.isWritable ?? false }
   var isIdle: Bool { expected.isEmpty && !framer.isInReply }
+  /// Whether the server has sent nothing for several checks in a row.
+  var isSilent: Bool { missedChecks >= Self.missedCheckLimit }
   var hasInternalRequest: Bool { internalRequest != nil }
   var pendingReplies: Int { expected.reduce(0) { $0 + $1.count } }
   /// When the oldest command in flight was sent; the distant future if there is none.
@@ -101,7 +102,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
   var localAddress: SocketAddress? { context?.channel.localAddress }
 
   /// Returns whether clients other than `client` wait for replies.
-  func hasClients(besides client: ClientHandler) -> Bool {
+  func hasClients(besides client: ClientHandler? = nil) -> Bool {
     expected.contains { $0.client !== client && $0.client?.isClosed == false }
   }
 
@@ -251,10 +252,10 @@ final class UpstreamConnection: ChannelDuplexHandler {
   ///
   /// Checks are counted, not timed, so that a pause of the proxy does not look like a failure.
   ///
-  /// - Returns: Whether the server has sent nothing for several checks in a row.
+  /// - Returns: ``isSilent``.
   func recordMissedCheck() -> Bool {
     missedChecks += 1
-    return missedChecks >= Self.missedCheckLimit
+    return isSilent
   }
 
   private func expect(
@@ -424,8 +425,13 @@ final class UpstreamConnection: ChannelDuplexHandler {
     context.read()
   }
 
-  /// Schedules a flush of `client` when the connection becomes writable or closes.
-  func notifyWhenWritable(_ client: ClientHandler) { waitingForWritability.append(client) }
+  /// Returns whether more bytes may be sent. If not, `client` is flushed when the connection becomes
+  /// writable or closes.
+  func checkWritable(for client: ClientHandler) -> Bool {
+    if context?.channel.isWritable == true { return true }
+    waitingForWritability.append(client)
+    return false
+  }
 
   private func wakeWaitingClients() {
     for client in exchange(&waitingForWritability, with: []) { client.scheduleFlush() }

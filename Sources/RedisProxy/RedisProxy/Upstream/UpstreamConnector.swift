@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 import NIOSSL
 import Redis
@@ -12,6 +13,9 @@ final class UpstreamConnector {
     let completion: (UpstreamResult) -> Void
     var failure = UpstreamFailure.unreachable("the connect timeout has passed")
   }
+
+  /// The timeout of an attempt when the next one may reach a better server.
+  private static let failoverTimeout = TimeAmount.seconds(2)
 
   private unowned let worker: ProxyWorker
   private let tlsCache = TLSContextCache()
@@ -63,13 +67,31 @@ final class UpstreamConnector {
   {
     switch identity {
     case .client(let credentials): credentials
-    case .proxy: worker.credentialsMonitor.credentials.current() ?? configuredAddress?.credentials
+    case .proxy: worker.credentialsMonitor.credentials.current(at: configuredAddress)
     }
   }
 
   /// Returns the TLS settings for `configuredAddress`, or nil for plain TCP.
   func tls(for configuredAddress: RedisAddress?) throws -> UpstreamTLS? {
-    try tlsCache.settings(for: configuredAddress, tls: worker.options.security.remoteTLS)
+    var name = configuredAddress
+    // The nodes of a cluster often announce IP addresses, but have a certificate for its name.
+    if worker.cluster != nil, name.flatMap({ IPAddress($0.host) }) != nil {
+      name = worker.options.addresses(.primary).first
+    }
+    return try tlsCache.settings(for: name, tls: worker.options.security.tls(for: name))
+  }
+
+  func handshake(
+    for key: UpstreamKey, at address: RedisAddress?, loadsCommandTable: Bool = false
+  ) -> UpstreamHandshake {
+    let selection = key.selectedBy.map { identity in
+      let select = RESPCommand("SELECT", .integer(Int64(key.database)))
+      return credentials(of: identity, at: address).map { [$0.authCommand, select] } ?? [select]
+    }
+    return UpstreamHandshake(
+      version: key.version, database: selection == nil ? key.database : 0,
+      credentials: credentials(of: key.identity, at: address), loadsCommandTable: loadsCommandTable,
+      checksReplicationLink: key.role == .reader, beforeLogin: selection ?? [])
   }
 
   /// Connects a socket and installs TLS and a handler in its pipeline.
@@ -119,11 +141,15 @@ final class UpstreamConnector {
     }
     let role = attempt.key.role
     let share = (attempt.deadline - worker.now).nanoseconds / Int64(addresses.count)
-    connect(attempt, to: address, timeout: max(.nanoseconds(share), .milliseconds(100))) {
-      [self] result in
+    var timeout = max(TimeAmount.nanoseconds(share), .milliseconds(100))
+    if worker.monitor.isPrimarySilent || worker.cluster != nil {
+      timeout = min(timeout, Self.failoverTimeout)
+    }
+    connect(attempt, to: address, timeout: timeout) { [self] result in
       let reason: String
       switch result {
       case .success(let upstream):
+        if upstream.serverInfo.isCluster { worker.foundCluster(as: attempt.key.identity) }
         let status = upstream.serverInfo.status
         guard let rejection = worker.monitor.rejectionReason(for: status, at: address, as: role)
         else {
@@ -163,11 +189,8 @@ final class UpstreamConnector {
       if exchange(&isDone, with: true) { try? result.get().close() } else { completion(result) }
     }
     openChannel(to: address, tls: { try settings.get() }, timeout: timeout) { [self] channel in
-      let handshake = UpstreamHandshake(
-        version: key.version, database: key.database,
-        credentials: credentials(of: key.identity, at: configuredAddress),
-        loadsCommandTable: attempt.loadsCommandTable,
-        checksReplicationLink: key.role == .reader)
+      let handshake = handshake(
+        for: key, at: configuredAddress, loadsCommandTable: attempt.loadsCommandTable)
       let upstream = UpstreamConnection(
         key: key, worker: worker, address: address, retireAt: retirementTime(),
         handshake: handshake, onReady: finish)
@@ -182,7 +205,7 @@ final class UpstreamConnector {
   }
 
   /// Returns when a connection that is opened now reaches its jittered maximum lifetime.
-  private func retirementTime() -> NIODeadline {
+  func retirementTime() -> NIODeadline {
     let lifetime = worker.options.maximumLifetime
     guard lifetime > .zero else { return .distantFuture }
     let factor = Double.random(in: 0.9...1.1)

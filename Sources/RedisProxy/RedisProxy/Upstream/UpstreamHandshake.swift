@@ -12,6 +12,8 @@ struct ServerInfo: Sendable {
   var refusedCommands: [String] = []
   /// Nil unless it was requested and the server allows `COMMAND`.
   var table: CommandTable?
+
+  var isCluster: Bool { hello?["mode"]?.string == "cluster" }
 }
 
 /// Sets up a new Redis connection with `AUTH`, `HELLO`, `SELECT`, a role query and `COMMAND`.
@@ -29,30 +31,31 @@ struct UpstreamHandshake {
 
   private let version: RESPVersion
   private let database: Int
-  private let credentials: RedisCredentials?
+  /// The commands that precede `HELLO`.
+  private var login: [RESPCommand]
   private let loadsCommandTable: Bool
   private let checksReplicationLink: Bool
   private var step = Step.auth
   private var needsLogin = false
   private var serverInfo = ServerInfo()
 
-  /// - Parameter checksReplicationLink: Whether to ask a replica if it is connected to its primary,
-  ///   which `HELLO` does not report.
+  /// - Parameters:
+  ///   - checksReplicationLink: Whether to ask a replica if it is connected to its primary, which
+  ///     `HELLO` does not report.
+  ///   - beforeLogin: Commands that must succeed first.
   init(
     version: RESPVersion, database: Int, credentials: RedisCredentials?, loadsCommandTable: Bool,
-    checksReplicationLink: Bool = false
+    checksReplicationLink: Bool = false, beforeLogin: [RESPCommand] = []
   ) {
     self.checksReplicationLink = checksReplicationLink
     self.version = version
     self.database = database
-    self.credentials = credentials
+    login = beforeLogin + (credentials.map { [$0.authCommand] } ?? [])
     self.loadsCommandTable = loadsCommandTable
   }
 
   mutating func begin() -> Action {
-    guard let credentials else { return sendHello() }
-    step = .auth
-    return .send(credentials.authCommand)
+    login.isEmpty ? sendHello() : .send(login.removeFirst())
   }
 
   mutating func receive(_ reply: RESPValue) -> Action {
@@ -60,7 +63,7 @@ struct UpstreamHandshake {
     switch step {
     case .auth:
       if let error { return .refused(withoutPassword(error)) }
-      return sendHello()
+      return begin()
     case .hello:
       if let error {
         // A server at its `maxclients` limit sends this for any command, then disconnects.

@@ -22,8 +22,12 @@ struct UpstreamKey: Hashable, Sendable {
   var identity = ClientIdentity.proxy
   var version = RESPVersion.two
   var database = 0
+  /// The user that selects the database before the login, if `identity` may not.
+  var selectedBy: ClientIdentity?
 
   func with(_ role: UpstreamRole) -> UpstreamKey {
-    UpstreamKey(role: role, identity: identity, version: version, database: database)
+    var key = self
+    key.role = role
+    return key
   }
 }

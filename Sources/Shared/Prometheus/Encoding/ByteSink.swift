@@ -36,7 +36,7 @@ package final class ByteSink {
   subscript(_: UnboundedRange) -> UnsafeBufferPointer<UInt8> { self[0..<count] }
 
   /// Ensures capacity for `more` additional bytes.
-  @inline(always)
+  @inline(__always)
   func reserve(_ more: Int) {
     if count &+ more > capacity { grow(more) }
   }
@@ -55,21 +55,21 @@ package final class ByteSink {
     return block.bindMemory(to: UInt8.self, capacity: capacity)
   }
 
-  @inline(always)
+  @inline(__always)
   func append(_ byte: UInt8) {
     reserve(1)
     memory[count] = byte
     count &+= 1
   }
 
-  @inline(always)
+  @inline(__always)
   func append(_ start: UnsafePointer<UInt8>, _ length: Int) {
     reserve(length)
     (memory + count).update(from: start, count: length)
     count &+= length
   }
 
-  @inline(always)
+  @inline(__always)
   func append(_ bytes: UnsafeBufferPointer<UInt8>) {
     if let start = bytes.baseAddress, !bytes.isEmpty { append(start, bytes.count) }
   }

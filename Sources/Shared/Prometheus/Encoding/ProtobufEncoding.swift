@@ -50,7 +50,7 @@ extension ByteSink {
   /// Writes an embedded message whose length is not known until `body` has appended it.
   ///
   /// - Parameter minimum: A lower bound on the length. It can save moving the message.
-  @inline(always)
+  @inline(__always)
   func writeMessage(_ fieldNumber: UInt64, minimum: Int = 0, _ body: () -> Void) {
     beginMessage(fieldNumber, count: minimum)
     let (start, reserved) = (count, Self.varintLength(minimum))
@@ -104,7 +104,7 @@ extension ByteSink {
   }
 
   /// Writes a `Metric` field of a family. `values` appends the fields of the message for `kind`.
-  @inline(always)
+  @inline(__always)
   func writeMetric(
     _ kind: FamilyKind, labels: UnsafeBufferPointer<UInt8>, timestamp: Int64?, values: () -> Void
   ) {

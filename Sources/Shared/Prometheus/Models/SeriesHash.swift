@@ -14,7 +14,7 @@ enum SeriesHash {
   }
 
   /// Hashes `count` bytes, which must be followed by ``ByteWords/padding`` readable bytes.
-  @inline(always)
+  @inline(__always)
   static func name(_ bytes: UnsafePointer<UInt8>, count: Int, seed: UInt64) -> UInt64 {
     var hash = seed
     var offset = 0

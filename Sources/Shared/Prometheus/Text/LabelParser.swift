@@ -28,7 +28,7 @@ struct LabelParser {
   /// Reads labels up to and including the closing brace.
   ///
   /// Set `expectsComma` if an item inside the braces has already been read.
-  @inline(always)
+  @inline(__always)
   mutating func readLabels(
     _ scanner: inout TextScanner, _ labels: inout SampleLabels, _ flags: inout Flags,
     expectsComma: Bool
@@ -67,7 +67,7 @@ struct LabelParser {
     }
   }
 
-  @inline(always)
+  @inline(__always)
   mutating func readLabel(
     _ scanner: inout TextScanner, _ labels: inout SampleLabels, _ flags: inout Flags
   ) throws(ExpositionError) {
@@ -122,7 +122,7 @@ struct LabelParser {
   }
 
   /// Reads a label value, including its closing quote, and returns the hash of the unescaped value.
-  @inline(always)
+  @inline(__always)
   private mutating func readValue(_ scanner: inout TextScanner, _ flags: inout Flags)
     throws(ExpositionError) -> UInt64
   {
@@ -205,7 +205,7 @@ struct LabelParser {
   }
 
   /// Rejects a repeated label name, which would make Prometheus reject the whole response.
-  @inline(always)
+  @inline(__always)
   private mutating func recordName(
     _ scanner: inout TextScanner, _ name: UInt64, _ labels: inout SampleLabels
   ) throws(ExpositionError) {

@@ -149,7 +149,7 @@ struct TextParser {
   }
 
   /// Reads a sample line, including its newline.
-  @inline(always)
+  @inline(__always)
   private mutating func readSample() throws(ExpositionError) {
     let start = scanner.position
     guard result.records.count < limits.samples else {
@@ -206,7 +206,7 @@ struct TextParser {
   }
 
   /// Reads an unquoted metric name, with a fast path for a repeat of the previous name.
-  @inline(always)
+  @inline(__always)
   private mutating func readPlainName() throws(ExpositionError) {
     let start = scanner.position
     let count = lastName.count

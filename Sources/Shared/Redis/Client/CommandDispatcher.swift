@@ -55,6 +55,13 @@ final class CommandDispatcher: Sendable {
     }
   }
 
+  /// Sends a command and discards its reply.
+  func post(_ command: RESPCommand, deadline: NIODeadline) {
+    let pending = PendingCommand(
+      name: command.name, length: command.encodedLength, deadline: deadline, address: address)
+    submit(QueuedCommand(command: command, pending: pending))
+  }
+
   private func submit(_ command: QueuedCommand) {
     switch queue.withLock({ $0.admit(command) }) {
     case .queued: break
@@ -102,6 +109,11 @@ final class CommandDispatcher: Sendable {
   func connectionHasEnded(_ handler: RedisChannelHandler) {
     guard loopState.value.handler === handler else { return }
     loopState.value.handler = nil
+    holdCommands()
+  }
+
+  /// Keeps new commands for the next connection.
+  func holdCommands() {
     queue.withLock { queue in
       if case .ready = queue.phase { queue.markConnecting() }
     }

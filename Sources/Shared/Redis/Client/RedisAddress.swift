@@ -1,6 +1,7 @@
 import Core
+import FoundationEssentials
 
-/// The address of a Redis server, with the TLS flag, database and credentials of a URL.
+/// The address of a Redis server, with the TLS settings, database and credentials of a URL.
 package struct RedisAddress: Sendable, Hashable {
   /// A DNS name or an IP address, without brackets.
   package var host: String
@@ -9,8 +10,14 @@ package struct RedisAddress: Sendable, Hashable {
   package var usesTLS: Bool
   /// The path of a URL. Database 0 needs no `SELECT`.
   package var database: Int
-  /// The user information of a URL.
+  /// The user information of a URL, if it has a password.
   package var credentials: RedisCredentials?
+  /// The user of a URL without a password.
+  package var username: String?
+  /// The parameter `password-file`.
+  package var passwordFile: String?
+  /// The parameters `ca-file`, `certificate-file`, `key-file` and `server-name`; nil without any.
+  package var tls: RedisTLS?
 
   package static let defaultPort = 6379
 
@@ -25,10 +32,13 @@ package struct RedisAddress: Sendable, Hashable {
     self.credentials = credentials
   }
 
-  /// Parses `host`, `host:port`, `[::1]:6379`, `redis://[[user]:password@]host[:port][/database]`,
-  /// or the same with `rediss://` for TLS.
+  /// Parses `host`, `host:port`, `[::1]:6379`, or a URL with the scheme `redis`, or `rediss` for TLS:
   ///
-  /// Special characters in the user and the password must be percent-encoded.
+  /// ```
+  /// rediss://user@host:6380/2?password-file=/secrets/password&ca-file=/secrets/ca.crt
+  /// ```
+  ///
+  /// Special characters in the user, a password and the parameters must be percent-encoded.
   ///
   /// - Throws: A ``RedisError/Kind/configuration`` error, which never quotes a possible password.
   package init(parsing text: String) throws(RedisError) {
@@ -66,14 +76,41 @@ package struct RedisAddress: Sendable, Hashable {
     return addresses
   }
 
+  /// Returns the credentials for a new connection. It reads the password file, which may change.
+  ///
+  /// - Parameter fallback: Has the parts that the URL lacks.
+  /// - Throws: A ``RedisError/Kind/configuration`` error if the file cannot be read, or the user
+  ///   has no password.
+  package func login(fallback: RedisCredentials?) throws(RedisError) -> RedisCredentials? {
+    if let credentials { return credentials }
+    var password = fallback?.password
+    if let passwordFile {
+      password = try? String(contentsOfFile: passwordFile, encoding: .utf8)
+      if password?.last?.isNewline == true { password?.removeLast() }
+      guard password?.isEmpty == false else {
+        throw RedisError(
+          .configuration, address: description, "\(passwordFile) is empty or cannot be read")
+      }
+    }
+    guard password != nil || username == nil else {
+      throw RedisError(
+        .configuration, address: description, "the user has no password: add ?password-file=PATH")
+    }
+    return password.map { RedisCredentials(username: username ?? fallback?.username, password: $0) }
+  }
+
   private enum ParseError: String, Error, CustomStringConvertible {
     case scheme = "has a scheme other than redis:// or rediss://"
     case credentialsWithoutScheme =
       "has credentials: they need a scheme, redis://user:password@host:port"
     case pathWithoutScheme = "has a path: a database needs a scheme, redis://host:port/1"
-    case queryOrFragment =
-      "has a query or a fragment (percent-encode '?' and '#' in a password as %3F and %23)"
-    case missingPassword = "has a user but no password: write user:password@, or :password@"
+    case query = """
+      has a query other than password-file, ca-file, certificate-file, key-file and server-name \
+      (percent-encode '?' and '#' in a password as %3F and %23)
+      """
+    case tlsWithoutScheme = "has TLS parameters: they need the scheme rediss://"
+    case missingPassword = "has a colon after the user, but no password"
+    case twoPasswords = "has both a password and a password-file"
     case database = "has a database that is not a non-negative number"
     case duplicate = "names a server that is already in the list"
 
@@ -85,15 +122,21 @@ package struct RedisAddress: Sendable, Hashable {
       guard !text.contains("@") else { throw ParseError.credentialsWithoutScheme }
       guard !text.contains("/") else { throw ParseError.pathWithoutScheme }
     }
-    guard !text.contains(where: { "?#".contains($0) }) else { throw ParseError.queryOrFragment }
+    guard !text.contains("#"), !text.drop(while: { $0 != "?" }).contains("@") else {
+      throw ParseError.query
+    }
     let url = try ServerURL(text)
     guard [nil, "redis", "rediss"].contains(url.scheme) else { throw ParseError.scheme }
     var address = RedisAddress(
       host: url.host, port: url.port ?? defaultPort, usesTLS: url.scheme == "rediss")
-    if let user = url.user {
-      guard let password = url.password, !password.isEmpty else { throw ParseError.missingPassword }
-      address.credentials = RedisCredentials(
-        username: user.isEmpty ? nil : user, password: password)
+    for parameter in url.query?.split(separator: "&") ?? [] { try address.apply(parameter) }
+    let user = url.user?.isEmpty == false ? url.user : nil
+    if let password = url.password {
+      guard !password.isEmpty else { throw ParseError.missingPassword }
+      guard address.passwordFile == nil else { throw ParseError.twoPasswords }
+      address.credentials = RedisCredentials(username: user, password: password)
+    } else {
+      address.username = user
     }
     let path = url.path.dropFirst()
     guard let database = path.isEmpty ? 0 : Int(path), database >= 0, path.first != "+" else {
@@ -101,6 +144,37 @@ package struct RedisAddress: Sendable, Hashable {
     }
     address.database = database
     return address
+  }
+
+  private mutating func apply(_ parameter: Substring) throws(ParseError) {
+    let parts = parameter.split(separator: "=", maxSplits: 1)
+    guard parts.count == 2, let value = PercentEncoding.decodeText(parts[1].utf8) else {
+      throw .query
+    }
+    var settings = tls ?? RedisTLS()
+    switch parts[0] {
+    case "password-file": passwordFile = value
+    case "ca-file": settings.caFile = value
+    case "certificate-file": settings.certificateFile = value
+    case "key-file": settings.keyFile = value
+    case "server-name": settings.serverName = value
+    default: throw .query
+    }
+    guard settings != RedisTLS() else { return }
+    guard usesTLS else { throw .tlsWithoutScheme }
+    tls = settings
+  }
+
+  /// Returns the TLS settings, or nil for plain TCP.
+  ///
+  /// - Parameter fallback: Has the parts that the URL lacks. It enables TLS whatever the scheme.
+  package func tls(fallback: RedisTLS?) -> RedisTLS? {
+    guard usesTLS || fallback != nil else { return nil }
+    return RedisTLS(
+      caFile: tls?.caFile ?? fallback?.caFile,
+      certificateFile: tls?.certificateFile ?? fallback?.certificateFile,
+      keyFile: tls?.keyFile ?? fallback?.keyFile,
+      serverName: tls?.serverName ?? fallback?.serverName)
   }
 
   /// Quotes `part` for an error unless `text` may hold a password. The whole text is checked,

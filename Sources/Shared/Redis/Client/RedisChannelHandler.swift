@@ -89,6 +89,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
     do throws(RESPError) {
       while let value = try parser.next() { receive(value, context) }
       deliverReplies()
+      if let reason, inFlight.isEmpty { fail(reason) }
     } catch {
       deliverReplies()
       fail(RedisError(.protocolViolation, address: address, "invalid reply", cause: error))
@@ -115,8 +116,18 @@ final class RedisChannelHandler: ChannelInboundHandler {
         return
       }
       replies.append((pending, value))
+      if value.isReplicaError, configuration.requirement != .none, reason == nil { beginDraining() }
     case .idle, .closed: return
     }
+  }
+
+  /// Sends no more commands. Those in flight still get their replies, which show that they have
+  /// not run.
+  private func beginDraining() {
+    reason = RedisError(
+      .server(code: ServerRequirement.replicaCode), address: address,
+      "the server has become a replica")
+    dispatcher.holdCommands()
   }
 
   /// Completes the commands of one read. The queue's capacity and state are updated first, so that
@@ -211,7 +222,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
 
   /// Accepts commands again once no reply is overdue.
   private func checkResponsive() {
-    guard isUnresponsive, case .ready = state, let context,
+    guard isUnresponsive, reason == nil, case .ready = state, let context,
       let limit = configuration.unresponsiveTimeout,
       inFlight.age(at: context.eventLoop.now) < TimeAmount(limit)
     else { return }

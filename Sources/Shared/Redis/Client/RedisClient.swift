@@ -53,6 +53,9 @@ package final class RedisClient: Service, Sendable {
     self.logger = logger
   }
 
+  /// Which servers the client accepts.
+  package var requirement: ServerRequirement { configuration.requirement }
+
   package var status: Status {
     switch dispatcher.phase {
     case .connecting: .connecting
@@ -73,6 +76,11 @@ package final class RedisClient: Service, Sendable {
     _ command: RESPCommand, timeout: Duration
   ) async throws(RedisError) -> RESPValue {
     try await send(command, deadline: deadline(after: timeout))
+  }
+
+  /// Sends a command whose reply and failure do not matter, without waiting.
+  package func post(_ command: RESPCommand, timeout: Duration) {
+    dispatcher.post(command, deadline: deadline(after: timeout))
   }
 
   /// Runs a script with `EVALSHA`, and with `EVAL` if the server has not cached it. The timeout
@@ -134,7 +142,7 @@ package final class RedisClient: Service, Sendable {
   }
 
   private func reconnectLoop() async {
-    let connector = RedisConnector(configuration: configuration, dispatcher: dispatcher)
+    var connector = RedisConnector(configuration: configuration, dispatcher: dispatcher)
     var backoff = Backoff(configuration.reconnectDelays, jitter: 0.5...1)
     while !Task.isCancelled {
       let attemptedAt = ContinuousClock.now
@@ -147,6 +155,7 @@ package final class RedisClient: Service, Sendable {
         let end = await waitForEnd(of: session)
         outages.withLock { $0.begin(at: .now) }
         if Task.isCancelled { return }
+        connector.learn(from: end.reason)
         logger.warning("Lost the connection to Redis", metadata: ["reason": "\(end.reason)"])
         // A connection that closed early without any reply counts as a failed attempt.
         let connectedDuration = connectedAt.duration(to: .now)
@@ -158,6 +167,7 @@ package final class RedisClient: Service, Sendable {
       } catch {
         if Task.isCancelled { return }
         outages.withLock { $0.begin(at: attemptedAt) }
+        connector.learn(from: error)
         report(error)
         dispatcher.refuse(error)
       }
@@ -179,9 +189,9 @@ package final class RedisClient: Service, Sendable {
     }
   }
 
-  /// Logs the first of consecutive failures as a warning, and the rest at debug level.
+  /// Logs the first of consecutive failures of one kind as a warning, and the rest at debug level.
   private func report(_ error: RedisError) {
-    if case .refusing = dispatcher.phase {
+    if case .refusing(let previous) = dispatcher.phase, previous.kind == error.kind {
       logger.debug("Cannot connect to Redis", metadata: ["reason": "\(error)"])
     } else {
       logger.warning("Cannot connect to Redis", metadata: ["reason": "\(error)"])
@@ -198,6 +208,7 @@ package final class RedisClient: Service, Sendable {
   package func consume(list: String, _ body: @escaping @Sendable () -> Void) async {
     var configuration = configuration
     configuration.unresponsiveTimeout = nil
+    configuration.stallTimeout += .seconds(Self.popTimeout)
     let listener = RedisClient(
       configuration: configuration, eventLoopGroup: dispatcher.eventLoop, logger: logger)
     await withDiscardingTaskGroup { group in

@@ -5,6 +5,8 @@ package struct RedisConfiguration: Sendable {
   package var credentials: RedisCredentials?
   /// Enables TLS. If it is nil, a `rediss://` address uses TLS with the system's CAs.
   package var tls: RedisTLS?
+  /// Which servers the client accepts.
+  package var requirement = ServerRequirement.none
   /// Shown by `CLIENT LIST`. Characters other than printable ASCII without spaces are left out.
   package var clientName = "hippocampus"
   /// Covers DNS, TCP, TLS and the handshake together.
@@ -32,7 +34,13 @@ package struct RedisConfiguration: Sendable {
     self.tls = tls
   }
 
-  var effectiveCredentials: RedisCredentials? { address.credentials ?? credentials }
-
-  var effectiveTLS: RedisTLS? { tls ?? (address.usesTLS ? RedisTLS() : nil) }
+  /// Makes the client find the new primary behind its address within five seconds of a failover,
+  /// even if the old one is frozen.
+  ///
+  /// - Parameter commandTimeout: The longest that a healthy server takes to reply.
+  package mutating func followFailovers(commandTimeout: Duration = .zero) {
+    requirement = .primary
+    stallTimeout = max(.seconds(2), commandTimeout)
+    reconnectDelays = .milliseconds(50) ... .seconds(1)
+  }
 }

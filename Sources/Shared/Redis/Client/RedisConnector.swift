@@ -4,17 +4,19 @@ import NIOSSL
 
 /// Makes one attempt to connect to Redis: TCP, TLS and the handshake, under one deadline.
 struct RedisConnector: Sendable {
-  let configuration: RedisConfiguration
+  var configuration: RedisConfiguration
   let dispatcher: CommandDispatcher
 
   /// Returns a connection that is already sending queued commands. Cancellation ends the attempt.
   func connect() async throws(RedisError) -> RedisSession {
     let address = configuration.address
+    var configuration = configuration
+    configuration.credentials = try address.login(fallback: configuration.credentials)
     let tls = try makeTLS()
     let timeout = TimeAmount(configuration.connectTimeout)
     let deadline = dispatcher.eventLoop.now + timeout
     let ready = dispatcher.eventLoop.makePromise(of: RedisSession.self)
-    let connecting = open(timeout: timeout).flatMapThrowing { channel in
+    let connecting = open(timeout: timeout).flatMapThrowing { [configuration] channel in
       let pipeline = channel.pipeline.syncOperations
       do {
         if let tls {
@@ -44,6 +46,14 @@ struct RedisConnector: Sendable {
     }
   }
 
+  /// Remembers that the address has led to a replica, so that its successor needs proof.
+  mutating func learn(from failure: RedisError) {
+    guard failure.kind == .server(code: ServerRequirement.replicaCode),
+      case .originalPrimary = configuration.requirement
+    else { return }
+    configuration.requirement = .originalPrimary(needsProof: true)
+  }
+
   private func open(timeout: TimeAmount) -> EventLoopFuture<any Channel> {
     let address = configuration.address
     let bootstrap = ClientBootstrap(group: dispatcher.eventLoop)
@@ -56,7 +66,7 @@ struct RedisConnector: Sendable {
   }
 
   private func makeTLS() throws(RedisError) -> (context: NIOSSLContext, name: String?)? {
-    guard let tls = configuration.effectiveTLS else { return nil }
+    guard let tls = configuration.address.tls(fallback: configuration.tls) else { return nil }
     let address = configuration.address
     return (try tls.makeContext(address: address), try tls.verifiedName(address: address))
   }

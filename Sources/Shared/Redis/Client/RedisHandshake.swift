@@ -11,6 +11,7 @@ struct RedisHandshake {
     case auth = "AUTH"
     case setName = "CLIENT SETNAME"
     case select = "SELECT"
+    case info = "INFO"
   }
 
   enum Action {
@@ -21,13 +22,15 @@ struct RedisHandshake {
 
   private let address: RedisAddress
   private let credentials: RedisCredentials?
+  private let requirement: ServerRequirement
   private let name: String
   private var step = Step.hello
   private var version = RESPVersion.three
 
   init(_ configuration: RedisConfiguration) {
     address = configuration.address
-    credentials = configuration.effectiveCredentials
+    credentials = address.credentials ?? configuration.credentials
+    requirement = configuration.requirement
     name = String(configuration.clientName.filter { $0.isASCII && $0 > " " && $0 < "\u{7F}" })
   }
 
@@ -53,7 +56,9 @@ struct RedisHandshake {
     let code = reply.errorCode
     switch step {
     case .hello:
-      guard let error = reply.error else { return selectDatabase() }
+      guard let error = reply.error else {
+        return fail(requirement.refusal(hello: reply)) ?? selectDatabase()
+      }
       let isUnknown = error.lowercased().hasPrefix("err unknown command")
       guard code == "NOPROTO" || code == "NOPERM" || isUnknown else {
         return .fail(refusal(error))
@@ -68,7 +73,8 @@ struct RedisHandshake {
       return selectDatabase()
     case .select:
       if let error = reply.error { return .fail(refusal(error)) }
-      return .ready(version)
+      return checkReplication()
+    case .info: return fail(requirement.refusal(replication: reply)) ?? .ready(version)
     }
   }
 
@@ -85,9 +91,19 @@ struct RedisHandshake {
   }
 
   private mutating func selectDatabase() -> Action {
-    guard address.database != 0 else { return .ready(version) }
+    guard address.database != 0 else { return checkReplication() }
     step = .select
     return .send(RESPCommand("SELECT", .integer(Int64(address.database))))
+  }
+
+  private mutating func checkReplication() -> Action {
+    guard case .originalPrimary = requirement else { return .ready(version) }
+    step = .info
+    return .send(RESPCommand("INFO", "replication"))
+  }
+
+  private func fail(_ refusal: (code: String, message: String)?) -> Action? {
+    refusal.map { .fail(RedisError(.server(code: $0), address: address.description, $1)) }
   }
 
   private func refusal(_ error: String) -> RedisError {

@@ -3,9 +3,10 @@ package import NIOCore
 extension ByteBuffer {
   /// Writes `$5\r\nhello\r\n`.
   package mutating func writeRESPBulk(_ text: String) {
-    writeRESPHeader(UInt8(ascii: "$"), Int64(text.utf8.count))
-    writeString(text)
-    writeLineEnd()
+    var text = text
+    text.withUTF8 { text in
+      writeBulk(count: text.count) { $0.copyMemory(from: UnsafeRawBufferPointer(text)) }
+    }
   }
 
   /// Writes a bulk string of any bytes.
@@ -17,15 +18,15 @@ extension ByteBuffer {
 
   /// Writes a bulk string of decimal digits.
   package mutating func writeRESPBulk(_ number: Int64) {
-    writeRESPHeader(UInt8(ascii: "$"), Int64(number.decimalDigits))
-    writeDecimal(number)
-    writeLineEnd()
+    writeBulk(count: number.decimalDigits) { number.writeDecimal(to: $0) }
   }
 
   /// Writes a type byte, a number and CR LF: an integer value or a length header.
   package mutating func writeRESPHeader(_ type: UInt8, _ number: Int64) {
     writeInteger(type)
-    writeDecimal(number)
+    writeWithUnsafeMutableBytes(minimumWritableBytes: number.decimalDigits) {
+      number.writeDecimal(to: $0)
+    }
     writeLineEnd()
   }
 
@@ -44,22 +45,17 @@ extension ByteBuffer {
     writeInteger(0x0D0A, as: UInt16.self)
   }
 
-  private mutating func writeDecimal(_ number: Int64) {
-    if (0...9).contains(number) {
-      writeInteger(UInt8(ascii: "0") + UInt8(number))
-      return
-    }
-    let length = number.decimalDigits
-    writeWithUnsafeMutableBytes(minimumWritableBytes: length) { space in
-      var magnitude = number.magnitude
-      var index = length - 1
-      repeat {
-        space[index] = UInt8(ascii: "0") + UInt8(magnitude % 10)
-        magnitude /= 10
-        index -= 1
-      } while magnitude > 0
-      if number < 0 { space[0] = UInt8(ascii: "-") }
-      return length
+  /// Frames the `count` bytes that `fill` provides. It is one write, because each has a fixed cost.
+  private mutating func writeBulk(count: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {
+    let start = Int64(count).decimalDigits + 3
+    let end = start + count
+    writeWithUnsafeMutableBytes(minimumWritableBytes: end + 2) { space in
+      space[0] = UInt8(ascii: "$")
+      Int64(count).writeDecimal(to: UnsafeMutableRawBufferPointer(rebasing: space[1...]))
+      space.storeBytes(of: UInt16(0x0D0A).bigEndian, toByteOffset: start - 2, as: UInt16.self)
+      fill(UnsafeMutableRawBufferPointer(rebasing: space[start..<end]))
+      space.storeBytes(of: UInt16(0x0D0A).bigEndian, toByteOffset: end, as: UInt16.self)
+      return end + 2
     }
   }
 }
@@ -69,6 +65,19 @@ extension UInt8 {
 }
 
 extension Int64 {
+  /// Writes the number to the start of `space`, and returns ``decimalDigits``.
+  @discardableResult
+  fileprivate func writeDecimal(to space: UnsafeMutableRawBufferPointer) -> Int {
+    let length = decimalDigits
+    var rest = magnitude
+    for index in (0..<length).reversed() {
+      space[index] = UInt8(ascii: "0") + UInt8(rest % 10)
+      rest /= 10
+    }
+    if self < 0 { space[0] = UInt8(ascii: "-") }
+    return length
+  }
+
   /// The length in decimal notation, including a minus sign.
   var decimalDigits: Int {
     var digits = self < 0 ? 2 : 1

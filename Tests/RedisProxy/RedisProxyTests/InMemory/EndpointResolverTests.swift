@@ -61,6 +61,7 @@ import Testing
     let proxy = try proxy(resolver)
     resolver.lookups[0].succeed([[try address(1)]])
     proxy.advance(by: .seconds(7))
+    proxy.setReplica(2, false)
     resolver.lookups[1].succeed([[try address(2)]])
     proxy.advance(by: .seconds(2))
     #expect(proxy.connections(to: 1).isEmpty)

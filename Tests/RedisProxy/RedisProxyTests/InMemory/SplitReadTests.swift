@@ -49,9 +49,12 @@ import Testing
     try client.send("SET a 1")
     proxy.advance(by: .seconds(10))
     try client.send("GET a")
+    // The silent connection takes no more commands, so the read follows on a new one.
+    let silent = try proxy.shared
+    #expect(silent.received == ["SET a 1"])
+    try silent.reply("+OK\r\n")
     let primary = try proxy.shared
-    #expect(primary.received == ["SET a 1", "GET a"])
-    try primary.reply("+OK\r\n")
+    #expect(primary.received == ["GET a"])
     try primary.reply("$1\r\n1\r\n")
     proxy.advance(by: .seconds(1))
     try client.send("GET b")

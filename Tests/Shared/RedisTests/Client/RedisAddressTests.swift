@@ -33,7 +33,9 @@ import Testing
     ("[host]:1", "brackets"),
     ("[::1]6379", "brackets"), ("host/1", "needs a scheme"), ("redis://host/x", "database"),
     ("redis://host/-1", "database"), ("redis://host?a=b", "query"),
-    ("redis://user@host", "no password"), ("redis://user:@host", "no password"),
+    ("redis://host?ca-file=a", "rediss://"), ("redis://:a@host?password-file=b", "both"),
+    ("redis://:a?b@host", "percent-encode"), ("rediss://host?ca-file", "query"),
+    ("redis://user:@host", "no password"),
     ("user:secret@host", "need a scheme"), ("redis://:%zz@host", "percent-encoding"),
     ("redis://:%ff@host", "percent-encoding"), ("redis://:%4", "no host"),
   ])
@@ -42,6 +44,25 @@ import Testing
       #expect(throws: RedisError.self) { try RedisAddress(parsing: text) })
     #expect(error.kind == .configuration)
     #expect(error.message.contains(reason), "\(error)")
+  }
+
+  @Test func urlTakesPrecedenceOverOtherSettings() throws {
+    let address = try RedisAddress(parsing: "rediss://ann@host/2?ca-file=/a%20b&server-name=n")
+    #expect(
+      address.tls(fallback: RedisTLS(caFile: "other", keyFile: "key"))
+        == RedisTLS(caFile: "/a b", keyFile: "key", serverName: "n"))
+    #expect(
+      try address.login(fallback: RedisCredentials(username: "bob", password: "p"))
+        == RedisCredentials(username: "ann", password: "p"))
+  }
+
+  @Test(arguments: [
+    ("redis://user@host", "no password"), ("redis://host?password-file=/missing", "/missing"),
+  ])
+  func loginNeedsAPassword(text: String, reason: String) throws {
+    let address = try RedisAddress(parsing: text)
+    let error = #expect(throws: RedisError.self) { try address.login(fallback: nil) }
+    #expect(error?.message.contains(reason) == true)
   }
 
   @Test func errorsNeverQuoteAPassword() throws {

@@ -5,6 +5,7 @@ enum RESPNumber {
 
   /// Returns the number from `start` to CR LF and the offset of the next line, or nil if
   /// incomplete.
+  @inline(__always)
   static func read(
     _ bytes: Span<UInt8>, from start: Int, tooLong: RESPScanError, invalid: RESPScanError
   ) throws(RESPScanError) -> (number: Int, end: Int)? {

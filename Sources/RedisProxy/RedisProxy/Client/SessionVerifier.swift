@@ -1,0 +1,30 @@
+/// Asks the server whether it accepts the user, protocol version and database that a client wants.
+struct SessionVerifier {
+  /// The change to apply, and what the server has said about it.
+  typealias Outcome = Result<(change: ClientSession.Change, info: ServerInfo), UpstreamFailure>
+
+  let worker: ProxyWorker
+  /// The client's settings before the change.
+  let current: UpstreamKey
+
+  /// Returns the answer if an open connection has these settings, which proves all but a password.
+  ///
+  /// It creates no pool, because that would keep reconnecting with rejected settings.
+  func knownInfo(for change: ClientSession.Change) -> ServerInfo? {
+    guard !change.hasCredentials else { return nil }
+    let pool = worker.pools[worker.loginKey(for: change.key)]
+    return pool?.shared.connections.first(where: \.isSharable)?.serverInfo
+  }
+
+  func verify(_ change: ClientSession.Change, _ completion: @escaping (Outcome) -> Void) {
+    worker.logins.check(change.key) { result in
+      // A connection keeps its database when it logs in as a user who may not run SELECT.
+      guard case .failure(.refused(let error)) = result, error.hasPrefix("NOPERM"),
+        change.hasCredentials, change.key.database != 0, change.key.selectedBy == nil
+      else { return completion(result.map { (change, $0) }) }
+      var change = change
+      change.key.selectedBy = current.identity
+      verify(change, completion)
+    }
+  }
+}

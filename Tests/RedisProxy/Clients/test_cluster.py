@@ -1,0 +1,223 @@
+"""In front of a cluster, the proxy looks like one server to an ordinary client."""
+
+import itertools
+import socket
+import unittest
+
+import redis
+from redis_topologies import Cluster, Server
+from servers import Proxy, RawClient, Stack
+from test_differential import SEED, Run, Script
+from testbed import TIMEOUT, eventually
+
+# These keys are in the slots of the first, the second and the third shard.
+KEYS = ("b", "c", "a")
+
+
+class ClusterScript(Script):
+    """The differential test's commands. Those with several keys, and transactions, stay in one slot."""
+
+    tag = "a"
+
+    def key(self):
+        return f"{{{self.tag}}}{self.random.randrange(4)}"
+
+    def in_slot(self):
+        """Returns a command that one node can run."""
+        while True:
+            command = tuple(f"{{{self.tag}}}{word}" if word in ("nothing", "lsorted") else word
+                            for word in super().plain())
+            if command[0] not in ("SCAN", "DBSIZE", "WAIT", "SELECT", "CLIENT", "HELLO", "SCRIPT", "FUNCTION",
+                                  "FLUSHALL", "EXEC", "DISCARD"):
+                return command
+
+    def anywhere(self):
+        r = self.random
+        self.tag = r.choice("abcdef")
+        keys = [f"{{{r.choice('abcdef')}}}{r.randrange(4)}" for _ in range(r.randrange(7))]
+        return self.in_slot() if r.random() < 0.7 else r.choice([
+            ("MGET", *keys), ("MGET", *keys), ("DEL", *keys), ("UNLINK", *keys), ("EXISTS", *keys), ("TOUCH", *keys),
+            ("MSET", *keys), ("MSET", *(word for key in keys for word in (key, self.value()))), ("DBSIZE",),
+            ("KEYS", self.key()), ("EXEC",), ("DISCARD",), ("SCRIPT", "KILL"), ("FLUSHALL", "x"), ("SCAN", "x"),
+            ("SCRIPT", "LOAD", "return 1"), ("SCRIPT", "EXISTS", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", "0"),
+            ("EVALSHA", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", 1, self.key()), ("CLUSTER", "SLOTS"),
+            ("PUBLISH", "nobody", "hello"), ("SELECT", 0), ("CLIENT", "GETNAME"), ("HELLO", self.protocol),
+            ("ZUNIONSTORE", "z" + self.key(), 2, "z" + self.key(), "z" + self.key()), ("INFO", "cluster"),
+        ])
+
+    def step(self, client):
+        r = self.random
+        commands = [self.anywhere() for _ in range(r.choice([1, 2, 5, 30]))]
+        watch = [("WATCH", self.key()), self.in_slot()] * r.randrange(3)
+        commands += r.choice([
+            [], [], [*watch, ("MULTI",), *(self.in_slot() for _ in range(r.randrange(4))), ("EXEC",)],
+            [*watch, ("MULTI",), self.in_slot(), r.choice([("MULTI",), ("WATCH", self.key()), ("PING",)]),
+             r.choice([("DISCARD",), ("EXEC",)])],
+            [("SUBSCRIBE", "c1", "c2"), ("PSUBSCRIBE", "c*"), ("PING",), ("GET", self.key()),
+             ("UNSUBSCRIBE", "c1", "c3"), ("UNSUBSCRIBE",), ("PUNSUBSCRIBE",), ("UNSUBSCRIBE",)],
+            [("SSUBSCRIBE", self.key()), ("RESET",), ("HELLO", self.protocol)],
+            [("CLIENT", "REPLY", "SKIP"), ("SET", self.key(), 1), b"GET {a}1\r\n"],
+        ])
+        self.add(client, commands + [self.anywhere()])
+
+
+class Redis8(unittest.TestCase):
+    program = "redis-8-server"
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(Cluster(program=cls.program))
+        cls.proxy = cls.enterClassContext(Stack()).start(Proxy(cls.cluster.primaries[1]))
+
+    def setUp(self):
+        self.stack = self.enterContext(Stack())
+        self.client = self.connect()
+        self.client.flushall()
+
+    def connect(self, **options):
+        return self.enterContext(redis.Redis(
+            "127.0.0.1", self.proxy.port, socket_timeout=TIMEOUT, decode_responses=True, **options))
+
+    def raw(self, proxy=None):
+        return self.enterContext(RawClient((proxy or self.proxy).port))
+
+    def test_random_commands_get_the_replies_of_a_single_server(self):
+        single = self.stack.start(Server(program=self.program))
+        self.client.script_flush()
+        for protocol in (2, 3):
+            direct, through = (Run(self.stack, None, None, port) for port in (single.port, self.proxy.port))
+            for step in ClusterScript(SEED + protocol, protocol, has_events=False).steps:
+                replies = itertools.zip_longest(direct.perform(step), through.perform(step))
+                for index, (expected, actual) in enumerate(replies):
+                    if actual != expected:
+                        self.fail(f"seed {SEED}: {str(step)[:2000]}\nreply {index}"
+                                  f"\ndirect: {str(expected)[:200]}\nproxy:  {str(actual)[:200]}")
+        self.assertEqual(sorted(self.client.keys()), sorted(single("KEYS", "*")))
+
+    def test_keys_go_straight_to_their_node_and_scan_finds_each_once(self):
+        for node in self.cluster.primaries:
+            node("CONFIG", "RESETSTAT")
+        keys = [*map(str, range(500)), "", "{}", "{}{a}", "{{a}}", "a{b}{c}", "}{", "{a", "é"]
+        self.client.mset(dict.fromkeys(keys, 1))
+        self.assertEqual(sorted(self.client.scan_iter(count=40)), sorted(keys))
+        self.assertIn(self.client.randomkey(), keys)
+        for node in self.cluster.primaries:
+            self.assertGreater(node("DBSIZE"), 100)
+            self.assertNotIn("MOVED", node("INFO", "errorstats"))
+        self.assertTrue(self.proxy.is_ready())
+
+    def test_all_nodes_may_be_listed(self):
+        proxy = self.stack.start(Proxy(",".join(node.address for node in self.cluster.nodes), "--threads", 2))
+        self.assertEqual([self.raw(proxy)("INCR", key) for key in KEYS], [b":1\r\n"] * 3)
+
+    def test_what_cannot_work_across_slots_says_so(self):
+        raw = self.raw()
+        for command in ("RENAME a b", "MSETNX a 1 b 2", "BLPOP a b 0", "EVAL x 2 a b", "WAIT 1 0", "MONITOR",
+                        "CONFIG SET hz 20", "CLIENT TRACKING ON", "PSUBSCRIBE __keyspace@0__:*"):
+            self.assertRegex(raw(*command.split()), rb"^-.*(same slot|across the slots)", command)
+        for transaction in ("MULTI,SET a 1,SET b 1", "WATCH b,MULTI,SET a 1", "WATCH a b,MULTI,SET a 1",
+                            "MULTI,SET a 1,FLUSHALL"):
+            self.assertIn(b" slot", b"".join(raw(*command.split()) for command in transaction.split(",")))
+            self.assertIn(b"-EXECABORT", raw("EXEC"))
+        self.assertEqual(self.client.dbsize(), 0)
+
+    def test_a_blocked_client_delays_no_other_and_takes_nothing_after_it_has_left(self):
+        def wait_for_blocked(count):
+            eventually(lambda: f"blocked_clients:{count}\r" in self.cluster.primaries[2]("INFO"), "they block")
+
+        leaving, staying = self.raw(), self.raw()
+        for count, raw in enumerate((leaving, staying), 1):
+            raw.send("BLPOP", "a", 0)
+            wait_for_blocked(count)
+        leaving.socket.close()
+        wait_for_blocked(1)
+        self.client.rpush("a", "x", "y")
+        self.assertEqual(staying.reply(), RawClient.encode("a", "x"))
+        self.assertEqual(self.client.lrange("a", 0, -1), ["y"])
+
+    def test_publish_counts_and_reaches_its_subscribers(self):
+        for protocol, channel in itertools.product((2, 3), KEYS):
+            channel = f"{{{channel}}}{protocol}"
+            subscriptions = [self.enterContext(self.connect(protocol=protocol).pubsub()) for _ in range(2)]
+            subscriptions[0].subscribe(channel)
+            subscriptions[1].ssubscribe(channel)
+            for subscription, publish in zip(subscriptions, (self.client.publish, self.client.spublish)):
+                subscription.get_message(timeout=TIMEOUT)
+                self.assertEqual(publish(channel, "hello"), 1)
+                self.assertEqual(subscription.get_message(timeout=TIMEOUT)["data"], "hello")
+
+    def test_commands_and_transactions_follow_their_keys_to_a_new_node(self):
+        self.client.mset({"{z}moved": 1, "{z}left": 2})
+        source, target = self.cluster.primaries[1], self.cluster.add_node()
+        target("CONFIG", "SET", "cluster-allow-replica-migration", "no")
+        self.cluster.wait_until_joined()
+        both, watching = self.raw(), self.raw()
+        watching("WATCH", "{z}left")
+        with self.cluster.migration(self.cluster.slot("z"), source, target) as move:
+            move("{z}moved")
+            self.assertEqual([self.client.incr(f"{{z}}{key}") for key in ("moved", "new")], [2, 1])
+            self.assertEqual(self.client.transaction(lambda it: (it.multi(), it.incr("{z}moved")), "{z}moved"), [3])
+            both.socket.sendall(RawClient.encode("MGET", "{z}moved", "{z}left") + RawClient.encode("INCR", "{z}left"))
+            eventually(lambda: "TRYAGAIN" in source("INFO", "errorstats"), "the keys are on two nodes")
+        self.assertEqual([both.reply(), both.reply()], [RawClient.encode(3, 2), b":3\r\n"])
+        self.assertEqual([watching("MULTI"), watching("DEL", "{z}left"), watching("EXEC")][2], b"*-1\r\n")
+        self.assertEqual(target("DBSIZE"), 3)
+        with self.cluster.migration(self.cluster.slot("z"), target, source):
+            pass
+        self.assertEqual(self.client.get("{z}left"), "3")
+
+    def test_a_script_runs_once_whatever_error_it_returns(self):
+        script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])"
+        for error in ("TRYAGAIN later", f"MOVED 1 {self.cluster.primaries[0].address}"):
+            self.assertEqual(self.raw()("EVAL", script, 1, "a", error), f"-{error}\r\n".encode())
+        self.assertEqual(self.client.get("a"), "2")
+
+    def test_memory_for_replies_is_bounded(self):
+        proxy = self.stack.start(Proxy(self.cluster.primaries[0], "--max-reply-buffer-bytes", "2MiB"))
+        self.client.mset({"a": "x" * (3 << 20), "b": "x" * (1 << 19), "c": "x" * (1 << 19)})
+        raw, slow = self.raw(proxy), self.raw(proxy)
+        self.assertIn(b"--max-reply-buffer-bytes", raw("GET", "a"))
+        raw.socket.sendall(RawClient.encode("GET", "b") * 50)
+        self.assertEqual({len(raw.reply()) for _ in range(50)}, {(1 << 19) + 11})
+        slow.send("MGET", *["b"] * 3, *["c"] * 3)
+        proxy.wait_for_metric("redis_slow_clients_total", 1)
+        self.assertEqual(len(raw("GET", "b")), (1 << 19) + 11)
+
+    def test_a_half_closed_client_gets_its_replies(self):
+        raw = self.raw()
+        raw.socket.sendall(b"INCR a\r\nINCR b\r\nDBSIZE\r\n")
+        raw.socket.shutdown(socket.SHUT_WR)
+        self.assertTrue(raw.is_closed())
+        self.assertEqual(raw.buffer, b":1\r\n:1\r\n:2\r\n")
+
+
+class Valkey9(Redis8):
+    program = "valkey-server"
+
+
+class Logins(unittest.TestCase):
+    def test_each_client_has_its_own_rights_on_every_node(self):
+        cluster = self.enterContext(Cluster("--user", "reader", "on", ">read", "~*", "+get", password="secret"))
+        proxy = self.enterContext(Stack()).start(Proxy(cluster.primaries[0]))
+        admin, reader, stranger = (self.enterContext(RawClient(proxy.port)) for _ in range(3))
+        self.assertEqual([admin("AUTH", "secret"), reader("AUTH", "reader", "read")], [b"+OK\r\n"] * 2)
+        for key in KEYS:
+            self.assertEqual([admin("SET", key, 1), reader("GET", key)], [b"+OK\r\n", b"$1\r\n1\r\n"])
+            self.assertIn(b"-NOPERM", reader("DEL", key))
+            self.assertIn(b"-NOAUTH", stranger("GET", key))
+        victim = int(admin("CLIENT", "ID")[1:])
+        self.assertIn(b"-NOAUTH", stranger("CLIENT", "TRACKING", "ON", "REDIRECT", victim))
+        stranger("AUTH", "secret")
+        for client in admin, stranger:
+            self.assertEqual(client("EXISTS", *KEYS), b":3\r\n")
+        for command in ("WATCH a", "AUTH reader read", "MULTI", "DEL a", "EXEC"):
+            admin(*command.split())
+        self.assertEqual(reader("GET", "a"), b"$1\r\n1\r\n")
+
+    def test_a_proxy_that_cannot_learn_the_slots_is_not_ready_and_says_why(self):
+        cluster = self.enterContext(Cluster("--user", "app", "on", ">secret", "~*", "+@all", "-cluster"))
+        proxy = self.enterContext(Stack()).start(Proxy(f"redis://app:secret@{cluster.primaries[0].address}"))
+        eventually(lambda: "to run CLUSTER SLOTS" in proxy.readiness(), "the proxy names the command")
+        for node in cluster.nodes:
+            node("ACL", "SETUSER", "app", "+cluster|slots", "+cluster|nodes")
+        eventually(proxy.is_ready, "the proxy is ready")

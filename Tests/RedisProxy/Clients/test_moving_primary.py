@@ -1,0 +1,52 @@
+"""The proxy follows a primary that moves behind one address."""
+
+import pathlib
+import tempfile
+import time
+import unittest
+
+from background_load import Load
+from redis_topologies import Failover, Server
+from servers import Proxy, RawClient, Stack, run_once
+from testbed import SOAK, eventually
+
+
+class MovingPrimary(unittest.TestCase):
+    def test_clients_with_a_timeout_work_again(self):
+        def write():
+            try:
+                with RawClient(proxy.port) as raw:
+                    raw.socket.settimeout(0.5)
+                    return all(raw("INCR", "count").startswith(b":") for _ in range(20))
+            except OSError:
+                return False
+
+        for kind in Failover.KINDS:
+            with self.subTest(kind), Failover() as service, Stack() as stack:
+                proxy = stack.start(Proxy(service))
+                with Load([write] * 3) as load:
+                    load.wait_for_progress()
+                    service.fail_over(kind)
+                    start = time.monotonic()
+                    load.wait_for_progress()
+                    if SOAK:
+                        self.assertLess(time.monotonic() - start, 5)
+                self.assertTrue(proxy.is_ready())
+
+    def test_a_replica_is_not_ready_until_it_is_promoted(self):
+        with Failover() as service, Stack() as stack:
+            proxy = stack.start(Proxy(service.replica))
+            eventually(lambda: "set --remote-address to the primary" in proxy.readiness(), "the proxy says why")
+            service.fail_over("killed")
+            eventually(proxy.is_ready, "the proxy is ready")
+
+    def test_a_url_names_the_user_and_a_password_file_that_may_change(self):
+        with Stack() as stack, tempfile.TemporaryDirectory() as directory:
+            server = stack.start(Server("--user", "app", "on", ">right", "+@all", password="other"))
+            password = pathlib.Path(directory, "password")
+            password.write_text("wrong\n")
+            proxy = stack.start(Proxy(f"redis://app@{server.address}?password-file={password}"))
+            eventually(lambda: "refuses the proxy's credentials" in proxy.readiness(), "the proxy says why")
+            password.write_text("right\n")
+            eventually(proxy.is_ready, "the proxy is ready")
+            self.assertEqual(run_once(proxy, "ACL", "WHOAMI"), b"$3\r\napp\r\n")
