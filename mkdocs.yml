@@ -52,6 +52,7 @@ nav:
       - cluster/manifests/README.md
       - docs/how-to/upgrade.md
       - docs/how-to/stores.md
+      - docs/how-to/redis.md
       - docs/how-to/namespace-policies.md
       - docs/how-to/certificates.md
       - docs/how-to/monitoring.md

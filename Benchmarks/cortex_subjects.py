@@ -59,7 +59,7 @@ class Direct(Subject):
 
 
 class Gateway(Subject):
-    def __init__(self, binaries, provider, redis=None, log=None):
+    def __init__(self, binaries, provider, redis=None, *options, log=None):
         port = free_port()
         environment = {
             "ADDRESS": f"127.0.0.1:{port}",
@@ -69,7 +69,7 @@ class Gateway(Subject):
             "RATE_LIMIT_PER_INTERVAL": "1000000000000",
         }
         if redis: environment |= {"REDIS_ADDRESS": f"127.0.0.1:{redis.port}"}
-        super().__init__(port, pathlib.Path(binaries) / "cortex-api", env=environment, log=log)
+        super().__init__(port, pathlib.Path(binaries) / "cortex-api", *options, env=environment, log=log)
         self.check()
 
 

@@ -69,6 +69,10 @@ class Values(unittest.TestCase):
                          ("redlock", "a:1,b:2", "9"))
         self.assertEqual((semaphore["KEY_PREFIX"], semaphore["QUEUE_REDIS_ADDRESS"]), ("_semaphore/", "redis://a:1/1"))
 
+    def test_the_queue_keeps_the_user_and_the_parameters_of_a_url(self):
+        _, semaphore = self.webhooks(SET="store.type=redis store.addresses={rediss://app@a:1/0?ca-file=/ca/2}")
+        self.assertEqual(semaphore["QUEUE_REDIS_ADDRESS"], "rediss://app@a:1/1?ca-file=/ca/2")
+
     def test_guards_and_limits_come_first(self):
         kinds = [item["kind"] for item in self.render()]
         self.assertEqual(kinds[:2], ["MutatingWebhookConfiguration"] * 2)
@@ -133,7 +137,7 @@ class Values(unittest.TestCase):
         policies = self.template(
             "NetworkPolicy", networkPolicy={"enabled": True, "egress": []}, ports={"webhook": 10250},
             store={"type": "redis", "addresses": ["a:7000", "rediss://[::1]:7001/2", "redis://c"],
-                   "queueAddress": "d:7002"},
+                   "queueAddress": "redis://app@d:7002/1?password-file=/p"},
             registries={"private": ["r.example:5000", "http://s.example"]})
         for policy in policies:
             self.assertEqual(ports(policy["spec"]["egress"]), [7000, 7001, 6379, 7002, 5000, 80])

@@ -75,8 +75,7 @@ package final class Accountant: Sendable {
   package func admit(
     _ call: ProviderCall, of caller: Caller, expected: TokenUsage, start: Duration
   ) async throws -> Admission {
-    let hold = try await spend.admit(caller, model: call.model, expected: expected)
-    let admission = try? await tokens.admit(caller, estimate: expected.input)
+    let (admission, hold) = try await reserve(for: caller, model: call.model, expected: expected)
     guard let admission, !admission.isRefused else {
       if let hold { await spend.release(hold) }
       guard let admission else { throw CancellationError() }
@@ -88,5 +87,22 @@ package final class Accountant: Sendable {
     return Admission(
       tracker: UsageTracker(record, admission: admission, hold: hold, accountant: self),
       headers: admission.headers)
+  }
+
+  /// Asks both budgets at once, so that their commands share one round trip to Redis.
+  private func reserve(
+    for caller: Caller, model: String?, expected: TokenUsage
+  ) async throws -> (TokenLimiter.Admission?, SpendLimiter.Hold?) {
+    guard hasPrices else { return (try await tokens.admit(caller, estimate: expected.input), nil) }
+    async let admission = try? tokens.admit(caller, estimate: expected.input)
+    do {
+      let hold = try await spend.admit(caller, model: model, expected: expected)
+      return (await admission, hold)
+    } catch {
+      if let reservation = await admission?.reservation {
+        await tokens.settle(reservation, used: 0)
+      }
+      throw error
+    }
   }
 }

@@ -51,7 +51,8 @@ package struct RedisBlobStore: BlobStore {
       arguments: [.bytes(ByteBuffer(bytes: value)), "\(milliseconds)"], timeout: Self.timeout)
   }
 
-  private func key(_ name: String) -> String { "cortex:agent:\(name)" }
+  /// One script evicts any of the values, so they share a hash tag.
+  private func key(_ name: String) -> String { "cortex:{agent}:\(name)" }
 }
 
 /// Stores values in memory and evicts the oldest.

@@ -10,8 +10,8 @@ struct RedisOptions: ParsableArguments, Sendable {
   @Option(
     "redis-addresses", .redisAddresses,
     help: """
-      Independent Redis servers, separated by commas. Each is host:port, \
-      redis://host:port/database, or a rediss:// URL for TLS, without credentials.
+      Independent Redis servers, separated by commas. Each is host:port, or a URL such as \
+      rediss://user@host:port/database?password-file=PATH&ca-file=PATH.
       """)
   var addresses = [RedisAddress(host: "127.0.0.1")]
 
@@ -88,6 +88,9 @@ struct RedisOptions: ParsableArguments, Sendable {
     access.addCredentials(
       credentials, as: "--redis-credentials-directory",
       usesTLS: addresses.contains(where: \.usesTLS))
+    if addresses.contains(where: { $0.passwordFile != nil || $0.tls != nil }) {
+      access.needsSecret = true
+    }
     access.ports.formUnion(addresses.map(\.port))
     access.hosts.formUnion(addresses.map(\.host))
   }
@@ -100,7 +103,7 @@ struct RedisOptions: ParsableArguments, Sendable {
 }
 
 extension OptionFormat<[RedisAddress]> {
-  /// Redis addresses without credentials, because arguments and Pod manifests are widely readable.
+  /// Redis addresses without passwords, because arguments and Pod manifests are widely readable.
   static var redisAddresses: Self {
     Self(
       allowed: "different servers as host:port or redis(s)://host:port, separated by commas",
@@ -109,8 +112,11 @@ extension OptionFormat<[RedisAddress]> {
         let addresses = try RedisAddress.list(parsing: text)
         guard addresses.allSatisfy({ $0.credentials == nil }) else {
           throw ValidationError(
-            "put credentials into REDIS_USERNAME and REDIS_PASSWORD, or into "
+            "put the password into ?password-file=PATH, REDIS_PASSWORD or "
               + "--redis-credentials-directory")
+        }
+        guard addresses.allSatisfy({ $0.tls?.serverName == nil }) else {
+          throw ValidationError("sidecars verify the host, so use that instead of server-name")
         }
         return addresses
       }
@@ -121,7 +127,7 @@ extension OptionFormat<[RedisAddress]> {
 }
 
 extension [RedisAddress] {
-  /// The addresses in the format of `--redis-addresses`.
+  /// The addresses in the format of `--redis-addresses`, without the webhook's user and files.
   var text: String {
     map { address in
       let url = address.usesTLS ? "rediss://\(address)" : "\(address)"

@@ -50,8 +50,13 @@ package struct StoreFactory: Sendable {
 
   /// Creates the store of locks.
   ///
+  /// - Parameters:
+  ///   - options: Selects the store.
+  ///   - followsFailovers: Whether a promoted Redis replica may be used. It can grant a lock twice.
   /// - Throws: If the options select Leases, but there is no access to the API server.
-  package func makeLockStore(_ options: StoreOptions) throws(UsageError) -> any LockStore {
+  package func makeLockStore(
+    _ options: StoreOptions, followsFailovers: Bool = false
+  ) throws(UsageError) -> any LockStore {
     switch options.mode {
     case .memory: return MemoryLockStore(time: time)
     case .kubernetes:
@@ -66,7 +71,9 @@ package struct StoreFactory: Sendable {
       let clients = eventLoopGroup.makeIterator().map { eventLoop in
         (
           eventLoop,
-          options.redis.addresses.map { redisClient(of: $0, options.redis, on: eventLoop) }
+          options.redis.addresses.map {
+            redisClient(of: $0, options.redis, followsFailovers: followsFailovers, on: eventLoop)
+          }
         )
       }
       var configuration = RedlockStore.Configuration()
@@ -94,7 +101,10 @@ package struct StoreFactory: Sendable {
         staleAfter: queue.staleAfter, time: time, logger: logger)
     case .redis:
       let clients = eventLoopGroup.makeIterator().map { eventLoop in
-        (eventLoop, redisClient(of: queue.address, options.redis, on: eventLoop))
+        (
+          eventLoop,
+          redisClient(of: queue.address, options.redis, followsFailovers: true, on: eventLoop)
+        )
       }
       var configuration = RedisSemaphoreStore.Configuration()
       configuration.staleAfter = queue.staleAfter
@@ -117,9 +127,9 @@ package struct StoreFactory: Sendable {
   package func makeSemaphore(
     over permits: any PermitHolderStore, _ queue: QueueOptions, name: String
   ) throws(UsageError) -> Semaphore {
-    Semaphore(
-      store: permits, locks: queue.needsLock ? try makeLockStore(queue.locks) : nil,
-      name: name, time: time)
+    // No permit depends on this lock, because each change of a queue is atomic.
+    let locks = queue.needsLock ? try makeLockStore(queue.locks, followsFailovers: true) : nil
+    return Semaphore(store: permits, locks: locks, name: name, time: time)
   }
 
   private func leaseClient() throws(UsageError) -> KubernetesClient {
@@ -143,10 +153,12 @@ package struct StoreFactory: Sendable {
   }
 
   private func redisClient(
-    of address: RedisAddress, _ options: RedisOptions, on eventLoop: any EventLoop
+    of address: RedisAddress, _ options: RedisOptions, followsFailovers: Bool,
+    on eventLoop: any EventLoop
   ) -> RedisClient {
-    RedisClient(
-      configuration: options.configuration(of: address, clientName: clientName),
-      eventLoopGroup: eventLoop, logger: logger)
+    var configuration = options.configuration(of: address, clientName: clientName)
+    configuration.requirement = .originalPrimary()
+    if followsFailovers { configuration.followFailovers(commandTimeout: options.timeout) }
+    return RedisClient(configuration: configuration, eventLoopGroup: eventLoop, logger: logger)
   }
 }

@@ -20,7 +20,7 @@ struct Webhook: AsyncParsableCommand {
     let process = try WebhookProcess(webhook, identity: identity)
     let queue = permit.queue
     // The reaper's leader election needs a lock store even if the queue does not.
-    let locks = try process.stores.makeLockStore(queue.locks)
+    let locks = try process.stores.makeLockStore(queue.locks, followsFailovers: true)
     let permits = try process.stores.makePermitStore(queue)
     queue.warn(process.logger)
     let gauges = SemaphoreGauges(store: permits, logger: process.logger)

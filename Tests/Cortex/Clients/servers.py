@@ -105,7 +105,7 @@ class Redis(Process):
 class Gateway(Process):
     """A gateway process on ephemeral ports, in front of a provider."""
 
-    def __init__(self, provider, *options, redis=None, **variables):
+    def __init__(self, provider, *options, redis=None, ready=True, **variables):
         environment = {
             "PATH": os.environ["PATH"], "ADDRESS": "127.0.0.1:0",
             "MONITOR_ADDRESS": "127.0.0.1:0", "OPENAI_BASE_URL": provider.url,
@@ -117,12 +117,16 @@ class Gateway(Process):
         try:
             serving = eventually(self.serving, "the gateway is listening")
             self.address, self.monitor = serving["address"], serving["monitor"]
-            eventually(lambda: get(f"http://{self.monitor}/readyz")[0] == 200, "it is ready")
+            if ready:
+                self.wait_until_ready()
         except BaseException:
             print(self.text)
             self.stop()
             raise
         self.url = f"http://{self.address}/v1"
+
+    def wait_until_ready(self):
+        eventually(lambda: get(f"http://{self.monitor}/readyz")[0] == 200, "it is ready")
 
     def serving(self):
         self.check()

@@ -459,7 +459,7 @@ class RedisCache(AgentCase):
 
         eventually(lambda: is_cached("/old"), "the old page is cached")
         # As if other replicas had written a gigabyte.
-        self.redis("ZADD", "cortex:agent:written", str(1 << 30), "cortex:agent:other")
+        self.redis("ZADD", "cortex:{agent}:written", str(1 << 30), "cortex:{agent}:other")
         eventually(lambda: is_cached("/new"), "the new page is cached")
         self.assertFalse(is_cached("/old"))
 

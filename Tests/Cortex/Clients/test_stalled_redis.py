@@ -58,10 +58,10 @@ class StalledRedis(Case):
 
     def test_few_requests_wait_for_redis(self):
         self.stop()
-        before = self.limited.metrics()["cortex_unlimited_requests_total"]
+        before = self.limited.metrics()["cortex_unshared_requests_total"]
         for _ in range(8):
             self.assertFalse(self.is_limited())
-        self.assertEqual(self.limited.metrics()["cortex_unlimited_requests_total"], before + 8)
+        self.assertEqual(self.limited.metrics()["cortex_unshared_requests_total"], before + 8)
         self.unpause()
         eventually(self.is_all_counted, "what was spent meanwhile is counted")
         # An admission has three keys and seven arguments. Each one made a request wait.

@@ -82,16 +82,12 @@ class Redis8(Case):
             self.expect_unusable(self.hooks(f"redis://{server.address}/{database}"), server.address,
                                  "in cluster mode", "cluster-enabled no")
 
-    def test_cluster_mode_with_all_keys_in_one_slot_is_only_a_warning(self):
+    def test_cluster_mode_with_all_keys_in_one_slot_is_refused_too(self):
         server = self.cluster_node(slots=True)
-        hooks = self.hooks(server.address, "--key-prefix", "{hooks}")
-        for hook in hooks:
-            self.expect(hook, UNSAFE, server.address, "in cluster mode")
-        self.expect_working(hooks)
+        self.expect_unusable(self.hooks(server.address, "--key-prefix", "{hooks}"), server.address, "in cluster mode")
 
     def test_refused_writes_make_the_hook_unready_until_they_are_fixed(self):
         for options, phrase, fix in (
-                (("--replicaof", "127.0.0.1", free_port()), "read-only replica", "REPLICAOF NO ONE"),
                 (("--maxmemory", "1"), "raise maxmemory", "CONFIG SET maxmemory 0"),
                 (("--min-replicas-to-write", "1"), "set min-replicas-to-write 0",
                  "CONFIG SET min-replicas-to-write 0")):
@@ -100,6 +96,18 @@ class Redis8(Case):
             self.expect_unusable(hooks, server.address, phrase)
             server.client.execute_command(*fix.split())
             self.expect_working(hooks)
+
+    def test_a_promoted_replica_keeps_permits_at_once_and_locks_after_a_restart(self):
+        port = free_port()
+        server = self.server("--replicaof", "127.0.0.1", free_port(), port=port)
+        locks, permits = self.hooks(server.address)
+        self.expect_unusable([locks, permits], server.address, "is a replica")
+        server.client.replicaof("NO", "ONE")
+        self.expect_working([permits])
+        self.expect_unusable([locks], server.address, "promoted", "restart it")
+        server.stop()
+        self.server(port=port)
+        self.expect_working([locks])
 
     def test_a_failed_save(self):
         server = self.server("--save", "3600 1")
@@ -110,8 +118,7 @@ class Redis8(Case):
 
     def test_a_writable_replica(self):
         server = self.server("--replicaof", "127.0.0.1", free_port(), "--replica-read-only", "no")
-        for hook in self.hooks(server.address):
-            self.expect(hook, UNSAFE, server.address, "writable replica")
+        self.expect_unusable(self.hooks(server.address), server.address, "is a replica")
 
     def test_acl_rules_that_prevent_admissions(self):
         server = self.server()

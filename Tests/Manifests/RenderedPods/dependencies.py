@@ -85,6 +85,9 @@ class PodDependencies:
             arguments = [word.replace("/data", str(folder)) for word in spec["containers"][0]["args"]]
         server = self.run("redis-server", *arguments, "--port", port, "--bind", address)
         server.wait_until(lambda: socket.create_connection((address, port)).close() or True, "Redis listens")
+        if sources and "min-replicas-to-write" in arguments[0].read_text():
+            # Without a replica, this primary refuses writes.
+            self.run("redis-server", "--port", 0, "--unixsocket", "replica.sock", "--replicaof", address, port)
         return address
 
     def s3(self, spec, port):

@@ -28,7 +28,7 @@ tables:
     columns: [Path, Response]
     rows:
       "`/healthz`": "200 while the process runs."
-      "`/readyz`": "200 while the primary or a replica is usable. 503 during shutdown, and while Redis rejects the proxy's credentials."
+      "`/readyz`": "200 while the primary or a replica is usable. On a cluster, while any primary is. 503 during shutdown, while Redis rejects the proxy's credentials, and if the address has only ever led to a replica."
       "`/metrics`": "Prometheus metrics."
   Command routing:
     note: A dedicated connection serves one client at a time, and counts against Redis's `maxclients`.
@@ -42,6 +42,20 @@ tables:
       "`SUBSCRIBE` and its variants, `MONITOR`, `CLIENT TRACKING`": "Dedicated until `RESET` or disconnection."
       "`SELECT`, `AUTH`, `HELLO`": "Checked by Redis. Only clients with the same user, database and protocol version share a connection."
       "`CLIENT ID`, `GETNAME`, `SETNAME`, `SETINFO`, `REPLY`, and `RESET`, `QUIT`": "None. The proxy replies itself."
+  Commands on a cluster:
+    note: A command that is not listed goes to the node of its keys, or to the node of slot 0 if it has none.
+    columns: [Commands, Behaviour]
+    rows:
+      "`MGET`, `MSET`, `DEL`, `UNLINK`, `EXISTS`, `TOUCH`": "Split by slot. If one part fails, the others may have run."
+      "`DBSIZE`, `KEYS`, `RANDOMKEY`, `FLUSHALL`, `FLUSHDB`, and changes of scripts and functions": "Sent to all shards that own a slot."
+      "Scripts": "One that returns the exact text of a redirection or of `CLUSTERDOWN` runs again."
+      "`SCAN`": "Goes through the shards in turn, and starts again when slots or primaries change. It can miss keys of a slot that is still migrating when it ends."
+      "`MULTI`, `WATCH`": "All keys must be in one slot. An ACL's refusal of a queued command comes with `EXEC`. If watched keys move, `EXEC` replies as if they had changed."
+      "`SSUBSCRIBE`": "All shard channels of a connection must be on one node. The client is disconnected when they move."
+      "Reads with `--reader-routing`": "A replica does not know of a migration, so it reports a key that has just moved as missing."
+      "`INFO`, `HELLO`, `CLUSTER`": "They describe one node, as a server without cluster support."
+      "`WAIT`, `MONITOR`, `CLIENT TRACKING`, keyspace notifications, and administration such as `CONFIG SET`": "Refused, because one node cannot answer for all."
+      "Any command": "Commands and replies are buffered whole, within `--max-reply-buffer-bytes`."
   Differences from Redis:
     columns: [Command, Behaviour through the proxy]
     rows:
@@ -51,7 +65,7 @@ tables:
       "`CLIENT ID`, `INFO`, `LIST`": "After `SUBSCRIBE`, `MONITOR` or `CLIENT TRACKING`, they show the server's view, including a different ID."
       "`CLIENT LIST`": "Shows clients of other proxies only while they block or subscribe. Buffer sizes and counters are 0, or those of a pooled connection."
       "`CLIENT PAUSE WRITE`": "Can also delay reads that share a connection with a paused write. After a write, it delays `WAIT`, `SUBSCRIBE`, `MONITOR` and `CLIENT TRACKING`."
-      "`CLIENT TRACKING … REDIRECT`": "Not supported. Use RESP3."
+      "`CLIENT TRACKING … REDIRECT`": "The target gets a dedicated connection. `CLIENT GETREDIR` shows that connection's ID."
       "`MONITOR`": "While it runs, this proxy sends all reads to the primary. The output includes the proxy's own commands."
       "`SCRIPT KILL`": "Goes to the primary, so it does not stop a read-only script on a replica."
       "`SYNC`, `PSYNC`, `REPLCONF`": "Not supported. Connect replicas directly to the primary."

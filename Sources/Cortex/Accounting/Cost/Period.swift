@@ -1,4 +1,5 @@
 import FoundationEssentials
+import Synchronization
 
 /// One calendar day or month in UTC.
 struct Period: Sendable, Hashable {
@@ -11,15 +12,24 @@ struct Period: Sendable, Hashable {
     var retention: Duration { .seconds((self == .day ? 62 : 366) * 86_400) }
   }
 
+  /// The latest day that was named. Formatting a date would otherwise cost more than a charge.
+  private static let latest = Mutex((day: Int64.min, name: ""))
+
   let length: Length
   /// `2027-01-31` or `2027-01`.
   let name: String
 
   /// - Parameter time: Unix seconds.
   init(_ length: Length, containing time: Int64) {
-    let timestamp = Date.ISO8601FormatStyle().format(Date(timeIntervalSince1970: Double(time)))
+    let day = Self.latest.withLock { latest in
+      if latest.day != time / 86_400 {
+        let timestamp = Date.ISO8601FormatStyle().format(Date(timeIntervalSince1970: Double(time)))
+        latest = (time / 86_400, String(timestamp.prefix(10)))
+      }
+      return latest.name
+    }
     self.length = length
-    name = String(timestamp.prefix(length == .day ? 10 : 7))
+    name = length == .day ? day : String(Substring(day.utf8.prefix(7)))
   }
 
   /// Parses a period's name, or `day` or `month` for the one that contains `now`.

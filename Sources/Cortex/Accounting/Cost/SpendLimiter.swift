@@ -31,12 +31,17 @@ final class SpendLimiter: Sendable {
     /// Unix seconds within the period.
     fileprivate let time: Int64
     fileprivate let key: String
+    fileprivate let account: String
 
     /// Unix seconds.
     var resetsAt: Int64 { Period.end(of: period.length, containing: time) }
 
-    fileprivate var window: TokenLimit {
-      TokenLimit(tokens: (limit ?? .maximum).billionths, interval: period.length.maximum)
+    /// Returns a new reservation for this many billionths, or the whole limit if that is less.
+    fileprivate func reservation(_ amount: Int = 1) -> TokenReservation {
+      let window = TokenLimit(
+        tokens: (limit ?? .maximum).billionths, interval: period.length.maximum)
+      return TokenReservation(
+        key, account: account, limit: window, estimate: min(amount, window.tokens))
     }
   }
 
@@ -90,13 +95,12 @@ final class SpendLimiter: Sendable {
     let period = Period(caller.moneyBudget?.period ?? defaultPeriod, containing: time)
     return Budget(
       limit: caller.moneyBudget?.limit ?? defaultLimit, period: period, time: time,
-      key: "\(period.name):\(caller.moneyBudget?.key ?? caller.account)")
+      key: "\(period.name):\(caller.moneyBudget?.key ?? caller.account)", account: caller.account)
   }
 
   /// Reads what has been charged to a budget, by settling nothing.
   func spent(of budget: Budget) async throws(BudgetError) -> Money {
-    let nothing = TokenReservation(budget.key, limit: budget.window, estimate: nil)
-    return Money(billionths: try await store.settle(nothing, used: 0).status.used)
+    Money(billionths: try await store.settle(budget.reservation(), used: 0).status.used)
   }
 
   /// Reserves the highest cost that a request is expected to have, or else the rest of the budget.
@@ -112,9 +116,10 @@ final class SpendLimiter: Sendable {
       warnOfMissingPrice(model, at: upstream)
       if budget.limit != nil { throw refusal("unpriced", .unpriced(model, at: upstream)) }
     }
+    let estimate = quote.highestCost(of: expected)
     var hold = Hold(
-      caller: caller, model: model, quote: quote, estimate: quote.highestCost(of: expected),
-      reservation: TokenReservation(budget.key, limit: budget.window, estimate: nil))
+      caller: caller, model: model, quote: quote, estimate: estimate,
+      reservation: budget.reservation(budget.limit == nil ? 1 : estimate.billionths))
     guard let status = try await reserve(&hold, in: budget), let limit = budget.limit else {
       return hold
     }
@@ -127,6 +132,7 @@ final class SpendLimiter: Sendable {
   /// - Returns: An error if the budget is spent. The hold must be settled in either case.
   func renew(_ hold: inout Hold) async -> APIError? {
     let budget = budget(of: hold.caller)
+    hold.reservation = budget.reservation(budget.limit == nil ? 1 : hold.estimate.billionths)
     guard let status = try? await reserve(&hold, in: budget), let limit = budget.limit,
       status.used >= limit.billionths
     else { return nil }
@@ -153,20 +159,18 @@ final class SpendLimiter: Sendable {
   private func reserve(
     _ hold: inout Hold, in budget: Budget
   ) async throws(CancellationError) -> BudgetStatus? {
-    hold.reservation = TokenReservation(budget.key, limit: budget.window, estimate: nil)
     defer {
       hold.reservation.ledgerEntry = LedgerEntry(
         account: hold.caller.account, model: hold.model, time: budget.time)
     }
-    let estimate = budget.limit == nil ? 1 : hold.estimate.billionths
-    var admission = try await limiter.reserve(estimate, for: budget.key, limit: budget.window)
-    if admission.isRefused, let rest = admission.status?.remaining, rest > 0 {
-      admission = try await limiter.reserve(rest, for: budget.key, limit: budget.window)
+    var admission = try await limiter.reserve(hold.reservation, isStrict: budget.limit != nil)
+    if admission.isRefused, case let rest = admission.decision.status.remaining, rest > 0 {
+      admission = try await limiter.reserve(budget.reservation(rest), isStrict: true)
     }
-    guard let reservation = admission.reservation else { return admission.status }
+    guard let reservation = admission.reservation else { return admission.decision.status }
     hold.reservation = reservation
-    if budget.limit != nil, let available = admission.availableTokens {
-      hold.availableTokens = hold.quote.tokens(for: Money(billionths: available))
+    if budget.limit != nil {
+      hold.availableTokens = hold.quote.tokens(for: Money(billionths: admission.availableTokens))
     }
     return nil
   }

@@ -27,6 +27,9 @@ struct SHA256Hash: Sendable, Hashable {
     self.words = words
   }
 
+  /// One word of a hash is as well distributed as all four.
+  func hash(into hasher: inout Hasher) { hasher.combine(words.x) }
+
   /// 64 lowercase hexadecimal digits, as `sha256sum` prints them.
   var text: String { String(hexadecimal: words) }
 }

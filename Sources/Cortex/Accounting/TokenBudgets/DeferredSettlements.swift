@@ -9,12 +9,15 @@ import Synchronization
 ///
 /// A reservation that holds tokens, or may do so once a stalled store resumes, is retried until it
 /// expires. Any other is retried for `retryTimeout`. Dropped settlements are counted, and the first
-/// of a series is logged as a warning.
+/// of a series is logged as a warning. So is each dropped charge in money, with its account.
 final class DeferredSettlements: Service {
   private struct Item: Sendable {
     var reservation: TokenReservation
     let used: Int
   }
+
+  /// How long a shutdown waits for a store that is unavailable.
+  private static let shutdownTimeout = Duration.seconds(3)
 
   private let store: any TokenBudgetStore
   private let retryTimeout: Duration
@@ -23,6 +26,8 @@ final class DeferredSettlements: Service {
   private let logger: Logger
   private let items: AsyncStream<Item>
   private let continuation: AsyncStream<Item>.Continuation
+  private let pending = Atomic(0)
+  private let shutdownDeadline = Mutex<Duration?>(nil)
   private let dropped = Atomic(0)
   private let isDropping = Atomic(false)
 
@@ -44,12 +49,16 @@ final class DeferredSettlements: Service {
 
   var droppedCount: Int { dropped.load(ordering: .relaxed) }
 
+  /// Whether no settlement is queued or being retried.
+  var isIdle: Bool { pending.load(ordering: .relaxed) == 0 }
+
   /// Queues a final settlement, without waiting.
   func settle(_ reservation: TokenReservation, used: Int) {
-    switch continuation.yield(Item(reservation: reservation, used: used)) {
-    case .enqueued: break
-    default: drop("the queue is full or the process is stopping")
-    }
+    let item = Item(reservation: reservation, used: used)
+    pending.add(1, ordering: .relaxed)
+    if case .enqueued = continuation.yield(item) { return }
+    pending.subtract(1, ordering: .relaxed)
+    drop(item, "the queue is full or the process is stopping")
   }
 
   /// Runs until cancelled, or until the queue is empty after a graceful shutdown. It must stop
@@ -67,12 +76,14 @@ final class DeferredSettlements: Service {
           running += 1
         }
       }
-    } onGracefulShutdown: { [continuation] in
+    } onGracefulShutdown: { [self] in
+      shutdownDeadline.withLock { $0 = SystemTime().now + Self.shutdownTimeout }
       continuation.finish()
     }
   }
 
   private func settle(_ item: Item) async {
+    defer { pending.subtract(1, ordering: .relaxed) }
     var item = item
     let deadline = SystemTime().now + retryTimeout
     while true {
@@ -80,21 +91,31 @@ final class DeferredSettlements: Service {
         try await store.settle(item.reservation, used: item.used)
         return isDropping.store(false, ordering: .relaxed)
       } catch {
-        if error.kind == .cancelled { return drop("the process is stopping") }
+        if error.kind == .cancelled { return drop(item, "the process is stopping") }
         item.reservation = error.reservation
         let now = SystemTime().now
-        let end = max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
-        guard error.isRepeatable, now < end else { return drop(error.message) }
+        let end =
+          shutdownDeadline.withLock { $0 }
+          ?? max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
+        guard error.isRepeatable, now < end else { return drop(item, error.message) }
         guard (try? await Task.sleep(for: retryDelay)) != nil else {
-          return drop("the process is stopping")
+          return drop(item, "the process is stopping")
         }
         if now >= deadline { return settle(item.reservation, used: item.used) }
       }
     }
   }
 
-  private func drop(_ reason: String) {
+  private func drop(_ item: Item, _ reason: String) {
     dropped.wrappingAdd(1, ordering: .relaxed)
+    if let entry = item.reservation.ledgerEntry, item.used > 0 {
+      return logger.warning(
+        "A charge could not be recorded",
+        metadata: [
+          "account": "\(entry.account)", "model": "\(entry.model)",
+          "cost": "\(Money(billionths: item.used))", "reason": "\(reason)",
+        ])
+    }
     logger.log(
       level: isDropping.exchange(true, ordering: .relaxed) ? .debug : .warning,
       "Token usage could not be recorded", metadata: ["reason": "\(reason)"])

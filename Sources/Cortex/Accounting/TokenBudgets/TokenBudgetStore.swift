@@ -10,13 +10,12 @@ protocol TokenBudgetStore: Sendable {
   /// flight than there were tokens left.
   ///
   /// - Parameters:
-  ///   - user: Any string. A user has one budget per interval length, whatever the token limit.
-  ///   - estimate: The tokens that the request is expected to use, or `nil` if unknown.
+  ///   - reservation: A new one. Its user has one budget per interval length, whatever the limit.
   ///   - holdFor: How long the hold lasts if it is never settled.
   /// - Throws: If the store could not decide. The error carries a reservation, which the caller
   ///   must settle: with the usage if it serves the request anyway, or else with 0.
   func admit(
-    _ user: String, limit: TokenLimit, estimate: Int?, holdFor: Duration
+    _ reservation: TokenReservation, holdFor: Duration
   ) async throws(BudgetError) -> TokenAdmission
 
   /// Charges a request's usage at the current time and releases the rest of its hold.

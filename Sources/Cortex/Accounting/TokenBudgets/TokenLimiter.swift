@@ -1,3 +1,4 @@
+import Core
 import CoreMetrics
 import Logging
 import Metrics
@@ -6,27 +7,40 @@ import Synchronization
 /// Enforces each user's token budget, a rate limit on LLM tokens. `admit` reserves an estimate
 /// before a request, and `settle` charges the real usage afterwards.
 ///
-/// It fails open: while the budget store (Redis) is unavailable, requests are served without a
-/// limit, and the outage is logged once. Their usage is charged if the store recovers soon enough.
+/// Replicas that count alone can each spend the rest of a budget. So when the budget store (Redis)
+/// fails, requests first wait for as long as a failover takes. After that, the limiter goes on from
+/// the totals that it knows, and charges the store later.
 final class TokenLimiter: Sendable {
   struct Admission {
-    var isRefused = false
     /// To be settled once the usage is known; `nil` if the request was refused.
     let reservation: TokenReservation?
-    /// The rate limit headers for the response.
-    var headers: [(name: String, value: String)] = []
-    /// The tokens that the request may use in total; `nil` while the store is unavailable.
-    var availableTokens: Int?
-    /// `nil` while the store is unavailable.
-    var status: BudgetStatus?
+    /// Whether the store has decided, and not this replica alone.
+    let isShared: Bool
+    /// The tokens that the request may use in total.
+    let availableTokens: Int
+    let decision: TokenAdmission
+
+    var isRefused: Bool { reservation == nil }
+
+    /// The rate limit headers for the response. One replica's view is given only with a refusal.
+    var headers: [(name: String, value: String)] {
+      isShared || isRefused ? RateLimitHeaders(decision).headers : []
+    }
   }
+
+  /// For how long after the start of an outage requests wait for the store.
+  private static let failoverTime = Duration.seconds(5)
+  private static let retryDelay = Duration.milliseconds(100)
 
   private let store: any TokenBudgetStore
   private let settlements: DeferredSettlements
   private let defaultLimit: TokenLimit
   private let holdFor: Duration
-  private let isStoreUnavailable = Atomic(false)
-  private let unlimited = Counter(label: "cortex_unlimited_requests_total")
+  private let outageStart = Mutex<Duration?>(nil)
+  private let known = Mutex(KnownBudgets())
+  /// False for a store in memory, which needs no second copy.
+  private let remembersTotals: Bool
+  private let unshared = Counter(label: "cortex_unshared_requests_total")
   private let refused = Counter(label: "cortex_limited_requests_total")
   private let logger: Logger
 
@@ -37,6 +51,7 @@ final class TokenLimiter: Sendable {
   ) {
     self.store = store
     self.settlements = settlements
+    remembersTotals = !(store is MemoryTokenBudgetStore)
     defaultLimit = limit
     self.holdFor = holdFor
     self.logger = logger
@@ -47,47 +62,106 @@ final class TokenLimiter: Sendable {
     let limit =
       caller.tokenLimit.map { TokenLimit(tokens: $0, interval: defaultLimit.interval) }
       ?? defaultLimit
-    let admission = try await reserve(estimate, for: caller.budgetKey, limit: limit)
+    let admission = try await reserve(
+      TokenReservation(caller.budgetKey, limit: limit, estimate: min(estimate, limit.tokens)))
     if admission.isRefused { refused.increment() }
-    if admission.status == nil { unlimited.increment() }
     return admission
   }
 
-  /// Reserves `estimate`, or the whole limit if that is less, in the budget with the given ID.
+  /// Places the hold that a new reservation describes, if the budget allows it.
+  ///
+  /// - Parameter isStrict: Whether to wait for a failover even if the budget seems nearly unused.
   func reserve(
-    _ estimate: Int, for key: String, limit: TokenLimit
+    _ request: TokenReservation, isStrict: Bool = false
   ) async throws(CancellationError) -> Admission {
-    let estimate = min(estimate, limit.tokens)
-    do throws(BudgetError) {
-      let admission = try await store.admit(
-        key, limit: limit, estimate: estimate, holdFor: holdFor)
-      if isStoreUnavailable.exchange(false, ordering: .relaxed) {
-        logger.notice("The token budget store has recovered; limits are enforced again")
+    if !settlements.isIdle, known.withLock({ $0.isSpent(request, now: now) }) {
+      return admitAlone(request)
+    }
+    var request = request
+    var deadline: Duration?
+    while true {
+      do throws(BudgetError) {
+        return try await admitInStore(request)
+      } catch {
+        if error.kind != .cancelled {
+          let end = deadline ?? recordOutage(error) + Self.failoverTime
+          deadline = end
+          guard SystemTime().now < end, needsStore(request, isStrict: isStrict) else {
+            return admitAlone(error.reservation)
+          }
+        }
+        if error.mayHaveRun { settlements.settle(error.reservation, used: 0) }
       }
-      return Admission(
-        isRefused: admission.reservation == nil, reservation: admission.reservation,
-        headers: RateLimitHeaders(admission).headers,
-        availableTokens: admission.status.remaining + estimate, status: admission.status)
-    } catch {
-      if case .cancelled = error.kind {
-        settlements.settle(error.reservation, used: 0)
-        throw CancellationError()
-      }
-      if !isStoreUnavailable.exchange(true, ordering: .relaxed) {
-        logger.error("The token budget store is unavailable; limits are not enforced", error: error)
-      }
-      return Admission(reservation: error.reservation)
+      guard (try? await Task.sleep(for: Self.retryDelay)) != nil else { throw CancellationError() }
+      request = request.renewed()
     }
   }
 
   /// Charges `used` tokens and releases the reservation. This continues in the background if the
   /// task is cancelled or the store fails.
   func settle(_ reservation: TokenReservation, used: Int) async {
-    if Task.isCancelled { return settlements.settle(reservation, used: used) }
-    do throws(BudgetError) {
-      try await store.settle(reservation, used: used)
-    } catch {
-      if error.isRepeatable { settlements.settle(error.reservation, used: used) }
+    var status: BudgetStatus?
+    if Task.isCancelled {
+      settlements.settle(reservation, used: used)
+    } else {
+      do throws(BudgetError) {
+        status = try await store.settle(reservation, used: used).status
+      } catch {
+        let isNeeded = used > 0 || reservation.mayBeHeldUntil != nil
+        if error.isRepeatable, isNeeded { settlements.settle(error.reservation, used: used) }
+      }
     }
+    guard remembersTotals || !reservation.isHeld else { return }
+    known.withLock { [status] known in
+      known.settle(reservation, used: used, isShared: status != nil, now: now)
+      if let status { known.record(status, of: reservation.user, isComplete: false, now: now) }
+    }
+  }
+
+  private var now: Int64 { SystemTime().now.millisecondsRoundedDown }
+
+  private func admitInStore(_ request: TokenReservation) async throws(BudgetError) -> Admission {
+    let isComplete = settlements.isIdle
+    let decision = try await store.admit(request, holdFor: holdFor)
+    if outageStart.withLock({ $0.take() }) != nil {
+      logger.notice("The budget store has recovered; budgets are shared again")
+    }
+    if remembersTotals {
+      known.withLock {
+        $0.record(decision.status, of: request.user, isComplete: isComplete, now: now)
+      }
+    }
+    return Admission(
+      reservation: decision.reservation, isShared: true,
+      availableTokens: decision.status.remaining + request.tokens, decision: decision)
+  }
+
+  /// Logs the first failure of an outage, and returns when the outage began.
+  private func recordOutage(_ error: BudgetError) -> Duration {
+    outageStart.withLock { start in
+      if let start { return start }
+      logger.error("The budget store is unavailable; each replica counts alone", error: error)
+      let now = SystemTime().now
+      start = now
+      return now
+    }
+  }
+
+  /// Whether the decision could depend on what other replicas spend within seconds.
+  private func needsStore(_ request: TokenReservation, isStrict: Bool) -> Bool {
+    let status = known.withLock { $0.status(of: request, now: now) }
+    let isNearlyUnused = status.used + status.held + request.tokens < request.limit.tokens / 100
+    return remembersTotals && status.used < request.limit.tokens && (isStrict || !isNearlyUnused)
+  }
+
+  /// - Parameter request: The store may have placed its hold, so it is settled there in any case.
+  private func admitAlone(_ request: TokenReservation) -> Admission {
+    let decision = known.withLock { $0.admit(request, holdFor: holdFor, now: now) }
+    let isAdmitted = decision.reservation != nil
+    if !isAdmitted, request.mayBeHeldUntil != nil { settlements.settle(request, used: 0) }
+    unshared.increment()
+    return Admission(
+      reservation: isAdmitted ? request : nil, isShared: false,
+      availableTokens: decision.status.remaining + request.tokens, decision: decision)
   }
 }

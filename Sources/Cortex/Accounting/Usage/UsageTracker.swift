@@ -15,7 +15,7 @@ package final class UsageTracker: Sendable {
     var money: SpendLimiter.Hold?
   }
 
-  /// The tokens that the request may use in total; `Int.max` if no limit is known.
+  /// The tokens that the request may use in total.
   package let availableTokens: Int
   private let accountant: Accountant
   private let record: Mutex<UsageRecord>
@@ -31,7 +31,7 @@ package final class UsageTracker: Sendable {
     self.record = Mutex(record)
     self.accountant = accountant
     reservations = Mutex(Reservations(tokens: admission.reservation, money: hold))
-    availableTokens = min(admission.availableTokens ?? .max, hold?.availableTokens ?? .max)
+    availableTokens = min(admission.availableTokens, hold?.availableTokens ?? .max)
   }
 
   /// The estimated size of the prompt.
@@ -90,11 +90,20 @@ package final class UsageTracker: Sendable {
   /// cancelled or the store fails, that continues in the background.
   package func settle(_ reading: UsageMeter.Reading?) async {
     guard let reserved = reservations.withLock({ $0.take() }) else { return }
-    if let tokens = reserved.tokens {
-      let used = reading.map { max($0.usage.total, $0.usage.input + $0.usage.output) }
-      await accountant.tokens.settle(tokens, used: used ?? 0)
-    }
-    guard let hold = reserved.money else { return }
+    guard let hold = reserved.money else { return await settle(reserved.tokens, reading) }
+    // At once, so that both commands share one round trip to Redis.
+    async let tokens: Void = settle(reserved.tokens, reading)
+    await settle(hold, reading)
+    await tokens
+  }
+
+  private func settle(_ tokens: TokenReservation?, _ reading: UsageMeter.Reading?) async {
+    guard let tokens else { return }
+    let used = reading.map { max($0.usage.total, $0.usage.input + $0.usage.output) }
+    await accountant.tokens.settle(tokens, used: used ?? 0)
+  }
+
+  private func settle(_ hold: SpendLimiter.Hold, _ reading: UsageMeter.Reading?) async {
     guard let reading else { return await accountant.spend.release(hold) }
     var record = record.withLock { $0 }
     record.usage = reading

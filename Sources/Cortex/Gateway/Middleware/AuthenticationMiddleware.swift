@@ -67,9 +67,10 @@ struct AuthenticationMiddleware: Sendable {
   /// Reads the key from the headers that OpenAI, Anthropic and Azure clients use.
   private static func apiKey(_ headers: HTTPHeaders) -> String? {
     if let header = headers.first(name: "authorization") {
-      let parts = header.split(separator: " ", maxSplits: 1)
-      guard parts.count == 2, parts[0].lowercased() == "bearer" else { return nil }
-      return String(parts[1].drop { $0 == " " })
+      let scheme = header.utf8.prefix { $0 != UInt8(ascii: " ") }
+      let key = header.utf8[scheme.endIndex...].drop { $0 == UInt8(ascii: " ") }
+      guard !key.isEmpty, Substring(scheme).lowercased() == "bearer" else { return nil }
+      return String(Substring(key))
     }
     return headers.first(name: "x-api-key") ?? headers.first(name: "api-key")
   }

@@ -8,13 +8,15 @@ import Streaming
 struct StoreOptions: ParsableArguments {
   @Option(
     "redis-address",
-    OptionFormat<RedisAddress>(allowed: "host or host:port", isSensitive: true) { text in
-      guard !text.contains("/") else { return nil }
-      return try RedisAddress(parsing: text)
+    OptionFormat<RedisAddress>(
+      allowed: "host:port or a redis:// or rediss:// URL", isSensitive: true
+    ) {
+      try RedisAddress(parsing: $0)
     },
     help: """
-      The Redis server, as host:port, through which replicas share budgets, spend and \
-      streams. Without it, each replica keeps them in memory.
+      The Redis server through which replicas share budgets, spend and streams: host:port, or a \
+      URL such as rediss://user@host:port/database?password-file=PATH&ca-file=PATH. Without it, \
+      each replica keeps them in memory.
       """)
   private var address: RedisAddress?
 
@@ -70,7 +72,7 @@ struct StoreOptions: ParsableArguments {
     // Fail fast instead of making each request wait for an unresponsive server. The limit is below
     // the token store's timeout, so that a request does not wait twice.
     redis.unresponsiveTimeout = .milliseconds(400)
-    redis.reconnectDelays = .milliseconds(50) ... .seconds(1)
+    redis.followFailovers()
     return redis
   }
 }

@@ -45,7 +45,8 @@ package struct GatewayProcess: Sendable {
       eventLoopGroup: eventLoopGroup, logger: logger)
     let streams = ResumableStreams(store: stores.streams)
     let generations = GenerationRunner(eventLoopGroup)
-    let readiness = Readiness(checks: [])
+    let redisMonitor = stores.clients.first.map { RedisMonitor(client: $0, logger: logger) }
+    let readiness = Readiness(checks: redisMonitor.map { [$0.readinessCheck] } ?? [])
     var routes = MonitorRoutes()
     let unattended = UnattendedStreams(options.store.unattended)
     let bodyLimits = RequestBodyLimits(
@@ -95,6 +96,7 @@ package struct GatewayProcess: Sendable {
     // Services stop in reverse order, so each comes after those it depends on.
     var services = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     services += stores.clients.map { .init($0, name: "redis") }
+    if let redisMonitor { services.append(.init(redisMonitor, name: "redis monitor")) }
     services += accountant.services + [.init(streams, name: "streams")]
     services.append(.init(agents.remoteTools, name: "MCP servers"))
     if let file = providersFile {

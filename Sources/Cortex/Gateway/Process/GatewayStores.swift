@@ -46,8 +46,8 @@ struct GatewayStores: Sendable {
     clients = perEventLoop.map(\.client) + [streamClient]
     budgets = BudgetStores(clients: PerEventLoop(perEventLoop), reportClient: clients[0])
     streams = RedisEntryStore(
-      client: streamClient, connection: redis, limits: options.buffer,
-      eventLoopGroup: eventLoopGroup, executor: EventLoopTaskExecutor(streamLoop), logger: logger)
+      client: streamClient, limits: options.buffer,
+      executor: EventLoopTaskExecutor(streamLoop), logger: logger)
     agentCache = RedisBlobStore(client: clients[0])
   }
 }

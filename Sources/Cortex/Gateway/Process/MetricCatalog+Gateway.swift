@@ -35,7 +35,8 @@ extension MetricCatalog {
     "cortex_upstreams_reload_failures_total": "Invalid versions of the upstreams file.",
     "cortex_retries_total": "Requests that were retried after a delay.",
     "cortex_limited_requests_total": "Requests rejected because the token budget was exhausted.",
-    "cortex_unlimited_requests_total": "Requests admitted while the budget store was unavailable.",
+    "cortex_unshared_requests_total": "Budget checks made while the store was unavailable.",
+    "cortex_budgets_shared": "1 while Redis accepts writes, so that replicas share budgets.",
     "gen_ai_server_request_duration_seconds":
       "Time from the request head to the end of the response.",
     "gen_ai_server_time_to_first_token_seconds":

@@ -34,7 +34,7 @@ final class EntryWaiters: Sendable {
 
   /// Waits for an entry after `position`, or until `deadline`. May return spuriously.
   ///
-  /// - Parameter isRemote: Whether another replica writes the stream; see ``remotePositions()``.
+  /// - Parameter isRemote: Whether another replica writes the stream; see ``remoteStreams()``.
   /// - Parameter isReady: Called after registration, so no wakeup is lost. True skips the wait.
   func wait(
     for name: StreamName, after position: UInt32, until deadline: Duration, isRemote: Bool = false,
@@ -84,12 +84,10 @@ final class EntryWaiters: Sendable {
     for waiter in expired { waiter.continuation.resume() }
   }
 
-  /// Returns the earliest awaited position of each stream that another replica writes.
-  func remotePositions() -> [StreamName: UInt32] {
+  /// Returns the awaited streams that another replica writes.
+  func remoteStreams() -> [StreamName] {
     state.withLock { state in
-      state.streams.compactMapValues { waiters in
-        waiters.values.filter(\.isRemote).map(\.position).min()
-      }
+      state.streams.compactMap { $1.values.contains(where: \.isRemote) ? $0 : nil }
     }
   }
 

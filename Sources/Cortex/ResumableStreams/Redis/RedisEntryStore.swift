@@ -1,6 +1,6 @@
 package import Core
 package import Logging
-package import NIOCore
+import NIOCore
 package import Redis
 import ServiceLifecycle
 import Synchronization
@@ -15,15 +15,11 @@ import Synchronization
 /// resumed from later events.
 ///
 /// **Reading.** Readers fetch pages over the shared connection. A reader that has caught up waits
-/// for the next confirmed batch if the writer is local. Otherwise one `XREAD BLOCK` on a dedicated
-/// connection watches all such streams. Latency across replicas is the batching delay, a round trip
-/// and 10 µs per watched stream. Waiting readers also poll every few seconds, to record their
-/// activity and check the writer's lease.
+/// for the next confirmed batch if the writer is local. Otherwise `RedisStreamWatcher` wakes it.
+/// Waiting readers also read every few seconds, to record their activity and check the writer's
+/// lease.
 ///
 /// **Liveness.** A writer renews its 15 s lease every 5 s. Readers fail 3 s after it expires.
-///
-/// `XREAD BLOCK` spans many hash slots and blocks its connection, so Redis Cluster and multiplexing
-/// proxies are not supported.
 package final class RedisEntryStore: EntryStore {
   package struct Configuration: Sendable {
     package var keyPrefix = "cortex:"
@@ -33,8 +29,6 @@ package final class RedisEntryStore: EntryStore {
     package var lease = Duration.seconds(15)
     /// How long a graceful shutdown waits for queued entries to be stored.
     package var flushTimeout = Duration.seconds(2)
-    /// The maximum number of streams per `XREAD`. Beyond it, each call watches a random sample.
-    package var watchedStreams = 1000
 
     package init() {}
   }
@@ -56,12 +50,11 @@ package final class RedisEntryStore: EntryStore {
   private let logger: Logger
 
   /// - Parameter client: A shared client, which the caller runs.
-  /// - Parameter connection: The same server, for the store's own blocking connection.
   /// - Parameter executor: Runs the background work, such as encrypting and sending batches; `nil`
   ///   for the global executor.
   package init(
-    client: RedisClient, connection: RedisConfiguration, limits: BufferLimits = BufferLimits(),
-    configuration: Configuration = Configuration(), eventLoopGroup: any EventLoopGroup,
+    client: RedisClient, limits: BufferLimits = BufferLimits(),
+    configuration: Configuration = Configuration(),
     executor: (any TaskExecutor)? = nil, logger: Logger
   ) {
     self.client = client
@@ -77,9 +70,7 @@ package final class RedisEntryStore: EntryStore {
       heartbeatInterval: configuration.lease / 3,
       retryTimeout: .seconds(30))
     outbox = RedisOutbox(maximumBytes: limits.totalBytes, maximumBatches: 64)
-    watcher = RedisStreamWatcher(
-      connection: connection, eventLoopGroup: eventLoopGroup, sharedClient: client, keys: keys,
-      waiters: waiters, maximumStreams: configuration.watchedStreams, clock: clock, logger: logger)
+    watcher = RedisStreamWatcher(client: client, keys: keys, waiters: waiters, clock: clock)
   }
 
   package var statistics: BufferStatistics {
@@ -167,7 +158,7 @@ package final class RedisEntryStore: EntryStore {
       arguments.append(.bytes(ByteBuffer(bytes: sink.cipher.seal(entry) ?? [])))
     }
     let reply = try await client.evaluate(
-      RedisStreamScripts.append, keys: keys.both(sink.cipher.name), arguments: arguments,
+      RedisStreamScripts.append, keys: keys.all(sink.cipher.name), arguments: arguments,
       timeout: configuration.commandTimeout)
     guard let readerIdleTime = reply.array?.last?.integer, readerIdleTime >= 0 else { return nil }
     sink.record(readerPosition: UInt32(clamping: reply.array?.first?.integer ?? 0))
@@ -201,7 +192,7 @@ package final class RedisEntryStore: EntryStore {
     let reply: RESPValue
     do throws(RedisError) {
       reply = try await client.evaluate(
-        RedisStreamScripts.read, keys: keys.both(name),
+        RedisStreamScripts.read, keys: keys.all(name),
         arguments: [
           .bytes(ByteBuffer(bytes: owner.bytes)), .integer(Int64(position)),
           .integer(Int64(limits.pageBytes)), .integer(Int64(limits.pageEvents)),
@@ -267,7 +258,7 @@ package final class RedisEntryStore: EntryStore {
       for: name, after: position, until: deadline, isRemote: sink == nil
     ) {
       if let sink { return sink.stored > position || sink.isDone }
-      self.watcher.readerDidStartWaiting(name, after: position)
+      self.watcher.readerDidStartWaiting()
       return false
     }
   }

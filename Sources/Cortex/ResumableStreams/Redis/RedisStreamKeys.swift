@@ -1,5 +1,4 @@
-/// The Redis keys of a buffered response stream: its events and its metadata. They share a hash
-/// tag.
+/// The Redis keys of a buffered response stream. They share a hash tag.
 struct RedisStreamKeys: Sendable {
   let prefix: String
 
@@ -7,8 +6,10 @@ struct RedisStreamKeys: Sendable {
 
   func metadata(_ name: StreamName) -> String { "\(prefix)stream:{\(name.text)}:about" }
 
-  func both(_ name: StreamName) -> [String] { [entries(of: name), metadata(name)] }
+  /// A string with the number of the last entry, so that one `MGET` can poll many streams.
+  func lastNumber(of name: StreamName) -> String { "\(prefix)stream:{\(name.text)}:last" }
 
-  /// The key that interrupts a replica's blocking read.
-  func wakeupKey(_ replica: String) -> String { "\(prefix)stream-bell:{\(replica)}" }
+  func all(_ name: StreamName) -> [String] {
+    [entries(of: name), metadata(name), lastNumber(of: name)]
+  }
 }

@@ -2,8 +2,8 @@ import Redis
 
 /// The atomic Lua scripts that buffer a streamed response in Redis, using the server's clock.
 ///
-/// KEYS: the entries (stream: `<number>-0` → field `e`, an encrypted event) and their metadata
-/// (hash), both with the same time to live:
+/// KEYS: the entries (stream: `<number>-0` → field `e`, an encrypted event), their metadata
+/// (hash) and a copy of `last` (string), all with the same time to live. The metadata are:
 ///
 /// | field | |
 /// | --- | --- |
@@ -65,6 +65,7 @@ enum RedisStreamScripts {
         'ended', ARGV[6], 'lease', lease)
       redis.call('PEXPIRE', metadata, ARGV[2])
       redis.call('PEXPIRE', entries, ARGV[2])
+      redis.call('SET', KEYS[3], last, 'PX', ARGV[2])
       return {position, idle}
       """)
 
@@ -93,13 +94,5 @@ enum RedisStreamScripts {
       end
       if #found == 0 and position < tonumber(fields[3]) then return {'gone'} end
       return page
-      """)
-
-  /// Interrupts the `XREAD` that watches this key. ARGV: TTL in ms.
-  static let wakeup = RedisScript(
-    name: "ring",
-    source: """
-      redis.call('XADD', KEYS[1], 'MAXLEN', 1, '*', 'e', '')
-      return redis.call('PEXPIRE', KEYS[1], ARGV[1])
       """)
 }

@@ -6,10 +6,8 @@ import Redis
 /// They are read from `INFO`, which managed services usually allow, and from `CONFIG GET` where
 /// `INFO` lacks them. A property is nil if the server reveals it through neither.
 struct RedisServerSettings {
-  static let clusterModeAdvice =
-    "it is in cluster mode, which is not supported: use a standalone server (cluster-enabled no)"
-
-  private let info: [String: String]
+  /// Whether a failover could replace the server.
+  let hasReplicas: Bool
   private let evictionPolicy: String?
   private let memoryLimit: String?
   private let isAppendOnly: Bool?
@@ -28,24 +26,11 @@ struct RedisServerSettings {
     let limit = try await client.setting("maxmemory", info["maxmemory"], timeout)
     let appendOnly = try await client.setting("appendonly", info["aof_enabled"], timeout)
     let fsync = try await client.setting("appendfsync", nil, timeout)
-    self.info = info
+    hasReplicas = info["connected_slaves"] ?? "0" != "0"
     evictionPolicy = policy
     memoryLimit = limit
     isAppendOnly = appendOnly.map { $0 == "yes" || $0 == "1" }
     fsyncPolicy = fsync
-  }
-
-  /// Warnings about a server that accepts the store's writes although it is not a standalone
-  /// primary: a writable replica, or a cluster node with a hash tag in the key prefix.
-  var topologyWarnings: [String] {
-    var warnings: [String] = []
-    if info["cluster_enabled"] == "1" { warnings.append(Self.clusterModeAdvice) }
-    if info["role"] == "slave" || info["role"] == "replica" {
-      warnings.append(
-        "it is a writable replica, and loses its own writes when it resynchronizes: use the"
-          + " address of a primary, or run REPLICAOF NO ONE")
-    }
-    return warnings
   }
 
   /// Warnings about persistence and eviction settings that can lose data.

@@ -107,7 +107,10 @@ struct RedisStoreCheck: Sendable {
     let findings = rejection.map { [StoreFinding(.unusable, server: node.address, $0)] } ?? []
     do throws(RedisError) {
       let settings = try await RedisServerSettings(readFrom: node.client, timeout: timeout)
-      if rejection == nil { warnings += settings.topologyWarnings }
+      if settings.hasReplicas {
+        warnings.append(
+          "it has replicas, and a failover may lose \(contents): use a server without")
+      }
       warnings += settings.dataLossWarnings(for: contents)
     } catch {
       // Some proxies close the connection on INFO, although the probe succeeds.
@@ -123,6 +126,7 @@ struct RedisStoreCheck: Sendable {
   /// Explains why the server refused the probe or the connection. Returns nil if it is unavailable.
   private func problem(causing error: RedisError) -> String? {
     let rejection = (error.cause as? RedisError) ?? error
+    if rejection.kind == .configuration { return rejection.message }
     guard case .server(let code) = rejection.kind, code != "LOADING", code != "BUSY" else {
       return nil
     }
@@ -132,19 +136,25 @@ struct RedisStoreCheck: Sendable {
   /// Matches on the text, because Redis 6 gives every error inside a script the code `ERR`.
   private func advice(for message: String) -> String {
     func mentions(_ phrases: String...) -> Bool { phrases.contains { message.contains($0) } }
-    if mentions("unknown command") {
+    if mentions("unknown command", "a Sentinel") {
       return "it does not run Lua scripts: enable EVAL and EVALSHA, and use the address of a"
         + " Redis server, not of a Sentinel"
     }
     if mentions("CROSSSLOT", "CLUSTERDOWN", "MOVED", "cluster mode") {
-      return RedisServerSettings.clusterModeAdvice
+      return "it is in cluster mode, which is not supported: use a standalone server"
+        + " (cluster-enabled no)"
     }
     if mentions("DB index") {
       return "it has no database with this number: correct the address or raise `databases`; if it"
         + " is in cluster mode, set cluster-enabled no"
     }
-    if mentions("READONLY", "MASTERDOWN") {
-      return "it is a read-only replica: use the address of a primary, or run REPLICAOF NO ONE"
+    if mentions("promoted from a replica") {
+      return "a failover may have lost its locks: use independent servers without replicas"
+        + ", or detach this one's and restart it without dump.rdb after all locks have expired"
+    }
+    if mentions("READONLY", "MASTERDOWN", "a replica") {
+      return
+        "it is a replica: use the address of a primary, and for locks one that never fails over"
     }
     if mentions("OOM command") {
       return "it is out of memory and refuses writes: raise maxmemory or delete other data"

@@ -71,7 +71,8 @@ import Testing
     }
     let limit = TokenLimit(tokens: 1_000_000, interval: .seconds(60))
     for index in 0..<LedgerEntry.maximumModels + 2 {
-      let admission = try await store.admit("u", limit: limit, estimate: 1, holdFor: .seconds(600))
+      let admission = try await store.admit(
+        "user:a", limit: limit, estimate: 1, holdFor: .seconds(600))
       var reservation = try #require(admission.reservation)
       reservation.ledgerEntry = LedgerEntry(
         account: "user:a", model: "m:\(index)", time: Self.start)

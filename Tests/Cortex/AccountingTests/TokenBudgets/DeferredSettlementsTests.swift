@@ -26,9 +26,9 @@ import Testing
     }
 
     func admit(
-      _ user: String, limit: TokenLimit, estimate: Int?, holdFor: Duration
+      _ reservation: TokenReservation, holdFor: Duration
     ) async throws(BudgetError) -> TokenAdmission {
-      try await memory.admit(user, limit: limit, estimate: estimate, holdFor: holdFor)
+      try await memory.admit(reservation, holdFor: holdFor)
     }
 
     func settle(

@@ -61,10 +61,8 @@ import Testing
     }
   }
 
-  @Test func streamsOverTheWatchLimitAreSampled() async throws {
-    var configuration = RedisEntryStore.Configuration.generousTimeouts
-    configuration.watchedStreams = 3
-    try await withReplicas(2, configuration: configuration) { _, replicas in
+  @Test func readersOfManyStreamsAreWoken() async throws {
+    try await withReplicas(2, configuration: .lease(.seconds(36_000))) { _, replicas in
       var writers: [StreamWriter] = []
       for _ in 0..<20 { writers.append(try await replicas[0].begin(owner: "ann")) }
       try await withThrowingTaskGroup(of: [String].self) { group in

@@ -33,6 +33,7 @@ import Testing
         case "stream":
           shown += try await client.command("XRANGE", .string(key), "-", "+").flattened
         case "hash": shown += try await client.command("HGETALL", .string(key)).flattened
+        case "string": shown += try await client.command("GET", .string(key)).flattened
         default: Issue.record("an unexpected key: \(key)")
         }
         for bytes in shown {

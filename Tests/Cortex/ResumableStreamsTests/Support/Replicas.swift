@@ -23,8 +23,8 @@ struct Replica: Sendable {
       configuration: connection, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
       logger: .silent)
     store = RedisEntryStore(
-      client: client, connection: connection, limits: limits, configuration: configuration,
-      eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger)
+      client: client, limits: limits, configuration: configuration,
+      logger: logger)
   }
 
   func run() async throws {
@@ -40,7 +40,7 @@ struct Replica: Sendable {
   func begin(owner: String) async throws -> StreamWriter {
     let writer = streams.begin(owner: owner)
     let name = StreamCipher(try #require(EventID(writer.startID)).secret, owner: owner).name
-    let keys = store.keys.both(name)
+    let keys = store.keys.all(name)
     try await waitUntil("the stream exists in Redis") {
       (try? await client.command("EXISTS", .string(keys[0]), .string(keys[1])).integer) ?? 0 > 0
     }

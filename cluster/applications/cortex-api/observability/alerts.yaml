@@ -60,15 +60,16 @@ groups:
             invalid API key, 429 a rate limit, and not_connected a network problem.
           runbook: docs/troubleshooting.md#the-provider-cannot-be-reached
 
-      - alert: CortexUncounted
+      - alert: CortexBudgetsNotShared
         expr: |
-          sum by (namespace) (increase(cortex_unlimited_requests_total[5m])) > 0
-        for: 10m
+          min by (namespace) (cortex_budgets_shared) == 0
+          or sum by (namespace) (increase(cortex_unshared_requests_total[2m])) > 0
+        for: 3m
         labels:
           severity: warning
         annotations:
-          summary: cortex-api in {{ $labels.namespace }} is not enforcing budgets
+          summary: cortex-api in {{ $labels.namespace }} is not sharing budgets
           description: >-
-            Redis is unavailable, so token and spending limits are not enforced. Streams may not be
+            Redis is unavailable, so each replica counts budgets alone. Streams may not be
             resumable. Restore Redis.
-          runbook: docs/troubleshooting.md#the-token-budget-store-is-unavailable-limits-are-not-enforced
+          runbook: docs/troubleshooting.md#the-budget-store-is-unavailable-each-replica-counts-alone

@@ -26,7 +26,7 @@ tests:
         values: 0+20x180
       - series: cortex_provider_answers_total{namespace="shop",pod="cortex-1",provider="openai",outcome="cancelled"}
         values: 0+50x180
-      - series: cortex_unlimited_requests_total{namespace="shop",pod="cortex-1"}
+      - series: cortex_unshared_requests_total{namespace="shop",pod="cortex-1"}
         values: 0x60 15x120
       - series: cortex_limited_requests_total{namespace="shop",pod="cortex-1"}
         values: 0+50x180
@@ -94,14 +94,26 @@ tests:
           - labels: ALERTS{alertname="CortexProviderAway",alertstate="firing",namespace="shop",provider="openai",severity="warning"}
             value: 1
 
+  - name: Redis is away while there are no requests
+    interval: 1m
+    input_series:
+      - series: cortex_budgets_shared{namespace="shop",pod="cortex-1"}
+        values: 1x10 0x20
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 15m
+        exp_samples:
+          - labels: ALERTS{alertname="CortexBudgetsNotShared",alertstate="firing",namespace="shop",severity="warning"}
+            value: 1
+
   - name: Redis is away
     interval: 1m
     input_series:
-      - series: cortex_unlimited_requests_total{namespace="shop",pod="cortex-1"}
+      - series: cortex_unshared_requests_total{namespace="shop",pod="cortex-1"}
         values: 0x10 0+200x20
     promql_expr_test:
       - expr: ALERTS
         eval_time: 25m
         exp_samples:
-          - labels: ALERTS{alertname="CortexUncounted",alertstate="firing",namespace="shop",severity="warning"}
+          - labels: ALERTS{alertname="CortexBudgetsNotShared",alertstate="firing",namespace="shop",severity="warning"}
             value: 1

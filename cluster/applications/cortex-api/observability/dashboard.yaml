@@ -51,11 +51,11 @@ rows:
         queries:
           "{{provider}} {{outcome}}": sum by (provider, outcome) (rate(cortex_provider_answers_total{namespace=~"$namespace"}[$__rate_interval])) > 0
       - title: Budgets
-        about: Requests refused because a token budget was used up, and requests not counted because Redis was unavailable.
+        about: Requests refused because a token budget was used up, and requests not shared because Redis was unavailable.
         unit: reqps
         queries:
           refused: sum(rate(cortex_limited_requests_total{namespace=~"$namespace"}[$__rate_interval]))
-          not counted: sum(rate(cortex_unlimited_requests_total{namespace=~"$namespace"}[$__rate_interval]))
+          not counted: sum(rate(cortex_unshared_requests_total{namespace=~"$namespace"}[$__rate_interval]))
       - title: Interrupted streams
         about: Interrupted streams by cause. Clients that are still connected receive an error.
         unit: cps

@@ -130,9 +130,11 @@ annotations: {{- . | nindent 2 }}
   {{- if eq .key "semaphore" }}
     {{- $_ = set $defaults "KEY_PREFIX" "_semaphore/" }}
     {{- if eq $store.type "redis" }}
-      {{- $server := regexReplaceAll "/[0-9]*$" (first $store.addresses | toString) "" }}
+      {{- $url := first $store.addresses | toString }}
+      {{- $query := regexFind "[?].*" $url }}
+      {{- $server := regexReplaceAll "/[0-9]*$" (trimSuffix $query $url) "" }}
       {{- $server = contains "://" $server | ternary $server (print "redis://" $server) }}
-      {{- $_ = set $env "QUEUE_REDIS_ADDRESS" ($store.queueAddress | default (print $server "/1")) }}
+      {{- $_ = set $env "QUEUE_REDIS_ADDRESS" ($store.queueAddress | default (print $server "/1" $query)) }}
     {{- end }}
   {{- end }}
 {{- end }}

@@ -41,7 +41,7 @@ spec:
 {{- $store := .Values.store }}
 {{- $ports := list }}
 {{- range append ($store.addresses | default list) $store.queueAddress | compact }}
-  {{- $ports = append $ports (regexReplaceAll "/[0-9]*$" . "" | regexFind ":[0-9]+$" | default (eq $store.type "redis" | ternary ":6379" ":2379")) }}
+  {{- $ports = append $ports (regexReplaceAll "/[0-9]*$" (splitList "?" . | first) "" | regexFind ":[0-9]+$" | default (eq $store.type "redis" | ternary ":6379" ":2379")) }}
 {{- end }}
 {{- range .Values.registries.private }}
   {{- $ports = append $ports (regexFind ":[0-9]+$" . | default (hasPrefix "http://" . | ternary ":80" ":443")) }}

@@ -5,13 +5,12 @@ import Redis
 /// Each period has a sorted set of accounts, and a hash per account. Its fields are `cost:MODEL`
 /// (in billionths), `requests:MODEL`, `input:MODEL` and `output:MODEL`.
 struct RedisSpendLedger: SpendLedger {
-  /// The prefix of the ledger and of money budgets. One script writes both, so they share a hash
-  /// tag.
-  static let keyPrefix = "cortex:{spend}:"
+  /// The prefix of the ledger and of money budgets.
+  static let keyPrefix = "cortex:spend:"
   private static let timeout = Duration.seconds(2)
 
   /// Defines `record(cost)` for the settlement script, which passes a receipt's key as KEYS 4,
-  /// `keys(for:)` from KEYS 5 and `arguments(for:)` from ARGV 11. It does nothing without them.
+  /// each period's hash from KEYS 5 and `arguments(for:)` from ARGV 11. It does nothing without them.
   ///
   /// It returns false if the receipt shows that the cost is already recorded. Charges are retried
   /// for much longer than a hold lasts, so the hold alone cannot reveal a repetition.
@@ -19,45 +18,57 @@ struct RedisSpendLedger: SpendLedger {
   /// A sum that would overflow keeps its value: `pcall` ignores that error.
   static let recording = """
     local function record(cost)
-      if KEYS[4] and not redis.call('SET', KEYS[4], 1, 'NX', 'PX', ARGV[15]) then return false end
-      for index = 5, #KEYS, 2 do
-        local totals, accounts, model = KEYS[index], KEYS[index + 1], ARGV[12]
+      if KEYS[4] and not redis.call('SET', KEYS[4], 1, 'NX', 'PX', ARGV[14]) then return false end
+      for index = 5, #KEYS do
+        local totals, model = KEYS[index], ARGV[11]
         if redis.call('HLEN', totals) >= \(4 * LedgerEntry.maximumModels)
           and redis.call('HEXISTS', totals, 'cost:' .. model) == 0 then
           model = '\(LedgerEntry.other)'
         end
         redis.pcall('HINCRBY', totals, 'cost:' .. model, text(cost))
         redis.pcall('HINCRBY', totals, 'requests:' .. model, 1)
-        redis.pcall('HINCRBY', totals, 'input:' .. model, ARGV[13])
-        redis.pcall('HINCRBY', totals, 'output:' .. model, ARGV[14])
-        redis.call('ZADD', accounts, 0, ARGV[11])
-        local retention = ARGV[15 + (index - 5) / 2]
-        redis.call('PEXPIRE', totals, retention)
-        redis.call('PEXPIRE', accounts, retention)
+        redis.pcall('HINCRBY', totals, 'input:' .. model, ARGV[12])
+        redis.pcall('HINCRBY', totals, 'output:' .. model, ARGV[13])
+        redis.call('PEXPIRE', totals, ARGV[14 + index - 5])
       end
       return true
     end
 
     """
 
+  /// KEYS: each period's sorted set. ARGV: the account, and each period's retention in ms.
+  private static let listing = RedisScript(
+    name: "list",
+    source: """
+      for index, accounts in ipairs(KEYS) do
+        redis.call('ZADD', accounts, 0, ARGV[1])
+        redis.call('PEXPIRE', accounts, ARGV[1 + index])
+      end
+      """)
+
   let client: RedisClient
   var keyPrefix = Self.keyPrefix
 
-  /// The hash and the sorted set of each period.
-  static func keys(for entry: LedgerEntry, prefix: String) -> [String] {
-    entry.periods.flatMap { [totalsKey(prefix, $0, entry.account), accountsKey(prefix, $0)] }
+  /// The start of an account's keys. One script writes them and its budget, so they share a slot.
+  static func prefix(_ keyPrefix: String, of account: SHA256Hash) -> String {
+    "\(keyPrefix){\(account.text)}:"
   }
 
-  /// The account, the model, the input and output tokens, and each period's retention in ms.
+  /// The model, the input and output tokens, and each period's retention in ms.
   static func arguments(for entry: LedgerEntry) -> [RESPArgument] {
-    let tokens = [entry.inputTokens, entry.outputTokens].map { Int64($0) }
-    let retentions = entry.periods.map(\.length.retention.clampedMilliseconds)
-    return [.string(entry.account), .string(entry.model)]
-      + (tokens + retentions).map { .integer($0) }
+    [.string(entry.model), .integer(Int64(entry.inputTokens)), .integer(Int64(entry.outputTokens))]
+      + retentions(of: entry)
+  }
+
+  /// Makes `accounts(in:after:limit:)` find the entry's account.
+  func list(_ entry: LedgerEntry, timeout: Duration) async throws(RedisError) {
+    _ = try await client.evaluate(
+      Self.listing, keys: entry.periods.map { Self.accountsKey(keyPrefix, $0) },
+      arguments: [.string(entry.account)] + Self.retentions(of: entry), timeout: timeout)
   }
 
   func spend(of account: String, in period: Period) async throws -> [String: SpendTotals] {
-    let key = Self.totalsKey(keyPrefix, period, account)
+    let key = Self.prefix(keyPrefix, of: SHA256Hash(of: account)) + period.name
     let reply = try await client.send(RESPCommand("HGETALL", .string(key)), timeout: Self.timeout)
     var models: [String: SpendTotals] = [:]
     for field in reply.entries ?? [] {
@@ -83,11 +94,11 @@ struct RedisSpendLedger: SpendLedger {
     return try await client.send(command, timeout: Self.timeout).array?.compactMap(\.string) ?? []
   }
 
-  private static func totalsKey(_ prefix: String, _ period: Period, _ account: String) -> String {
-    "\(prefix)\(period.name):\(SHA256Hash(of: account).text)"
+  private static func retentions(of entry: LedgerEntry) -> [RESPArgument] {
+    entry.periods.map { .integer($0.length.retention.clampedMilliseconds) }
   }
 
   private static func accountsKey(_ prefix: String, _ period: Period) -> String {
-    "\(prefix)\(period.name):accounts"
+    "\(prefix){accounts}:\(period.name)"
   }
 }

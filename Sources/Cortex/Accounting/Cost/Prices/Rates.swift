@@ -59,7 +59,7 @@ struct Rates: Sendable, Hashable {
   private func price(_ tokens: Int, _ parts: [(Kind, Int)]) -> Int128 {
     var rest = tokens
     var sum: Int128 = 0
-    for (kind, reported) in parts {
+    for (kind, reported) in parts where reported != 0 {
       let count = min(reported, rest)
       rest -= count
       sum += Int128(count) * Int128(self[kind].billionths)

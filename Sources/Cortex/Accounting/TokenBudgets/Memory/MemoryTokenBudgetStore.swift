@@ -79,23 +79,11 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
   var userCount: Int { state.withLock { $0.windows.count } }
 
   func admit(
-    _ user: String, limit: TokenLimit, estimate: Int?, holdFor: Duration
+    _ reservation: TokenReservation, holdFor: Duration
   ) async throws(BudgetError) -> TokenAdmission {
-    let reservation = TokenReservation(user, limit: limit, estimate: estimate)
-    return try withWindow(for: reservation) { window, now in
-      var reservation = reservation
-      let decision = window.admit(
-        reservation, holdFor: holdFor.clampedMilliseconds, maximumHolds: configuration.maximumHolds,
-        now: now)
-      let status = window.status(limit, now: now)
-      switch decision {
-      case .admitted(let expiresAt):
-        reservation.expiresAt = expiresAt
-        return .admitted(reservation.held(for: holdFor), status)
-      case .refused(let reason):
-        let wait = window.timeUntilAvailable(reservation.tokens, limit, now: now)
-        return .refused(TokenRefusal(reason: reason, status: status, retryAfter: wait))
-      }
+    try withWindow(for: reservation) { window, now in
+      window.admit(
+        reservation, holdFor: holdFor, maximumHolds: configuration.maximumHolds, now: now)
     }
   }
 

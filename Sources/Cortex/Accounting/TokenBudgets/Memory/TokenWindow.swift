@@ -45,21 +45,25 @@ struct TokenWindow: Sendable {
   /// The time at which a bucket leaves the window.
   func expiry(_ index: Int64) -> Int64 { (index + 1) * bucketMilliseconds + windowMilliseconds }
 
-  enum Decision { case admitted(expiresAt: Int64), refused(TokenRefusal.Reason) }
-
   mutating func admit(
-    _ reservation: TokenReservation, holdFor: Int64, maximumHolds: Int, now: Int64
-  ) -> Decision {
+    _ reservation: TokenReservation, holdFor: Duration, maximumHolds: Int, now: Int64
+  ) -> TokenAdmission {
     removeExpired(now: now)
-    let limit = reservation.limit.tokens
-    if reservation.tokens > limit { return .refused(.tooLarge) }
-    if holds.count >= maximumHolds { return .refused(.tooManyInFlight) }
-    if used + held + reservation.tokens > limit { return .refused(.exhausted) }
-    let expiresAt = now + holdFor
-    holds[reservation.id] = Hold(tokens: reservation.tokens, expiresAt: expiresAt)
+    let limit = reservation.limit
+    func refuse(_ reason: TokenRefusal.Reason) -> TokenAdmission {
+      let wait = timeUntilAvailable(reservation.tokens, limit, now: now)
+      return .refused(
+        TokenRefusal(reason: reason, status: status(limit, now: now), retryAfter: wait))
+    }
+    if reservation.tokens > limit.tokens { return refuse(.tooLarge) }
+    if holds.count >= maximumHolds { return refuse(.tooManyInFlight) }
+    if used + held + reservation.tokens > limit.tokens { return refuse(.exhausted) }
+    var admitted = reservation.held(for: holdFor)
+    admitted.expiresAt = now + holdFor.clampedMilliseconds
+    holds[reservation.id] = Hold(tokens: reservation.tokens, expiresAt: admitted.expiresAt)
     held += reservation.tokens
-    earliestExpiry = min(earliestExpiry, expiresAt)
-    return .admitted(expiresAt: expiresAt)
+    earliestExpiry = min(earliestExpiry, admitted.expiresAt)
+    return .admitted(admitted, status(limit, now: now))
   }
 
   /// Returns the updated reservation.
@@ -91,7 +95,7 @@ struct TokenWindow: Sendable {
     return next
   }
 
-  private mutating func charge(_ tokens: Int, now: Int64) {
+  mutating func charge(_ tokens: Int, now: Int64) {
     // Usage can be charged without an admission, so the limit does not bound the sum.
     let tokens = min(tokens, 1000 * Tokens.maximum - used)
     guard tokens > 0 else { return }

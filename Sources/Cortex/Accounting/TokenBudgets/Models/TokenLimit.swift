@@ -8,17 +8,17 @@ struct TokenLimit: Sendable, Hashable {
   static let bucketCount = 60
 
   let tokens: Int
-  let interval: Duration
+  let windowMilliseconds: Int64
 
   /// - Parameters:
   ///   - tokens: Clamped to between 0, which admits nothing, and 10^15.
   ///   - interval: Rounded up to milliseconds, and clamped to between 1 ms and 366 days.
   init(tokens: Int, interval: Duration) {
     self.tokens = min(max(tokens, 0), Tokens.maximum)
-    self.interval = .milliseconds(interval.clampedMilliseconds)
+    windowMilliseconds = interval.clampedMilliseconds
   }
 
-  var windowMilliseconds: Int64 { interval.millisecondsRoundedUp }
+  var interval: Duration { .milliseconds(windowMilliseconds) }
   var bucketMilliseconds: Int64 {
     (windowMilliseconds + Int64(Self.bucketCount) - 1) / Int64(Self.bucketCount)
   }

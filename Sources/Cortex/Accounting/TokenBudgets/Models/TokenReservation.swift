@@ -5,8 +5,10 @@ import LLMProtocols
 /// charged. *Settling* charges the real usage in the store (Redis or memory), and returns an
 /// updated copy.
 struct TokenReservation: Sendable, Hashable {
-  let id = RandomID()
+  private(set) var id = RandomID()
   let user: SHA256Hash
+  /// Whose other keys in Redis the budget shares a slot with.
+  let account: SHA256Hash
   let limit: TokenLimit
   /// The estimated usage; at least 1.
   let tokens: Int
@@ -28,10 +30,18 @@ struct TokenReservation: Sendable, Hashable {
   /// Whether the store has confirmed the hold. If so, settling is idempotent.
   var isHeld: Bool { expiresAt > 0 }
 
-  init(_ user: String, limit: TokenLimit, estimate: Int?) {
+  init(_ user: String, account: String? = nil, limit: TokenLimit, estimate: Int?) {
     self.user = SHA256Hash(of: user)
+    self.account = account.map(SHA256Hash.init(of:)) ?? self.user
     self.limit = limit
     tokens = max(1, Tokens.clamped(estimate ?? 1))
+  }
+
+  /// Returns a copy with a new ID, for another attempt to place the hold.
+  func renewed() -> TokenReservation {
+    var next = self
+    next.id = RandomID()
+    return next
   }
 
   /// Returns a copy that is held for `duration` from now, or no longer held if that is `nil`.

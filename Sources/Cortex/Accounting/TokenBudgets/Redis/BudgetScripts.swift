@@ -10,7 +10,8 @@ import Redis
 ///
 /// ARGV 1 to 4 are the interval and bucket length in ms, the limit, and the reservation ID. Both
 /// scripts return: decision, used, held, ms until one token fits (or -1), ms until reset, ms until
-/// the request fits (or -1), charged, expiry of the hold, and generation of the holds.
+/// the request fits (or -1), charged, expiry of the hold, and generation of the holds. These are
+/// packed into one string of big-endian doubles, which is cheaper to read than an array.
 struct BudgetScripts: Sendable {
   /// ARGV 5 to 7: tokens, hold duration in ms, and the maximum number of holds. The decision is 1
   /// (admitted), 0 (exhausted), -1 (too large) or -2 (too many in flight).
@@ -160,7 +161,9 @@ struct BudgetScripts: Sendable {
       local oneTokenWait = waitFor(1)
       local wait = oneTokenWait
       if tokens ~= 1 then wait = waitFor(tokens) end
-      return {decision, used, held, oneTokenWait, reset, wait, charged, expiresAt, generation or 0}
+      return struct.pack(
+        '>ddddddddd', decision, used, held, oneTokenWait, reset, wait, charged, expiresAt,
+        generation or 0)
     end
 
     """

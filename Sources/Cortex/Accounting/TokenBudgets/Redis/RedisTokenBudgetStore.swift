@@ -1,6 +1,8 @@
 import Core
 import LLMProtocols
+import NIOCore
 import Redis
+import Synchronization
 
 /// Keeps each user's LLM token budget on a Redis server (version 6 or later) that all replicas
 /// share.
@@ -17,9 +19,19 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     var maximumHolds = 10_000
   }
 
+  private struct Budget: Hashable {
+    let user: SHA256Hash
+    let account: SHA256Hash
+    let limit: TokenLimit
+
+    func hash(into hasher: inout Hasher) { hasher.combine(user) }
+  }
+
   private let clients: PerEventLoop<RedisClient>
   private let configuration: Configuration
   private let scripts: BudgetScripts
+  /// The keys of the budgets that were used in the current minute.
+  private let recent = Mutex<(minute: Int, keys: [Budget: BudgetKeys])>((0, [:]))
 
   /// - Parameter clients: Clients of the same server. The caller runs them.
   init(
@@ -32,12 +44,12 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
   }
 
   func admit(
-    _ user: String, limit: TokenLimit, estimate: Int?, holdFor: Duration
+    _ reservation: TokenReservation, holdFor: Duration
   ) async throws(BudgetError) -> TokenAdmission {
-    let reservation = TokenReservation(user, limit: limit, estimate: estimate).held(for: holdFor)
+    let reservation = reservation.held(for: holdFor)
     do throws(BudgetError) {
       let reply = try await run(
-        scripts.admit, reservation,
+        scripts.admit, reservation, keys: keys(of: reservation).all,
         [
           .integer(Int64(reservation.tokens)), .integer(holdFor.clampedMilliseconds),
           .integer(Int64(configuration.maximumHolds)),
@@ -58,17 +70,17 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
       .integer(reservation.expiresAt), .integer(keepFor?.clampedMilliseconds ?? -1),
       .integer(reservation.generation), .integer(reservation.tombstoneMilliseconds),
     ]
+    let keys = keys(of: reservation)
     var ledgerKeys: [String] = []
     if let entry = reservation.ledgerEntry, used > 0 {
-      let prefix = configuration.keyPrefix
+      let prefix = keys.ledgerPrefix
       arguments += RedisSpendLedger.arguments(for: entry)
       ledgerKeys =
-        ["\(prefix)receipt:\(reservation.id.text)"]
-        + RedisSpendLedger.keys(for: entry, prefix: prefix)
+        [prefix + "receipt:" + reservation.id.text] + entry.periods.map { prefix + $0.name }
     }
     let reply: BudgetReply
     do throws(BudgetError) {
-      reply = try await run(scripts.settle, reservation, arguments, ledgerKeys: ledgerKeys)
+      reply = try await run(scripts.settle, reservation, keys: keys.all + ledgerKeys, arguments)
     } catch {
       var error = error
       if error.mayHaveRun { error.reservation.mayBeSettled = true }
@@ -76,18 +88,43 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     }
     // The receipt is needed only if another attempt may still arrive. Otherwise it wastes memory.
     if let receipt = ledgerKeys.first, !reservation.mayBeSettled {
-      _ = try? await clients[clients.currentIndex].send(
+      clients[clients.currentIndex].post(
         RESPCommand("DEL", .string(receipt)), timeout: configuration.timeout)
     }
+    if let entry = reservation.ledgerEntry, used > 0 { await listAccount(of: entry, keys) }
     return reply.settlement(of: reservation, keepFor: keepFor)
   }
 
+  private func keys(of reservation: TokenReservation) -> BudgetKeys {
+    let budget = Budget(
+      user: reservation.user, account: reservation.account, limit: reservation.limit)
+    let minute = SystemTime().unixSeconds / 60
+    return recent.withLock { recent in
+      if recent.minute != minute { recent = (minute, [:]) }
+      if let keys = recent.keys[budget] { return keys }
+      let keys = BudgetKeys(
+        prefix: configuration.keyPrefix, user: budget.user, account: budget.account,
+        limit: budget.limit)
+      recent.keys[budget] = keys
+      return keys
+    }
+  }
+
+  /// Adds a charged account to the ledger's lists, which are in another slot than its totals. It
+  /// does so once a minute, in case Redis has lost them. After a failure, the next charge tries again.
+  private func listAccount(of entry: LedgerEntry, _ keys: BudgetKeys) async {
+    guard keys.listedDay.withLock({ $0 != entry.periods[0] }) else { return }
+    let ledger = RedisSpendLedger(
+      client: clients[clients.currentIndex], keyPrefix: configuration.keyPrefix)
+    guard (try? await ledger.list(entry, timeout: configuration.timeout)) != nil else { return }
+    keys.listedDay.withLock { $0 = entry.periods[0] }
+  }
+
   private func run(
-    _ script: RedisScript, _ reservation: TokenReservation, _ arguments: [RESPArgument],
-    ledgerKeys: [String] = []
+    _ script: RedisScript, _ reservation: TokenReservation, keys: [String],
+    _ arguments: [RESPArgument]
   ) async throws(BudgetError) -> BudgetReply {
     let limit = reservation.limit
-    let keys = BudgetKeys(prefix: configuration.keyPrefix, user: reservation.user, limit: limit)
     let common: [RESPArgument] = [
       .integer(limit.windowMilliseconds), .integer(limit.bucketMilliseconds),
       .integer(Int64(limit.tokens)),
@@ -96,7 +133,7 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     let value: RESPValue
     do throws(RedisError) {
       value = try await clients[clients.currentIndex].evaluate(
-        script, keys: keys.all + ledgerKeys, arguments: common + arguments,
+        script, keys: keys, arguments: common + arguments,
         timeout: configuration.timeout)
     } catch {
       throw BudgetError(error, script, reservation)
@@ -110,32 +147,19 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
   }
 }
 
-/// The Redis keys of one user's budget. They share a hash tag, so a cluster keeps them on one node.
-struct BudgetKeys: Sendable {
-  /// The scripts' KEYS:
-  /// - `used`: A hash of tokens by bucket number, with their sum `used` and the `first` and `last`
-  ///   bucket numbers.
-  /// - `holds`: A hash of `"tokens charged"` by reservation ID, with their outstanding total `held`
-  ///   and a random `generation` that changes if the hash is lost.
-  /// - `ends`: A sorted set of reservation IDs by expiry, in Unix milliseconds.
-  let all: [String]
-
-  init(prefix: String, user: SHA256Hash, limit: TokenLimit) {
-    // The interval is in the key, because bucket numbers depend on it.
-    let start =
-      "\(prefix)tokens:{\(user.text)}:\(limit.windowMilliseconds)/\(TokenLimit.bucketCount):"
-    all = [start + "used", start + "holds", start + "ends"]
-  }
-}
-
 /// The reply of `BudgetScripts`, which documents the nine numbers.
 private struct BudgetReply: Sendable {
   private let numbers: [Int64]
 
   init?(_ reply: RESPValue) {
-    let numbers = (reply.array ?? []).compactMap(\.integer)
-    guard numbers.count == 9 else { return nil }
-    self.numbers = numbers
+    guard let bytes = reply.bytes, bytes.readableBytes == 9 * 8 else { return nil }
+    numbers = bytes.withUnsafeReadableBytes { bytes in
+      (0..<9).map { index in
+        let bits = bytes.loadUnaligned(fromByteOffset: 8 * index, as: UInt64.self).bigEndian
+        return Int64(exactly: Double(bitPattern: bits)) ?? .min
+      }
+    }
+    guard !numbers.contains(.min) else { return nil }
   }
 
   func admission(of reservation: TokenReservation) -> TokenAdmission {

@@ -19,8 +19,13 @@ struct RedlockNode: Sendable {
   }
 
   let server: RedisNode
+  private let acquireScript: RedisScript
 
-  init(client: RedisClient) { server = RedisNode(client: client) }
+  init(client: RedisClient) {
+    server = RedisNode(client: client)
+    acquireScript =
+      client.requirement == .primary ? RedlockScripts.acquire : RedlockScripts.acquireUnlessPromoted
+  }
 
   var address: String { server.address }
 
@@ -34,7 +39,7 @@ struct RedlockNode: Sendable {
       ]
     }
     let reply = try await server.run(
-      RedlockScripts.acquire, [keys.lock, keys.fencingCounter] + keys.waitQueue.all, arguments,
+      acquireScript, [keys.lock, keys.fencingCounter] + keys.waitQueue.all, arguments,
       timeout)
     guard let fields = reply.array, fields.count >= 4 else { return vote(reply) }
     let position =

@@ -28,31 +28,47 @@ enum RedlockScripts {
   ///   its Pod as ``Holder/text``.
   /// - Returns: {1, counter} if granted, {0, value, TTL, ahead, arrival} if taken, or {2, first
   ///   waiter, ahead, arrival} if free but another waiter is ahead.
-  static let acquire = RedisScript(
-    name: "acquire",
-    source: "local arrivals, renewals, waitingPods = KEYS[3], KEYS[4], KEYS[5]\n"
-      + RedisWaitQueueScripts.prelude + """
-        local ahead, arrival = 0, 0
-        if ARGV[4] then
-          local now = microseconds()
-          prune(now)
-          ahead, arrival = join(ARGV[4], ARGV[5], ARGV[6], now)
-        else
-          ahead = countWaiters()
-        end
-        local current = redis.call('GET', KEYS[1])
-        if current then
-          return {0, current, redis.call('PTTL', KEYS[1]), ahead, arrival}
-        end
-        if ahead > 0 then
-          return {2, listWaiters()[1] or '', ahead, arrival}
-        end
-        local counter = redis.call('INCR', KEYS[2])
-        redis.call('PEXPIRE', KEYS[2], ARGV[3])
-        redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-        if ARGV[4] then leave(ARGV[4]) end
-        return {1, counter}
-        """)
+  static let acquire = acquiring(beforeGrant: "")
+
+  /// Like ``acquire``, but a promoted replica grants nothing. The client checks this when it
+  /// connects, but a proxy can keep a connection open through a failover. The error makes the client
+  /// connect again.
+  static let acquireUnlessPromoted = acquiring(
+    beforeGrant: """
+      local replication = redis.pcall('INFO', 'replication')
+      if type(replication) == 'string' and string.find(replication, 'replid2:0*[1-9a-f]') then
+        return redis.error_reply('READONLY the server was promoted from a replica')
+      end
+      """)
+
+  private static func acquiring(beforeGrant: String) -> RedisScript {
+    RedisScript(
+      name: "acquire",
+      source: "local arrivals, renewals, waitingPods = KEYS[3], KEYS[4], KEYS[5]\n"
+        + RedisWaitQueueScripts.prelude + """
+          local ahead, arrival = 0, 0
+          if ARGV[4] then
+            local now = microseconds()
+            prune(now)
+            ahead, arrival = join(ARGV[4], ARGV[5], ARGV[6], now)
+          else
+            ahead = countWaiters()
+          end
+          local current = redis.call('GET', KEYS[1])
+          if current then
+            return {0, current, redis.call('PTTL', KEYS[1]), ahead, arrival}
+          end
+          if ahead > 0 then
+            return {2, listWaiters()[1] or '', ahead, arrival}
+          end
+          \(beforeGrant)
+          local counter = redis.call('INCR', KEYS[2])
+          redis.call('PEXPIRE', KEYS[2], ARGV[3])
+          redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
+          if ARGV[4] then leave(ARGV[4]) end
+          return {1, counter}
+          """)
+  }
 
   /// KEYS: lock, wait queue. ARGV: waiter ID, prefix of the wakeup lists.
   static let leaveWaitQueue = RedisScript(

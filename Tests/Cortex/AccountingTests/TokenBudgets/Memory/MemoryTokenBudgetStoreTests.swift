@@ -68,8 +68,9 @@ import Testing
       now += 7
       var reservation = TokenReservation("ann", limit: limit, estimate: 5)
       guard
-        case .admitted(let expiresAt) = window.admit(
-          reservation, holdFor: 1000, maximumHolds: 10, now: now)
+        let expiresAt = window.admit(
+          reservation, holdFor: .seconds(1), maximumHolds: 10, now: now
+        ).reservation?.expiresAt
       else { return #expect(Bool(false), "refused") }
       reservation.expiresAt = expiresAt
       _ = window.settle(reservation, used: 3, keepFor: nil, now: now)

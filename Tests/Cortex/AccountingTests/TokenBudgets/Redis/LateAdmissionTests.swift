@@ -17,9 +17,9 @@ import Testing
     let successes = Observed(0)
 
     func admit(
-      _ user: String, limit: TokenLimit, estimate: Int?, holdFor: Duration
+      _ reservation: TokenReservation, holdFor: Duration
     ) async throws(BudgetError) -> TokenAdmission {
-      try await store.admit(user, limit: limit, estimate: estimate, holdFor: holdFor)
+      try await store.admit(reservation, holdFor: holdFor)
     }
 
     func settle(

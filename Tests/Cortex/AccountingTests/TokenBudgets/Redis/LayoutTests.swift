@@ -84,7 +84,8 @@ import Testing
       #expect(try await fixture.settle(unanswered, 20).status.used == 120)
       try await fixture.advance(by: .seconds(601))
     }
-    #expect(try await redis.keys("receipt:receipt:") == ["receipt:receipt:\(unanswered.id.text)"])
+    let prefix = "receipt:{\(unanswered.account.text)}:receipt:"
+    #expect(try await redis.keys(prefix) == [prefix + unanswered.id.text])
   }
 
   @Test(arguments: 0..<3)

@@ -79,3 +79,11 @@ struct StoreFixture: Sendable {
 extension TokenAdmission {
   var refusal: TokenRefusal? { if case .refused(let refusal) = self { refusal } else { nil } }
 }
+
+extension TokenBudgetStore {
+  func admit(
+    _ user: String, limit: TokenLimit, estimate: Int?, holdFor: Duration
+  ) async throws(BudgetError) -> TokenAdmission {
+    try await admit(TokenReservation(user, limit: limit, estimate: estimate), holdFor: holdFor)
+  }
+}

@@ -16,7 +16,9 @@ extension RedlockStore {
 extension RedisClient {
   /// Preloads the scripts, so that their first use needs no second round trip.
   func loadScripts() async throws {
-    for script in [RedlockScripts.acquire, RedlockScripts.release, RedlockScripts.raiseCounter] {
+    for script in [
+      RedlockScripts.acquireUnlessPromoted, RedlockScripts.release, RedlockScripts.raiseCounter,
+    ] {
       try await command("SCRIPT", "LOAD", script.source)
     }
   }
