@@ -21,7 +21,7 @@ struct KnownBudgets {
   ///
   /// - Parameter isComplete: Whether no charge of this replica waits to be sent.
   mutating func record(_ status: BudgetStatus, of user: SHA256Hash, isComplete: Bool, now: Int64) {
-    if isComplete, !windows.isEmpty { windows[user] = nil }
+    if isComplete { windows[user] = nil }
     if let used = windows[user]?.used { windows[user]?.charge(status.used - used, now: now) }
     if totals.count >= Self.maximumUsers { earlierTotals = exchange(&totals, with: [:]) }
     totals[user] = Total(used: status.used, reportedAt: now)
@@ -54,7 +54,7 @@ struct KnownBudgets {
   ///
   /// - Parameter isShared: Whether Redis has confirmed the charge.
   mutating func settle(_ reservation: TokenReservation, used: Int, isShared: Bool, now: Int64) {
-    if isShared, windows.isEmpty || windows[reservation.user] == nil { return }
+    if isShared, windows[reservation.user] == nil { return }
     var reservation = reservation
     reservation.expiresAt = 0
     withWindow(for: reservation) {

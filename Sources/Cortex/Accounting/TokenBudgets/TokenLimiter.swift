@@ -93,7 +93,7 @@ final class TokenLimiter: Sendable {
         if error.mayHaveRun { settlements.settle(error.reservation, used: 0) }
       }
       guard (try? await Task.sleep(for: Self.retryDelay)) != nil else { throw CancellationError() }
-      request = request.renewed()
+      request = request.withNewID()
     }
   }
 

@@ -95,7 +95,7 @@ struct ClientSession {
     key = change.key
     if let name = change.name { self.name = ByteBuffer(copying: name) }
     guard var entries = hello.entries else { return hello }
-    let isCluster = hello["mode"]?.string == "cluster"
+    let isCluster = ServerInfo(hello: hello).isCluster
     for index in entries.indices {
       switch entries[index].key.string {
       case "id": entries[index].value = .integer(Int64(id))

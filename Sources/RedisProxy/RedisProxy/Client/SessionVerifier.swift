@@ -7,7 +7,7 @@ struct SessionVerifier {
   /// The client's settings before the change.
   let current: UpstreamKey
 
-  /// Returns the answer if an open connection has these settings, which proves all but a password.
+  /// Returns the server's info if an open connection has these settings. A password is always checked.
   ///
   /// It creates no pool, because that would keep reconnecting with rejected settings.
   func knownInfo(for change: ClientSession.Change) -> ServerInfo? {

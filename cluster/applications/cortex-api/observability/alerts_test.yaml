@@ -94,7 +94,7 @@ tests:
           - labels: ALERTS{alertname="CortexProviderAway",alertstate="firing",namespace="shop",provider="openai",severity="warning"}
             value: 1
 
-  - name: Redis is away while there are no requests
+  - name: Redis is unavailable while there are no requests
     interval: 1m
     input_series:
       - series: cortex_budgets_shared{namespace="shop",pod="cortex-1"}
@@ -106,7 +106,7 @@ tests:
           - labels: ALERTS{alertname="CortexBudgetsNotShared",alertstate="firing",namespace="shop",severity="warning"}
             value: 1
 
-  - name: Redis is away
+  - name: Redis is unavailable
     interval: 1m
     input_series:
       - series: cortex_unshared_requests_total{namespace="shop",pod="cortex-1"}

@@ -7,7 +7,7 @@ import LLMProtocols
 struct TokenReservation: Sendable, Hashable {
   private(set) var id = RandomID()
   let user: SHA256Hash
-  /// Whose other keys in Redis the budget shares a slot with.
+  /// The owner of the budget. It is the hash tag of the budget's keys in Redis.
   let account: SHA256Hash
   let limit: TokenLimit
   /// The estimated usage; at least 1.
@@ -38,7 +38,7 @@ struct TokenReservation: Sendable, Hashable {
   }
 
   /// Returns a copy with a new ID, for another attempt to place the hold.
-  func renewed() -> TokenReservation {
+  func withNewID() -> TokenReservation {
     var next = self
     next.id = RandomID()
     return next
