@@ -26,7 +26,8 @@ struct RedisHealth {
     let advice = Self.advice(for: cause)
     refusedSince = advice == nil ? nil : refusedSince ?? now
     if hasWorked, now - (refusedSince ?? now) < Self.refusalTolerance { return }
-    let fallback = "check --redis-address, which needs rediss:// if the server requires TLS"
+    var fallback = "check --redis-address, which needs rediss:// if the server requires TLS"
+    if case .server = cause.kind { fallback = "the server must accept writes" }
     health = .unhealthy("\(cause); \(advice ?? fallback)")
   }
 

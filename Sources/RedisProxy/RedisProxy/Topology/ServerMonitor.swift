@@ -230,7 +230,8 @@ final class ServerMonitor {
   private func followAddress() {
     let connections = worker.sharedConnections(.primary)
     for upstream in connections where upstream.isRetiring && !upstream.hasClients() {
-      upstream.abort()
+      // A server that still responds must get the writes of clients that did not wait for a reply.
+      if upstream.recordMissedCheck() { upstream.abort() }
     }
     for upstream in connections where upstream.isSharable {
       let isDemoted = upstream.serverInfo.status?.role == .replica && worker.cluster == nil
