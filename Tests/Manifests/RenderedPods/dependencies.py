@@ -13,6 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 for folder in ("scripts", "Tests/Support/python", "Tests/ChromiumServer/Clients"):
     sys.path.append(str(ROOT / folder))
 
+import redis  # noqa: E402
 from control_plane import ADMISSION, ControlPlane, self_signed_certificate  # noqa: E402
 from local_process import Process  # noqa: E402
 from manifest_checks import documents  # noqa: E402
@@ -88,6 +89,9 @@ class PodDependencies:
         if sources and "min-replicas-to-write" in arguments[0].read_text():
             # Without a replica, this primary refuses writes.
             self.run("redis-server", "--port", 0, "--unixsocket", "replica.sock", "--replicaof", address, port)
+            with redis.Redis(address, port) as client:
+                client.config_set("repl-diskless-sync-delay", 0)
+                server.wait_until(lambda: client.info().get("min_slaves_good_slaves"), "the replica has synchronized")
         return address
 
     def s3(self, spec, port):

@@ -89,7 +89,7 @@ import Testing
       for number in 1...3 { writer.append("event \(number)") }
       writer.finish()
       try await replicas[0].waitUntilStored()
-      let key = try #require(try await client.streamKeys().first { !$0.hasSuffix(":about") })
+      let key = try #require(try await client.streamKeys().first { $0.hasSuffix("}") })
       let entries = try #require(try await client.command("XRANGE", .string(key), "-", "+").array)
       let sealed = try entries.map { try #require($0.array?.last?.array?.last?.bytes) }
       try await client.command("DEL", .string(key))

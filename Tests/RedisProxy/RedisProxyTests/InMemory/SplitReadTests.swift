@@ -53,6 +53,7 @@ import Testing
     let silent = try proxy.shared
     #expect(silent.received == ["SET a 1"])
     try silent.reply("+OK\r\n")
+    proxy.run()
     let primary = try proxy.shared
     #expect(primary.received == ["GET a"])
     try primary.reply("$1\r\n1\r\n")
