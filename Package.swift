@@ -27,6 +27,7 @@ let shared: [Target] = [
       "CLinux", "HTTPServer", "JSON", "Prometheus", .arguments, .lifecycle, .logging, .metrics,
       .nioHTTP1, .unixSignals,
     ]),
+  library("Shared/StatusPage", ["ServiceKit", .crypto]),
   library("Shared/TLS", ["ServiceKit", .certificateReloading, .nioSSL]),
   library("Shared/OTLP", ["HTTPClient", "ServiceKit", .tracing]),
   library("Shared/HTTPServer", ["Core", .lifecycle, .logging, .nioHTTP1]),
@@ -67,7 +68,7 @@ let hooks: [Target] = [
   library("Hooks/StoreAPI", ["Coordination", "HTTPClient", "HTTPServer", "TLS", .cryptoExtras]),
   library("Hooks/StoreAccess", ["Coordination"]),
   library("Hooks/HookSidecar", ["CLinux", "StoreAccess", "StoreAPI"]),
-  library("Hooks/HookStatus", ["StoreAccess"]),
+  library("Hooks/HookStatus", ["StatusPage", "StoreAccess"]),
   library(
     "Hooks/HookWebhook",
     ["HookStatus", "ImageRegistry", "OTLP", "PodInjection", "StoreAPI", .x509]),
@@ -102,7 +103,7 @@ let cortex: [Target] = [
   library("Cortex/Accounting", ["Providers", "Redis", .heap]),
   library("Cortex/Streaming", ["Accounting", "HTTPServer", "ResumableStreams"]),
   library("Cortex/AgentService", ["Streaming", "WebTools"]),
-  library("Cortex/Gateway", ["AgentService"]),
+  library("Cortex/Gateway", ["AgentService", "StatusPage"]),
   executable("Cortex/cortex-api", ["Gateway"]),
 
   tests("Cortex/LLMProtocols", fixtures: true),

@@ -1,5 +1,6 @@
 package import Agent
 import ChromeDevTools
+import Core
 package import JSON
 import NIOHTTP1
 
@@ -134,9 +135,11 @@ package struct OpenURLTool: AgentTool {
       return try await convert(response, fragment: fragment)
     }
     guard response.isTruncated else {
-      return try await limiter.extractions.run { try await convert(response, fragment: fragment) }
+      return try await limiter.extractions.withPermit {
+        try await convert(response, fragment: fragment)
+      }
     }
-    return try await limiter.downloads.run {
+    return try await limiter.downloads.withPermit {
       let whole: WebResponse
       do throws(WebError) {
         whole = try await fetch(response.address, limit: documentLimit ?? Self.maximumPageBytes)
@@ -146,7 +149,9 @@ package struct OpenURLTool: AgentTool {
       if whole.isTruncated, let limit = documentLimit {
         throw ToolError("\(whole.address) cannot be read: it has more than \(limit >> 20) MB.")
       }
-      return try await limiter.extractions.run { try await convert(whole, fragment: fragment) }
+      return try await limiter.extractions.withPermit {
+        try await convert(whole, fragment: fragment)
+      }
     }
   }
 

@@ -244,7 +244,7 @@ final class ClientConnection: ChannelInboundHandler {
         "got a body of unknown length, whose truncation could not be detected")
     }
     keepsAlive = head.isKeepAlive && isRequestSent && hasFraming
-    expectMoreOfTheResponse()
+    if !configuration.responseBeginsWithBody || !isRequestSent { expectMoreOfTheResponse() }
     exchange.receive(head)
   }
 

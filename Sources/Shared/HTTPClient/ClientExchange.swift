@@ -33,10 +33,14 @@ final class ClientExchange: Sendable {
     var reader: UnsafeContinuation<Void, Never>?
     /// Takes the body in place of the suspended reader, until it returns `false`.
     var consumer: Consumer?
+    var onFinish: (@Sendable () -> Void)?
 
     var isFinished: Bool { isEnded || failure != nil }
 
-    mutating func takeWaiters() -> Waiters { Waiters(reader: reader.take(), writer: writer.take()) }
+    mutating func takeWaiters() -> Waiters {
+      Waiters(
+        reader: reader.take(), writer: writer.take(), onFinish: isFinished ? onFinish.take() : nil)
+    }
 
     mutating func dropRequest() {
       outgoing.removeAll(keepingCapacity: true)
@@ -69,8 +73,10 @@ final class ClientExchange: Sendable {
   private struct Waiters {
     let reader: UnsafeContinuation<Void, Never>?
     let writer: UnsafeContinuation<Void, Never>?
+    let onFinish: (@Sendable () -> Void)?
 
     func resume() {
+      onFinish?()
       reader?.resume()
       writer?.resume()
     }
@@ -101,6 +107,7 @@ final class ClientExchange: Sendable {
     var request = request
     request.headers = HTTPHeaders()
     var state = State()
+    state.onFinish = request.onFinish
     switch request.body {
     case .none: break
     case .bytes(let buffers):
@@ -282,6 +289,13 @@ final class ClientExchange: Sendable {
       state.withLock { $0.consumer = consumer }
       await wait(as: .reader) { $0.consumer == nil || $0.isFinished || !$0.responseChunks.isEmpty }
       return state.withLock { $0.consumer.take() != nil }
+    }
+  }
+
+  func unread(_ bytes: ByteBuffer) {
+    state.withLock { state in
+      state.responseChunks.prepend(bytes)
+      state.bufferedBytes += bytes.readableBytes
     }
   }
 

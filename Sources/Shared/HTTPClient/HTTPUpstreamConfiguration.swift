@@ -28,6 +28,9 @@ package struct HTTPUpstreamConfiguration: Sendable {
   package var connectTimeout = Duration.seconds(3)
   /// The time from the end of the request to the response head.
   package var responseTimeout = Duration.seconds(15)
+  /// Whether ``responseTimeout`` runs until the first byte of the body, for servers that send the
+  /// head before they begin to work.
+  package var responseBeginsWithBody = false
   /// How long the server may make no progress on a request or response body.
   package var bodyIdleTimeout = Duration.seconds(15)
   /// How long an idle connection is kept. It should be below the idle timeout of servers and load

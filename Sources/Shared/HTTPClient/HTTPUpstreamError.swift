@@ -31,7 +31,7 @@ package struct HTTPUpstreamError: Error, Sendable, CustomStringConvertible {
   package let mayHaveBeenProcessed: Bool
   package let cause: (any Error)?
 
-  init(
+  package init(
     _ kind: Kind, _ origin: HTTPOrigin, _ message: String, mayHaveBeenProcessed: Bool,
     cause: (any Error)? = nil
   ) {

@@ -35,6 +35,24 @@ package final class HTTPUpstreamResponse: Sendable {
     try await exchange.read(while: consume)
   }
 
+  /// Returns the start of the body, and leaves it to be read again.
+  ///
+  /// - Parameters:
+  ///   - limit: Reading stops with the chunk that reaches this many bytes.
+  ///   - wantsMore: Gets each chunk, and returns `false` to stop earlier.
+  /// - Throws: As ``next()`` does.
+  package func peek(
+    upTo limit: Int, while wantsMore: (ByteBuffer) -> Bool = { _ in true }
+  ) async throws(HTTPUpstreamError) -> ByteBuffer {
+    var start = ByteBuffer()
+    defer { if start.readableBytes > 0 { exchange.unread(start) } }
+    while start.readableBytes < limit, let part = try await next() {
+      start.writeImmutableBuffer(part)
+      guard wantsMore(part) else { break }
+    }
+    return start
+  }
+
   /// Returns the rest of the body.
   ///
   /// - Throws: An error of kind `malformed` if it exceeds `limit` bytes.

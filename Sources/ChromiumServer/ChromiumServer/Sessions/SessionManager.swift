@@ -22,7 +22,7 @@ final class SessionManager: Service, CustomStringConvertible {
   }
 
   let limits: Observed<SessionLimits>
-  let limiter: SessionLimiter
+  let limiter: AsyncSemaphore
   private let pool: BrowserPool
   private let isolation: Isolation
   private let maximumCommandBytes: Int
@@ -43,7 +43,7 @@ final class SessionManager: Service, CustomStringConvertible {
     self.metrics = metrics
     self.logger = logger
     let current = limits.current
-    limiter = SessionLimiter(concurrency: current.concurrency, queue: current.queue) {
+    limiter = AsyncSemaphore(concurrency: current.concurrency, queue: current.queue) {
       metrics.queue.record($0)
     }
     // Bounded by the limiter.
@@ -128,7 +128,11 @@ final class SessionManager: Service, CustomStringConvertible {
   private func begin(
     id: String, owner: SessionOwner, queuedAt start: ContinuousClock.Instant
   ) async throws(SessionError) -> Session {
-    try await limiter.acquire(until: start + limits.current.queueTimeout)
+    do {
+      try await limiter.acquire(until: start + limits.current.queueTimeout)
+    } catch {
+      throw SessionError(error)
+    }
     metrics.wait.record(duration: .now - start)
     do throws(SessionError) {
       let allocation = try await allocate()

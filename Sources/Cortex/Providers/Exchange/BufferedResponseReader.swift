@@ -9,13 +9,15 @@ package import NIOCore
 package final class BufferedResponseReader: Sendable {
   /// Larger responses fail with status 502.
   package static let maximumBytes = 64 << 20
-  /// Larger responses wait for a permit, as with a semaphore.
+  /// Larger responses wait for a permit.
   private static let smallResponseBytes = 1 << 20
 
-  private let freePermits: Observed<Int>
+  private let permits: AsyncSemaphore
 
   /// - Parameter totalBytes: The memory for all large responses together.
-  package init(totalBytes: Int) { freePermits = Observed(max(1, totalBytes / Self.maximumBytes)) }
+  package init(totalBytes: Int) {
+    permits = AsyncSemaphore(concurrency: max(1, totalBytes / Self.maximumBytes))
+  }
 
   /// Reads the whole body and calls `process`. The permit is held until `process` returns.
   package func read<Result>(
@@ -23,7 +25,7 @@ package final class BufferedResponseReader: Sendable {
   ) async throws -> Result {
     var body = ByteBuffer()
     var hasPermit = false
-    defer { if hasPermit { freePermits.update { $0 += 1 } } }
+    defer { if hasPermit { permits.release() } }
     while var chunk = try await response.next() {
       let length = body.readableBytes + chunk.readableBytes
       guard length <= Self.maximumBytes else {
@@ -31,20 +33,11 @@ package final class BufferedResponseReader: Sendable {
         throw APIError.badGateway("The provider's response is too large.")
       }
       if length > Self.smallResponseBytes, !hasPermit {
-        try await acquirePermit()
+        try await permits.acquire()
         hasPermit = true
       }
       if body.readableBytes == 0 { body = chunk } else { body.writeBuffer(&chunk) }
     }
     return try await process(body)
-  }
-
-  private func acquirePermit() async throws {
-    let tryAcquire: @Sendable (inout Int) -> Bool = { free in
-      guard free > 0 else { return false }
-      free -= 1
-      return true
-    }
-    while !freePermits.update(tryAcquire) { _ = try await freePermits.first { $0 > 0 ? $0 : nil } }
   }
 }

@@ -1,5 +1,5 @@
 import Coordination
-import Core
+package import Core
 package import JSON
 package import PodContract
 

@@ -1,4 +1,5 @@
 import Coordination
+package import Core
 package import JSON
 package import PodContract
 

@@ -1,4 +1,5 @@
 import Coordination
+import StatusPage
 
 /// The notice at the top of the status page when the store is degraded or unavailable.
 struct Banner {

@@ -1,3 +1,5 @@
+import StatusPage
+
 /// The status page's main table. Each lock or semaphore is a group of rows, with one row for each
 /// previous holder, current holder and waiting Pod.
 struct KeyTable {

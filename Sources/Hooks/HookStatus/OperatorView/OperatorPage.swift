@@ -1,6 +1,5 @@
 import Coordination
-import Crypto
-import FoundationEssentials
+import StatusPage
 
 /// The webhook's HTML status page, which shows the locks or semaphores in the store and the Pods
 /// that hold or wait for them.
@@ -145,69 +144,32 @@ struct OperatorPage: Sendable {
 
   // MARK: - Document
 
-  /// Renders the page. It works without JavaScript, which only adds live updates.
   func html() -> [UInt8] {
-    var html = HTMLWriter(reserving: 32_768)
-    html.markup("<!doctype html>")
-    html.element("html", ["lang": "en"]) { html in
-      html.element("head") { head(&$0) }
-      html.element("body") { html in
-        html.element("header") { header(&$0) }
-        html.element("main") { html in
-          html.element("div", ["role": "status"]) { Banner(for: self)?.write(to: &$0) }
-          html.element("div") { html in
-            if let contents { keysSection(contents, &html) }
-          }
-          html.element("div", ["class": "panels"]) { html in
-            eventsSection(&html)
-            serversSection(&html)
-          }
-        }
-        html.element("footer") { footer(&$0) }
-        html.element("script") { $0.markup(PageScript.text) }
-      }
-    }
-    return html.bytes
-  }
-
-  private func head(_ html: inout HTMLWriter) {
-    html.markup(
-      """
-      <meta charset="utf-8"><meta name="viewport" content="width=device-width">\
-      <meta name="color-scheme" content="light dark"><link rel="icon" href="data:,">
-      """)
     let waiting = contents.map(\.waiting) ?? 0
-    html.element("title", (waiting > 0 ? "(\(HumanFormat.count(waiting))) " : "") + component)
-    html.element("style") { $0.markup(PageStyle.text) }
+    let title = (waiting > 0 ? "(\(HumanFormat.count(waiting))) " : "") + component
+    return PageLayout.document(title: title) { html in
+      html.element("header") { header(&$0) }
+      html.element("main") { html in
+        html.element("div", ["role": "status"]) { Banner(for: self)?.write(to: &$0) }
+        html.element("div") { html in
+          if let contents { keysSection(contents, &html) }
+        }
+        html.element("div", ["class": "panels"]) { html in
+          eventsSection(&html)
+          serversSection(&html)
+        }
+      }
+      html.element("footer") { footer(&$0) }
+    }
   }
 
   private func header(_ html: inout HTMLWriter) {
-    html.element("div") { html in
-      html.element("h1", component)
-      html.element("p", ["class": "quiet"]) { html in
-        html.text(replica.isEmpty ? "" : "\(replica) · ")
-        html.element("span", ["id": "as-of"]) { html in
-          html.text("as of ")
-          let readAt = now - (contents?.age ?? 0)
-          html.time(readAt, HumanFormat.timestamp(readAt))
-        }
-        html.markup("<span id=\"live\" hidden> · live</span>")
-      }
-    }
-    if let contents {
-      html.element("dl") { html in
-        total(subject == .locks ? "held" : "in use", contents.holders, &html)
-        total("waiting", contents.waiting, &html, isHighlighted: contents.waiting > 0)
-      }
-    }
-  }
-
-  private func total(
-    _ name: String, _ number: Int, _ html: inout HTMLWriter, isHighlighted: Bool = false
-  ) {
-    html.element("div", ["class": isHighlighted ? "highlight" : nil]) { html in
-      html.element("dt", name)
-      html.element("dd", HumanFormat.count(number))
+    PageLayout.heading(component, replica: replica, asOf: now - (contents?.age ?? 0), to: &html)
+    guard let contents else { return }
+    html.element("dl") { html in
+      html.total(subject == .locks ? "held" : "in use", HumanFormat.count(contents.holders))
+      html.total(
+        "waiting", HumanFormat.count(contents.waiting), isHighlighted: contents.waiting > 0)
     }
   }
 
@@ -333,19 +295,5 @@ struct OperatorPage: Sendable {
       text += ", the first \(HumanFormat.count(contents.keys.count)) shown"
     }
     return text + (contents.matching > 1 ? ". Those with waiting Pods come first." : ".")
-  }
-
-  // MARK: - Content Security Policy
-
-  /// Allows only the page's own inline script and style, identified by their hashes.
-  static let contentSecurityPolicy = """
-    default-src 'none'; script-src '\(hash(of: PageScript.text))'; \
-    style-src '\(hash(of: PageStyle.text))'; img-src data:; connect-src 'self'; \
-    form-action 'self'; base-uri 'none'; frame-ancestors 'none'
-    """
-
-  private static func hash(of text: StaticString) -> String {
-    let digest = text.withUTF8Buffer { SHA256.hash(data: Data($0)) }
-    return "sha256-" + Data(digest).base64EncodedString()
   }
 }

@@ -5,6 +5,7 @@ import NIOHTTP1
 import PodContract
 import ServiceKit
 import ServiceLifecycle
+import StatusPage
 
 /// Serves a read-only view of a store's locks or semaphores, as an HTML page and as JSON.
 struct OperatorView<Report: KeyReport>: OperatorViewService {
@@ -74,13 +75,8 @@ struct OperatorView<Report: KeyReport>: OperatorViewService {
     async let health = observer.health()
     var page = page(of: await observer.current(), query)
     page.health = await health
-    return MonitorResponse(
-      status: page.contents == nil ? .serviceUnavailable : .ok,
-      contentType: "text/html; charset=utf-8", body: page.html(),
-      headers: [
-        "Content-Security-Policy": OperatorPage.contentSecurityPolicy, "Cache-Control": "no-store",
-        "X-Content-Type-Options": "nosniff", "Referrer-Policy": "no-referrer",
-      ])
+    return PageLayout.response(
+      page.html(), status: page.contents == nil ? .serviceUnavailable : .ok)
   }
 
   /// The JSON of `status --output json`. Programs act on it, so stale data is an error.

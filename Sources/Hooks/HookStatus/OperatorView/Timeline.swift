@@ -1,3 +1,5 @@
+import StatusPage
+
 /// Draws the status page's charts as SVG, on one time axis that ends now.
 ///
 /// Times are Unix time in seconds. A chart's background is hatched, and is covered only where this

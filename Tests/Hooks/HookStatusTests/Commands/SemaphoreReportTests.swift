@@ -1,4 +1,5 @@
 import Coordination
+import Core
 import JSON
 import PodContract
 import Testing

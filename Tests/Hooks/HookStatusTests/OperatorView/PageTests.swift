@@ -1,6 +1,7 @@
 import Coordination
 import Crypto
 import Foundation
+import StatusPage
 import Testing
 
 @testable import HookStatus
@@ -153,9 +154,9 @@ import Testing
       let end = try #require(html.range(of: "</\(name)>", range: start..<html.endIndex)).lowerBound
       let digest = SHA256.hash(data: Data(html[start..<end].utf8))
       let hash = Data(digest).base64EncodedString()
-      #expect(OperatorPage.contentSecurityPolicy.contains("\(name)-src 'sha256-\(hash)'"))
+      #expect(PageLayout.contentSecurityPolicy.contains("\(name)-src 'sha256-\(hash)'"))
     }
-    #expect(!OperatorPage.contentSecurityPolicy.contains("unsafe"))
+    #expect(!PageLayout.contentSecurityPolicy.contains("unsafe"))
   }
 
   @Test(arguments: [

@@ -1,10 +1,10 @@
 import Core
 import ServiceKit
 
-/// Formats times and counts for the webhook's status page.
-enum HumanFormat {
+/// Formats times and counts for a status page.
+package enum HumanFormat {
   /// Formats a duration with at most two units, such as `2 h 5 min`.
-  static func time(_ seconds: Int) -> String {
+  package static func time(_ seconds: Int) -> String {
     let seconds = max(seconds, 0)
     switch seconds {
     case ..<60: return "\(seconds) s"
@@ -16,7 +16,7 @@ enum HumanFormat {
   }
 
   /// Formats an age with one unit, such as `2 h ago`.
-  static func ago(_ seconds: Int) -> String {
+  package static func ago(_ seconds: Int) -> String {
     switch seconds {
     case ..<2: "just now"
     case ..<60: "\(seconds) s ago"
@@ -27,7 +27,7 @@ enum HumanFormat {
   }
 
   /// Formats Unix time, such as `2026-11-21 09:00:00 UTC`.
-  static func timestamp(_ seconds: Int) -> String {
+  package static func timestamp(_ seconds: Int) -> String {
     let text = RFC3339Timestamp.text(seconds: seconds, milliseconds: 0)
     return "\(text.prefix(10)) \(text.dropFirst(11).prefix(8)) UTC"
   }
@@ -37,7 +37,7 @@ enum HumanFormat {
   }
 
   /// Formats a number with thousands separators.
-  static func count(_ number: Int) -> String {
+  package static func count(_ number: Int) -> String {
     var text = ""
     for (index, digit) in String(number).reversed().enumerated() {
       if index > 0, index % 3 == 0, digit != "-" { text.append(",") }
@@ -46,7 +46,7 @@ enum HumanFormat {
     return String(text.reversed())
   }
 
-  static func count(_ number: Int, _ one: String, _ many: String) -> String {
+  package static func count(_ number: Int, _ one: String, _ many: String) -> String {
     "\(count(number)) \(number == 1 ? one : many)"
   }
 }

@@ -1,4 +1,4 @@
-/// The responsive CSS of the webhook's status page, with light and dark themes.
+/// The responsive CSS of the status pages, with light and dark themes.
 enum PageStyle {
   static let text: StaticString = """
     :root {
@@ -108,6 +108,10 @@ enum PageStyle {
     section { flex: 3; min-width: 0; padding-bottom: .375rem; font-size: .8125rem; }
     section h2, section > p { padding: .5rem 1rem .25rem; }
     .servers td { padding-right: 1rem; white-space: nowrap; }
+    .figures section { flex: 1; overflow-x: auto; }
+    .figures tr > :not(:first-child) { text-align: right; white-space: nowrap; }
+    .figures tr > :first-child { min-width: 8rem; }
+    .figures tr > :last-child { padding-right: 1rem; }
     .events { flex: 7; }
     summary {
       overflow: hidden; padding: .1875rem 1rem; cursor: pointer; text-overflow: ellipsis;

@@ -2,20 +2,20 @@ import Core
 import ServiceKit
 
 /// Builds HTML. Markup must be a `StaticString`; all run-time text is escaped, which prevents XSS.
-struct HTMLWriter {
-  private(set) var bytes: [UInt8] = []
+package struct HTMLWriter {
+  package private(set) var bytes: [UInt8] = []
 
   /// The default limit for text, in Unicode scalars. An annotation can be as large as 256 KiB.
-  static let textLimit = 200
+  package static let textLimit = 200
 
-  init(reserving capacity: Int = 0) { bytes.reserveCapacity(capacity) }
+  package init(reserving capacity: Int = 0) { bytes.reserveCapacity(capacity) }
 
-  mutating func markup(_ markup: StaticString) {
+  package mutating func markup(_ markup: StaticString) {
     markup.withUTF8Buffer { bytes.append(contentsOf: $0) }
   }
 
   /// Writes escaped text for element content or a quoted attribute, truncated to `limit`.
-  mutating func text(_ text: String, limit: Int = textLimit) {
+  package mutating func text(_ text: String, limit: Int = textLimit) {
     let end = text.unicodeScalars.index(
       text.startIndex, offsetBy: limit, limitedBy: text.endIndex)
     escape(text.unicodeScalars[..<(end ?? text.endIndex)])
@@ -37,10 +37,12 @@ struct HTMLWriter {
     }
   }
 
-  mutating func number(_ value: some BinaryInteger) { bytes.append(contentsOf: "\(value)".utf8) }
+  package mutating func number(_ value: some BinaryInteger) {
+    bytes.append(contentsOf: "\(value)".utf8)
+  }
 
   /// Writes an element whose content `body` writes. Attributes with a `nil` value are omitted.
-  mutating func element(
+  package mutating func element(
     _ name: StaticString, _ attributes: KeyValuePairs<StaticString, String?> = [:],
     _ body: (inout HTMLWriter) -> Void
   ) {
@@ -51,17 +53,19 @@ struct HTMLWriter {
     markup(">")
   }
 
-  mutating func element(
+  package mutating func element(
     _ name: StaticString, _ attributes: KeyValuePairs<StaticString, String?>,
     _ content: String
   ) {
     element(name, attributes) { $0.text(content) }
   }
 
-  mutating func element(_ name: StaticString, _ content: String) { element(name, [:], content) }
+  package mutating func element(_ name: StaticString, _ content: String) {
+    element(name, [:], content)
+  }
 
   /// Writes a table's column headers.
-  mutating func tableHead(_ columns: [String]) {
+  package mutating func tableHead(_ columns: [String]) {
     element("thead") { html in
       html.element("tr") { html in
         for column in columns { html.element("th", ["scope": "col"], column) }
@@ -69,15 +73,23 @@ struct HTMLWriter {
     }
   }
 
+  /// Writes a large figure with its label, inside a `dl` of the page's header.
+  package mutating func total(_ name: String, _ value: String, isHighlighted: Bool = false) {
+    element("div", ["class": isHighlighted ? "highlight" : nil]) { html in
+      html.element("dt", name)
+      html.element("dd", value)
+    }
+  }
+
   /// Writes `text` with the exact time as its tooltip. `seconds` is Unix time.
-  mutating func time(_ seconds: Int, _ text: String) {
+  package mutating func time(_ seconds: Int, _ text: String) {
     let machine = RFC3339Timestamp.text(seconds: seconds, milliseconds: 0)
     let human = HumanFormat.timestamp(seconds)
     element("time", ["datetime": machine, "title": human], text)
   }
 
   /// Writes only a start tag.
-  mutating func open(
+  package mutating func open(
     _ name: StaticString, _ attributes: KeyValuePairs<StaticString, String?> = [:]
   ) {
     markup("<")

@@ -3,15 +3,20 @@ package enum TextTable {
   /// Which columns are shown, and how.
   package struct Style: Sendable {
     /// Whether to include the columns of `--output wide`.
-    var isWide = false
+    package let isWide: Bool
     /// Whether to use ANSI colors.
-    var isColored = false
+    let isColored: Bool
 
     package static let plain = Style()
+
+    package init(isWide: Bool = false, isColored: Bool = false) {
+      self.isWide = isWide
+      self.isColored = isColored
+    }
   }
 
   /// - Parameter rows: Rows of equal length. The first is the header.
-  static func text(_ rows: [[String]], _ style: Style = Style()) -> String {
+  package static func text(_ rows: [[String]], _ style: Style = Style()) -> String {
     let rows = rows.map { $0.map(printable) }
     let widths = (rows.first ?? []).indices.map { column in
       rows.map { $0[column].columns }.max() ?? 0
@@ -36,7 +41,7 @@ package enum TextTable {
   }
 
   /// Replaces control characters, so that a key cannot inject terminal escape sequences.
-  static func printable(_ cell: String) -> String {
+  package static func printable(_ cell: String) -> String {
     var text = String.UnicodeScalarView()
     for scalar in cell.unicodeScalars {
       text.append(scalar.properties.generalCategory == .control ? "\u{FFFD}" : scalar)

@@ -1,4 +1,4 @@
-/// The JavaScript of the webhook's status page. It polls the page and patches only the DOM nodes
+/// The JavaScript of a status page. It polls the page and patches only the DOM nodes
 /// that changed, which preserves focus, selection, scroll position and expanded events.
 enum PageScript {
   static let text: StaticString = """

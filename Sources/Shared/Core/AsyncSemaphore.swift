@@ -1,7 +1,12 @@
 import Synchronization
 
-/// Limits concurrent browser sessions: a semaphore with a bounded first-in, first-out wait queue.
-final class SessionLimiter: Sendable {
+/// Limits how many operations run at once: a semaphore with a first-in, first-out wait queue.
+package final class AsyncSemaphore: Sendable {
+  /// Why a caller got no permit.
+  package enum Failure: Error {
+    case full, timedOut, closed, cancelled
+  }
+
   private struct Waiter {
     let id: UInt64
     let continuation: CheckedContinuation<Void, any Error>
@@ -19,18 +24,27 @@ final class SessionLimiter: Sendable {
   private let state: Mutex<State>
   private let onQueueLength: @Sendable (Int) -> Void
 
-  /// - Parameter onQueueLength: Called under a lock whenever the length of the queue changes.
-  init(concurrency: Int, queue: Int, onQueueLength: @escaping @Sendable (Int) -> Void = { _ in }) {
+  /// - Parameters:
+  ///   - concurrency: The number of permits.
+  ///   - queue: The most callers that may wait.
+  ///   - onQueueLength: Called under a lock whenever the length of the queue changes.
+  package init(
+    concurrency: Int, queue: Int = .max, onQueueLength: @escaping @Sendable (Int) -> Void = { _ in }
+  ) {
     state = Mutex(State(concurrency: concurrency, queue: queue))
     self.onQueueLength = onQueueLength
   }
 
-  var counts: (active: Int, waiting: Int) { state.withLock { ($0.active, $0.waiters.count) } }
+  /// The numbers of permits in use and of waiting callers.
+  package var counts: (active: Int, waiting: Int) {
+    state.withLock { ($0.active, $0.waiters.count) }
+  }
 
   /// Changes the limits. Lowering them evicts neither active nor queued clients.
-  func update(concurrency: Int, queue: Int) {
+  package func update(concurrency: Int, queue: Int) {
     let granted = state.withLock { state in
-      (state.concurrency, state.queue) = (concurrency, queue)
+      state.concurrency = concurrency
+      state.queue = queue
       return grantPermits(&state)
     }
     for waiter in granted { waiter.continuation.resume() }
@@ -38,9 +52,8 @@ final class SessionLimiter: Sendable {
 
   /// Waits for a permit. The caller must ``release()`` it.
   ///
-  /// - Throws: `CancellationError`, or ``SessionError`` if the queue is full or the limiter is
-  ///   closed.
-  func acquire() async throws {
+  /// - Throws: `CancellationError`, or ``Failure`` if the queue is full or the semaphore closed.
+  package func acquire() async throws {
     let id = state.withLock { state in
       state.lastID += 1
       return state.lastID
@@ -49,13 +62,13 @@ final class SessionLimiter: Sendable {
       try await withCheckedThrowingContinuation { continuation in
         let outcome: Result<Void, any Error>? = state.withLock { state in
           if Task.isCancelled { return .failure(CancellationError()) }
-          if state.isClosed { return .failure(SessionError.stopping) }
+          if state.isClosed { return .failure(Failure.closed) }
           if state.active < state.concurrency, state.waiters.isEmpty {
             state.active += 1
             return .success(())
           }
           guard state.waiters.count < state.queue else {
-            return .failure(SessionError.full)
+            return .failure(Failure.full)
           }
           state.waiters.append(Waiter(id: id, continuation: continuation))
           onQueueLength(state.waiters.count)
@@ -76,7 +89,7 @@ final class SessionLimiter: Sendable {
   }
 
   /// Waits for a permit until `deadline`.
-  func acquire(until deadline: ContinuousClock.Instant) async throws(SessionError) {
+  package func acquire(until deadline: ContinuousClock.Instant) async throws(Failure) {
     let outcome = await withTaskGroup(of: Result<Void, any Error>?.self) { group in
       group.addTask { [self] in
         do {
@@ -100,14 +113,22 @@ final class SessionLimiter: Sendable {
     }
     do {
       try outcome?.get()
-    } catch let sessionError as SessionError {
-      throw sessionError
+    } catch let failure as Failure {
+      throw failure
     } catch {
-      throw Task.isCancelled ? .cancelled : .queueTimeout
+      throw Task.isCancelled ? .cancelled : .timedOut
     }
   }
 
-  func release() {
+  /// Runs `body` with a permit. It throws as ``acquire()`` and `body` do.
+  package func withPermit<Value>(_ body: () async throws -> Value) async throws -> Value {
+    try await acquire()
+    defer { release() }
+    return try await body()
+  }
+
+  /// Returns a permit.
+  package func release() {
     let granted = state.withLock { state in
       state.active -= 1
       return grantPermits(&state)
@@ -127,7 +148,7 @@ final class SessionLimiter: Sendable {
   }
 
   /// Rejects all queued and future callers.
-  func close() {
+  package func close() {
     let rejected = state.withLock { state in
       state.isClosed = true
       defer {
@@ -136,21 +157,6 @@ final class SessionLimiter: Sendable {
       }
       return state.waiters
     }
-    for waiter in rejected { waiter.continuation.resume(throwing: SessionError.stopping) }
+    for waiter in rejected { waiter.continuation.resume(throwing: Failure.closed) }
   }
-}
-
-/// Why a client cannot get a session.
-enum SessionError: Error, Hashable {
-  /// All sessions are in use and the queue is full.
-  case full
-  /// No session became free within the queue timeout.
-  case queueTimeout
-  /// The server is shutting down.
-  case stopping
-  case noBrowser(BrowserError)
-  /// The session was started with another token.
-  case otherOwner
-  /// The client disconnected.
-  case cancelled
 }
