@@ -57,6 +57,7 @@ test: build-tests ## Run all tests, or some: ONLY=KVS names folders in Tests/, F
 test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 updates what `make test` replays
 	@scripts/install python3 ollama llama-server
 	@scripts/python-environment >/dev/null
+	@scripts/python-environment Tests/Cortex/Clients/frameworks.txt >/dev/null
 	@python3 -B Tests/Support/python/local_models.py
 	@MODELS=$(if $(filter-out 0,$(RECORD)),record,real) scripts/run-tests --filter '$(FILTER)' \
 	  Cortex/Clients/test_{real_models,coding_clients}
@@ -120,6 +121,7 @@ reference: ## Regenerate docs/reference/ from the built executables and the mani
 .PHONY: screenshots
 screenshots: ## Retake the screenshots in docs/images/ from the built executables (5 minutes)
 	@PYTHONPATH=Tests/Support/python "$$(scripts/python-environment)" Tests/Hooks/OperatorView/screenshots.py
+	@PYTHONPATH=Tests/Support/python "$$(scripts/python-environment)" Tests/Cortex/Clients/screenshot.py
 
 .PHONY: man
 man: ## Write manual pages into .build/man

@@ -31,7 +31,9 @@ class Cortex(unittest.TestCase):
                   substitutions=SERVE)
 
     def test_budgets(self):
-        run_pages(self, "docs/how-to/llm-budgets.md", PROVIDER, after=CHARGED, substitutions=SERVE | {
+        run_pages(self, "docs/how-to/llm-budgets.md", PROVIDER, after=CHARGED, substitutions={
+            ".build/release/cortex-api --budget": "serve cortex-api --budget",
+            ".build/release/cortex-api keys": "cortex-api keys",
             "keys.json": '"$SCRATCH/keys.json"', "prices.json &": "prices.json"})
 
     def test_agents(self):

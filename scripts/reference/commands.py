@@ -9,6 +9,9 @@ import typing
 _VARIABLES = {
     **dict.fromkeys(("version", "help", "watch", "output", "value", "force", "pod", "path"), ""),
     "uninstall remove-finalizers": "",
+    **{f"create {option}": "" for option in ("owner", "name", "team", "expires", "models", "requests-per-minute",
+                                            "token-limit", "budget", "budget-period")},
+    **dict.fromkeys(("team budget", "team budget-period"), ""),
     "check probe-address": "",
     "exporter-merger url": "MERGER_URLS",
 }

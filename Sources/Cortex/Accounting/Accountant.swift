@@ -6,23 +6,31 @@ package import ServiceKit
 /// Admits requests that are within their user's budgets in tokens and money.
 ///
 /// ```swift
-/// let admission = try await accountant.admit(call, of: caller, expected: usage, start: now)
-/// guard let tracker = admission.tracker else { throw APIError.rateLimited("…") }
+/// let admission = try await accountant.admit(call, of: caller, cost: cost, start: now)
+/// let tracker = try admission.tracker.get()
 /// await tracker.settle(reading)
 /// await tracker.requestEnded(throwing: nil)
 /// ```
 package final class Accountant: Sendable {
   /// The decision about one request.
   package struct Admission {
-    /// `nil` if the token budget is exhausted.
-    package let tracker: UsageTracker?
+    /// Fails with status 429 if the token budget has no room.
+    package let tracker: Result<UsageTracker, APIError>
     /// The response headers that describe the token budget.
     package let headers: [(name: String, value: String)]
   }
 
+  /// What one model call has reserved, or is about to.
+  struct Reservations {
+    var tokens: TokenReservation
+    var money: SpendLimiter.Hold?
+  }
+
+  /// `nil` without a keys file.
+  package let keys: KeyRing?
   /// Answers queries about what users have spent.
   package let spendReport: SpendReport
-  /// They reload the prices and retry settlements. Stop them after the last request has ended.
+  /// They reload the files and retry settlements. Stop them after the last request has ended.
   package let services: [ServiceRunner.Entry]
   let tokens: TokenLimiter
   let spend: SpendLimiter
@@ -34,7 +42,7 @@ package final class Accountant: Sendable {
   ///   - providers: Knows which upstreams, and so which prices, a model can have.
   ///   - holdFor: How long a reservation lasts if it is never settled.
   ///   - logger: Reports outages of the stores, and missing prices.
-  /// - Throws: If the prices file is invalid.
+  /// - Throws: If the keys or the prices file is invalid.
   package init(
     _ options: UserOptions, stores: BudgetStores, providers: ProviderSet, holdFor: Duration,
     logger: Logger
@@ -43,6 +51,9 @@ package final class Accountant: Sendable {
       try ReloadingFile(
         "prices file", path: path, limit: PriceTable.maximumBytes, logger: logger,
         parse: { try PriceTable(parsing: $0) })
+    }
+    keys = try options.keysFile.map { path throws(FatalError) in
+      try KeyRing(path: path, hasPrices: prices != nil, logger: logger)
     }
     let settlements = DeferredSettlements(store: stores.tokens, logger: logger)
     tokens = TokenLimiter(
@@ -54,55 +65,88 @@ package final class Accountant: Sendable {
       upstreams: { model throws(APIError) in
         try providers.candidates(for: model).map { ($0.name, $0.upstreamName(of: model)) }
       }, store: stores.money, logger: logger)
-    spendReport = SpendReport(limiter: spend, ledger: stores.ledger)
+    spendReport = SpendReport(limiter: spend, ledger: stores.ledger, keys: keys)
     var services = [ServiceRunner.Entry(settlements, name: "settlements")]
     if let prices { services += [.init(prices), .init(spend.settlements, name: "spend")] }
+    if let keys { services.append(.init(keys.file)) }
     self.services = services
   }
 
   /// Whether requests are priced, which requires their model to be known.
   package var hasPrices: Bool { spend.currency != nil }
 
+  /// Counts a request against the requests per minute of the caller's API key.
+  ///
+  /// - Throws: `CancellationError`, or `APIError` with status 429.
+  package func countRequest(of caller: Caller) async throws {
+    guard let key = caller.key, let limit = key.requestsPerMinute else { return }
+    let admission = try await tokens.admit(
+      TokenReservation(
+        "requests:\(key.keyHash.text)", limit: TokenLimit(tokens: limit, interval: .seconds(60)),
+        estimate: 1))
+    if let reservation = admission.reservation { return await tokens.settle(reservation, used: 1) }
+    var error = APIError.rateLimited("Your API key allows \(limit) requests per minute.")
+    error.error.type = "requests"
+    error.retryAfter = max(admission.decision.status.timeUntilAvailable ?? .zero, .seconds(1))
+    throw error
+  }
+
   /// Reserves tokens and money for a request. Its tracker must be told when the request has ended.
   ///
   /// - Parameters:
   ///   - call: The request.
   ///   - caller: Whose budgets to charge.
-  ///   - expected: The estimated prompt, and the most that the request may generate.
+  ///   - cost: The estimated prompt, and the most that the request may generate.
   ///   - start: When the request arrived, as an instant of `SystemTime`.
   /// - Throws: `CancellationError`, or `APIError` if the budget in money refuses the request: with
   ///   status 402 if it is spent, 403 if the model has no price, or 429 if the rest is reserved.
   package func admit(
-    _ call: ProviderCall, of caller: Caller, expected: TokenUsage, start: Duration
+    _ call: ProviderCall, of caller: Caller, cost: RequestCost, start: Duration
   ) async throws -> Admission {
-    let (admission, hold) = try await reserve(for: caller, model: call.model, expected: expected)
-    guard let admission, !admission.isRefused else {
-      if let hold { await spend.release(hold) }
-      guard let admission else { throw CancellationError() }
-      return Admission(tracker: nil, headers: admission.headers)
-    }
+    let (admission, reserved) = try await reserve(
+      reservations(for: caller, model: call.model, cost), for: caller)
     let record = UsageRecord(
       endpoint: call.endpoint, model: call.model ?? "", user: caller.name, start: start,
-      promptTokens: expected.input)
+      promptTokens: cost.promptTokens)
+    let tracker = reserved.map {
+      UsageTracker(record, of: caller, reservations: $0, accountant: self)
+    }
     return Admission(
-      tracker: UsageTracker(record, admission: admission, hold: hold, accountant: self),
-      headers: admission.headers)
+      tracker: tracker.map { .success($0) } ?? .failure(admission.error), headers: admission.headers
+    )
+  }
+
+  /// Returns reservations that hold nothing yet, but can be charged.
+  func reservations(for caller: Caller, model: String?, _ cost: RequestCost) throws(APIError)
+    -> Reservations
+  {
+    Reservations(
+      tokens: tokens.reservation(for: caller, cost),
+      money: try spend.hold(
+        for: caller, model: model, expected: cost.maximum, choices: cost.choices))
   }
 
   /// Asks both budgets at once, so that their commands share one round trip to Redis.
-  private func reserve(
-    for caller: Caller, model: String?, expected: TokenUsage
-  ) async throws -> (TokenLimiter.Admission?, SpendLimiter.Hold?) {
-    guard hasPrices else { return (try await tokens.admit(caller, estimate: expected.input), nil) }
-    async let admission = try? tokens.admit(caller, estimate: expected.input)
+  ///
+  /// - Returns: The decision of the token budget, and the reservations unless it has refused.
+  func reserve(_ wanted: Reservations, for caller: Caller) async throws -> (
+    TokenLimiter.Admission, Reservations?
+  ) {
+    guard let money = wanted.money else {
+      let admission = try await tokens.admit(wanted.tokens)
+      return (admission, admission.reservation.map { Reservations(tokens: $0) })
+    }
+    async let decision = try? tokens.admit(wanted.tokens)
+    let hold: SpendLimiter.Hold
     do {
-      let hold = try await spend.admit(caller, model: model, expected: expected)
-      return (await admission, hold)
+      hold = try await spend.admit(money, of: caller)
     } catch {
-      if let reservation = await admission?.reservation {
-        await tokens.settle(reservation, used: 0)
-      }
+      if let reservation = await decision?.reservation { await tokens.settle(reservation, used: 0) }
       throw error
     }
+    let admission = await decision
+    if admission?.reservation == nil { await spend.release(hold) }
+    guard let admission else { throw CancellationError() }
+    return (admission, admission.reservation.map { Reservations(tokens: $0, money: hold) })
   }
 }

@@ -1,27 +1,43 @@
 package import JSON
 import LLMProtocols
 
-/// What must be checked before a request is served.
-package enum RequestCost {
-  /// Nothing: the request has no body that could name a model.
-  case unchecked
-  /// Only access to the model: the request uses no tokens.
-  case free(model: String?)
-  /// Access to the model, and the budgets for an estimated prompt size and the output tokens
-  /// that the request may generate.
-  case metered(model: String?, promptTokens: Int, outputTokens: Int = defaultOutputTokens)
-
+/// The tokens that a request is expected to use.
+package struct RequestCost: Sendable {
   /// The output to expect of a request that sets no limit.
-  package static let defaultOutputTokens = 4096
+  private static let defaultOutputTokens = 4096
+  /// More than any model generates. A mistaken limit must not hold the budget of a whole team.
+  private static let maximumOutputTokens = 1 << 19
 
-  /// The cost of a Chat Completions, Responses or Messages request.
-  package static func generation(_ root: JSONNode, model: String?, promptTokens: Int) -> RequestCost
-  {
-    let limits = ["max_tokens", "max_completion_tokens", "max_output_tokens"]
-      .compactMap { root.member($0)?.integer }.filter { $0 > 0 }
-    let choices = min(max(root.member("n")?.integer ?? 1, 1), 1024)
-    return .metered(
-      model: model, promptTokens: promptTokens,
-      outputTokens: choices * Tokens.clamped(limits.max() ?? defaultOutputTokens))
+  /// The estimated size of the prompt.
+  let promptTokens: Int
+  /// The number of responses that it asks for.
+  let choices: Int
+  /// What to reserve money for.
+  private(set) var maximum: TokenUsage
+  /// What to reserve in the token budget.
+  private(set) var tokens: Int
+
+  /// - Parameters:
+  ///   - promptTokens: The estimated size of the prompt.
+  ///   - body: If it states an output limit, the request reserves the most that it can use.
+  package init(promptTokens: Int, body: JSONNode? = nil) {
+    func highest(_ names: String...) -> Int? {
+      names.compactMap { body?.member($0)?.wholeNumber }.filter { $0 > 0 }.max()
+    }
+    // The Completions API takes a list of prompts, each of which is text or a list of tokens.
+    let prompts = body?.member("prompt")?.sumOfElements { $0.isString || $0.isArray ? 1 : 0 }
+    choices = min(highest("n", "best_of") ?? 1, 1024) * max(prompts ?? 1, 1)
+    self.promptTokens = promptTokens
+    tokens = promptTokens
+    maximum = TokenUsage(input: promptTokens, output: choices * Self.defaultOutputTokens)
+    guard let body, let limit = highest("max_tokens", "max_completion_tokens", "max_output_tokens")
+    else {
+      return
+    }
+    // The estimate is a token for four bytes, but digits and rare characters take one for each.
+    maximum = TokenUsage(
+      input: 4 * max(promptTokens, TokenEstimate.tokens(in: body)),
+      output: choices * min(limit, Self.maximumOutputTokens))
+    tokens = maximum.total
   }
 }

@@ -22,11 +22,18 @@ package struct UserOptions: ParsableArguments, Sendable {
       """)
   package var allowsUncounted = false
 
+  @Flag(
+    "share-stored-objects",
+    help: """
+      Allow files, batches, conversations and stored responses although there are several users. \
+      Each of them can then read and delete those of all others.
+      """)
+  var sharesStoredObjects = false
+
   @Option(
     "api-keys-file", .file,
     help: """
-      A JSON file of API key hashes with their owners and limits. Changes apply without a \
-      restart.
+      The file of API keys that `cortex-api keys` edits. Changes apply without a restart.
       """)
   package var keysFile: String?
 
@@ -62,6 +69,11 @@ package struct UserOptions: ParsableArguments, Sendable {
   /// Whether only the loopback address protects the server. Any local process may then use it, but
   /// web pages may not.
   package var reliesOnLoopback: Bool { !trustsUserHeader && keysFile == nil && !allowsAnonymous }
+
+  /// Whether requests may use what providers store. Without authentication there is only one user.
+  package var allowsStoredObjects: Bool {
+    sharesStoredObjects || (!trustsUserHeader && keysFile == nil)
+  }
 
   package func validate() {
     if budget != nil, pricesFile == nil {

@@ -23,7 +23,7 @@ package final class AgentRun: EventSource {
   ///   - request: What to respond to.
   ///   - agents: Provides the agent and its tools.
   ///   - exchange: Sends each of the agent's calls to its model.
-  ///   - tracker: Limits the tokens, and learns which provider served each round.
+  ///   - tracker: Reserves and charges each round.
   ///   - owner: Identifies the user, whose stored results others must not see.
   ///   - bodyReservation: Is kept until the end, because every model call sends the body again.
   package init(
@@ -32,12 +32,8 @@ package final class AgentRun: EventSource {
   ) async {
     var exchange = exchange
     exchange.receivesTranslations = request.translation != nil
-    model = ProviderModel(exchange: exchange) { [tokens] reply in
-      tracker?.recordProvider(
-        reply.provider.name, serviceTier: reply.serviceTier, after: tokens.reading.usage)
-    }
+    model = ProviderModel(exchange: exchange, tracker: tracker, spent: tokens)
     var (agent, browser) = await agents.makeAgent()
-    agent.limits.tokenBudget = min(agent.limits.tokenBudget, tracker?.availableTokens ?? .max)
     if let span = exchange.call.span {
       agent.report = { [count = agent.report] report in
         count(report)

@@ -1,3 +1,4 @@
+import Accounting
 import Agent
 import HTTPClient
 import JSON
@@ -8,9 +9,12 @@ import Streaming
 
 /// Lets an agent call the model that the client named, through the provider pool.
 struct ProviderModel: AgentModel {
+  /// How long a round waits for the user's other requests to release a budget.
+  private static let budgetTimeout = Duration.seconds(300)
+
   let exchange: GenerationExchange
-  /// Called with the response that begins a round.
-  let onRound: @Sendable (ProviderReply) -> Void
+  let tracker: UsageTracker?
+  let spent: TokenCounter
 
   var call: ProviderCall { exchange.call }
 
@@ -31,6 +35,7 @@ struct ProviderModel: AgentModel {
     let request = try GenerationRequest(
       parsing: body, as: .chat,
       limits: RequestLimits(json: .init(bytes: 256 << 20, values: 1 << 22)))
+    try await reserve(RequestCost(promptTokens: request.estimatedPromptTokens, body: request.root))
     let reply: ProviderReply
     do {
       reply = try await exchange.send(request)
@@ -50,8 +55,20 @@ struct ProviderModel: AgentModel {
     guard reply.isEventStream else {
       throw APIError.badGateway("Agents require a provider that supports streaming.")
     }
-    onRound(reply)
+    tracker?.recordProvider(reply.provider.name, serviceTier: reply.serviceTier)
     return ProviderChunkStream(reply)
+  }
+
+  private func reserve(_ cost: RequestCost) async throws {
+    guard let tracker else { return }
+    let deadline = ContinuousClock.now + Self.budgetTimeout
+    while true {
+      do {
+        return try await tracker.beginRound(after: spent.reading, expecting: cost)
+      } catch let error as APIError where error == .budgetReserved && .now < deadline {
+        try await Task.sleep(for: .milliseconds(500))
+      }
+    }
   }
 }
 

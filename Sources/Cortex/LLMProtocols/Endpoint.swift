@@ -40,13 +40,4 @@ package enum Endpoint: String, CaseIterable, Sendable {
 
   /// Whether its streams can be buffered for clients that reconnect.
   package var isResumable: Bool { [.chat, .messages, .responses].contains(self) }
-
-  /// Whether a request that a provider may have processed can be sent again. For these endpoints
-  /// that costs tokens but has no side effects.
-  package var isRepeatable: Bool {
-    switch self {
-    case .chat, .messages, .responses, .embeddings, .models: true
-    case .images, .audio, .realtime, .other: false
-    }
-  }
 }

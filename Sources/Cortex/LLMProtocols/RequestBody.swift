@@ -3,11 +3,6 @@ package import JSON
 /// A client's JSON request body, with accessors whose errors name the field. Null counts as
 /// missing.
 package struct RequestBody: Sendable {
-  /// The fields in which OpenRouter and LiteLLM take fallback models.
-  private static let fallbackFields: Set<String> = [
-    "models", "fallbacks", "context_window_fallbacks", "content_policy_fallbacks",
-  ]
-
   package let root: JSONNode
 
   package init(parsing bytes: [UInt8], limits: RequestLimits) throws(APIError) {
@@ -18,10 +13,6 @@ package struct RequestBody: Sendable {
     }
     guard root.isObject else {
       throw .invalidRequest("The body must be a JSON object.", code: "invalid_json")
-    }
-    guard !limits.allowsFallbackModels else { return }
-    for (key, value) in root.members where Self.fallbackFields.contains(key) && !value.isNull {
-      throw .forbidden("Your API key is limited to certain models, so omit \(key).", param: key)
     }
   }
 

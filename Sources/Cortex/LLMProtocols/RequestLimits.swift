@@ -7,8 +7,6 @@ package struct RequestLimits: Sendable {
   package var tools: Int
   /// The maximum of `n`.
   package var choices: Int
-  /// Whether a request may name further models for the provider to fall back to.
-  package var allowsFallbackModels = true
 
   package init(
     json: JSONDocument.Limits = .init(bytes: 32 << 20, depth: 128, values: 1 << 20),

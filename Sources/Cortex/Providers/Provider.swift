@@ -1,4 +1,4 @@
-import Core
+package import Core
 import HTTPClient
 package import LLMProtocols
 import Logging
@@ -15,6 +15,9 @@ package final class Provider: Sendable {
   package let learned: LearnedQuirks
   let upstream: HTTPUpstream
   let monitor: ProviderMonitor
+  package let health: ProviderHealth
+  /// `nil` without a concurrency limit.
+  package let slots: AsyncSemaphore?
   /// The contents of the CA file, to detect a change.
   private let authorities: [UInt8]?
   /// The path of the base URL, without a trailing slash.
@@ -54,6 +57,10 @@ package final class Provider: Sendable {
     var quirks = profile.quirks
     if let apis = configuration.apis { quirks.useOnly(apis) }
     let previous = previous?.configuration.baseURL == configuration.baseURL ? previous : nil
+    health = previous?.health ?? ProviderHealth()
+    slots = configuration.maximumConcurrent.map {
+      previous?.slots ?? AsyncSemaphore(concurrency: $0)
+    }
     if let previous, previous.profile == profile, previous.configuration.apis == configuration.apis,
       previous.configuration.modelNames == configuration.modelNames
     {
@@ -75,6 +82,7 @@ package final class Provider: Sendable {
     settings.maximumConnections = 4096
     settings.maximumWaiting = 4096
     settings.responseTimeout = configuration.responseTimeout
+    settings.responseBeginsWithBody = true
     settings.bodyIdleTimeout = configuration.idleTimeout
     // Some compatible servers use HTTP/1.0. Truncation is detected from the content instead.
     settings.allowsCloseDelimitedBodies = true
@@ -149,7 +157,7 @@ package final class Provider: Sendable {
   ///   - subprotocols: The subprotocols to offer.
   ///   - headers: The client's headers, already filtered for providers.
   func openRealtime(
-    _ query: RealtimeQuery, key: Secret?, subprotocols: [String], headers: HTTPHeaders,
+    _ call: ProviderCall, key: Secret?, subprotocols: [String], headers: HTTPHeaders,
     on eventLoop: any EventLoop
   ) async throws(WebSocketError) -> WebSocketChannel {
     var settings = WebSocketConfiguration()
@@ -163,7 +171,8 @@ package final class Provider: Sendable {
     settings.connectTimeout = min(Self.handshakeTimeout, configuration.responseTimeout)
     settings.maximumErrorBodyBytes = Self.maximumErrorBytes
     let url = WebSocketURL(
-      usesTLS: origin.usesTLS, host: origin.host, port: origin.port, target: target(of: query))
+      usesTLS: origin.usesTLS, host: origin.host, port: origin.port,
+      target: realtimeTarget(of: call))
     return try await WebSocketChannel.open(to: url, configuration: settings, on: eventLoop)
   }
 
@@ -173,16 +182,15 @@ package final class Provider: Sendable {
   }
 
   /// Returns the path and query of a realtime session.
-  private func target(of query: RealtimeQuery) -> String {
-    let model = upstreamName(of: query.model)
-    switch configuration.style {
-    case .openai:
-      let text = query.text(model: model)
-      return "\(basePath)/realtime" + (text.isEmpty ? "" : "?\(text)")
-    case .azure:
-      let version = configuration.apiVersion ?? Self.azureVersion
-      return "\(basePath)/openai/realtime?"
-        + query.azureText(deployment: model, version: version)
+  func realtimeTarget(of call: ProviderCall) -> String {
+    let isAzure = configuration.style == .azure
+    var items = isAzure ? ["api-version=\(configuration.apiVersion ?? Self.azureVersion)"] : []
+    if let model = upstreamName(of: call.model) {
+      items.append("\(isAzure ? "deployment" : "model")=\(PercentEncoding.encode(model))")
     }
+    items += QueryItem.split(call.query).filter { !isAzure || $0.name != "api-version" }
+      .map { String($0.text) }
+    let path = basePath + (isAzure ? "/openai/realtime" : "/realtime")
+    return items.isEmpty ? path : "\(path)?\(items.joined(separator: "&"))"
   }
 }

@@ -38,7 +38,7 @@ final class ProviderMonitor: Sendable {
       counters[status] = counter
       return counter
     }.increment()
-    guard status == 401 || status == 429 || status >= 500 else { return }
+    guard [401, 402, 403, 408, 429].contains(status) || status >= 500 else { return }
     var details: Logger.Metadata = ["status": "\(status)"]
     if let name = response.header("x-request-id") {
       details["provider_request"] = "\(name.prefix(128))"
@@ -64,6 +64,13 @@ final class ProviderMonitor: Sendable {
         "model": "\((model ?? "").prefix(128))",
         "adaptations": "\(adaptations.joined(separator: "; "))",
       ])
+  }
+
+  func recordHealth(isHealthy: Bool, model: String?) {
+    logger.log(
+      level: isHealthy ? .notice : .warning,
+      isHealthy ? "A provider has recovered" : "A provider is tried last until a probe succeeds",
+      metadata: ["model": "\((model ?? "").prefix(128))"])
   }
 
   func recordCooldown() { cooldowns.increment() }

@@ -11,7 +11,7 @@ package import WebSocket
 
 /// Sends requests to the upstream LLM providers, with load balancing, failover and retries.
 package final class ProviderPool: Sendable {
-  private let providers: ProviderSet
+  let providers: ProviderSet
   private let retries = Counter(label: "cortex_retries_total")
   private let tracing: RequestTracing
   private let retryBudget = Mutex(RetryBudget(now: SystemTime().now))
@@ -49,7 +49,7 @@ package final class ProviderPool: Sendable {
   }
 
   /// Whether any request has a choice of providers or API keys.
-  var hasSeveralRoutes: Bool {
+  package var hasSeveralRoutes: Bool {
     let providers = providers.all
     return providers.count > 1 || providers.contains { $0.configuration.keys.count > 1 }
   }
@@ -73,15 +73,14 @@ package final class ProviderPool: Sendable {
     let all =
       try provider.map { try ModelRoutes(for: call.model, among: [$0]) }
       ?? providers.routes(for: call.model)
-    let candidates = all.candidates
     retryBudget.withLock { $0.callBegan(at: SystemTime().now) }
     var spent: Set<Int> = []
     var attemptNumber = 1
     while true {
       let routes = order(all, for: call).filter { !spent.contains($0.index) }
-      let failover = try await attempt(call, routes, candidates, exchange)
+      let failover = try await attempt(call, routes, of: all, exchange)
       spent.formUnion(failover.spentProviders)
-      guard call.allowsRetries, spent.count < candidates.count,
+      guard call.allowsRetries, spent.count < all.candidates.count,
         let retryAfter = failover.minimumRetryDelay,
         let delay = retryBudget.withLock({
           $0.delay(afterAttempt: attemptNumber, retryAfter: retryAfter, at: SystemTime().now)
@@ -111,48 +110,88 @@ package final class ProviderPool: Sendable {
   package func send(
     _ call: ProviderCall, headers: HTTPHeaders, length: Int?, from source: any HTTPBodySource
   ) async throws -> ProviderReply {
-    let sender = try preferredSender(for: call)
+    let sender = try await uploadSender(for: call)
     let response = try await sender.response(
       to: call, headers: headers, body: .stream(length: length), from: source)
-    updateCooldown(of: sender, status: response.status, headers: response.headers)
-    return ProviderReply(response, from: sender.provider, to: call)
+    if response.status == 429 { coolDown(sender, headers: response.headers) }
+    return ProviderReply(response, from: sender, to: call)
   }
 
   /// Returns the provider and API key for a request that cannot fail over.
-  package func preferredSender(for call: ProviderCall) throws(APIError) -> ProviderSender {
+  private func preferredSender(for call: ProviderCall) throws(APIError) -> ProviderSender {
     let routes = try providers.routes(for: call.model)
     let route = order(routes, for: call)[0]
     return ProviderSender(provider: routes.candidates[route.index], route: route)
   }
 
-  /// Completes the WebSocket handshake of a realtime session.
-  ///
-  /// - Throws: If the provider cannot be reached, or rejects the handshake.
-  package func openRealtime(
-    _ query: RealtimeQuery, with sender: ProviderSender, subprotocols: [String],
-    clientHeaders: HTTPHeaders, on eventLoop: any EventLoop
-  ) async throws(WebSocketError) -> WebSocketChannel {
-    do {
-      return try await sender.provider.openRealtime(
-        query, key: sender.route.quota.key, subprotocols: subprotocols,
-        headers: headers(forwarding: clientHeaders), on: eventLoop)
-    } catch {
-      if let rejection = error.response {
-        updateCooldown(of: sender, status: rejection.status, headers: rejection.headers)
+  /// A file goes to the first provider that can list files.
+  private func uploadSender(for call: ProviderCall) async throws(APIError) -> ProviderSender {
+    if call.usesStoredState, hasSeveralRoutes {
+      var last: ProviderSender?
+      let list = ProviderCall(method: .GET, path: "files", query: "limit=1")
+      let reply = try? await send(list) { sender in
+        last = sender
+        return try await sender.send(list, headers: [:], body: nil)
       }
-      throw error
+      reply?.response.close()
+      if let last, reply?.response.status == 200 { return last }
+    }
+    return try preferredSender(for: call)
+  }
+
+  /// Completes the WebSocket handshake of a realtime session, at the first provider that accepts it.
+  ///
+  /// - Throws: `APIError` if no provider serves the model, or the last one's `WebSocketError`.
+  package func openRealtime(
+    _ call: ProviderCall, subprotocols: [String], clientHeaders: HTTPHeaders,
+    on eventLoop: any EventLoop
+  ) async throws -> (provider: Provider, channel: WebSocketChannel) {
+    let routes = try providers.routes(for: call.model)
+    var remaining = order(routes, for: call)[...]
+    while true {
+      let route = remaining.removeFirst()
+      let sender = ProviderSender(provider: routes.candidates[route.index], route: route)
+      do {
+        let channel = try await sender.provider.openRealtime(
+          call, key: route.quota.key, subprotocols: subprotocols,
+          headers: headers(forwarding: clientHeaders), on: eventLoop)
+        sender.recordSuccess(call.endpoint)
+        return (sender.provider, channel)
+      } catch {
+        if error.kind == .cancelled || error.response?.status == 400 { throw error }
+        if let rejection = error.response, rejection.status == 429 {
+          coolDown(sender, headers: rejection.headers)
+        } else {
+          sender.provider.health.record(.fault, route.quota, of: call)
+        }
+        if remaining.isEmpty { throw error }
+      }
     }
   }
 
-  /// Starts a cooldown after a 429, and ends one if the route was tried anyway and succeeded.
-  private func updateCooldown(of sender: ProviderSender, status: Int, headers: HTTPHeaders) {
+  private func coolDown(_ sender: ProviderSender, headers: HTTPHeaders) {
+    let delay = RetryAfter.duration(in: headers)
+    if balancer.withLock({
+      $0.coolDown(sender.route.quota, retryAfter: delay, at: SystemTime().now)
+    }) {
+      sender.provider.monitor.recordCooldown()
+    }
+  }
+
+  /// Starts or ends the route's cooldown, and updates its health.
+  private func learn(
+    from reply: ProviderReply?, _ fault: ProviderFault?, of sender: ProviderSender,
+    _ call: ProviderCall
+  ) {
     let quota = sender.route.quota
-    if status == 429 {
-      let delay = RetryAfter.duration(in: headers)
-      if balancer.withLock({ $0.coolDown(quota, retryAfter: delay, at: SystemTime().now) }) {
-        sender.provider.monitor.recordCooldown()
-      }
-    } else if status < 400, sender.route.isCoolingDown {
+    if fault == nil || fault == .rateLimit {
+      sender.recordSuccess(call.endpoint)
+    } else {
+      sender.provider.health.record(.fault, quota, of: call)
+    }
+    if fault == .rateLimit {
+      coolDown(sender, headers: reply?.response.headers ?? [:])
+    } else if let reply, reply.response.status < 400, sender.route.isCoolingDown {
       balancer.withLock { $0.endCooldown(quota) }
     }
   }
@@ -160,31 +199,50 @@ package final class ProviderPool: Sendable {
   /// Fails all current and future requests.
   package func abort() { providers.abort() }
 
-  private func order(_ routes: ModelRoutes, for call: ProviderCall) -> [LoadBalancer.Route] {
-    let routes = routes.ordered(for: call)
-    if call.usesStoredState { return routes }
-    return balancer.withLock { $0.applyingCooldowns(to: routes, at: SystemTime().now) }
+  private func order(_ all: ModelRoutes, for call: ProviderCall) -> [LoadBalancer.Route] {
+    var routes = all.ordered(for: call)
+    guard all.hasAlternatives else { return routes }
+    if !call.usesStoredState {
+      routes = balancer.withLock { [routes] in
+        $0.applyingCooldowns(to: routes, at: SystemTime().now)
+      }
+    }
+    let groups = Dictionary(grouping: routes) {
+      all.candidates[$0.index].health.avoids($0.quota, for: call)
+    }
+    return groups[false, default: []] + groups[true, default: []]
   }
 
   private func attempt(
-    _ call: ProviderCall, _ routes: [LoadBalancer.Route], _ candidates: [Provider],
+    _ call: ProviderCall, _ routes: [LoadBalancer.Route], of all: ModelRoutes,
     _ exchange: (ProviderSender) async throws -> ProviderReply
   ) async throws -> Failover {
     var failover = Failover(call)
     var remaining = routes[...]
+    // The calls without retries, for the flex tier and token counts, have limits of their own.
+    let isTypical = call.allowsRetries && call.endpoint != .models
     while let route = remaining.popFirst() {
-      let sender = ProviderSender(provider: candidates[route.index], route: route)
+      let sender = ProviderSender(provider: all.candidates[route.index], route: route)
+      if isTypical, all.hasAlternatives {
+        sender.provider.health.recordStart(route.quota, of: call)
+      }
       let step: Failover.Step
       let reason: String
       do {
         let reply = try await exchange(sender)
-        // The calls without retries, for the flex tier and token counts, have limits of their own.
-        if call.allowsRetries {
-          updateCooldown(of: sender, status: reply.response.status, headers: reply.response.headers)
+        if all.hasAlternatives, call.isRepeatable {
+          try await ResponseCheck.waitForOutput(of: reply)
         }
-        step = failover.record(reply, from: route)
+        let fault = try await ResponseCheck.fault(of: reply)
+        if isTypical { learn(from: reply, fault, of: sender, call) }
+        step = failover.record(reply, fault, from: route)
         reason = String(reply.response.status)
+      } catch let failure as ResponseCheck.Failure {
+        if isTypical { learn(from: nil, failure.fault, of: sender, call) }
+        step = failover.record(failure, from: route)
+        reason = "an error before the first output"
       } catch let error as HTTPUpstreamError {
+        if isTypical { sender.record(error, of: call) }
         step = failover.record(error, from: route)
         reason = "\(error)"
       } catch let error as APIError {

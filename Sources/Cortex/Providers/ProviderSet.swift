@@ -1,3 +1,4 @@
+import Core
 package import HTTPClient
 package import LLMProtocols
 package import Logging
@@ -37,7 +38,7 @@ package final class ProviderSet: Sendable {
   }
 
   /// In configured order.
-  var all: [Provider] { state.withLock { $0.providers } }
+  package var all: [Provider] { state.withLock { $0.providers } }
 
   /// Returns the providers that serve a model, or throws a 404 if there are none.
   package func candidates(for model: String?) throws(APIError) -> [Provider] {
@@ -66,6 +67,10 @@ package final class ProviderSet: Sendable {
       try Provider(
         settings, replacing: previous.first { $0.name == settings.name }, proxies: proxies,
         eventLoopGroup: eventLoopGroup, logger: logger)
+    }
+    for provider in providers {
+      guard let limit = provider.configuration.maximumConcurrent else { continue }
+      provider.slots?.update(concurrency: limit, queue: provider.configuration.maximumQueued)
     }
     let removed = previous.map(\.upstream).filter { old in
       !providers.contains { $0.upstream === old }

@@ -8,11 +8,13 @@ package import Providers
 package struct EventReader: Sendable {
   package let response: HTTPUpstreamResponse
   package let span: GenAISpan?
+  private let reply: ProviderReply
   private var parser = ServerSentEventParser(
     limits: .init(lineBytes: 16 << 20, eventBytes: 16 << 20))
 
   /// Creates a reader for a response with server-sent events, whose body nothing else reads.
   package init(_ reply: ProviderReply) {
+    self.reply = reply
     response = reply.response
     span = reply.span
   }
@@ -44,6 +46,7 @@ package struct EventReader: Sendable {
         return false
       }
     } catch {
+      if error.kind == .timedOut { reply.recordStall() }
       throw Self.streamError(for: error)
     }
     if let failure { throw failure }

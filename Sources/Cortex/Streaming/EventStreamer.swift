@@ -16,7 +16,7 @@ package final class EventStreamer: Sendable {
   private let unattended: UnattendedStreams
   private let bufferLimits: BufferLimits
   /// How long a stream may be idle before the client gets a keep-alive.
-  private let keepAliveInterval: Duration
+  package let keepAliveInterval: Duration
   private let failures = Dictionary(
     uniqueKeysWithValues: StreamFailureCause.allCases.map { cause in
       (

@@ -20,7 +20,7 @@ package struct StreamClient {
   }
 
   /// Every write to the stream must consist of whole events, so that no keep-alive lands inside one.
-  func startKeepAlive(every interval: Duration) {
+  package func startKeepAlive(every interval: Duration) {
     var bytes = ServerSentEventEncoder.comment("keep-alive")
     // Only an event resets Codex's idle timer. OpenAI's SDKs would pass it on to their caller.
     let isCodex = ["originator", "user-agent"].contains {
@@ -36,7 +36,7 @@ package struct StreamClient {
   /// Sends an error event, and returns the error.
   ///
   /// - Throws: The error, if it can still become the HTTP status.
-  func report(_ error: APIError) async throws -> APIError {
+  package func report(_ error: APIError) async throws -> APIError {
     if exchange.isResponseUnsent { throw error }
     var bytes: [UInt8] = []
     ServerSentEventEncoder.append(

@@ -1,3 +1,4 @@
+import Accounting
 import ArgumentParser
 import ServiceKit
 
@@ -12,5 +13,6 @@ struct CortexAPI: AsyncParsableCommand {
     commandName: "cortex-api",
     abstract: "An LLM gateway for OpenAI and Anthropic clients, with failover and budgets.",
     discussion: "The default subcommand is serve. See `cortex-api serve --help` for its options.",
-    version: CommandLineProgram.version, subcommands: [Serve.self], defaultSubcommand: Serve.self)
+    version: CommandLineProgram.version, subcommands: [Serve.self, KeysCommand.self],
+    defaultSubcommand: Serve.self)
 }

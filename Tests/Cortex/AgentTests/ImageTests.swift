@@ -57,8 +57,9 @@ struct ImageTests {
     #expect(messages.last?.text == "(An image was removed here.)")
   }
 
-  @Test func retriesWithoutRejectedImages() async throws {
-    let refusal = APIError.invalidRequest("no pictures, please")
+  @Test(arguments: [400, 413, 500])
+  func retriesWithoutRejectedImages(status: Int) async throws {
+    let refusal = APIError(status: status, ErrorObject("no pictures, please", type: "error"))
     let model = ScriptedModel([[.call("shoot", "{}", id: "1")], [.fails(refusal)], [.text("ok")]])
     #expect(try await agent([shoot]).answer(question, by: model).choice().content == "ok ")
     #expect(model.requests[2].messages.last?.text == "(The model does not accept this image.)")

@@ -175,16 +175,15 @@ class Cache(AgentCase):
 
 
 class Budget(AgentCase):
-    variables = {"RATE_LIMIT_PER_INTERVAL": "100"}
+    variables = {"RATE_LIMIT_PER_INTERVAL": "100000"}
 
     def test_agent_stops_when_the_budget_is_exhausted(self):
-        for _ in range(3):
-            self.call(("open_url", {"url": self.site.url}))
-        self.provider.enqueue(shapes.chat("That is all."))
-        self.assertEqual(self.agent().choices[0].message.content, "That is all.")
-        # 42 tokens for each round: the third passes the limit.
-        choices = [request.json.get("tool_choice") for request in self.provider.requests]
-        self.assertEqual(choices, [None, None, None, "none"])
+        usage = {"prompt_tokens": 42_000, "completion_tokens": 0}
+        call = ("open_url", json.dumps({"url": self.site.url}))
+        self.provider.script_model("gpt-4.1", shapes.chat(None, tools=[call], usage=usage))
+        self.assertRaisesRegex(openai.RateLimitError, "token budget is exhausted", self.agent)
+        # The third round passes the limit.
+        self.assertEqual(len(self.provider.requests), 3)
 
 
 class BodyBudget(AgentCase):

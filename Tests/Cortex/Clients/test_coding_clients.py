@@ -107,3 +107,22 @@ class ToolCalls(CodingClients, Case):
         self.script("exec_command", {"cmd": "expr 1000 + 234"})
         # Codex's sandbox needs user namespaces.
         self.assertIn("1234", self.codex(self.gateway, "--model", "local", "--sandbox", "danger-full-access"))
+
+    def test_codex_with_only_a_base_url_compacts_its_history(self):
+        def respond(request):
+            if request.path != "/v1/chat/completions":
+                return shapes.buffered(b"404 page not found", 404, kind="text/plain")
+            if request.json.get("tool_choice") == "none":
+                return shapes.chat("The sum was 1234.")(request)
+            if b"The sum was 1234." in request.body:
+                return shapes.chat("Continued from the summary.")(request)
+            return shapes.chat(tools=[("exec_command", json.dumps({"cmd": "expr 1000 + 234"}))])(request)
+
+        self.provider.script_model("small", respond)
+        # Codex asks the server to compact only with its built-in provider. One round exceeds this limit.
+        text = self.run_client(
+            PACKAGES / "codex_cli_bin/bin/codex", "exec", "--skip-git-repo-check", "--model", "small",
+            "--sandbox", "danger-full-access", "-c", "analytics.enabled=false", "-c", "features.plugins=false",
+            "-c", f'openai_base_url="{self.gateway.url}"', "-c", "model_auto_compact_token_limit=30", PROMPT,
+            CODEX_API_KEY=CLIENT_KEY)
+        self.assertEqual(text, "Continued from the summary.")

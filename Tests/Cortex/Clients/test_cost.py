@@ -26,7 +26,7 @@ def key(secret, owner=None, **fields):
     return {"sha256": hashlib.sha256(secret.encode()).hexdigest(), "owner": owner or secret, **fields}
 
 
-class Cost(Case):
+class CostCase(Case):
     def setUp(self):
         super().setUp()
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -63,6 +63,8 @@ class Cost(Case):
             "GET", f"/v1/spend{query}", Authorization=f"Bearer {user}").response()
         return json.loads(body) if status == 200 else {"status": status}
 
+
+class Cost(CostCase):
     def test_every_api_is_charged_once_before_its_response_ends(self):
         gateway = self.priced()
         client, claude = self.openai(gateway), self.anthropic(gateway)
@@ -196,7 +198,7 @@ class Cost(Case):
 
     def test_replicas_share_reservations_and_spend(self):
         gateways, gate, wires = self.replicas(self.redis(), 2), self.gate(), []
-        # Each request reserves a little more than 1, and the third the rest.
+        # Each request reserves a little more than 1.
         body = {"model": "gpt-4.1", "messages": MESSAGES, "max_tokens": 100}
         for index in range(3):
             self.provider.enqueue(lambda request: [gate, *shapes.chat()(request)])

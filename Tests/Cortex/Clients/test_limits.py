@@ -365,11 +365,6 @@ class Keys(LimitCase):
                                                           self.ADA).response()
                     self.assertIn(status, (400, 403, 404), response)
             self.assertEqual(self.provider.requests, [])
-            # Requests without a body need no model.
-            for path in ("/v1/responses/r/cancel", "/v1/batches/b/cancel"):
-                self.provider.enqueue(shapes.buffered({"id": "r"}))
-                wire = self.post_with_key(gateway, path, b"", json_type, self.ADA)
-                self.assertEqual(wire.response()[0], 200)
 
     def test_per_key_limit(self):
         with self.keyed() as gateway:
@@ -395,7 +390,7 @@ class Costs(LimitCase):
         later = (("/v1/batches", {"input_file_id": "f"}), ("/v1/fine_tuning/jobs", {"model": "m"}),
                  ("/v1/threads/t/runs", {"assistant_id": "a"}),
                  ("/v1/responses", {"model": "gpt-4.1", "input": "x", "background": True}))
-        with self.limited(1000) as gateway:
+        with self.limited(1000, "--share-stored-objects") as gateway:
             for path, body in later:
                 wire = self.call_api(gateway, path=path, body=body)
                 self.assertEqual(wire.status, 403)
@@ -404,7 +399,7 @@ class Costs(LimitCase):
             self.provider.enqueue(shapes.buffered({"object": "list", "data": []}))
             self.assertEqual(self.wire(gateway).request(
                 "GET", "/v1/batches", X_Auth_Request_User="ada").response()[0], 200)
-        with self.limited(1000, "--allow-uncounted") as gateway:
+        with self.limited(1000, "--allow-uncounted", "--share-stored-objects") as gateway:
             for path, body in later:
                 self.provider.enqueue(shapes.buffered({"id": "b"}))
                 self.assertEqual(self.call_api(gateway, path=path, body=body).status, 200)

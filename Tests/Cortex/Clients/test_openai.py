@@ -301,17 +301,18 @@ class Endpoints(SDK):
     def test_unknown_endpoint(self):
         with self.assertRaises(openai.NotFoundError) as raised:
             self.client.get("/no/such/thing", cast_to=object)
-        self.assertIn("Invalid URL", raised.exception.message)
+        self.assertIn("Unknown request", raised.exception.message)
+        self.assertEqual(self.provider.requests, [])
         self.provider.enqueue(shapes.buffered({"object": "list", "data": [], "has_more": False}))
         self.assertEqual(self.client.files.list(purpose="batch", limit=3).data, [])
-        self.assertEqual(self.provider.request(1).target, "/v1/files?limit=3&purpose=batch")
+        self.assertEqual(self.provider.request().target, "/v1/files?limit=3&purpose=batch")
         self.provider.enqueue(shapes.buffered({"id": "file-1", "object": "file", "deleted": True}))
         self.assertTrue(self.client.files.delete("file-1").deleted)
 
     def test_unsupported_methods(self):
         for method in ("TRACE", "OPTIONS", "LINK", "PURGE"):
             for path, allowed in (("/v1/models", "GET, HEAD"), ("/v1/chat/completions", "POST"),
-                                  ("/v1/no/such/thing", "GET, HEAD, POST, PUT, PATCH, DELETE")):
+                                  ("/v1/files", "GET, HEAD, POST, DELETE")):
                 wire = self.wire().request(method, path)
                 self.assert_error(wire, 405, code="method_not_allowed")
                 self.assertEqual(wire.headers["allow"], allowed)

@@ -91,11 +91,10 @@ class Requests(Case):
         self.assertEqual(self.provider.request().target, target)
 
     def test_methods(self):
-        for method in ("DELETE", "PUT", "PATCH"):
+        for method, status in (("GET", 200), ("DELETE", 200), ("PUT", 405), ("PATCH", 405)):
             self.provider.enqueue(shapes.buffered({"ok": True}))
-            self.assertEqual(self.wire().request(method, "/v1/files/f1", b"{}").response()[0], 200)
-        self.assertEqual([request.method for request in self.provider.requests],
-                         ["DELETE", "PUT", "PATCH"])
+            self.assertEqual(self.wire().request(method, "/v1/files/f1", b"{}").response()[0], status)
+        self.assertEqual([request.method for request in self.provider.requests], ["GET", "DELETE"])
 
     def test_headers_of_the_client(self):
         request, _, _ = self.send(

@@ -1,14 +1,18 @@
 """The official SDKs, through the gateway, on llama-server and Ollama. See recordings.py."""
 
 import json
+import pathlib
+import subprocess
+import types
+import unittest
 
 import anthropic
 import openai
 
 import local_models
-from recordings import RecordedCase
-from servers import CLIENT_KEY
-from testbed import TIMEOUT
+from recordings import MODE, RecordedCase
+from servers import CLIENT_KEY, Gateway
+from testbed import ROOT, TIMEOUT
 
 MODEL = "smollm2"
 SCHEMA = {"type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"]}
@@ -184,6 +188,35 @@ class CommonTests:
 
         self.for_default_and_profile(check)
 
+    def test_truncated_response_is_incomplete(self):
+        for stream in False, True:
+            self.for_default_and_profile(
+                lambda client: self.assertEqual(client.send(STORY, 3, stream).status, "incomplete"), [Responses])
+
+    def test_structured_output(self):
+        def check(client):
+            text = {"format": {"type": "json_schema", "name": "city", "schema": SCHEMA | {"additionalProperties": False}}}
+            response = client.send([user("What is the capital of France?")], text=text)
+            self.assertEqual(list(json.loads(client.text(response))), ["city"])
+
+        self.for_default_and_profile(check, [Responses])
+
+    def test_json_mode(self):
+        def check(client):
+            mode = {"type": "json_object"}
+            options = {"response_format": mode} if client.api == "chat" else {"text": {"format": mode}}
+            self.assertRegex(client.text(client.send([user("What is the capital of France?")], 12, **options)), r"^\s*\{")
+
+        self.for_default_and_profile(check, [Chat, Responses])
+
+    def test_stored_conversation_is_refused(self):
+        def check(client):
+            for state in {"previous_response_id": "resp_1"}, {"conversation": "conv_1"}:
+                with self.assertRaisesRegex(openai.BadRequestError, "Send the whole conversation"):
+                    client.send(STORY, 3, **state)
+
+        self.for_default_and_profile(check, [Responses])
+
     def test_max_completion_tokens(self):
         def check(client):
             response = client.send(STORY, openai.omit, max_completion_tokens=3)
@@ -311,3 +344,30 @@ class LlamaServerWithReasoning(ServerCase):
             self.assertIn("Be brief.", str(self.provider.requests[-1].json["messages"][0]))
 
         self.for_default_and_profile(check, [Chat])
+
+
+# The frameworks take long to install and to import, so they are not replayed.
+if MODE != "replay":
+    class Frameworks(unittest.TestCase):
+        """openai-agents, pydantic-ai and LangChain, each with Chat Completions and Responses."""
+
+        def assert_typed_output(self, case):
+            script = pathlib.Path(__file__).resolve().with_name("frameworks.py")
+            python = subprocess.check_output(
+                [ROOT / "scripts/python-environment", script.with_suffix(".txt")], text=True).strip()
+            server = types.SimpleNamespace(url=self.enterContext(case.real_server()))
+            for variables in {}, {"UPSTREAM_PROFILE": case.profile}:
+                with self.subTest(**variables):
+                    gateway = Gateway(server, **variables)
+                    self.addCleanup(gateway.stop)
+                    result = subprocess.run(
+                        [python, "-I", script], env={"OPENAI_BASE_URL": gateway.url, "OPENAI_API_KEY": CLIENT_KEY},
+                        capture_output=True, text=True, timeout=6 * TIMEOUT)
+                    self.assertEqual(result.returncode, 0, result.stderr)
+                    self.assertEqual(list(json.loads(result.stdout).values()), ["City"] * 6, result.stdout)
+
+        def test_typed_output_from_ollama(self):
+            self.assert_typed_output(Ollama)
+
+        def test_typed_output_from_llama_server(self):
+            self.assert_typed_output(LlamaServer)

@@ -372,6 +372,68 @@ class ThroughGateway(Conversations, Routes):
                     self.send(ANSWER, extra={name: value})
                 self.assertEqual((raised.exception.status_code, self.provider.requests), (400, []))
 
+    @combinations(clients=[CHAT], translated=True, streams=[False])
+    def test_seed_and_penalties_are_dropped_and_named(self):
+        fields = {"seed": 7, "frequency_penalty": 0.5, "presence_penalty": 0.5}
+        self.assertEqual(self.send(ANSWER, extra=fields).parts, ANSWER)
+        self.assertEqual(self.client.response.headers["cortex-ignored-fields"], ", ".join(fields))
+
+    @combinations(translated=True, upstreams=[MESSAGES])
+    def test_json_mode_becomes_an_instruction(self):
+        mode = {"type": "json_object"}
+        extra = {"response_format": mode} if self.client.api is CHAT else {"text": {"format": mode}}
+        result = self.send([("text", 'Here:\n```json\n{"city": "Bern"}\n```')], extra=extra)
+        self.assertEqual(json.loads(result.parts[0][1]), {"city": "Bern"})
+        self.assertIn("JSON object", only(self.seen["parts"], "system")[-1][1])
+        rest = '"cities": [{"name": "Bern"}]}'
+        result = self.send([("text", rest)], [*QUESTION, ("text", "{")], extra=extra)
+        self.assertEqual(result.parts[0][1], rest)
+
+    def compact(self, reply, stop="end"):
+        """Returns the output for a `compaction_trigger`. A stream must have the same items."""
+        self.provider.reset()
+        self.provider.enqueue(self.upstream.script(Reply(reply, stop)))
+        history = [*self.client.history(QUESTION + CALLS + RESULTS), {"type": "compaction_trigger"}]
+        response = self.client.resource.create(
+            model=self.model, stream=self.stream, **self.client.params(history, tools=TOOLS))
+        if self.stream:
+            events = list(response)
+            response = events[-1].response
+            self.assertEqual([one.item for one in events if one.type == "response.output_item.done"],
+                             response.output)
+        return response.output
+
+    @combinations(clients=[RESPONSES], translated=True)
+    def test_every_provider_reads_a_compaction(self):
+        (item,) = self.compact([THOUGHT, *ANSWER])
+        self.assertEqual((item.type, self.seen["choice"]), ("compaction", "none"))
+        self.assertIn("summarize", self.seen["parts"][-1][1])
+        for upstream in APIS:
+            self.select(RESPONSES, upstream, False)
+            self.send(ANSWER, history=[item])
+            ((role, text),) = self.seen["parts"]
+            self.assertEqual((role, text.partition("\n\n")[2]), ("user", ANSWER[0][1]))
+
+    @combinations(clients=[RESPONSES], translated=True)
+    def test_compaction_without_a_summary_fails(self):
+        for reply in ([THOUGHT], [("text", "I will look."), *CALLS]):
+            with self.assertRaisesRegex(ERRORS, "no summary"):
+                self.compact(reply)
+        self.assertRaisesRegex(ERRORS, "cut off", self.compact, ANSWER, "length")
+
+    @combinations(clients=[RESPONSES], streams=[False])
+    def test_compact_endpoint(self):
+        is_native = self.upstream is RESPONSES
+        self.provider.reset()
+        self.provider.enqueue(
+            shapes.buffered({"object": "response.compaction", "output": [{"type": "compaction"}]})
+            if is_native else self.upstream.script(Reply(ANSWER)))
+        response = self.client.resource.compact(model=self.model, input="Hello.")
+        self.assertEqual((response.object, [item.type for item in response.output]),
+                         ("response.compaction", ["compaction"]))
+        self.assertEqual(self.provider.request().path,
+                         "/v1/responses/compact" if is_native else self.upstream.path)
+
     @combinations(translated=False)
     def test_same_api_forwards_the_bytes(self):
         api = self.upstream

@@ -80,8 +80,8 @@ class Upstreams(UpstreamsCase):
             self.assertFalse([other for other in others if other.encode() in request.head])
 
     def test_failover_on_overload(self):
-        gateway = self.both()
-        for status in (429, 500, 502, 503, 529):
+        for status in (402, 403, 408, 429, 500, 502, 503, 520, 524, 529):
+            gateway = self.both()
             for body in (PROMPT, STREAM):
                 with self.subTest(status=status, stream=body is STREAM):
                     self.second.reset()
@@ -91,7 +91,7 @@ class Upstreams(UpstreamsCase):
 
     def test_no_failover_on_client_errors(self):
         gateway = self.both()
-        for status in (400, 403, 404, 413, 422):
+        for status in (400, 404, 413, 422):
             self.provider.enqueue(shapes.error(status, "Because."))
             found, body = self.call_api(gateway)
             self.assertEqual((found, json.loads(body)["error"]["message"]), (status, "Because."))

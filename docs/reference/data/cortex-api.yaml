@@ -15,8 +15,10 @@ metrics:
   cortex_provider_cooldowns_total{provider}: "Times that a provider's 429 response moved an API key to the end of the failover order."
   cortex_upstreams_reload_failures_total: "Reloads of the upstreams file that failed because it was invalid."
   cortex_provider_adaptations_total{provider}: "Requests that succeeded after the gateway changed something that the provider had rejected."
+  cortex_failing_providers: "Providers that keep failing for at least one model. The operator's page names them."
+  cortex_queued_requests: "Requests that wait because of a provider's concurrency limit."
   cortex_retries_total: "Requests that were retried after a delay."
-  cortex_limited_requests_total: "Requests rejected by a token budget."
+  cortex_limited_requests_total: "Requests rejected by a token budget or a limit on requests per minute."
   cortex_spend_total{model,user}: "Money spent, in the currency of the prices file."
   cortex_unpriced_requests_total{model,user}: "Requests served without a price."
   cortex_budget_refusals_total{reason}: "Requests rejected by a spending limit. `reason` is `spent`, `reserved` (by requests in flight) or `unpriced` (the model has no price)."
@@ -33,7 +35,7 @@ tables:
   Endpoints:
     columns: ["Request", "Purpose"]
     note: >-
-      The gateway describes its API at `/openapi.json`. Request bodies are limited to 32 MiB.
+      The gateway describes its API at `/openapi.json`. Request bodies are limited to 32 MiB, and file uploads to 512 MiB. Other paths get status 404. If API keys are required, web pages may call it too (CORS).
     rows:
       POST /v1/chat/completions: "OpenAI's Chat Completions API."
       POST /v1/responses: "OpenAI's Responses API."
@@ -41,9 +43,12 @@ tables:
       POST /v1/messages/count_tokens: "The provider's token count if it has the Messages API, otherwise an estimate."
       GET /v1/realtime: "A WebSocket to the provider. Browsers send their key as the subprotocol `openai-insecure-api-key.KEY`."
       GET /v1/models: "The models of all upstreams that the user may use."
-      GET /v1/spend: "The user's spend. `period` is `month`, `day` or a UTC date such as `2027-01`. Days are kept for 62 days, and months for a year."
-      /v1/…: "Embeddings, images, audio and other paths are forwarded. Some require `--allow-uncounted`."
-      GET /spend: "On the monitor address, every user's spend. If `has_more` is true, pass the last `id` as `after`."
+      GET /v1/spend: "The user's spend by model, key and the requests' `user`. `period` is `month`, `day` or a UTC date such as `2027-01`. Days are kept for 62 days, and months for a year."
+      POST /v1/…: "`completions`, `embeddings`, `rerank`, `alpha/search` (for Codex), `moderations`, `responses/input_tokens`, and OpenAI's paths for images, speech and transcription are forwarded."
+      /v1/files, …: "Also `uploads`, `vector_stores`, `conversations`, `containers`, and stored responses and chat completions. With authentication, they require `--share-stored-objects`."
+      /v1/batches, …: "Also `messages/batches`, `fine_tuning`, `evals`, `videos`, `assistants` and `threads`. They are stored objects too. Creating them, or short-lived keys, requires `--allow-uncounted` and a key for all models."
+      GET /: "On the monitor address, the operator's page."
+      GET /spend: "On the monitor address, the spend of every user and team. If `has_more` is true, pass `last_id` as `after`."
   Headers:
     columns: ["Header", "In", "Meaning"]
     rows:
@@ -52,12 +57,12 @@ tables:
       Cortex-Resumable: ["request", "`true` adds event IDs, and continues the stream after a disconnect. With `false`, a disconnect cancels it. The default is `false`, unless `--resume-by-default` is set."]
       Last-Event-ID: ["request", "Resumes the user's stream after this event."]
       X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream."]
-      Cortex-Ignored-Fields: ["response", "The top-level fields that the gateway dropped. Dropped `cache_control` and citations inside messages are not listed."]
+      Cortex-Ignored-Fields: ["response", "The top-level fields and cache markers that the gateway dropped. Dropped citations are not listed."]
       X-RateLimit-Remaining-Tokens: ["response", "The rest of the user's token budget."]
   Error codes:
     columns: ["Code", "Status", "Meaning"]
     rows:
-      untranslatable: ["400", "The provider's API has no equivalent for the field in `param`, such as `previous_response_id`, `seed` or a provider-run tool."]
+      untranslatable: ["400", "The provider's API has no equivalent for the field in `param`, such as `previous_response_id`, `logprobs` or a provider-run tool."]
       context_length_exceeded: ["400", "The prompt exceeds the model's context."]
       invalid_api_key: ["401", "The key is missing, unknown or expired."]
       insufficient_quota: ["402", "The spending limit is reached."]
@@ -65,7 +70,7 @@ tables:
       model_not_priced: ["403", "The user has a spending limit, and the model has no price."]
       model_not_found: ["404", "No upstream serves the model."]
       stream_expired: ["410", "The stream can no longer be resumed."]
-      rate_limit_exceeded: ["429", "The token budget is exhausted, or requests in flight have reserved the rest of the spending limit."]
+      rate_limit_exceeded: ["429", "The token budget or the requests per minute are exhausted, or requests in flight have reserved the rest of the spending limit."]
       upstream_error: ["502", "The provider failed or is unreachable."]
       upstream_unavailable: ["503", "Too many requests wait for the provider, or Redis is unavailable."]
       server_overloaded: ["503", "Request bodies exceed `--max-body-bytes-in-flight`."]
@@ -81,10 +86,28 @@ tables:
       anthropic: ["[2023-06-01](https://platform.claude.com/docs/en/build-with-claude/extended-thinking)", "replayed", "messages", "host"]
       gemini: ["[v1beta, 2026-08](https://ai.google.dev/gemini-api/docs/thought-signatures)", "replayed", "chat", "host"]
       deepseek: ["[V4, 2026-08](https://api-docs.deepseek.com/guides/thinking_mode)", "replayed", "chat", "host"]
-      ollama: ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "chat, responses, messages", "port 11434"]
-      llama.cpp: ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "chat, responses", "name"]
+      ollama: ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "chat, messages", "port 11434, or a response"]
+      llama.cpp: ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "chat", "name, or a response"]
       vllm: ["[0.19 to 0.25](https://github.com/vllm-project/vllm/issues/38488)", "replayed", "chat, responses", "name"]
       generic: ["[any](https://platform.openai.com/docs/api-reference)", "run", "chat, responses", "default"]
+  Known behaviour of servers and clients:
+    columns: ["Behaviour", "Version and source", "Checked", "What the gateway does"]
+    note: >-
+      If you list `responses` among the APIs of Ollama or llama.cpp, the gateway forwards these requests despite the faults below.
+    rows:
+      "llama-server ignores `text.format` in Responses.": ["[9222](https://github.com/ggml-org/llama.cpp/issues/21922)", "run", "Uses Chat Completions."]
+      "llama-server reports a truncated response as `completed`.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Uses Chat Completions."]
+      "llama-server refuses an image for a text model with status 500.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Responds with 400. An agent retries without its tool's image."]
+      "llama-server ignores `json_object` without a schema.": ["[9222](https://github.com/ggml-org/llama.cpp/tree/master/tools/server)", "run", "Adds a schema for any object."]
+      "Ollama ignores `output_config.format` in Messages.": ["[0.24.0](https://docs.ollama.com/api/anthropic-compatibility)", "run", "Uses Chat Completions."]
+      "Ollama reports a truncated response as `completed`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "Uses Chat Completions."]
+      "Ollama ignores `previous_response_id`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility)", "run", "Responds with 400."]
+      "Ollama refuses the token IDs of LangChain's `OpenAIEmbeddings`.": ["[0.24.0](https://docs.ollama.com/api/openai-compatibility), langchain-openai 1.8.11", "run", "Names the setting that sends text."]
+      "Anthropic caches only with `cache_control`.": ["[2023-06-01](https://platform.claude.com/docs/en/build-with-claude/prompt-caching)", "replayed", "Forwards the client's markers."]
+      "Codex CLI sends only `prompt_cache_key`, and expects caching.": ["[0.169.0](https://github.com/maximhq/bifrost/issues/2469)", "run", "Adds markers for Anthropic."]
+      "Anthropic lacks `json_object`, which LangChain and pydantic-ai use.": ["[2023-06-01](https://platform.claude.com/docs/en/build-with-claude/structured-outputs), langchain-openai 1.8.11, pydantic-ai 2.82.0", "replayed", "Adds an instruction, and removes a Markdown fence. Only a schema guarantees valid JSON."]
+      "Codex CLI retries a WebSocket on `/v1/responses` unless it gets 426.": ["[0.169.0](https://github.com/openai/codex/issues/43353)", "run", "Responds with 426."]
+      "Codex CLI sends `compaction_trigger` when its history is full.": ["[0.169.0](https://github.com/openai/codex/pull/22809)", "run", "Returns the model's summary as one `compaction` item, which is not encrypted."]
   Upstreams file:
     columns: ["Key", "Meaning"]
     note: >-
@@ -102,18 +125,23 @@ tables:
       apis: "A list of `chat`, `responses` or `messages` that replaces the profile's APIs."
       type: "`openai` (the default) or `azure`, where model names are deployments."
       api_version: "Azure's API version."
+      max_concurrent: "The most requests in flight from each replica, without a limit by default."
+      max_queued: "The most requests that wait for `max_concurrent`, 100 by default. Each waits for up to `--upstream-timeout`."
       ca_file: "A PEM file of the CAs to trust."
   API keys file:
     columns: ["Key", "Meaning"]
     note: >-
-      `--api-keys-file` names a file of the form `{"keys": [ENTRY, …]}`.
+      `cortex-api keys` edits this file, which has the form `{"teams": {"NAME": {"budget": 200}}, "keys": [ENTRY, …]}`. If a new version has an invalid entry, only its revocations apply.
     rows:
       sha256: "The key's SHA-256 hash in hexadecimal."
       owner: "The user's name. An owner's keys share budgets, unless they set their own."
+      name: "Identifies the key in logs and reports. The default is the start of its hash."
+      team: "The team whose budget its requests must fit in too. A team can have `budget` and `budget_period`."
+      requests_per_minute: "The most requests in any minute, on all replicas together."
       token_limit: "This key's tokens per interval."
       budget: "This key's spending limit."
       budget_period: "`day` or `month`, in UTC."
-      models: "The allowed models, all by default. A trailing `*` matches any suffix. A restricted key cannot upload files."
+      models: "The allowed models, all by default. A trailing `*` matches any suffix."
       expires: "The last valid day in UTC (`2027-01-31`), or a timestamp (`2027-01-31T12:00:00Z`)."
   Prices file:
     columns: ["Key", "Meaning"]

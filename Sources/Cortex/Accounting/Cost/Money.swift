@@ -2,8 +2,8 @@ import FoundationEssentials
 import JSON
 
 /// An amount in the currency of the price table, as a whole number of billionths.
-struct Money: Sendable, Hashable, Comparable, CustomStringConvertible {
-  static let zero = Money(billionths: 0)
+package struct Money: Sendable, Hashable, Comparable, CustomStringConvertible {
+  package static let zero = Money(billionths: 0)
   /// The largest price or budget: one million, which every budget store counts exactly.
   static let maximum = Money(billionths: Tokens.maximum)
   /// Describes what `init(parsing:)` accepts, for error messages.
@@ -13,7 +13,7 @@ struct Money: Sendable, Hashable, Comparable, CustomStringConvertible {
   private static let unit = 1_000_000_000
 
   /// Not negative.
-  let billionths: Int
+  package let billionths: Int
 
   init(billionths: Int) { self.billionths = max(0, billionths) }
 
@@ -37,7 +37,7 @@ struct Money: Sendable, Hashable, Comparable, CustomStringConvertible {
   }
 
   /// The exact decimal number, without trailing zeros.
-  var description: String {
+  package var description: String {
     let (whole, fraction) = billionths.quotientAndRemainder(dividingBy: Self.unit)
     guard fraction > 0 else { return String(whole) }
     var digits = String(Self.unit + fraction).dropFirst()
@@ -46,12 +46,12 @@ struct Money: Sendable, Hashable, Comparable, CustomStringConvertible {
   }
 
   /// The nearest floating-point number, for metrics.
-  var approximation: Double { Double(billionths) / Double(Self.unit) }
+  package var approximation: Double { Double(billionths) / Double(Self.unit) }
 
-  static func < (left: Money, right: Money) -> Bool { left.billionths < right.billionths }
+  package static func < (left: Money, right: Money) -> Bool { left.billionths < right.billionths }
 
   /// Saturates instead of overflowing.
-  static func + (left: Money, right: Money) -> Money {
+  package static func + (left: Money, right: Money) -> Money {
     Money(billionths: left.billionths + min(right.billionths, .max - left.billionths))
   }
 
@@ -70,7 +70,7 @@ extension JSONWriter {
 
 extension Money: Decodable {
   /// Decodes a JSON number exactly, which a `Double` would not.
-  init(from decoder: any Decoder) throws {
+  package init(from decoder: any Decoder) throws {
     let container = try decoder.singleValueContainer()
     guard let money = Money(parsing: try container.decode(Decimal.self).description) else {
       throw DecodingError.dataCorruptedError(in: container, debugDescription: Self.allowed)

@@ -1,6 +1,6 @@
 import Core
 import CoreMetrics
-import LLMProtocols
+package import LLMProtocols
 import Logging
 import Metrics
 import ServiceKit
@@ -14,35 +14,9 @@ import Synchronization
 final class SpendLimiter: Sendable {
   /// What one request has reserved, and the prices that apply to it.
   struct Hold: Sendable {
-    fileprivate let caller: Caller
-    fileprivate let model: String?
     fileprivate let quote: Quote
-    fileprivate let estimate: Money
-    fileprivate var reservation: TokenReservation
-    /// The tokens that the rest of the budget buys at the highest price; `nil` without a limit.
-    fileprivate(set) var availableTokens: Int?
-  }
-
-  /// A caller's budget in the current period.
-  struct Budget: Sendable {
-    /// `nil` if spend is only recorded.
-    let limit: Money?
-    let period: Period
-    /// Unix seconds within the period.
-    fileprivate let time: Int64
-    fileprivate let key: String
-    fileprivate let account: String
-
-    /// Unix seconds.
-    var resetsAt: Int64 { Period.end(of: period.length, containing: time) }
-
-    /// Returns a new reservation for this many billionths, or the whole limit if that is less.
-    fileprivate func reservation(_ amount: Int = 1) -> TokenReservation {
-      let window = TokenLimit(
-        tokens: (limit ?? .maximum).billionths, interval: period.length.maximum)
-      return TokenReservation(
-        key, account: account, limit: window, estimate: min(amount, window.tokens))
-    }
+    /// One for the caller's budget, and one for that of the caller's team.
+    fileprivate var reservations: [TokenReservation]
   }
 
   /// Must run as a service. It retries for a day, so that charges outlast an outage of the store.
@@ -90,95 +64,117 @@ final class SpendLimiter: Sendable {
   /// `nil` if no prices are configured.
   var currency: String? { prices()?.currency }
 
-  func budget(of caller: Caller) -> Budget {
-    let time = Int64(self.time.unixSeconds)
-    let period = Period(caller.moneyBudget?.period ?? defaultPeriod, containing: time)
-    return Budget(
-      limit: caller.moneyBudget?.limit ?? defaultLimit, period: period, time: time,
-      key: "\(period.name):\(caller.moneyBudget?.key ?? caller.account)", account: caller.account)
+  /// Returns the default budget of a user.
+  func budget(ofAccount account: String) -> MoneyBudget {
+    MoneyBudget(limit: defaultLimit, id: account, account: account)
   }
 
-  /// Reads what has been charged to a budget, by settling nothing.
-  func spent(of budget: Budget) async throws(BudgetError) -> Money {
-    Money(billionths: try await store.settle(budget.reservation(), used: 0).status.used)
+  /// Returns the caller's own budget, followed by that of the caller's team.
+  func budgets(of caller: Caller) -> [MoneyBudget] {
+    let own = caller.key?.budget ?? budget(ofAccount: caller.account)
+    return caller.key?.teamBudget.map { [own, $0] } ?? [own]
   }
 
-  /// Reserves the highest cost that a request is expected to have, or else the rest of the budget.
+  /// Reads what has been charged to a budget in this period. Returns `nil` if it has no limit.
+  func balance(of budget: MoneyBudget) async throws(BudgetError) -> Balance? {
+    guard let limit = budget.limit else { return nil }
+    let length = budget.period ?? defaultPeriod
+    let used = try await store.settle(reservation(in: budget, of: .zero), used: 0).status.used
+    return Balance(
+      limit: limit, spent: Money(billionths: used), period: length.rawValue,
+      resetsAt: Period.end(of: length, containing: now))
+  }
+
+  /// Prices a request, without reserving anything yet.
   ///
   /// - Returns: `nil` if no prices are configured.
-  /// - Throws: For a caller with a budget, `APIError` with status 402 if it is spent, 403 if the
-  ///   model has no price, or 429 if requests in flight have reserved the rest.
-  func admit(_ caller: Caller, model: String?, expected: TokenUsage) async throws -> Hold? {
+  /// - Throws: Status 403 if the caller has a budget and the model has no price, or if several choices
+  ///   could cost more than a whole budget.
+  func hold(for caller: Caller, model: String?, expected: TokenUsage, choices: Int = 1)
+    throws(APIError) -> Hold?
+  {
     guard let table = prices() else { return nil }
-    let budget = budget(of: caller)
+    let budgets = budgets(of: caller)
     let quote = Quote(table, model: model, upstreams: try upstreams(model))
     if let upstream = quote.unpriced.first {
       warnOfMissingPrice(model, at: upstream)
-      if budget.limit != nil { throw refusal("unpriced", .unpriced(model, at: upstream)) }
+      if budgets.contains(where: { $0.limit != nil }) {
+        throw refusal("unpriced", .unpriced(model, at: upstream))
+      }
     }
     let estimate = quote.highestCost(of: expected)
-    var hold = Hold(
-      caller: caller, model: model, quote: quote, estimate: estimate,
-      reservation: budget.reservation(budget.limit == nil ? 1 : estimate.billionths))
-    guard let status = try await reserve(&hold, in: budget), let limit = budget.limit else {
-      return hold
+    if choices > 1, budgets.contains(where: { $0.limit ?? .maximum < estimate }) {
+      throw .forbidden(
+        "These \(choices) choices could cost more than your whole budget. Lower n or max_tokens.")
     }
-    guard status.used < limit.billionths else { throw exhausted(budget) }
-    throw refusal("reserved", .budgetReserved)
+    let row = LedgerRow(model: model, key: caller.key?.label, endUser: caller.endUser)
+    let reservations = budgets.map { budget in
+      var reservation = reservation(in: budget, of: estimate)
+      reservation.ledgerEntry = LedgerEntry(
+        account: budget.account, row: budget.isOfTeam ? LedgerRow(model: model) : row, time: now)
+      return reservation
+    }
+    return Hold(quote: quote, reservations: reservations)
   }
 
-  /// Reserves again after `settle`, for the next response of a realtime session.
+  /// Reserves the highest cost of a request in all of the caller's budgets, or in none.
   ///
-  /// - Returns: An error if the budget is spent. The hold must be settled in either case.
-  func renew(_ hold: inout Hold) async -> APIError? {
-    let budget = budget(of: hold.caller)
-    hold.reservation = budget.reservation(budget.limit == nil ? 1 : hold.estimate.billionths)
-    guard let status = try? await reserve(&hold, in: budget), let limit = budget.limit,
-      status.used >= limit.billionths
-    else { return nil }
-    return exhausted(budget)
+  /// - Throws: `APIError` with status 402 if one is spent, or 429 if requests in flight have reserved
+  ///   its rest.
+  func admit(_ request: Hold, of caller: Caller) async throws -> Hold {
+    var hold = Hold(quote: request.quote, reservations: [])
+    do {
+      for (budget, wanted) in zip(budgets(of: caller), request.reservations) {
+        let admission = try await limiter.reserve(wanted, isStrict: budget.limit != nil)
+        if admission.isRefused, let limit = budget.limit {
+          guard admission.decision.status.used < limit.billionths else { throw exhausted(budget) }
+          throw refusal("reserved", .budgetReserved)
+        }
+        hold.reservations.append(admission.reservation ?? wanted)
+      }
+    } catch {
+      await release(hold)
+      throw error
+    }
+    return hold
   }
 
   /// Releases the hold of a request that has used nothing.
-  func release(_ hold: Hold) async { await limiter.settle(hold.reservation, used: 0) }
+  func release(_ hold: Hold) async {
+    for reservation in hold.reservations { await limiter.settle(reservation, used: 0) }
+  }
 
   /// Charges the cost of `usage` and releases the hold.
   ///
   /// - Returns: The cost, or `nil` if the model has no price.
   func settle(_ hold: Hold, usage: TokenUsage, record: UsageRecord) async -> Money? {
     let cost = hold.quote.cost(of: usage, record)
-    var reservation = hold.reservation
-    reservation.ledgerEntry?.inputTokens = usage.input
-    reservation.ledgerEntry?.outputTokens = usage.output
-    await limiter.settle(reservation, used: cost?.billionths ?? 0)
+    for var reservation in hold.reservations {
+      reservation.ledgerEntry?.inputTokens = usage.input
+      reservation.ledgerEntry?.outputTokens = usage.output
+      await limiter.settle(reservation, used: cost?.billionths ?? 0)
+    }
     return cost
   }
 
-  /// Returns the budget's status if the store refused. The reservation then holds nothing, but can
-  /// still be charged.
-  private func reserve(
-    _ hold: inout Hold, in budget: Budget
-  ) async throws(CancellationError) -> BudgetStatus? {
-    defer {
-      hold.reservation.ledgerEntry = LedgerEntry(
-        account: hold.caller.account, model: hold.model, time: budget.time)
-    }
-    var admission = try await limiter.reserve(hold.reservation, isStrict: budget.limit != nil)
-    if admission.isRefused, case let rest = admission.decision.status.remaining, rest > 0 {
-      admission = try await limiter.reserve(budget.reservation(rest), isStrict: true)
-    }
-    guard let reservation = admission.reservation else { return admission.decision.status }
-    hold.reservation = reservation
-    if budget.limit != nil {
-      hold.availableTokens = hold.quote.tokens(for: Money(billionths: admission.availableTokens))
-    }
-    return nil
+  private var now: Int64 { Int64(time.unixSeconds) }
+
+  /// Any rest of the budget admits it.
+  private func reservation(in budget: MoneyBudget, of amount: Money) -> TokenReservation {
+    let period = Period(budget.period ?? defaultPeriod, containing: now)
+    return TokenReservation(
+      "\(period.name):\(budget.id)", account: budget.account,
+      limit: TokenLimit(
+        tokens: (budget.limit ?? .maximum).billionths, interval: period.length.maximum),
+      estimate: min(amount, budget.limit ?? .zero).billionths, required: 1)
   }
 
-  private func exhausted(_ budget: Budget) -> APIError {
+  private func exhausted(_ budget: MoneyBudget) -> APIError {
+    let length = budget.period ?? defaultPeriod
+    let end = HTTPDate.text(Period.end(of: length, containing: now))
     let message =
-      "Your budget of \(budget.limit ?? .zero) \(currency ?? "") per \(budget.period.length) is "
-      + "spent. It resets on \(HTTPDate.text(budget.resetsAt))."
+      "Your \(budget.isOfTeam ? "team's " : "")budget of \(budget.limit ?? .zero) \(currency ?? "") "
+      + "per \(length) is spent. It resets on \(end)."
     var error = APIError(
       status: 402, ErrorObject(message, type: "insufficient_quota", code: "insufficient_quota"))
     error.allowsClientRetry = false
@@ -192,7 +188,7 @@ final class SpendLimiter: Sendable {
 
   /// Logs at most one line per minute, because clients choose model names.
   private func warnOfMissingPrice(_ model: String?, at upstream: String) {
-    let time = Int64(self.time.unixSeconds)
+    let time = now
     guard abs(time - lastWarning.load(ordering: .relaxed)) >= 60 else { return }
     lastWarning.store(time, ordering: .relaxed)
     logger.warning(
@@ -212,9 +208,10 @@ extension APIError {
       ErrorObject(message, type: "invalid_request_error", param: "model", code: "model_not_priced"))
   }
 
-  fileprivate static var budgetReserved: APIError {
+  /// A budget is not spent, but has no room until another request has ended.
+  package static var budgetReserved: APIError {
     var error = rateLimited(
-      "Your requests in flight have reserved the rest of your budget. Retry when they have ended.")
+      "Requests in flight have reserved the rest of your budget. Retry when they have ended.")
     error.retryAfter = .seconds(1)
     return error
   }

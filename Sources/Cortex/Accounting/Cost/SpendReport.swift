@@ -7,11 +7,20 @@ package import ServiceKit
 /// Reports spend: a caller's own at `GET /v1/spend`, and that of all users at `GET /spend` on the
 /// monitor address.
 package struct SpendReport: Sendable {
+  /// The spend of all users and teams in one period, and their budgets now.
+  package struct Overview: Sendable {
+    package let period: String
+    package let currency: String
+    package var accounts: [AccountSpend] = []
+    package var budgets: [(name: String, balance: Balance)] = []
+  }
+
   /// The number of users per response of the monitor address.
   private static let pageSize = 500
 
   let limiter: SpendLimiter
   let ledger: any SpendLedger
+  let keys: KeyRing?
 
   /// Returns one caller's spend and budget as JSON.
   ///
@@ -19,24 +28,50 @@ package struct SpendReport: Sendable {
   package func body(for caller: Caller, query: String?) async throws(APIError) -> [UInt8] {
     let period = try Self.period(query)
     var writer = try begin("spend", period)
-    let budget = limiter.budget(of: caller)
-    let models = try await read { try await ledger.spend(of: caller.account, in: period) }
-    Self.write(caller.name, models, to: &writer)
-    writer.key("budget")
-    if let limit = budget.limit {
-      let spent = try await read { try await limiter.spent(of: budget) }
-      writer.object { object in
-        object.field("limit", limit)
-        object.field("period", budget.period.length.rawValue)
-        object.field("spent", spent)
-        object.field("remaining", limit - spent)
-        object.field("resets_at", budget.resetsAt)
+    try await spend(of: caller.account, in: period).write(to: &writer)
+    for budget in limiter.budgets(of: caller) {
+      writer.key(budget.isOfTeam ? "team_budget" : "budget")
+      guard let balance = try await read({ try await limiter.balance(of: budget) }) else {
+        writer.null()
+        continue
       }
-    } else {
-      writer.null()
+      writer.object { object in
+        object.field("limit", balance.limit)
+        object.field("period", balance.period)
+        object.field("spent", balance.spent)
+        object.field("remaining", balance.limit - balance.spent)
+        object.field("resets_at", balance.resetsAt)
+      }
     }
     writer.endObject()
     return writer.bytes
+  }
+
+  /// Reads everything for the operator's page. It throws as ``body(for:query:)`` does.
+  package func overview(query: String?) async throws(APIError) -> Overview {
+    let period = try Self.period(query)
+    var overview = Overview(period: period.name, currency: try currency())
+    var budgets: [MoneyBudget: String] = [:]
+    for key in keys?.current.all ?? [] {
+      let account = Caller(key).account
+      budgets[key.budget ?? limiter.budget(ofAccount: account)] =
+        key.budget == nil ? key.owner : "\(key.owner) · \(key.label)"
+      if let budget = key.teamBudget { budgets[budget] = "Team \(key.team ?? "")" }
+    }
+    for id in try await read({ try await ledger.accounts(in: period, after: "", limit: .max) }) {
+      let account = try await spend(of: id, in: period)
+      overview.accounts.append(account)
+      if !account.isTeam, !id.hasPrefix("owner:") {
+        budgets[limiter.budget(ofAccount: id)] = account.name
+      }
+    }
+    for (budget, name) in budgets {
+      guard let balance = try await read({ try await limiter.balance(of: budget) }) else {
+        continue
+      }
+      overview.budgets.append((name, balance))
+    }
+    return overview
   }
 
   /// Returns one page of all users' spend.
@@ -57,23 +92,25 @@ package struct SpendReport: Sendable {
     let accounts = try await read {
       try await ledger.accounts(in: period, after: cursor, limit: Self.pageSize + 1)
     }
-    writer.key("data")
-    writer.beginArray()
-    for account in accounts.prefix(Self.pageSize) {
-      let models = try await read { try await ledger.spend(of: account, in: period) }
-      writer.object { object in
-        object.field("id", account)
-        Self.write(Caller.name(ofAccount: account), models, to: &object)
+    var page: [AccountSpend] = []
+    for id in accounts.prefix(Self.pageSize) { page.append(try await spend(of: id, in: period)) }
+    for (name, isTeam) in [("data", false), ("teams", true)] {
+      writer.array(name) { list in
+        for account in page where account.isTeam == isTeam {
+          list.object { object in
+            object.field("id", account.id)
+            account.write(to: &object)
+          }
+        }
       }
     }
-    writer.endArray()
+    writer.optionalField("last_id", page.last?.id)
     writer.field("has_more", accounts.count > Self.pageSize)
     writer.endObject()
     return writer.bytes
   }
 
-  /// Opens the response's object and writes the fields that both responses have.
-  private func begin(_ object: String, _ period: Period) throws(APIError) -> JSONWriter {
+  private func currency() throws(APIError) -> String {
     guard let currency = limiter.currency else {
       throw APIError(
         status: 404,
@@ -81,11 +118,16 @@ package struct SpendReport: Sendable {
           "Spend is not recorded, because the gateway runs without --prices.",
           type: "invalid_request_error", code: "prices_not_configured"))
     }
+    return currency
+  }
+
+  /// Opens the response's object and writes the fields that both responses have.
+  private func begin(_ object: String, _ period: Period) throws(APIError) -> JSONWriter {
     var writer = JSONWriter()
     writer.beginObject()
     writer.field("object", object)
     writer.field("period", period.name)
-    writer.field("currency", currency)
+    writer.field("currency", try currency())
     return writer
   }
 
@@ -95,22 +137,9 @@ package struct SpendReport: Sendable {
     }
   }
 
-  private static func write(
-    _ user: String, _ models: [String: SpendTotals], to writer: inout JSONWriter
-  ) {
-    writer.field("user", user)
-    writer.field("cost", models.values.reduce(Money.zero) { $0 + $1.cost })
-    writer.array("models") { list in
-      for (model, totals) in models.sorted(by: { $0.key < $1.key }) {
-        list.object { object in
-          object.field("model", model)
-          object.field("cost", totals.cost)
-          object.field("requests", totals.requests)
-          object.field("input_tokens", totals.inputTokens)
-          object.field("output_tokens", totals.outputTokens)
-        }
-      }
-    }
+  private func spend(of id: String, in period: Period) async throws(APIError) -> AccountSpend {
+    let rows = try await read { try await ledger.spend(of: id, in: period) }
+    return AccountSpend(id: id, rows: rows.map { (LedgerRow(name: $0.key), $0.value) })
   }
 
   private static func period(_ query: String?) throws(APIError) -> Period {

@@ -10,17 +10,28 @@ enum APIKeysReader {
   static let maximumModels = 1000
 
   private static let fields = [
-    "sha256", "owner", "token_limit", "models", "expires", "budget", "budget_period",
+    "sha256", "owner", "token_limit", "models", "expires", "budget", "budget_period", "name",
+    "team", "requests_per_minute",
   ]
+
+  private static let allowedName =
+    "a string of 1 to \(maximumNameLength) bytes without control characters"
 
   static func read(
     _ bytes: [UInt8], hasPrices: Bool
   ) throws(ConfigurationError) -> [SHA256Hash: APIKey] {
     var keys: [SHA256Hash: APIKey] = [:]
-    try ConfigurationObject.read(bytes, fields: ["keys"], quotesUnknownFields: false) { file in
+    try ConfigurationObject.read(bytes, fields: ["keys", "teams"], quotesUnknownFields: false) {
+      file in
+      var teams: [String: MoneyBudget] = [:]
+      if file.has("teams") {
+        file.forEachMember("teams", label: "team", fields: ["budget", "budget_period"]) {
+          entry, name in
+          teams[name] = budget(entry, id: "team:\(name)", account: "team:\(name)", hasPrices)
+        }
+      }
       file.forEach("keys", count: 0...APIKeys.maximumKeys, fields: fields) { entry, number in
-        if !hasPrices, entry.has("budget") { entry.report("budget", "requires --prices") }
-        guard let key = key(entry, number: number) else { return }
+        guard let key = key(entry, number: number, teams: teams, hasPrices) else { return }
         if let other = keys.updateValue(key, forKey: key.keyHash) {
           entry.report("sha256", "duplicates entry \(other.entryNumber)")
         }
@@ -29,20 +40,19 @@ enum APIKeysReader {
     return keys
   }
 
-  private static func key(_ entry: ConfigurationObject, number: Int) -> APIKey? {
+  private static func key(
+    _ entry: ConfigurationObject, number: Int, teams: [String: MoneyBudget], _ hasPrices: Bool
+  ) -> APIKey? {
     let keyHash = entry.required(
       "sha256", toBe: "a string of 64 hexadecimal digits", SHA256Hash.init(parsing:))
     if keyHash == SHA256Hash(of: "") { entry.report("sha256", "is the hash of an empty key") }
-    let owner = entry.required(
-      "owner", toBe: "a string of 1 to \(maximumNameLength) bytes without control characters", name)
-    let tokenLimit = entry.optional(
-      "token_limit", toBe: "a whole number from 1 to 10^15, without quotes"
-    ) { (limit: Int) in (1...1_000_000_000_000_000).contains(limit) ? limit : nil }
-    let budget = entry.optional("budget", as: Money.self, toBe: "\(Money.allowed), without quotes")
-    let period = entry.optional("budget_period", as: Period.Length.self, toBe: "day or month")
-    if entry.has("budget_period"), !entry.has("budget") {
-      entry.report("budget_period", #"requires "budget""#)
-    }
+    let owner = entry.required("owner", toBe: allowedName, name)
+    let label = entry.optional("name", toBe: allowedName, name)
+    let team = entry.optional("team", toBe: allowedName, name)
+    let tokenLimit = entry.optional("token_limit", in: 1...Tokens.maximum)
+    let requestsPerMinute = entry.optional("requests_per_minute", in: 1...1_000_000)
+    let budget = budget(
+      entry, id: "key:\(keyHash?.text ?? "")", account: "owner:\(owner ?? "")", hasPrices)
     let models = entry.optional(
       "models",
       toBe: "a list of names, each with at most one *, at its end; without the field all "
@@ -52,11 +62,23 @@ enum APIKeysReader {
       unixTime(endOf:))
     guard let keyHash, let owner else { return nil }
     return APIKey(
-      entryNumber: number, keyHash: keyHash, owner: owner, tokenLimit: tokenLimit,
-      moneyBudget: budget.map {
-        MoneyBudget(limit: $0, period: period, key: "key:\(keyHash.text)")
-      },
-      models: models, expiry: expiry)
+      entryNumber: number, keyHash: keyHash, owner: owner, label: label ?? keyHash.abbreviation,
+      team: team,
+      teamBudget: team.map { teams[$0] ?? MoneyBudget(id: "team:\($0)", account: "team:\($0)") },
+      requestsPerMinute: requestsPerMinute, tokenLimit: tokenLimit, budget: budget, models: models,
+      expiry: expiry)
+  }
+
+  private static func budget(
+    _ entry: ConfigurationObject, id: String, account: String, _ hasPrices: Bool
+  ) -> MoneyBudget? {
+    let limit = entry.optional("budget", as: Money.self, toBe: "\(Money.allowed), without quotes")
+    let period = entry.optional("budget_period", as: Period.Length.self, toBe: "day or month")
+    if !hasPrices, entry.has("budget") { entry.report("budget", "requires --prices") }
+    if entry.has("budget_period"), !entry.has("budget") {
+      entry.report("budget_period", #"requires "budget""#)
+    }
+    return limit.map { MoneyBudget(limit: $0, period: period, id: id, account: account) }
   }
 
   private static func patterns(_ texts: [String]) -> [ModelPattern]? {

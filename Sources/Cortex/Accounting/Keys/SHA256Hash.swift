@@ -30,6 +30,9 @@ struct SHA256Hash: Sendable, Hashable {
   /// One word of a hash is as well distributed as all four.
   func hash(into hasher: inout Hasher) { hasher.combine(words.x) }
 
+  /// The first 12 digits of `text`.
+  var abbreviation: String { String(text.prefix(12)) }
+
   /// 64 lowercase hexadecimal digits, as `sha256sum` prints them.
   var text: String { String(hexadecimal: words) }
 }

@@ -112,7 +112,7 @@ final class DeferredSettlements: Service {
       return logger.warning(
         "A charge could not be recorded",
         metadata: [
-          "account": "\(entry.account)", "model": "\(entry.model)",
+          "account": "\(entry.account)", "model": "\(entry.row.model)",
           "cost": "\(Money(billionths: item.used))", "reason": "\(reason)",
         ])
     }

@@ -3,7 +3,7 @@
 /// `admit` places a hold on a request's estimated tokens, and `settle` replaces it with the actual
 /// usage. If the process dies in between, the hold expires.
 protocol TokenBudgetStore: Sendable {
-  /// Admits a request if the used, held and estimated tokens together are within the limit. This is
+  /// Admits a request if the used, held and required tokens together are within the limit. This is
   /// atomic, so concurrent requests share a budget exactly.
   ///
   /// Every request holds at least one token. So even without estimates, no more requests are in

@@ -1,5 +1,6 @@
 import Core
 import CoreMetrics
+import LLMProtocols
 import Logging
 import Metrics
 import Synchronization
@@ -16,11 +17,17 @@ final class TokenLimiter: Sendable {
     let reservation: TokenReservation?
     /// Whether the store has decided, and not this replica alone.
     let isShared: Bool
-    /// The tokens that the request may use in total.
-    let availableTokens: Int
     let decision: TokenAdmission
 
     var isRefused: Bool { reservation == nil }
+
+    /// Explains a refusal.
+    var error: APIError {
+      if case .refused(let refusal) = decision, refusal.retryAfter == .zero {
+        return .budgetReserved
+      }
+      return .rateLimited("Your token budget is exhausted: see X-RateLimit-Reset and Retry-After.")
+    }
 
     /// The rate limit headers for the response. One replica's view is given only with a refusal.
     var headers: [(name: String, value: String)] {
@@ -57,13 +64,19 @@ final class TokenLimiter: Sendable {
     self.logger = logger
   }
 
-  /// Reserves the estimated prompt size, in tokens.
-  func admit(_ caller: Caller, estimate: Int) async throws(CancellationError) -> Admission {
+  /// Returns a new reservation, which holds nothing yet. Only the prompt has to fit in the budget.
+  func reservation(for caller: Caller, _ cost: RequestCost) -> TokenReservation {
     let limit =
-      caller.tokenLimit.map { TokenLimit(tokens: $0, interval: defaultLimit.interval) }
+      caller.key?.tokenLimit.map { TokenLimit(tokens: $0, interval: defaultLimit.interval) }
       ?? defaultLimit
-    let admission = try await reserve(
-      TokenReservation(caller.budgetKey, limit: limit, estimate: min(estimate, limit.tokens)))
+    return TokenReservation(
+      caller.budgetKey, limit: limit, estimate: min(cost.tokens, limit.tokens),
+      required: min(cost.promptTokens, limit.tokens))
+  }
+
+  /// Like `reserve`, and counts a refusal.
+  func admit(_ request: TokenReservation) async throws(CancellationError) -> Admission {
+    let admission = try await reserve(request)
     if admission.isRefused { refused.increment() }
     return admission
   }
@@ -132,8 +145,7 @@ final class TokenLimiter: Sendable {
       }
     }
     return Admission(
-      reservation: decision.reservation, isShared: true,
-      availableTokens: decision.status.remaining + request.tokens, decision: decision)
+      reservation: decision.reservation, isShared: true, decision: decision)
   }
 
   /// Logs the first failure of an outage, and returns when the outage began.
@@ -161,7 +173,6 @@ final class TokenLimiter: Sendable {
     if !isAdmitted, request.mayBeHeldUntil != nil { settlements.settle(request, used: 0) }
     unshared.increment()
     return Admission(
-      reservation: isAdmitted ? request : nil, isShared: false,
-      availableTokens: decision.status.remaining + request.tokens, decision: decision)
+      reservation: isAdmitted ? request : nil, isShared: false, decision: decision)
   }
 }

@@ -20,14 +20,4 @@ struct UsageRecord: Sendable {
   var serviceTier: String?
   /// The upstream that serves the request; `nil` until one has responded.
   var provider: String?
-  /// The upstreams of an agent's earlier rounds, each with the run's total usage at its end.
-  private(set) var earlierProviders: [(provider: String?, usage: TokenUsage)] = []
-
-  /// Records the upstream that serves an agent's next round.
-  ///
-  /// - Parameter usage: The total of the rounds so far.
-  mutating func beginRound(at name: String, after usage: TokenUsage) {
-    if let provider, provider != name { earlierProviders.append((provider, usage)) }
-    provider = name
-  }
 }

@@ -10,28 +10,31 @@ import Synchronization
 /// To *settle* a reservation is to charge the tokens used and release the rest. That happens at
 /// most once per reservation, and at the latest when the tracker is closed.
 package final class UsageTracker: Sendable {
-  private struct Reservations {
-    var tokens: TokenReservation?
-    var money: SpendLimiter.Hold?
-  }
-
-  /// The tokens that the request may use in total.
-  package let availableTokens: Int
+  private let caller: Caller
   private let accountant: Accountant
   private let record: Mutex<UsageRecord>
   /// `nil` once they are settled.
-  private let reservations: Mutex<Reservations?>
+  private let reservations: Mutex<Accountant.Reservations?>
+  private let settled = Mutex<(usage: TokenUsage, cost: Money?)>((TokenUsage(), nil))
   private let span = Mutex<GenAISpan?>(nil)
   private let isDetached = Atomic(false)
 
   init(
-    _ record: UsageRecord, admission: TokenLimiter.Admission, hold: SpendLimiter.Hold?,
+    _ record: UsageRecord, of caller: Caller, reservations: Accountant.Reservations,
     accountant: Accountant
   ) {
     self.record = Mutex(record)
     self.accountant = accountant
-    reservations = Mutex(Reservations(tokens: admission.reservation, money: hold))
-    availableTokens = min(admission.availableTokens, hold?.availableTokens ?? .max)
+    self.caller = caller
+    self.reservations = Mutex(reservations)
+  }
+
+  /// What has been charged so far. The cost is `nil` without a price.
+  package var charged: (usage: TokenUsage, cost: Money?) { settled.withLock { $0 } }
+
+  /// Whether the caller's API key has been revoked or has expired since the admission.
+  package var isRevoked: Bool {
+    accountant.keys.map { (try? $0.refreshed(caller, using: nil)) == nil } ?? false
   }
 
   /// The estimated size of the prompt.
@@ -55,12 +58,9 @@ package final class UsageTracker: Sendable {
   /// - Parameters:
   ///   - name: The provider that has responded.
   ///   - serviceTier: The tier that was sent to it.
-  ///   - earlier: The total of an agent's earlier rounds, which keep their provider's prices.
-  package func recordProvider(
-    _ name: String, serviceTier: String? = nil, after earlier: TokenUsage = TokenUsage()
-  ) {
+  package func recordProvider(_ name: String, serviceTier: String? = nil) {
     record.withLock { record in
-      record.beginRound(at: name, after: earlier)
+      record.provider = name
       record.serviceTier = serviceTier
     }
   }
@@ -73,7 +73,7 @@ package final class UsageTracker: Sendable {
 
   /// Records the status of a failed response. A client's mistake is no failure of the provider.
   package func recordFailure(status: Int) {
-    record.withLock { $0.providerFailed = status == 401 || status == 429 || status >= 500 }
+    record.withLock { $0.providerFailed = [401, 402, 429].contains(status) || status >= 500 }
   }
 
   /// Records the error that ended a response while it was being generated.
@@ -86,10 +86,14 @@ package final class UsageTracker: Sendable {
 
   // MARK: Charging
 
-  /// Charges `reading`, or nothing if it is `nil`, and releases the reservations. If the task is
-  /// cancelled or the store fails, that continues in the background.
-  package func settle(_ reading: UsageMeter.Reading?) async {
+  /// Charges the part of `total` that earlier rounds have not, and releases the reservations. If the
+  /// task is cancelled or the store fails, that continues in the background.
+  package func settle(_ total: UsageMeter.Reading?) async {
     guard let reserved = reservations.withLock({ $0.take() }) else { return }
+    let reading = total.map { total in
+      let before = settled.withLock { exchange(&$0.usage, with: total.usage) }
+      return UsageMeter.Reading(usage: total.usage - before, isEstimate: total.isEstimate)
+    }
     guard let hold = reserved.money else { return await settle(reserved.tokens, reading) }
     // At once, so that both commands share one round trip to Redis.
     async let tokens: Void = settle(reserved.tokens, reading)
@@ -97,36 +101,41 @@ package final class UsageTracker: Sendable {
     await tokens
   }
 
-  private func settle(_ tokens: TokenReservation?, _ reading: UsageMeter.Reading?) async {
-    guard let tokens else { return }
+  private func settle(_ tokens: TokenReservation, _ reading: UsageMeter.Reading?) async {
     let used = reading.map { max($0.usage.total, $0.usage.input + $0.usage.output) }
     await accountant.tokens.settle(tokens, used: used ?? 0)
   }
 
   private func settle(_ hold: SpendLimiter.Hold, _ reading: UsageMeter.Reading?) async {
-    guard let reading else { return await accountant.spend.release(hold) }
+    guard let reading, reading.usage != TokenUsage() else {
+      return await accountant.spend.release(hold)
+    }
     var record = record.withLock { $0 }
     record.usage = reading
     let cost = await accountant.spend.settle(hold, usage: reading.usage, record: record)
+    if let cost { settled.withLock { $0.cost = ($0.cost ?? .zero) + cost } }
     accountant.metrics.recordCost(cost, of: record)
   }
 
-  /// Charges one response of a realtime session, and reserves again for the next.
+  /// Charges the rounds of an agent or a realtime session so far, and reserves for the next.
   ///
-  /// - Returns: An error if one of the caller's budgets has run out.
-  package func settleAndRenew(_ usage: TokenUsage, for caller: Caller) async -> APIError? {
-    var next = Reservations(money: reservations.withLock { $0?.money })
-    await settle(UsageMeter.Reading(usage: usage, isEstimate: false))
-    var refusal: APIError?
-    if var hold = next.money {
-      refusal = await accountant.spend.renew(&hold)
-      next.money = hold
-    }
-    let admission = try? await accountant.tokens.admit(caller, estimate: 1)
-    next.tokens = admission?.reservation
-    reservations.withLock { [next] in $0 = next }
-    guard refusal == nil, admission?.isRefused == true else { return refusal }
-    return .rateLimited("Your token budget is exhausted: see X-RateLimit-Reset of a new session.")
+  /// - Parameters:
+  ///   - total: The usage of all earlier rounds.
+  ///   - cost: What the next is expected to use.
+  /// - Throws: `CancellationError`, or `APIError` if the key is no longer valid or a budget refuses.
+  ///   What is used after that is still charged.
+  package func beginRound(after total: UsageMeter.Reading, expecting cost: RequestCost) async throws
+  {
+    let model = record.withLock { $0.model.isEmpty ? nil : $0.model }
+    let caller = try accountant.keys?.refreshed(caller, using: model) ?? caller
+    // A refusal has settled the IDs of `wanted`, so later usage needs others.
+    var next = try accountant.reservations(for: caller, model: model, cost)
+    let wanted = try accountant.reservations(for: caller, model: model, cost)
+    await settle(total)
+    defer { reservations.withLock { [next] in $0 = next } }
+    let (admission, reserved) = try await accountant.reserve(wanted, for: caller)
+    guard let reserved else { throw admission.error }
+    next = reserved
   }
 
   // MARK: Closing

@@ -191,8 +191,10 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     from error: APIError, _ output: inout some AgentOutput
   ) async throws -> Bool {
     guard error.error.isContextOverflow else {
-      // The model may not support images, or an image may be invalid.
-      return [400, 404, 422].contains(error.status) && conversation.dropRejectedImages()
+      // The model may not support images, or an image may be invalid or too large. Local servers
+      // report that with status 500.
+      return [400, 404, 413, 415, 422, 500].contains(error.status)
+        && conversation.dropRejectedImages()
     }
     // The estimate was too low, or the context window is smaller than configured.
     let before = conversation

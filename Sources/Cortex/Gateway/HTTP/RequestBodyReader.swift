@@ -29,7 +29,11 @@ final class RequestBodyReader: HTTPBodySource {
   /// The capacity that each received byte may reserve. A declared length alone reserves nothing.
   private static let maximumReservedPerByte = 16
 
+  /// The size limit of a body that is forwarded as it arrives. It is OpenAI's for a file.
+  static let maximumUploadBytes = 512 << 20
+
   let limits: RequestBodyLimits
+  private var maximumBytes: Int
   /// The number of bytes read so far.
   private(set) var count = 0
   /// The collected body's share of the byte budget, which ends with the last reference to it.
@@ -40,22 +44,29 @@ final class RequestBodyReader: HTTPBodySource {
   init(_ exchange: HTTPExchange, limits: RequestBodyLimits) {
     self.exchange = exchange
     self.limits = limits
+    maximumBytes = limits.maximumBytes
   }
 
   var declaredLength: Int? {
     exchange.request.headers.first(name: "content-length").flatMap { Int($0) }
   }
 
+  /// Prepares to forward a file in chunks, which allows a larger body.
+  func beginUpload() throws(APIError) {
+    maximumBytes = Self.maximumUploadBytes
+    try checkDeclaredLength()
+  }
+
   /// Rejects an oversized body before the client sends it.
   func checkDeclaredLength() throws(APIError) {
-    if declaredLength ?? 0 > limits.maximumBytes { throw .bodyTooLarge(limit: limits.maximumBytes) }
+    if declaredLength ?? 0 > maximumBytes { throw .bodyTooLarge(limit: maximumBytes) }
   }
 
   /// - Throws: `APIError` with status 413 once the body exceeds the limit.
   func next() async throws -> ByteBuffer? {
     guard let bytes = try await exchange.nextBodyChunk() else { return nil }
     count += bytes.readableBytes
-    if count > limits.maximumBytes { throw APIError.bodyTooLarge(limit: limits.maximumBytes) }
+    if count > maximumBytes { throw APIError.bodyTooLarge(limit: maximumBytes) }
     return bytes
   }
 

@@ -17,6 +17,8 @@ final class RequestContext {
   let id: String
   let start = SystemTime().now
   let path: RequestPath
+  /// `nil` unless the path is a known one under `/v1/`.
+  let operation: APIOperation?
   /// Whether the client expects Anthropic's format. On paths that both APIs share, the
   /// `anthropic-version` header decides.
   let usesAnthropicFormat: Bool
@@ -26,6 +28,8 @@ final class RequestContext {
   var log = AccessLogEntry()
   /// Headers for whichever response is sent, including an error response.
   var responseHeaders: HeaderList = []
+  /// The request headers, without those that `AccessPolicy` keeps from providers.
+  var providerHeaders: HTTPHeaders
   /// What to request from a provider. `BudgetMiddleware` sets the model.
   var call: ProviderCall
   /// Set by `AuthenticationMiddleware`.
@@ -34,6 +38,8 @@ final class RequestContext {
   var usage: UsageTracker?
   /// Whether a streamed response continues after a disconnect. Set by `ResumeHandler`.
   var isResumable = false
+  /// Whether keep-alives may have sent the head of a stream before there is a response.
+  var isKeptAlive = false
 
   init(_ exchange: HTTPExchange, bodyLimits: RequestBodyLimits, logger: Logger) {
     let request = exchange.request
@@ -43,9 +49,12 @@ final class RequestContext {
     path = RequestPath(request.uri)
     if case .api(let path, let query) = path {
       call = ProviderCall(method: request.method, path: path, query: query)
+      operation = APIOperation.find(path)
     } else {
       call = ProviderCall(method: request.method, path: "")
+      operation = nil
     }
+    providerHeaders = request.headers
     usesAnthropicFormat =
       switch call.endpoint {
       case .messages: true
@@ -57,6 +66,7 @@ final class RequestContext {
 
   var headers: HTTPHeaders { exchange.request.headers }
   var endpoint: Endpoint { call.endpoint }
+  var allowedMethods: [HTTPMethod] { operation?.methods ?? [.GET, .HEAD] }
 
   /// The event after which the client wants a stream to resume. As in `EventSource`, an empty ID
   /// means that there is none.
@@ -78,9 +88,8 @@ final class RequestContext {
     _ parse: (_ bytes: [UInt8], _ limits: RequestLimits) throws(APIError) -> Value
   ) async throws -> Value {
     let bytes = try await body.collect(for: caller)
-    var limits = RequestLimits(
+    let limits = RequestLimits(
       json: .init(bytes: body.limits.maximumBytes, depth: 128, values: 1 << 20))
-    limits.allowsFallbackModels = caller.models == nil
     return try await CPUOffload.run(byteCount: bytes.count) { () throws(APIError) in
       try parse(bytes, limits)
     }

@@ -1,5 +1,4 @@
 import Core
-import NIOHTTP1
 
 /// The route that a request target selects.
 enum RequestPath: Equatable {
@@ -37,22 +36,6 @@ enum RequestPath: Equatable {
     }
   }
 
-  /// The methods that the route supports, as `OpenAPIDocument` describes them.
-  var allowedMethods: [HTTPMethod] {
-    guard case .api(let path, _) = self else { return [.GET, .HEAD] }
-    switch path {
-    case "chat/completions", "responses", "messages", "messages/count_tokens", "embeddings",
-      "moderations", "images/generations", "images/edits", "audio/speech", "audio/transcriptions",
-      "audio/translations":
-      return [.POST]
-    case "spend": return [.GET]
-    case "models": return [.GET, .HEAD]
-    case _ where path.hasPrefix("models/"): return [.GET, .HEAD, .DELETE]
-    // TRACE is excluded because its response echoes the request, including the provider's API key.
-    default: return [.GET, .HEAD, .POST, .PUT, .PATCH, .DELETE]
-    }
-  }
-
   /// Returns the canonical form of a path, or `nil` if a provider could read it as a different path
   /// or as a traversal out of its base path.
   private static func normalized(_ path: Substring) -> String? {
@@ -66,10 +49,6 @@ enum RequestPath: Equatable {
       else { return nil }
       // Remove needless escapes, so that they cannot be used to bypass a limit.
       parts.append(part.contains("%") ? Substring(PercentEncoding.encode(decoded)) : part)
-    }
-    // Azure and legacy clients put the model in these paths, where it would go unchecked.
-    if let first = parts.first?.lowercased(), ["deployments", "engines"].contains(first) {
-      return nil
     }
     return parts.joined(separator: "/")
   }

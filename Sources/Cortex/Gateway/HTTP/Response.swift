@@ -14,6 +14,8 @@ typealias HeaderList = [(name: String, value: String)]
 struct Response {
   enum Body {
     case bytes(ByteBuffer)
+    /// Is sent in the format of the API that the client uses.
+    case error(APIError)
     /// A provider's body, which is relayed as it arrives.
     case relayed(ProviderReply)
     case events(any EventSource)
@@ -44,14 +46,10 @@ struct Response {
       usage: usage)
   }
 
-  /// An error in the format of the API that the client uses.
-  static func error(_ error: APIError, headers: HeaderList, context: RequestContext) -> Response {
-    var response = json(
-      context.usesAnthropicFormat
-        ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded,
-      status: error.status)
-    response.headers += headers
-    return response
+  static func error(_ error: APIError, headers: HeaderList) -> Response {
+    Response(
+      status: error.status, headers: [("content-type", "application/json")] + headers,
+      body: .error(error))
   }
 
   /// Records a provider's error response and converts it for the client.
@@ -67,12 +65,14 @@ struct Response {
     }
     return error(
       APIError(providerStatus: status, body: body),
-      headers: ForwardedHeaders.toClient(headers).filter { $0.name.lowercased() != "content-type" },
-      context: context)
+      headers: ForwardedHeaders.toClient(headers).filter { $0.name.lowercased() != "content-type" })
   }
 }
 
 extension APIError {
+  static let crossOrigin = forbidden(
+    "Cross-origin requests are not allowed: start the server with --api-keys-file.")
+
   static func methodNotAllowed(_ message: String) -> Self {
     Self(
       status: 405, ErrorObject(message, type: "invalid_request_error", code: "method_not_allowed"))

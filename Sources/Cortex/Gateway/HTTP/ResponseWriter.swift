@@ -3,6 +3,7 @@ import HTTPClient
 import HTTPServer
 import LLMProtocols
 import Metrics
+import NIOCore
 import NIOHTTP1
 import Providers
 import Streaming
@@ -13,7 +14,17 @@ import Streaming
 /// next request.
 struct ResponseWriter: Sendable {
   let streamer: EventStreamer
+  let keys: KeyRing?
   private let openStreams = Meter(label: "cortex_open_streams")
+
+  /// Keeps the connection of a streaming request alive while providers are tried. If a keep-alive
+  /// becomes due, the status is 200, and an error can then only be sent as an event.
+  func keepAlive(_ context: RequestContext) throws {
+    let empty = Response(headers: Response.eventHeaders, body: .bytes(ByteBuffer()))
+    try context.exchange.begin(head(of: empty, context), length: nil)
+    client(context).startKeepAlive(every: streamer.keepAliveInterval)
+    context.isKeptAlive = true
+  }
 
   /// Returns when the response, or the protocol that it upgrades to, has ended.
   func send(_ response: Response, _ context: RequestContext) async throws {
@@ -23,7 +34,25 @@ struct ResponseWriter: Sendable {
       tracker.recordFirstToken()
       tracker.recordUsage(usage)
     }
+    let hasHead =
+      Swift.exchange(&context.isKeptAlive, with: false) && !exchange.discardUnsentResponse()
     switch response.body {
+    case .error(let error) where hasHead:
+      _ = try await client(context).report(error)
+      try await exchange.finish()
+    case .error(let error):
+      let bytes =
+        context.usesAnthropicFormat
+        ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded
+      try await exchange.respond(head(of: response, context), ByteBuffer(bytes: bytes))
+    case .bytes(let bytes) where hasHead:
+      await context.usage?.settle(response.usage)
+      if response.headers.contains(where: { $0.value == ServerSentEventEncoder.contentType }) {
+        try await exchange.write(bytes)
+      } else {
+        _ = try await client(context).report(.badGateway("The provider did not send a stream."))
+      }
+      try await exchange.finish()
     case .bytes(let bytes):
       await context.usage?.settle(response.usage)
       try await exchange.respond(head(of: response, context), bytes)
@@ -33,11 +62,11 @@ struct ResponseWriter: Sendable {
       while let bytes = try await reply.response.next() { try await exchange.write(bytes) }
       try await exchange.finish()
     case .events(let source) where context.isResumable:
-      try await stream(response, context) {
+      try await stream(hasHead ? nil : response, context) {
         try await streamer.sendResumable(source, to: $0, charging: context.usage)
       }
     case .events(let source):
-      try await stream(response, context) {
+      try await stream(hasHead ? nil : response, context) {
         try await streamer.send(source, to: $0, charging: context.usage)
       }
     case .resumedEvents(let id):
@@ -49,17 +78,22 @@ struct ResponseWriter: Sendable {
     }
   }
 
+  /// - Parameter response: `nil` if the head has been sent.
   private func stream(
-    _ response: Response, _ context: RequestContext,
+    _ response: Response?, _ context: RequestContext,
     sendEvents: (StreamClient) async throws -> APIError?
   ) async throws {
     openStreams.increment()
     defer { openStreams.decrement() }
-    try context.exchange.begin(head(of: response, context), length: nil)
-    let client = StreamClient(
-      context.exchange, endpoint: context.endpoint, owner: context.caller.budgetKey)
-    context.log.failure = try await sendEvents(client)?.logLabel
+    if let response { try context.exchange.begin(head(of: response, context), length: nil) }
+    let watch = RevocationWatch(keys, context) { _ in context.exchange.channel.close(promise: nil) }
+    defer { watch?.cancel() }
+    context.log.failure = try await sendEvents(client(context))?.logLabel
     try await context.exchange.finish()
+  }
+
+  private func client(_ context: RequestContext) -> StreamClient {
+    StreamClient(context.exchange, endpoint: context.endpoint, owner: context.caller.budgetKey)
   }
 
   private func head(of response: Response, _ context: RequestContext) -> HTTPServerResponseHead {

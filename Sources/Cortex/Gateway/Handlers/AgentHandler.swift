@@ -15,15 +15,14 @@ struct AgentHandler: Sendable {
       try AgentRequest(parsing: bytes, as: api, defaultModel: defaultModel, limits: limits)
     }
     let chat = request.chat
-    let cost = RequestCost.generation(
-      chat.root, model: chat.model ?? defaultModel, promptTokens: chat.estimatedPromptTokens)
-    try await budget.admit(cost, isAgent: true, context)
+    try await budget.admit(
+      model: chat.model ?? defaultModel, body: chat.root, promptTokens: chat.estimatedPromptTokens,
+      isAgent: true, context)
     context.usage?.recordRequestedTier(chat.serviceTier)
     ProviderResponder.report(
       ignoredFields: request.translation?.ignoredFields ?? [], context: context)
     let exchange = await GenerationExchange(
-      context.call, body: chat.root, clientHeaders: context.headers,
-      account: context.caller.account, providers: providers)
+      context.call, body: chat.root, clientHeaders: context.providerHeaders, providers: providers)
     let run = await AgentRun(
       request, agents: agents, exchange: exchange, tracker: context.usage,
       owner: context.caller.budgetKey, bodyReservation: context.body.reservation)

@@ -5,7 +5,8 @@ import LLMProtocols
 import NIOCore
 import Providers
 
-/// Serves `POST /v1/chat/completions`, `/v1/responses` and `/v1/messages` from any provider.
+/// Serves `POST /v1/chat/completions`, `/v1/responses`, `/v1/responses/compact` and `/v1/messages`
+/// from any provider.
 struct GenerationHandler: Sendable {
   private enum Outcome {
     case reply(ProviderReply, includesUsage: Bool)
@@ -18,8 +19,7 @@ struct GenerationHandler: Sendable {
   let responder: ProviderResponder
   let agents: AgentFactory
   let defaultModel: String?
-  /// Whether to forward requests whose token usage the gateway cannot see.
-  let allowsUncounted: Bool
+  let writer: ResponseWriter
 
   func respond(to context: RequestContext, api: ModelAPI) async throws -> Response {
     switch try await send(context, api: api) {
@@ -36,14 +36,25 @@ struct GenerationHandler: Sendable {
 
   /// The parsed request ends with this function, because its response can take minutes.
   private func send(_ context: RequestContext, api: ModelAPI) async throws -> Outcome {
-    let request = try await context.parseBody { bytes, limits throws(APIError) in
+    var request = try await context.parseBody { bytes, limits throws(APIError) in
       try GenerationRequest(parsing: bytes, as: api, limits: limits)
     }
-    try await budget.admit(cost(of: request), context)
+    request.isCompaction = context.endpoint == .other
+    // A background response is fetched later, so its usage is not seen here.
+    if request.isBackground {
+      try budget.policy.checkUncounted(context.caller, param: "background")
+    }
+    // A stored prompt can name its own model.
+    let hasStoredPrompt = api == .responses && request.root.member("prompt") != nil
+    try await budget.admit(
+      model: request.model ?? (hasStoredPrompt ? nil : defaultModel), body: request.root,
+      promptTokens: request.estimatedPromptTokens, context)
+    // With failover, the response waits for the first output, which can take minutes.
+    if request.isStreaming, providers.hasSeveralRoutes { try writer.keepAlive(context) }
     context.usage?.recordRequestedTier(request.serviceTier)
     let exchange = await GenerationExchange(
-      context.call, body: request.root, clientHeaders: context.headers,
-      account: context.caller.account, providers: providers)
+      context.call, body: request.root, clientHeaders: context.providerHeaders, providers: providers
+    )
     do {
       return .reply(try await exchange.send(request), includesUsage: request.includesUsage)
     } catch let error as APIError {
@@ -54,16 +65,5 @@ struct GenerationHandler: Sendable {
       return .searched(
         Response(headers: [("content-type", type)], body: .bytes(ByteBuffer(bytes: body))))
     }
-  }
-
-  private func cost(of request: GenerationRequest) throws(APIError) -> RequestCost {
-    // A background response is fetched later, so its usage is not seen here.
-    if request.isBackground, !allowsUncounted {
-      throw UncountedOperation.error(param: "background")
-    }
-    // A stored prompt can name its own model.
-    let hasStoredPrompt = request.api == .responses && request.root.member("prompt") != nil
-    let model = request.model ?? (hasStoredPrompt ? nil : defaultModel)
-    return .generation(request.root, model: model, promptTokens: request.estimatedPromptTokens)
   }
 }

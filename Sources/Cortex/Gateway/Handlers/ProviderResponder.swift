@@ -39,6 +39,8 @@ struct ProviderResponder: Sendable {
       .providerError(
         status: upstream.status, headers: upstream.headers, body: body, context: context)
     }
+    // The client finds its reservation released when it retries.
+    if upstream.status >= 400 { await context.usage?.settle(nil) }
     if let body = reply.errorBody { return failure(body) }
     return try await reader.read(upstream) { body in
       guard upstream.status < 400 else { return failure(body) }
@@ -68,6 +70,7 @@ struct ProviderResponder: Sendable {
     _ body: ByteBuffer, of reply: ProviderReply, _ context: RequestContext
   ) throws(APIError) -> Response {
     let root = try ProviderJSON.parse(Array(buffer: body))
+    if context.usage != nil, let error = root.flatMap(ProviderJSON.error) { throw APIError(error) }
     let usage = root.flatMap { TokenUsage.find(in: $0) }
     let renamed = reply.modelAlias.flatMap { ProviderJSON.replacingModel(in: root, with: $0) }
     return Response(

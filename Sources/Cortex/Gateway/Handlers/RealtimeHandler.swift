@@ -22,19 +22,18 @@ struct RealtimeHandler: Sendable {
         status: error.status,
         ErrorObject("Invalid WebSocket handshake: \(error).", type: "invalid_request_error"))
     }
-    let query = try RealtimeQuery(context.call.query)
-    try await budget.admit(.metered(model: query.model, promptTokens: 1), context)
-    let sender = try providers.preferredSender(for: context.call)
-    context.log.provider = sender.provider.name
-    context.usage?.recordProvider(sender.provider.name)
+    try await budget.admit(model: Self.model(in: context.path), promptTokens: 1, context)
+    let provider: Provider
     let channel: WebSocketChannel
-    do throws(WebSocketError) {
-      channel = try await providers.openRealtime(
-        query, with: sender, subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols),
-        clientHeaders: context.headers, on: context.exchange.channel.eventLoop)
-    } catch {
+    do {
+      (provider, channel) = try await providers.openRealtime(
+        context.call, subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols),
+        clientHeaders: context.providerHeaders, on: context.exchange.channel.eventLoop)
+    } catch let error as WebSocketError {
       return try response(for: error, context)
     }
+    context.log.provider = provider.name
+    context.usage?.recordProvider(provider.name)
     var headers: HeaderList = [
       ("upgrade", "websocket"), ("sec-websocket-accept", WebSocketKey.accept(handshake.key)),
     ]
@@ -44,6 +43,19 @@ struct RealtimeHandler: Sendable {
       body: .upgrade { head in try await relay(to: channel, head: head, context) })
   }
 
+  /// Returns the model in the query. Some sessions, such as transcriptions, name none.
+  static func model(in path: RequestPath) throws(APIError) -> String? {
+    guard case .api(_, let query) = path else { return nil }
+    var models: [String] = []
+    for item in QueryItem.split(query) where try QueryItem.decode(item.name) == "model" {
+      models.append(try QueryItem.decode(item.value))
+    }
+    guard models.count <= 1, models != [""] else {
+      throw .invalidRequest("The query must name one model.", param: "model")
+    }
+    return models.first
+  }
+
   /// Returns when both connections have closed. Cancellation closes them.
   private func relay(
     to provider: WebSocketChannel, head: HTTPServerResponseHead, _ context: RequestContext
@@ -51,6 +63,14 @@ struct RealtimeHandler: Sendable {
     // The request's task runs on this event loop, which both channels share.
     let eventLoop = context.exchange.channel.eventLoop
     let relay = RealtimeRelay(on: eventLoop)
+    if budget.policy.readsBodies(of: context.caller) {
+      relay.refusal = { [policy = budget.policy] event in
+        do throws(APIError) {
+          try policy.check(event: event, of: context.caller, sessionModel: context.call.model)
+        } catch { return error }
+        return nil
+      }
+    }
     let handlers = relay.makeHandlers()
     do {
       try provider.handOver(to: handlers.provider)
@@ -64,10 +84,10 @@ struct RealtimeHandler: Sendable {
     }
     let bound = NIOLoopBound(relay, eventLoop: eventLoop)
     let closed = relay.start()
+    let watch = RevocationWatch(budget.accountant.keys, context) { relay.close(with: $0.error) }
+    defer { watch?.cancel() }
     await withTaskCancellationHandler {
-      if let usage = context.usage {
-        await relay.charge(usage, caller: context.caller, errorEventID: "event_\(context.id)")
-      }
+      if let usage = context.usage { await relay.charge(usage) }
       // This future never fails.
       try? await closed.get()
     } onCancel: {

@@ -16,7 +16,7 @@ struct TokenCountHandler: Sendable {
     let request = try await context.parseBody { bytes, limits throws(APIError) in
       try GenerationRequest(parsing: bytes, as: .messages, limits: limits)
     }
-    try await budget.admit(.free(model: request.model), context)
+    try await budget.admit(model: request.model, body: request.root, promptTokens: 0, context)
     if let count = try? await providerCount(request, context) { return .json(count) }
     try Task.checkCancellation()
     let estimate: JSONValue = ["input_tokens": .number("\(request.estimatedPromptTokens)")]
@@ -29,7 +29,7 @@ struct TokenCountHandler: Sendable {
   ) async throws -> [UInt8]? {
     var call = context.call
     call.allowsRetries = false
-    var headers = providers.headers(forwarding: context.headers)
+    var headers = providers.headers(forwarding: context.providerHeaders)
     headers.add(contentsOf: ForwardedHeaders.anthropicOptions(in: context.headers))
     headers.replaceOrAdd(name: "Content-Type", value: "application/json")
     let reply = try await providers.send(call) { sender in

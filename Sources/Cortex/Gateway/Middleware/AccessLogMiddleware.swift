@@ -3,9 +3,10 @@ import Core
 import LLMProtocols
 import Logging
 import Metrics
+import NIOHTTP1
 import Providers
 
-/// Counts each request and logs one line for it at debug level. Bodies are never logged.
+/// Counts each request and logs one line for it. Bodies are never logged.
 struct AccessLogMiddleware: Sendable {
   private static let statusClasses = ["none", "1xx", "2xx", "3xx", "4xx", "5xx", "499"]
 
@@ -22,7 +23,8 @@ struct AccessLogMiddleware: Sendable {
     inFlight.decrement()
     let index = context.log.clientDisconnected ? 6 : min((context.log.status ?? 0) / 100, 5)
     requests[context.endpoint]?[index].increment()
-    context.logger.debug("request", metadata: metadata(for: context))
+    let isProbe = context.path == .health || context.path == .readiness
+    context.logger.log(level: isProbe ? .debug : .info, "request", metadata: metadata(for: context))
   }
 
   /// Counts a request that the HTTP server rejected before it reached the gateway.
@@ -40,7 +42,17 @@ struct AccessLogMiddleware: Sendable {
       "status": "\(entry.status ?? 0)",
       "seconds": "\((SystemTime().now - context.start) / .seconds(1))",
     ]
-    if context.endpoint != .other { metadata["user"] = "\(context.caller.name)" }
+    if context.endpoint == .other {
+      metadata["path"] = "\(context.call.method.rawValue) \(context.call.path.prefix(128))"
+    }
+    if !context.call.account.isEmpty { metadata["user"] = "\(context.caller.name)" }
+    if let key = context.caller.keyLabel { metadata["key"] = "\(key)" }
+    if let team = context.caller.team { metadata["team"] = "\(team)" }
+    if let charged = context.usage?.charged, charged.usage.total > 0 {
+      metadata["input_tokens"] = "\(charged.usage.input)"
+      metadata["output_tokens"] = "\(charged.usage.output)"
+      if let cost = charged.cost { metadata["cost"] = "\(cost)" }
+    }
     if let model = context.call.model { metadata["model"] = "\(model.prefix(128))" }
     if let provider = entry.provider { metadata["provider"] = "\(provider)" }
     if let id = entry.providerRequestID { metadata["provider_request"] = "\(id.prefix(128))" }

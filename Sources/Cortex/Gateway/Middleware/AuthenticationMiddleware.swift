@@ -1,8 +1,7 @@
 import Accounting
-import Core
 import LLMProtocols
 import NIOHTTP1
-import ServiceKit
+import Providers
 
 /// Identifies the caller by the service mesh's user header or by an API key.
 struct AuthenticationMiddleware: Sendable {
@@ -11,7 +10,7 @@ struct AuthenticationMiddleware: Sendable {
   private static let maximumNameBytes = 256
 
   let trustsUserHeader: Bool
-  let keys: ReloadingFile<APIKeys>?
+  let keys: KeyRing?
   let allowsAnonymous: Bool
   /// Whether to reject requests with an `Origin` header. Without authentication, any web page could
   /// otherwise use a gateway on its visitor's machine (CSRF).
@@ -21,16 +20,13 @@ struct AuthenticationMiddleware: Sendable {
     context.caller = try caller(
       of: context.endpoint == .realtime
         ? RealtimeSubprotocols.credentials(context.headers) : context.headers)
+    context.call.account = context.caller.account
   }
 
   private func caller(of headers: HTTPHeaders) throws(APIError) -> Caller {
     if trustsUserHeader, let user = try meshUser(headers) { return user }
     guard let keys else {
-      guard !rejectsBrowserOrigins || !headers.contains(name: "origin") else {
-        throw .forbidden(
-          "Cross-origin requests are not allowed: start the server with keys, or --allow-anonymous."
-        )
-      }
+      guard !rejectsBrowserOrigins || !headers.contains(name: "origin") else { throw .crossOrigin }
       guard allowsAnonymous else {
         throw .unauthenticated("The service mesh did not identify the user.")
       }
@@ -42,14 +38,7 @@ struct AuthenticationMiddleware: Sendable {
       }
       return .anonymous
     }
-    // Reload on a miss, so that a key works as soon as it is added to the file.
-    guard let entry = keys.value.find(key) ?? (keys.refresh() ? keys.value.find(key) : nil) else {
-      throw .unauthenticated("The API key is unknown.")
-    }
-    guard !entry.isExpired(at: Int64(SystemTime().unixSeconds)) else {
-      throw .unauthenticated("The API key has expired.")
-    }
-    return Caller(entry)
+    return try keys.caller(with: key)
   }
 
   private func meshUser(_ headers: HTTPHeaders) throws(APIError) -> Caller? {

@@ -15,12 +15,12 @@ struct ErrorMiddleware: Sendable {
       context.log.clientDisconnected = true
       throw HTTPServerError.closed
     }
-    guard context.exchange.discardUnsentResponse() else {
+    guard context.isKeptAlive || context.exchange.discardUnsentResponse() else {
       context.log.failure = "truncated: \(failure.error.message)"
       throw error
     }
     context.log.failure = failure.logLabel
-    return .error(failure, headers: headers(for: failure, context.path), context: context)
+    return .error(failure, headers: headers(for: failure, context))
   }
 
   /// Returns `nil` if the client has disconnected.
@@ -43,13 +43,15 @@ struct ErrorMiddleware: Sendable {
     }
   }
 
-  private func headers(for error: APIError, _ path: RequestPath) -> HeaderList {
+  private func headers(for error: APIError, _ context: RequestContext) -> HeaderList {
     var headers: HeaderList = []
     if error.status == 401 { headers.append(("www-authenticate", "Bearer")) }
     if error.status == 405 {
-      headers.append(("allow", path.allowedMethods.map(\.rawValue).joined(separator: ", ")))
+      headers.append(("allow", context.allowedMethods.map(\.rawValue).joined(separator: ", ")))
     }
-    if let delay = error.retryAfter ?? (error.status == 503 ? .seconds(1) : nil) {
+    if let delay = error.retryAfter ?? (error.status == 503 ? .seconds(1) : nil),
+      !context.responseHeaders.contains(where: { $0.name == "Retry-After" })
+    {
       headers.append(("retry-after", String(Int((delay / .seconds(1)).rounded(.up)))))
     }
     // The OpenAI and Anthropic SDKs obey this header.

@@ -17,7 +17,8 @@ enum OpenAPIDocument {
     If the provider speaks the client's API, bodies are forwarded with all their fields. \#
     Otherwise they are translated, and a field that cannot be translated gets status 400. \#
     Response schemas list what a translated response contains; a forwarded one is the provider's. \#
-    Other paths under /v1/ are forwarded too, including the WebSocket /v1/realtime.",
+    The WebSocket /v1/realtime and the paths of files, batches and other stored objects are \#
+    forwarded too, if the operator allows them.",
       "license": {"name": "Apache-2.0", "identifier": "Apache-2.0"}
     },
     "servers": [{"url": "/"}],
@@ -115,16 +116,11 @@ enum OpenAPIDocument {
         "operationId": "getModel",
         "summary": "Describe a model",
         "responses": {\#(success("The model.", ref("Model"))), \#(errors("Error"))}
-      },
-      "delete": {
-        "operationId": "deleteModel",
-        "summary": "Delete a fine-tuned model at the provider",
-        "responses": {\#(success("The provider's response.", "{}")), \#(errors("Error"))}
       }
     },
     "/v1/spend": {"get": {
       "operationId": "getSpend",
-      "summary": "The caller's spend by model, and budget; needs --prices",
+      "summary": "The caller's spend by model, key and end user, and budgets; needs --prices",
       "parameters": [{"name": "period", "in": "query",
         "description": "The current month or day, or a given one since 1970, in UTC.",
         "schema": {"type": "string", "default": "month",

@@ -4,23 +4,40 @@ import NIOCore
 import NIOHTTP1
 import Providers
 import ServiceKit
+import WebSocket
 
-/// Handles what needs no authentication: health checks, the OpenAPI document, unknown paths and
-/// unsupported methods.
+/// Handles what needs no authentication: health checks, the OpenAPI document, CORS, unknown paths
+/// and unsupported methods.
 struct PublicRoutesMiddleware: Sendable {
+  private static let preflightHeaders: HeaderList = [
+    ("access-control-allow-methods", "GET, POST, DELETE"),
+    ("access-control-allow-headers", "authorization, *"), ("access-control-max-age", "7200"),
+  ]
+
   let readiness: Readiness
+  /// Whether scripts of any web page may call the API (https://fetch.spec.whatwg.org/#cors-protocol).
+  /// Browsers add no cookies to such calls, so a page needs an API key as any client does.
+  let allowsBrowsers: Bool
 
   /// Returns `nil` for a valid method and a path under `/v1/`.
   func response(to context: RequestContext) async throws(APIError) -> Response? {
+    if allowsBrowsers, context.headers.contains(name: "origin") {
+      context.responseHeaders += [
+        ("access-control-allow-origin", "*"), ("access-control-expose-headers", "*"),
+      ]
+      if context.call.method == .OPTIONS {
+        return Response(status: 204, headers: Self.preflightHeaders, body: .bytes(ByteBuffer()))
+      }
+    }
     try checkMethod(context)
     switch context.path {
-    case .api: return nil
+    case .api where context.operation != nil: return nil
     case .openAPIDocument: return .json(Array(OpenAPIDocument.text.utf8))
     case .health: return text("OK")
     case .readiness:
       guard case .unhealthy(let reason) = await readiness.health() else { return text("OK") }
       return text(reason, status: 503)
-    case .unknown:
+    case .api, .unknown:
       let request = context.exchange.request
       throw .unknownPath(
         method: request.method.rawValue,
@@ -30,8 +47,17 @@ struct PublicRoutesMiddleware: Sendable {
 
   private func checkMethod(_ context: RequestContext) throws(APIError) {
     let method = context.call.method
-    let allowed = context.path.allowedMethods
+    let allowed = context.allowedMethods
     if allowed.contains(method) || context.path == .unknown { return }
+    if case .api = context.path, context.operation == nil { return }
+    if method == .OPTIONS, context.headers.contains(name: "origin") { throw .crossOrigin }
+    // After this status, Codex CLI falls back to HTTP at once (openai/codex#43353).
+    if context.endpoint == .responses, WebSocketUpgradeRequest.isRequested(context.headers) {
+      throw APIError(
+        status: 426,
+        ErrorObject(
+          "The gateway serves Responses over HTTP, not WebSocket.", type: "invalid_request_error"))
+    }
     // A browser's `EventSource` resumes a stream with GET.
     if method == .GET, context.lastEventID != nil { return }
     let names = allowed.map(\.rawValue).joined(separator: ", ")

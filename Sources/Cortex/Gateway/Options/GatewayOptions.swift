@@ -11,7 +11,7 @@ package struct GatewayOptions: ParsableArguments, Sendable {
 
   @Option(
     "monitor-address", .address,
-    help: "The address for /metrics, /healthz, /readyz and /spend, which need no authentication.")
+    help: "The address of the operator's page, metrics and probes, which need no authentication.")
   var monitorAddress = ListenAddress.tcp(host: "127.0.0.1", port: 8081)
 
   @OptionGroup var shutdown: ShutdownOptions

@@ -1,6 +1,7 @@
 import Core
 import CoreMetrics
 import Metrics
+import Providers
 import ResumableStreams
 import Streaming
 
@@ -10,6 +11,7 @@ struct GatewayGauges: Sendable {
   /// Streamed responses that continue after their client disconnected.
   let unattendedStreams: UnattendedStreams
   let bodyBudget: ByteBudget
+  let providers: ProviderSet
 
   func record() async {
     let statistics = streams.statistics
@@ -20,5 +22,9 @@ struct GatewayGauges: Sendable {
     Gauge(label: "cortex_buffer_readers").record(statistics.waitingReaders)
     Gauge(label: "cortex_buffer_streams").record(statistics.openStreams)
     Gauge(label: "cortex_unattended_streams").record(unattendedStreams.total)
+    let all = providers.all
+    Gauge(label: "cortex_failing_providers").record(all.count { !$0.health.failingModels.isEmpty })
+    Gauge(label: "cortex_queued_requests").record(
+      all.reduce(0) { $0 + ($1.slots?.counts.waiting ?? 0) })
   }
 }

@@ -34,11 +34,6 @@ package struct GatewayProcess: Sendable {
     providerNames = upstreams.map(\.name)
     let providers = try ProviderSet(
       upstreams, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup, logger: logger)
-    let keys = try options.users.keysFile.map { path throws(FatalError) in
-      try ReloadingFile(
-        "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
-        parse: { try APIKeys(parsing: $0, hasPrices: options.users.pricesFile != nil) })
-    }
     let stores = GatewayStores(options.store, eventLoopGroup: eventLoopGroup, logger: logger)
     let agents = try AgentFactory(
       options.agents, network: options.provider, blobs: stores.agentCache,
@@ -53,7 +48,8 @@ package struct GatewayProcess: Sendable {
       maximumBytes: GatewayOptions.maximumBodyBytes,
       totalBytes: options.maximumBodyBytesInFlight)
     let gauges = GatewayGauges(
-      streams: streams, unattendedStreams: unattended, bodyBudget: bodyLimits.budget)
+      streams: streams, unattendedStreams: unattended, bodyBudget: bodyLimits.budget,
+      providers: providers)
     routes.addMetrics(telemetry.registry, readiness: readiness) { await gauges.record() }
     routes.addHealth()
     routes.addReadiness(readiness)
@@ -64,6 +60,9 @@ package struct GatewayProcess: Sendable {
       options.users, stores: stores.budgets, providers: providers,
       holdFor: options.provider.maximumResponseTime, logger: logger)
     routes.add("/spend") { await accountant.spendReport.respond(to: $0) }
+    let page = OperatorPage(
+      spend: accountant.spendReport, providers: providers, sharesSpend: options.store.redis != nil)
+    routes.add("/") { await page.respond(to: $0) }
     let monitor = try MonitorServer(
       name: "monitor", address: options.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
@@ -73,16 +72,20 @@ package struct GatewayProcess: Sendable {
       streams: streams, generations: generations, unattended: unattended,
       bufferLimits: options.store.buffer, keepAliveInterval: options.keepAliveInterval)
     let budget = BudgetMiddleware(
-      accountant: accountant, tracer: telemetry.exporter == nil ? nil : telemetry.tracer)
+      accountant: accountant, policy: AccessPolicy(options.users),
+      tracer: telemetry.exporter == nil ? nil : telemetry.tracer)
+    let writer = ResponseWriter(streamer: streamer, keys: accountant.keys)
     let service = GatewayService(
       tracing: tracing,
-      publicRoutes: PublicRoutesMiddleware(readiness: readiness),
+      publicRoutes: PublicRoutesMiddleware(
+        readiness: readiness,
+        allowsBrowsers: accountant.keys != nil && !options.users.allowsAnonymous),
       authentication: AuthenticationMiddleware(
-        trustsUserHeader: options.users.trustsUserHeader, keys: keys,
+        trustsUserHeader: options.users.trustsUserHeader, keys: accountant.keys,
         allowsAnonymous: options.users.allowsAnonymous || options.users.reliesOnLoopback,
         rejectsBrowserOrigins: options.users.reliesOnLoopback),
-      router: Router(options, providers: pool, budget: budget, agents: agents),
-      writer: ResponseWriter(streamer: streamer), bodyLimits: bodyLimits, logger: logger)
+      router: Router(options, providers: pool, budget: budget, agents: agents, writer: writer),
+      writer: writer, bodyLimits: bodyLimits, logger: logger)
     let connections = Meter(label: "cortex_connections")
     let server = HTTPServer(
       descriptor: descriptor, limits: Self.limits(options), eventLoopGroup: eventLoopGroup,
@@ -103,7 +106,7 @@ package struct GatewayProcess: Sendable {
       let reloader = ProvidersReloader(file: file, providers: providers, logger: logger)
       services.append(.init(reloader, name: "upstreams file"))
     }
-    if let keys { services.append(.init(keys)) }
+    services.append(.init(HealthProber(pool), name: "provider probes"))
     services += [.init(monitor), .init(drainingServer, name: "server")]
     runner = ServiceRunner(
       services, readiness: readiness, lameDuck: options.shutdown.lameDuck,

@@ -29,7 +29,7 @@ struct GatewayService: Sendable {
         try await writer.send(response, context)
         await context.usage?.requestEnded(throwing: nil)
       } catch {
-        await context.usage.take()?.requestEnded(throwing: error)
+        await context.usage?.requestEnded(throwing: error)
         try await writer.send(errors.response(to: error, context), context)
       }
       return context.log.status

@@ -33,8 +33,10 @@ extension MetricCatalog {
       "Requests that succeeded after they were adapted to a provider's refusal.",
     "cortex_provider_cooldowns_total": "Cooldowns that a provider's 429 response started.",
     "cortex_upstreams_reload_failures_total": "Invalid versions of the upstreams file.",
+    "cortex_failing_providers": "Providers that keep failing for at least one model.",
+    "cortex_queued_requests": "Requests that wait because of a provider's concurrency limit.",
     "cortex_retries_total": "Requests that were retried after a delay.",
-    "cortex_limited_requests_total": "Requests rejected because the token budget was exhausted.",
+    "cortex_limited_requests_total": "Requests rejected by a limit on tokens or on requests.",
     "cortex_unshared_requests_total": "Budget checks made while the store was unavailable.",
     "cortex_budgets_shared": "1 while Redis accepts writes, so that replicas share budgets.",
     "gen_ai_server_request_duration_seconds":

@@ -3,7 +3,6 @@ import AgentService
 import LLMProtocols
 import NIOHTTP1
 import Providers
-import WebSocket
 
 /// Selects the handler for an authenticated request under `/v1/`.
 final class Router: Sendable {
@@ -14,30 +13,33 @@ final class Router: Sendable {
   private let passthrough: PassthroughHandler
   private let models: ModelsHandler
   private let resume: ResumeHandler
-  private let spend: SpendReport
+  private let accountant: Accountant
+  private let policy: AccessPolicy
 
   init(
     _ options: GatewayOptions, providers: ProviderPool, budget: BudgetMiddleware,
-    agents: AgentFactory
+    agents: AgentFactory, writer: ResponseWriter
   ) {
     let model = options.provider.model
-    let allowsUncounted = options.users.allowsUncounted
     let responder = ProviderResponder(
       reader: BufferedResponseReader(totalBytes: options.maximumBodyBytesInFlight))
-    spend = budget.accountant.spendReport
+    accountant = budget.accountant
+    policy = budget.policy
     generation = GenerationHandler(
       budget: budget, providers: providers, responder: responder, agents: agents,
-      defaultModel: model, allowsUncounted: allowsUncounted)
+      defaultModel: model, writer: writer)
     tokenCount = TokenCountHandler(budget: budget, providers: providers)
     agent = AgentHandler(budget: budget, providers: providers, agents: agents, defaultModel: model)
     realtime = RealtimeHandler(budget: budget, providers: providers)
     passthrough = PassthroughHandler(
-      budget: budget, providers: providers, responder: responder, allowsUncounted: allowsUncounted)
+      budget: budget, providers: providers, responder: responder)
     models = ModelsHandler(providers: providers)
     resume = ResumeHandler(resumesByDefault: options.store.resumesByDefault)
   }
 
   func respond(to context: RequestContext) async throws -> Response {
+    if let operation = context.operation { try policy.check(operation, context) }
+    try await accountant.countRequest(of: context.caller)
     if let response = try await resume.respond(to: context) { return response }
     let path = context.call.path
     let api = ModelAPI.allCases.first { $0.path == path }
@@ -53,11 +55,13 @@ final class Router: Sendable {
     if let api { return try await generation.respond(to: context, api: api) }
     switch context.endpoint {
     case .messages: return try await tokenCount.respond(to: context)
-    case .models where context.call.method == .GET: return try await models.respond(to: context)
+    case .models: return try await models.respond(to: context)
+    case .other where path == "responses/compact":
+      return try await generation.respond(to: context, api: .responses)
     case .other where path == "spend":
-      return .json(try await spend.body(for: context.caller, query: context.call.query))
-    case .realtime where WebSocketUpgradeRequest.isRequested(context.headers):
-      return try await realtime.respond(to: context)
+      return .json(
+        try await accountant.spendReport.body(for: context.caller, query: context.call.query))
+    case .realtime: return try await realtime.respond(to: context)
     default: return try await passthrough.respond(to: context)
     }
   }

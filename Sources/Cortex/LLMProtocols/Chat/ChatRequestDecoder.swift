@@ -10,9 +10,9 @@ struct ChatRequestDecoder {
   ]
 
   /// Fields that change the result and that no other API has, with the values that have no effect.
+  /// `seed` and the penalties only tune the sampling, so they are dropped and reported instead.
   private static let untranslatableFields: KeyValuePairs<String, [JSONValue]> = [
-    "n": [1], "seed": [], "logprobs": [false], "top_logprobs": [0], "logit_bias": [[:]],
-    "frequency_penalty": [0, .number("0.0")], "presence_penalty": [0, .number("0.0")],
+    "n": [1], "logprobs": [false], "top_logprobs": [0], "logit_bias": [[:]],
     "modalities": [["text"]], "audio": [], "functions": [[]], "function_call": ["none", "auto"],
   ]
 
@@ -31,6 +31,7 @@ struct ChatRequestDecoder {
       otherThan: Self.translatedFields.union(Self.untranslatableFields.map(\.key)))
     for message in try body.required("messages").elements(atMost: limits.messages) {
       try add(message.object(), to: &request.messages)
+      try request.messages.appendCacheMarker(of: message)
     }
     for tool in try body.field("tools")?.elements(atMost: limits.tools) ?? [] {
       request.tools.append(try self.tool(tool.object()))
@@ -64,7 +65,7 @@ struct ChatRequestDecoder {
     case "tool":
       let id = ToolCallID(carried: try message.required("tool_call_id").string())
       let content = try parts(message.field("content"))
-      messages.append([.toolResult(id: id, content: content, isError: false)], as: .user)
+      messages.append(.toolResult(id, content: content), as: .user)
     case "function": throw role.unsupported("the role 'function'")
     default: throw role.typeMismatch("'system', 'developer', 'user', 'assistant' or 'tool'")
     }
@@ -85,6 +86,7 @@ struct ChatRequestDecoder {
           id: ToolCallID(carried: try call.required("id").string()),
           name: ToolName(try function.required("name").string()).upstream,
           arguments: try function.field("arguments")?.text() ?? ""))
+      parts += try .cacheMarker(of: call) + .cacheMarker(of: function)
     }
     return parts
   }
@@ -143,12 +145,14 @@ struct ChatRequestDecoder {
   private func tool(_ tool: RequestField) throws(APIError) -> ModelRequest.Tool {
     try requireFunction(tool)
     let function = try tool.required("function").object()
+    let innerMarker = try CacheMarker(of: function)
     return ModelRequest.Tool(
       clientName: ToolName(try function.required("name").string()),
       description: try function.field("description")?.text().copied,
       parameters: try function.field("parameters")?.object().value()
         ?? ["type": "object", "properties": [:]],
-      isStrict: try function.field("strict")?.bool())
+      isStrict: try function.field("strict")?.bool(),
+      cacheMarker: try CacheMarker(of: tool) ?? innerMarker)
   }
 
   private func toolChoice(_ choice: RequestField) throws(APIError) -> ModelRequest.ToolChoice {
@@ -173,7 +177,7 @@ struct ChatRequestDecoder {
     let type = try format.required("type")
     switch try type.string() {
     case "text": return nil
-    case "json_object": return .jsonObject(field: format.path)
+    case "json_object": return .jsonObject
     case "json_schema":
       let definition = try format.required("json_schema").object()
       return .jsonSchema(

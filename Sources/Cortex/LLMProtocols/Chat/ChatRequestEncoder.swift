@@ -9,6 +9,7 @@ enum ChatRequestEncoder {
       if search.isRequired { throw .untranslatable("web search", field: search.field, to: .chat) }
       request.ignoredFields.append(search.field)
     }
+    request.ignoreCacheMarkers()
     var messages: [JSONValue] = []
     messages.reserveCapacity(request.messages.count)
     for message in request.messages {

@@ -164,9 +164,18 @@ extension APIError {
   /// Converts a provider's error response. A body in no known format, such as a load balancer's
   /// HTML page, is replaced by a generic message.
   package static func upstream(status: Int, body: [UInt8]) -> Self {
-    if let error = ErrorObject(status: status, body: body) {
-      // SDKs retry a 500, which cannot help with an overflow.
-      return Self(status: status == 500 && error.isContextOverflow ? 400 : status, error)
+    if var error = ErrorObject(status: status, body: body) {
+      // This is all that Ollama says about token IDs in an embeddings request.
+      if error.message == "invalid input type" {
+        error.message +=
+          ": this provider embeds only text, not token IDs. With LangChain's OpenAIEmbeddings, "
+          + "set check_embedding_ctx_length=False."
+      }
+      // SDKs retry a 500, which cannot help with an overflow or with unsupported input.
+      let isClientError =
+        status == 500
+        && (error.isContextOverflow || ErrorText(error.message).has("image input", "audio input"))
+      return Self(status: isClientError ? 400 : status, error)
     }
     return Self(
       status: status,

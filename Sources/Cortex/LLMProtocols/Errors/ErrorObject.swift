@@ -23,6 +23,7 @@ package struct ErrorObject: Sendable, Hashable {
   /// Whether the request caused the error, and not the provider or its key. This classifies errors
   /// within a stream, which have no status. Those of `/v1/responses` have only a code.
   package var isClientError: Bool {
+    if isContextOverflow { return true }
     if let status = code.flatMap({ Int($0) }), (400..<600).contains(status) {
       return status < 500 && status != 401 && status != 429
     }
@@ -33,7 +34,8 @@ package struct ErrorObject: Sendable, Hashable {
       "empty_image_file", "failed_to_download_image":
       true
     case let code? where code.hasPrefix("invalid_") || code.hasPrefix("image_"): true
-    default: type == "invalid_request_error"
+    case let code? where code.contains("_policy"): true
+    default: type == "invalid_request_error" || type == "request_too_large"
     }
   }
 

@@ -1,6 +1,6 @@
 extension [UInt8] {
   /// Whether the bytes contain the UTF-8 encoding of `text`.
-  func contains(text: String) -> Bool {
+  package func contains(text: String) -> Bool {
     let pattern = Array(text.utf8)
     guard let first = pattern.first else { return true }
     return withUnsafeBufferPointer { bytes in

@@ -8,7 +8,9 @@ extension JSONNode {
   package func member(_ name: String) -> JSONNode? { try? field(name) }
 
   /// The value as an integer, however it is written: `1e3` and `1000.0` are the same number.
-  var wholeNumber: Int? { integer ?? number.flatMap { Double($0) }.flatMap { Int(exactly: $0) } }
+  package var wholeNumber: Int? {
+    integer ?? number.flatMap { Double($0) }.flatMap { Int(exactly: $0) }
+  }
 
   /// Returns a member, or nil if it is missing or null.
   package func nonNullMember(_ name: String) -> JSONNode? {

@@ -9,6 +9,8 @@ package struct RawText: Sendable, Hashable {
 
   package init() {}
 
+  init(escaped bytes: [UInt8]) { self.bytes = bytes }
+
   package init(_ text: String) {
     var writer = JSONWriter(reserving: text.utf8.count + 2)
     writer.string(text)

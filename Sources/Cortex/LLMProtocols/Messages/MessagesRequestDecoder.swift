@@ -68,8 +68,8 @@ struct MessagesRequestDecoder {
     let parts = try parts(content) { block, _ throws(APIError) in
       throw block.typeMismatch("a text block")
     }
-    return parts.compactMap(\.text).flatMap { text -> [ModelMessage.Part] in
-      guard text.hasPrefix(Self.billingHeader) else { return .text(text) }
+    return parts.flatMap { part -> [ModelMessage.Part] in
+      guard let text = part.text, text.hasPrefix(Self.billingHeader) else { return [part] }
       return .text(JSONString(String(text.decoded.drop { !$0.isNewline }.drop(while: \.isNewline))))
     }
   }
@@ -77,12 +77,10 @@ struct MessagesRequestDecoder {
   private func userParts(_ content: RequestField) throws(APIError) -> [ModelMessage.Part] {
     try parts(content) { block, type throws(APIError) in
       guard type == "tool_result" else { return try contentParts(block, type: type) }
-      return [
-        .toolResult(
-          id: ToolCallID(carried: try block.required("tool_use_id").string()),
-          content: try parts(block.field("content"), contentParts),
-          isError: try block.field("is_error")?.bool() ?? false)
-      ]
+      return .toolResult(
+        ToolCallID(carried: try block.required("tool_use_id").string()),
+        content: try parts(block.field("content"), contentParts),
+        isError: try block.field("is_error")?.bool() ?? false)
     }
   }
 
@@ -186,7 +184,7 @@ struct MessagesRequestDecoder {
             clientName: ToolName(try tool.required("name").string()),
             description: try tool.field("description")?.text().copied,
             parameters: try tool.required("input_schema").object().value(),
-            isStrict: try tool.field("strict")?.bool()))
+            isStrict: try tool.field("strict")?.bool(), cacheMarker: try CacheMarker(of: tool)))
       case let type where type.hasPrefix("web_search_"):
         if let blocked = try tool.field("blocked_domains"), !(try blocked.strings().isEmpty) {
           throw blocked.unsupported("this field")

@@ -4,6 +4,9 @@ import JSON
 enum MessagesRequestEncoder {
   /// The API requires a limit. This one leaves room for a long response besides the thinking.
   private static let defaultOutputTokens = 8192
+  /// The API has no JSON mode without a schema; see also ``JSONModeFilter``.
+  private static let jsonInstruction: JSONValue =
+    "Write your final response as one valid JSON object, without Markdown or any other text."
 
   static func encode(_ request: inout ModelRequest) throws(APIError) -> JSONValue {
     let budget = try thinkingBudget(&request)
@@ -15,8 +18,13 @@ enum MessagesRequestEncoder {
     var system: [JSONValue] = []
     var turns: [(role: ModelMessage.Role, blocks: [JSONValue])] = []
     var ids = ToolUseIDs()
+    var breakpoints = CacheBreakpoints()
     for message in request.messages {
-      let blocks = try blocks(message.parts.map { ids.rename($0) })
+      var blocks: [JSONValue] = []
+      for part in message.parts {
+        if let block = block(ids.rename(part)) { blocks.append(block) }
+        if let marker = part.cacheMarker { breakpoints.add(marker, after: &blocks) }
+      }
       if message.role == .system {
         system += blocks
       } else if turns.last?.role == message.role {
@@ -38,22 +46,30 @@ enum MessagesRequestEncoder {
       while text.last?.isWhitespace == true { text.removeLast() }
       turns[turns.count - 1].blocks[last.blocks.count - 1]["text"] = .string(text)
     }
-    let tools = request.tools.map(tool) + (request.webSearch.map { [tool($0)] } ?? [])
+    if case .jsonObject = request.outputFormat {
+      system.append(["type": "text", "text": jsonInstruction])
+    }
+    let tools = tools(of: request, breakpoints: &breakpoints)
+    var sections = [tools, system] + turns.map { resultsFirst($0.blocks) }
+    breakpoints.apply(to: &sections, for: &request)
+    let messages = zip(turns, sections.dropFirst(2)).map { turn, blocks -> JSONValue in
+      ["role": .string(turn.role.rawValue), "content": .array(blocks)]
+    }
     return .compact([
       "model": request.model.map(JSONValue.string),
       "max_tokens": JSONValue(request.maximumOutputTokens ?? defaultOutputTokens + (budget ?? 0)),
-      "system": system.isEmpty ? nil : .array(system),
-      "messages": .array(turns.map(message)),
+      "system": system.isEmpty ? nil : .array(sections[1]),
+      "messages": .array(messages),
       "stop_sequences": request.stopSequences.isEmpty
         ? nil : .array(request.stopSequences.map { .string($0) }),
       "temperature": request.temperature.map { JSONValue($0) },
       "top_p": request.topP.map { JSONValue($0) },
       "top_k": request.topK.map { JSONValue($0) },
       "stream": request.isStreaming ? true : nil,
-      "tools": tools.isEmpty ? nil : .array(tools),
+      "tools": tools.isEmpty ? nil : .array(sections[0]),
       "tool_choice": tools.isEmpty ? nil : toolChoice(request),
       "thinking": budget.map { ["type": "enabled", "budget_tokens": JSONValue($0)] },
-      "output_config": try outputConfiguration(request.outputFormat),
+      "output_config": outputConfiguration(request.outputFormat),
       "service_tier": request.serviceTier == "default" ? "standard_only" : nil,
       "metadata": request.user.map { ["user_id": .string($0)] },
     ])
@@ -104,22 +120,12 @@ enum MessagesRequestEncoder {
   // MARK: Content
 
   /// Tool results must come first in their message.
-  private static func message(role: ModelMessage.Role, blocks: [JSONValue]) -> JSONValue {
-    let results = blocks.filter { $0["type"] == "tool_result" }
-    let others = blocks.filter { $0["type"] != "tool_result" }
-    return ["role": .string(role.rawValue), "content": .array(results + others)]
-  }
-
-  private static func blocks(_ parts: [ModelMessage.Part]) throws(APIError) -> [JSONValue] {
-    var blocks: [JSONValue] = []
-    for part in parts {
-      if let block = try block(part) { blocks.append(block) }
-    }
-    return blocks
+  private static func resultsFirst(_ blocks: [JSONValue]) -> [JSONValue] {
+    blocks.filter { $0["type"] == "tool_result" } + blocks.filter { $0["type"] != "tool_result" }
   }
 
   /// Returns nil for what the API rejects: blank text, and the reasoning of other APIs.
-  private static func block(_ part: ModelMessage.Part) throws(APIError) -> JSONValue? {
+  private static func block(_ part: ModelMessage.Part) -> JSONValue? {
     switch part {
     case .text(let text):
       return text.isBlank ? nil : ["type": "text", "text": text.value]
@@ -128,11 +134,11 @@ enum MessagesRequestEncoder {
       return ["type": "thinking", "thinking": text.value, "signature": .string(signature.value)]
     case .reasoning(_, let signature?) where signature.kind == .redacted:
       return ["type": "redacted_thinking", "data": .string(signature.value)]
-    case .reasoning: return nil
+    case .reasoning, .cacheMarker: return nil
     case .toolCall(let id, let name, let arguments):
       return MessagesCodec.toolUse(id: id.value, name: name, arguments: arguments.decoded)
     case .toolResult(let id, let content, let isError):
-      let content = try blocks(content)
+      let content = content.compactMap { block($0) }
       return .compact([
         "type": "tool_result", "tool_use_id": .string(id.value),
         "content": content.isEmpty ? nil : .array(content), "is_error": isError ? true : nil,
@@ -158,6 +164,18 @@ enum MessagesRequestEncoder {
   }
 
   // MARK: Options
+
+  private static func tools(
+    of request: ModelRequest, breakpoints: inout CacheBreakpoints
+  ) -> [JSONValue] {
+    var tools: [JSONValue] = []
+    for function in request.tools {
+      tools.append(tool(function))
+      if let marker = function.cacheMarker { breakpoints.add(marker, after: &tools) }
+    }
+    if let search = request.webSearch { tools.append(tool(search)) }
+    return tools
+  }
 
   private static func tool(_ tool: ModelRequest.Tool) -> JSONValue {
     var schema = tool.parameters
@@ -190,15 +208,9 @@ enum MessagesRequestEncoder {
     return choice
   }
 
-  private static func outputConfiguration(
-    _ format: ModelRequest.OutputFormat?
-  ) throws(APIError) -> JSONValue? {
-    switch format {
-    case nil: nil
-    case .jsonSchema(_, let schema, _): ["format": ["type": "json_schema", "schema": schema]]
-    case .jsonObject(let field):
-      throw .untranslatable("JSON output without a schema", field: field, to: .messages)
-    }
+  private static func outputConfiguration(_ format: ModelRequest.OutputFormat?) -> JSONValue? {
+    guard case .jsonSchema(_, let schema, _) = format else { return nil }
+    return ["format": ["type": "json_schema", "schema": schema]]
   }
 }
 

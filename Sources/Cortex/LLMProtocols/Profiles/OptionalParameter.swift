@@ -27,7 +27,8 @@ struct OptionalParameter {
     ].map { Self($0, .always) }
     + [
       "temperature", "top_p", "top_k", "parallel_tool_calls", "tools.*.strict",
-      "tools.*.function.strict",
+      "tools.*.function.strict", "tools.*.cache_control", "system.*.cache_control",
+      "messages.*.content.*.cache_control",
     ].map { Self($0, .translated) }
     + [
       Self("store", .equal(false)), Self("tool_choice", .equal("auto")),

@@ -1,3 +1,5 @@
+import JSON
+
 /// How a known provider deviates from the APIs that it implements.
 ///
 /// A profile lists what holds for all of a provider's models, above all what it gets wrong without
@@ -47,11 +49,13 @@ package struct ProviderProfile: Sendable, Hashable {
       name: "deepseek", version: "V4, 2026-08", evidence: .replayed,
       source: "https://api-docs.deepseek.com/guides/thinking_mode", domains: ["api.deepseek.com"],
       quirks: ProviderQuirks(apis: [.chat], [.maxTokensOnly, .noDeveloperRole, .reasoningRequired])),
+    // The Responses APIs of the next two servers lose part of a request's meaning with status 200,
+    // so they are used only if the operator lists them. The reference page has the details.
     Self(
       name: "ollama", version: "0.24.0", evidence: .run,
       source: "https://docs.ollama.com/api/openai-compatibility", domains: [],
       quirks: ProviderQuirks(
-        apis: [.chat, .responses, .messages],
+        apis: [.chat, .messages],
         [
           .maxTokensOnly, .noDeveloperRole, .reasoningField, .basicResponsesOnly,
           .messagesOnlyForTopK,
@@ -60,8 +64,8 @@ package struct ProviderProfile: Sendable, Hashable {
       name: "llama.cpp", version: "9222", evidence: .run,
       source: "https://github.com/ggml-org/llama.cpp/tree/master/tools/server", domains: [],
       quirks: ProviderQuirks(
-        apis: [.chat, .responses],
-        [.basicResponsesOnly, .incompleteResponsesEvents, .typedMessages])),
+        apis: [.chat],
+        [.basicResponsesOnly, .incompleteResponsesEvents, .typedMessages, .jsonModeNeedsSchema])),
     Self(
       name: "vllm", version: "0.19 to 0.25", evidence: .replayed,
       source: "https://github.com/vllm-project/vllm/issues/38488", domains: [],
@@ -87,6 +91,18 @@ package struct ProviderProfile: Sendable, Hashable {
     if port == 11434, let ollama = Self(named: "ollama") { return ollama }
     let host = "." + host.lowercased()
     return all.first { $0.domains.contains { host.hasSuffix("." + $0) } } ?? generic
+  }
+
+  /// Returns the profile of the local server that sent a response, if it can be told.
+  static func detect(server: String?, response: JSONNode?) -> Self? {
+    if server == "llama.cpp" { return Self(named: "llama.cpp") }
+    // Ollama does not name itself. Its IDs have at most six digits, it stores nothing, and it
+    // reports a penalty.
+    guard let response, let id = response.member("id")?.string,
+      let number = UInt(id.trimmingPrefix("resp_")), number < 1_000_000,
+      response.member("store")?.bool == false, response.member("presence_penalty") != nil
+    else { return nil }
+    return Self(named: "ollama")
   }
 }
 

@@ -27,6 +27,9 @@ package struct ProviderQuirks: Sendable, Hashable {
   /// Whether forwarded Responses streams need ``ResponsesStreamRepair``.
   package var repairsResponsesEvents: Bool { quirks.contains(.incompleteResponsesEvents) }
 
+  /// Whether neither a profile nor a list of APIs is set, so the provider may be any server.
+  package var isUnidentified: Bool { probesOtherAPIs && !quirks.contains(.missingAPI(.chat)) }
+
   /// The quirks that also hold for the model's other requests.
   package var lasting: Self {
     Self(apis: apis, probesOtherAPIs: probesOtherAPIs, quirks.filter { !temporary.contains($0) })
@@ -56,6 +59,7 @@ package struct ProviderQuirks: Sendable, Hashable {
       ConversationRepair.mergeLeadingSystemMessages(in: &request)
     } else {
       ReasoningRepair.removeCarriedValues(in: &request)
+      Compaction.expandItems(in: &request)
     }
     for quirk in quirks { quirk.repair(&request) }
     return try request.edits.editedBody()
@@ -85,6 +89,22 @@ package struct ProviderQuirks: Sendable, Hashable {
     guard adapted != self else { return nil }
     let moves = adapted.api(for: request) != self.api(for: request)
     return moves || diagnosis.quirks.contains(where: request.isChanged) ? adapted : nil
+  }
+
+  /// Returns the quirks of a local server whose profile was not set, if its response reveals it.
+  /// That response may be wrong, so the caller repeats the request.
+  ///
+  /// - Parameters:
+  ///   - server: The `Server` header.
+  ///   - start: The response body, or the start of a stream with its first event.
+  package func adapted(toServer server: String?, start: [UInt8]) -> Self? {
+    guard isUnidentified else { return nil }
+    var json = start
+    var parser = ServerSentEventParser()
+    if case .event(let event) = try? parser.parse(start).first { json = event.data }
+    let root = try? JSONDocument(parsing: json).root
+    let response = root?.member("response") ?? root
+    return ProviderProfile.detect(server: server, response: response)?.quirks
   }
 
   /// Names the quirks that `earlier` lacks, for logs and metric labels. The names are a closed set.

@@ -13,7 +13,8 @@ enum Quirk: Sendable, Hashable {
   case toolsNeedResponses(evenWithoutEffort: Bool)
   /// The Responses API knows only function tools and their items, which is too little for Codex.
   case basicResponsesOnly
-  /// Only the Messages API obeys `top_k`. Requests without it are better served by another API.
+  /// Only the Messages API obeys `top_k`. It ignores an output format, so it gets only requests
+  /// with the former and without the latter.
   case messagesOnlyForTopK
   /// See ``ResponsesStreamRepair``.
   case incompleteResponsesEvents
@@ -53,6 +54,8 @@ enum Quirk: Sendable, Hashable {
   case unsupported(String, ModelAPI)
   /// `temperature` and `top_p` are refused together.
   case temperatureOrTopP
+  /// The response format `json_object` is ignored unless it has a `schema`.
+  case jsonModeNeedsSchema
   /// The model refuses every request to think.
   case noThinking
   /// One effort is refused. Without a replacement, the model uses its default.
@@ -102,7 +105,10 @@ enum Quirk: Sendable, Hashable {
       return evenWithoutEffort || (request["thinking"]?["type"] ?? "disabled") != "disabled"
     case .basicResponsesOnly:
       return api == .responses && request.api == .responses && !request.isBasicResponsesRequest
-    case .messagesOnlyForTopK: return api == .messages && request["top_k"] == nil
+    case .messagesOnlyForTopK:
+      guard api == .messages else { return false }
+      let format = request["output_config"]?["format"] ?? request["output_format"]
+      return request["top_k"] == nil || format != nil
     default: return false
     }
   }
@@ -139,6 +145,9 @@ enum Quirk: Sendable, Hashable {
       if request.api == api { OptionalParameter(path: path)?.remove(from: &request) }
     case .temperatureOrTopP:
       if request.isTranslated, request["temperature"] != nil { request["top_p"] = nil }
+    case .jsonModeNeedsSchema:
+      guard request["response_format"] == ["type": "json_object"] else { return }
+      request["response_format"]?["schema"] = ["type": "object"]
     case .noThinking:
       request.effort = nil
       request["reasoning"] = nil

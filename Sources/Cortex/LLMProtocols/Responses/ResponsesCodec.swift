@@ -8,8 +8,13 @@ struct ResponsesCodec: Codec {
     try ResponsesRequestDecoder.decode(body, limits: limits)
   }
 
-  func encode(_ response: ModelResponse, for context: ResponseContext) -> JSONValue {
+  func encode(
+    _ response: ModelResponse, for context: ResponseContext
+  ) throws(APIError) -> JSONValue {
     var output = ResponsesOutput(context: context)
+    if context.request.isCompaction {
+      output.compaction = try Compaction.item(for: response, id: context.id)
+    }
     for part in response.parts {
       var item = output.makeItem(part.kind)
       item.text = part.text

@@ -3,6 +3,7 @@ import JSON
 /// Decodes `instructions` and `input` of a Responses request into messages.
 struct ResponsesInputDecoder {
   private(set) var messages: [ModelMessage] = []
+  private(set) var requestsCompaction = false
   /// The request's tools. Input items can add more.
   var tools: ResponsesToolDecoder
   private let limits: RequestLimits
@@ -18,7 +19,10 @@ struct ResponsesInputDecoder {
     if let text = JSONString(input.node) {
       add(.text(text), as: .user)
     } else if input.node.isArray {
-      for item in try input.elements(atMost: limits.messages) { try addItem(item.object()) }
+      for item in try input.elements(atMost: limits.messages) {
+        try addItem(item.object())
+        try messages.appendCacheMarker(of: item)
+      }
     } else {
       throw input.typeMismatch("a string or a list of items")
     }
@@ -62,6 +66,11 @@ struct ResponsesInputDecoder {
     case "additional_tools": try tools.add(item.required("tools"))
     // The message that follows a search contains what the model learned from it.
     case "web_search_call": break
+    case "compaction_trigger": requestsCompaction = true
+    case "compaction":
+      guard let text = Compaction.message(content: try item.field("encrypted_content")?.string())
+      else { throw item.unsupported("A conversation that another provider has compacted") }
+      add([.text(JSONString(text))], as: .user)
     case "item_reference": throw item.needsStoredState
     case let type: throw item.unsupported("An item of type \"\(type.prefix(64))\"")
     }
@@ -92,7 +101,7 @@ struct ResponsesInputDecoder {
     _ item: RequestField, content: [ModelMessage.Part]
   ) throws(APIError) {
     let id = ToolCallID(carried: try item.required("call_id").string())
-    add([.toolResult(id: id, content: content, isError: false)], as: .user)
+    add(.toolResult(id, content: content), as: .user)
   }
 
   private func content(

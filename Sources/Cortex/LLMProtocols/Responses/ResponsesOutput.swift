@@ -5,6 +5,8 @@ import JSON
 struct ResponsesOutput: Sendable {
   let context: ResponseContext
   var items: [ResponsesOutputItem] = []
+  /// The item of a ``Compaction``, which replaces all others.
+  var compaction: JSONValue?
 
   /// Returns an empty item for the next position.
   func makeItem(_ part: PartKind) -> ResponsesOutputItem {
@@ -71,7 +73,8 @@ struct ResponsesOutput: Sendable {
     let defaults: JSONValue = [
       "id": .string("resp_\(context.id)"), "object": "response",
       "created_at": JSONValue(context.created), "status": .string(status),
-      "model": .string(context.request.model ?? ""), "output": .array(output), "usage": .null,
+      "model": .string(context.request.model ?? ""), "usage": .null,
+      "output": .array(compaction.map { [$0] } ?? output),
       "error": .null, "incomplete_details": .null, "store": false, "background": false,
       "previous_response_id": .null, "instructions": .null, "max_output_tokens": .null,
       "metadata": [:], "parallel_tool_calls": true, "temperature": .null, "top_p": .null,

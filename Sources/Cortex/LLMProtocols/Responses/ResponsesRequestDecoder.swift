@@ -39,6 +39,7 @@ enum ResponsesRequestDecoder {
     request.messages = input.messages
     try input.tools.apply(to: &request, choice: body.field("tool_choice"))
     request.allowsParallelToolCalls = try body.field("parallel_tool_calls")?.bool()
+    if input.requestsCompaction { Compaction.prepare(&request) }
 
     for name in echoed { request.echoedFields[name] = try body.field(name)?.value() }
     return request
@@ -77,7 +78,7 @@ enum ResponsesRequestDecoder {
     let type = try format.required("type")
     switch try type.string() {
     case "text": return nil
-    case "json_object": return .jsonObject(field: format.path)
+    case "json_object": return .jsonObject
     case "json_schema":
       return try .jsonSchema(
         name: format.field("name")?.string() ?? "response",

@@ -8,6 +8,7 @@ enum ResponsesRequestEncoder {
         "A stop sequence", field: request.api == .messages ? "stop_sequences" : "stop",
         to: .responses)
     }
+    request.ignoreCacheMarkers()
     if request.topK != nil { request.ignoredFields.append("top_k") }
     let tools = request.tools.map(function) + [request.webSearch.map(webSearch)].compactMap { $0 }
     // Models that do not reason refuse `include` and `summary`.
@@ -54,6 +55,7 @@ enum ResponsesRequestEncoder {
       case .text, .attachment:
         content.append(part)
         continue
+      case .cacheMarker: continue
       case .reasoning(let text, let signature):
         item = reasoning(text, signature, id: "rs_\(index)_\(items.count)")
       case .toolCall(let id, let name, let arguments):

@@ -11,6 +11,8 @@ struct ResponsesStreamEncoder: StreamEncoder {
   /// Whether the last item still needs its closing events.
   private var isItemOpen = false
   private var sequenceNumber = 0
+  /// The model's response to a compaction, which is sent as one item at the end.
+  private var summary = ModelResponse()
 
   init(context: ResponseContext) { response = ResponsesOutput(context: context) }
 
@@ -21,6 +23,7 @@ struct ResponsesStreamEncoder: StreamEncoder {
   }
 
   mutating func encode(_ event: ModelEvent, into output: inout [ServerSentEvent]) {
+    guard !response.context.request.isCompaction else { return summary.add(event) }
     switch event {
     case .partStart(let kind):
       closeItem(status: "completed", into: &output)
@@ -35,6 +38,17 @@ struct ResponsesStreamEncoder: StreamEncoder {
   mutating func finish(
     _ reason: StopReason, usage: TokenUsage, into output: inout [ServerSentEvent]
   ) {
+    if response.context.request.isCompaction {
+      summary.stopReason = reason
+      do {
+        let item = try Compaction.item(for: summary, id: response.context.id)
+        response.compaction = item
+        output.append(event("response.output_item.added", ["output_index": 0, "item": item]))
+        output.append(event("response.output_item.done", ["output_index": 0, "item": item]))
+      } catch {
+        return fail(error.error, into: &output)
+      }
+    }
     let status = response.incompleteReason(reason) == nil ? "completed" : "incomplete"
     closeItem(status: status, into: &output)
     let final = response.response(stoppedBy: reason, usage: usage)

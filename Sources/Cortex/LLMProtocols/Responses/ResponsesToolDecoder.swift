@@ -36,10 +36,11 @@ struct ResponsesToolDecoder {
         for member in try tool.required("tools").elements(atMost: limit) {
           names.append(try add(Self.function(member.object(), in: namespace), from: member))
         }
+        if let marker = try CacheMarker(of: tool) { ignoredFields.append(marker.field) }
       case "tool_search" where try tool.field("execution")?.string() == "client":
         let search = try ModelRequest.Tool(
           clientName: .toolSearch, description: tool.field("description")?.text().copied,
-          parameters: Self.parameters(of: tool))
+          parameters: Self.parameters(of: tool), cacheMarker: CacheMarker(of: tool))
         names.append(try add(search, from: tool))
       // The model sees deferred tools from the start, so the server has nothing to search for.
       case "tool_search": ignoredFields.append(tool.path)
@@ -156,7 +157,7 @@ struct ResponsesToolDecoder {
     return try ModelRequest.Tool(
       clientName: name, description: description.isEmpty ? nil : JSONString(description),
       parameters: name.isCustom ? customParameters : parameters(of: tool),
-      isStrict: tool.field("strict")?.bool())
+      isStrict: tool.field("strict")?.bool(), cacheMarker: CacheMarker(of: tool))
   }
 
   private static func name(of tool: RequestField) throws(APIError) -> String {

@@ -8,7 +8,8 @@ protocol Codec: Sendable {
   /// - Throws: Status 400 with the path of the invalid or untranslatable field in `param`.
   func decodeRequest(_ body: RequestField, limits: RequestLimits) throws(APIError) -> ModelRequest
 
-  func encode(_ response: ModelResponse, for context: ResponseContext) -> JSONValue
+  /// - Throws: Status 502 if the response lacks what the client asked for.
+  func encode(_ response: ModelResponse, for context: ResponseContext) throws(APIError) -> JSONValue
 
   func makeStreamEncoder(for context: ResponseContext) -> any StreamEncoder
 

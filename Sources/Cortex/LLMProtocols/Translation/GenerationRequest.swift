@@ -22,6 +22,8 @@ package struct GenerationRequest: Sendable {
   package private(set) var serviceTier: String?
   /// Whether the response runs in the background at the provider and is polled.
   package private(set) var isBackground = false
+  /// Whether the request is for `/v1/responses/compact`, whose body is that of a Responses request.
+  package var isCompaction = false
 
   private let limits: RequestLimits
 
@@ -98,6 +100,10 @@ package struct GenerationRequest: Sendable {
       let field = api == .responses ? "input" : "messages"
       throw .invalidRequest("\(field): at least one message is required", param: field)
     }
+    if isCompaction {
+      Compaction.prepare(&request)
+      request.echoedFields["object"] = "response.compaction"
+    }
     request.model = identity.model
     // OpenAI allows 64 characters. Clients that send more put the user's identity first.
     request.user = request.user.flatMap { $0.isEmpty ? nil : String($0.unicodeScalars.prefix(64)) }
@@ -110,6 +116,10 @@ package struct GenerationRequest: Sendable {
       throw .invalidJSON(JSONError(.tooManyValues(limit: Self.maximumTranslatedValues), at: 0))
     }
     request.ignoredFields = sent.ignoredFields
+    // The continuation of a prefilled response is not JSON by itself, so it must not be filtered.
+    if request.messages.last?.role == .assistant, case .jsonObject = request.outputFormat {
+      request.outputFormat = nil
+    }
     request.messages = []
     let context = ResponseContext(
       id: identity.id, created: identity.created, promptTokens: estimatedPromptTokens,

@@ -54,14 +54,16 @@ struct ModelResponse: Sendable {
 extension ModelResponse {
   /// Assembles the events of a complete response.
   init(_ events: [ModelEvent]) {
-    for event in events {
-      switch event {
-      case .partStart(let kind): parts.append(Part(kind: kind))
-      case .delta(let text): parts[parts.count - 1].text.append(text)
-      case .partEnd(let signature): parts[parts.count - 1].signature = signature
-      case .usage(let total): usage = total
-      case .stop(let reason): stopReason = reason
-      }
+    for event in events { add(event) }
+  }
+
+  mutating func add(_ event: ModelEvent) {
+    switch event {
+    case .partStart(let kind): parts.append(Part(kind: kind))
+    case .delta(let text): parts[parts.count - 1].text.append(text)
+    case .partEnd(let signature): parts[parts.count - 1].signature = signature
+    case .usage(let total): usage = total
+    case .stop(let reason): stopReason = reason
     }
   }
 }

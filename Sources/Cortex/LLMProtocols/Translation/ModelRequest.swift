@@ -32,6 +32,12 @@ struct ModelRequest: Sendable {
   var user: String?
   /// OpenAI's name for the tier, such as `default` or `flex`.
   var serviceTier: String?
+  /// The marker at the top level, which applies to the end of the prompt.
+  var cacheMarker: CacheMarker?
+  /// False if the client wants only its own markers to be cached.
+  var cachesAutomatically = true
+  /// Whether the response is a summary of the messages; see ``Compaction``.
+  var isCompaction = false
   /// The paths of the client's fields that do not reach the provider.
   var ignoredFields: [String] = []
   /// The client's fields that a response of the Responses API repeats.
@@ -43,6 +49,19 @@ struct ModelRequest: Sendable {
     topP = try body.field("top_p")?.double()
     topK = try body.field("top_k")?.integer(atLeast: 0)
     isStreaming = try body.field("stream")?.bool() ?? false
+    cacheMarker = try CacheMarker(of: body)
+    let mode = try body.field("prompt_cache_options")?.field("mode")?.string()
+    cachesAutomatically = mode != "explicit"
+  }
+
+  /// Moves the markers of tools and messages to the ignored fields, for an API that caches without
+  /// them.
+  mutating func ignoreCacheMarkers() {
+    ignoredFields += tools.compactMap(\.cacheMarker?.field)
+    for index in messages.indices {
+      guard messages[index].parts.contains(where: { $0.cacheMarker != nil }) else { continue }
+      ignoredFields += messages[index].parts.removeCacheMarkers().map(\.field)
+    }
   }
 
   /// A function that the model may call and the client runs.
@@ -55,6 +74,7 @@ struct ModelRequest: Sendable {
     /// A JSON Schema of type `object`.
     var parameters: JSONValue
     var isStrict: Bool?
+    var cacheMarker: CacheMarker?
   }
 
   /// A web search tool that the provider runs.
@@ -84,8 +104,7 @@ struct ModelRequest: Sendable {
   }
 
   enum OutputFormat: Sendable {
-    /// Any JSON object. `field` is its path in the client's request.
-    case jsonObject(field: String)
+    case jsonObject
     case jsonSchema(name: String, schema: JSONValue, isStrict: Bool?)
   }
 }
@@ -113,6 +132,12 @@ struct ModelMessage: Sendable {
     case toolCall(id: ToolCallID, name: String, arguments: JSONString)
     /// `content` has only text and attachments.
     case toolResult(id: ToolCallID, content: [Part], isError: Bool)
+    /// Applies to the part before it, in a message of any role.
+    case cacheMarker(CacheMarker)
+
+    var cacheMarker: CacheMarker? {
+      if case .cacheMarker(let marker) = self { marker } else { nil }
+    }
 
     var text: JSONString? {
       if case .text(let text) = self { text } else { nil }
@@ -179,6 +204,12 @@ extension [ModelMessage.Part] {
 }
 
 extension [ModelMessage] {
+  /// Adds the cache marker of a client's message, if it has one, after the parts added last.
+  mutating func appendCacheMarker(of message: RequestField) throws(APIError) {
+    guard let marker = try CacheMarker(of: message) else { return }
+    append([.cacheMarker(marker)], as: last?.role ?? .system)
+  }
+
   /// Adds parts to the last message if it has the same role, and otherwise starts a message.
   ///
   /// Tool results go before a final system message, because they must directly follow their calls.

@@ -112,6 +112,7 @@ struct RequestField {
       let type = try part.object().required("type").string()
       let new = type == "text" ? .text(try part.required("text").text()) : try decode(part, type)
       if parts.isEmpty { parts = new } else { parts += new }
+      if let marker = try CacheMarker(of: part) { parts.append(.cacheMarker(marker)) }
     }
     return parts
   }

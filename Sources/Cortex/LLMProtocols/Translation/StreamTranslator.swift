@@ -20,6 +20,7 @@ package struct StreamTranslator: Sendable {
   private var outputBytes = 0
   /// Whether the open part is a tool call that has no arguments so far.
   private var lacksArguments = false
+  private var filter: JSONModeFilter?
 
   init(_ decoder: any StreamDecoder, for translation: Translation) {
     self.translation = translation
@@ -95,6 +96,7 @@ package struct StreamTranslator: Sendable {
       case .partStart(var kind):
         kind.ensureID()
         lacksArguments = kind.isToolCall
+        filter = translation.makeFilter(for: kind)
         outputBytes += Self.partBytes
         if case .toolCall(let id, let name) = kind {
           outputBytes += id.carried.utf8.count + name.utf8.count
@@ -103,8 +105,12 @@ package struct StreamTranslator: Sendable {
       case .delta(let text):
         lacksArguments = false
         outputBytes += text.bytes.count
-        encoder.encode(event, into: &output)
+        let kept = filter?.filter(text) ?? text
+        if !kept.isEmpty { encoder.encode(.delta(kept), into: &output) }
       case .partEnd(let signature):
+        if let text = filter?.remainder, !text.isEmpty {
+          encoder.encode(.delta(text), into: &output)
+        }
         if lacksArguments { encoder.encode(.delta(.emptyObject), into: &output) }
         outputBytes += signature?.value.utf8.count ?? 0
         encoder.encode(event, into: &output)

@@ -17,7 +17,7 @@ package struct Translation: Sendable {
   /// - Throws: The provider's error if `root` is one, or else status 502 if it is not a successful
   ///   response of the provider's API.
   package func translate(_ root: JSONNode) throws(APIError) -> ([UInt8], UsageMeter.Reading) {
-    translate(try decode(root))
+    try translate(decode(root))
   }
 
   /// Translates a response that was not streamed into a whole event stream.
@@ -49,7 +49,7 @@ package struct Translation: Sendable {
     }
     if !hasStopped { decoder.finish(into: &events) }
     guard hasStopped else { throw .badGateway("The provider's stream is incomplete.") }
-    return translate(ModelResponse(events))
+    return try translate(ModelResponse(events))
   }
 
   /// OpenRouter and others send status 200 before they know the outcome.
@@ -60,12 +60,18 @@ package struct Translation: Sendable {
     return try provider.codec.decodeResponse(root)
   }
 
-  private func translate(_ response: ModelResponse) -> ([UInt8], UsageMeter.Reading) {
+  private func translate(
+    _ response: ModelResponse
+  ) throws(APIError) -> ([UInt8], UsageMeter.Reading) {
     var response = response
     var meter = UsageMeter()
     for index in response.parts.indices {
       meter.observe(.delta(response.parts[index].text))
       response.parts[index].kind.ensureID()
+      if var filter = makeFilter(for: response.parts[index].kind) {
+        response.parts[index].text = filter.filter(response.parts[index].text)
+        response.parts[index].text.append(filter.remainder)
+      }
       if response.parts[index].kind.isToolCall, response.parts[index].text.isEmpty {
         response.parts[index].text = .emptyObject
       }
@@ -75,12 +81,19 @@ package struct Translation: Sendable {
       ?? meter.reading(promptTokens: context.promptTokens)
     response.usage = reading.usage
     response.stopReason = corrected(response.stopReason, given: reading)
-    return (context.request.api.codec.encode(response, for: context).encoded, reading)
+    return (try context.request.api.codec.encode(response, for: context).encoded, reading)
   }
 
   /// Returns a translator for a streamed response.
   package func makeStreamTranslator() -> StreamTranslator {
     StreamTranslator(provider.codec.makeStreamDecoder(), for: self)
+  }
+
+  /// Returns a filter for a part that should be JSON, if the provider's API has no JSON mode.
+  func makeFilter(for part: PartKind) -> JSONModeFilter? {
+    guard provider == .messages, part == .text, case .jsonObject = context.request.outputFormat
+    else { return nil }
+    return JSONModeFilter()
   }
 
   /// llama-server and Ollama report a response as completed when `max_output_tokens` cut it off.

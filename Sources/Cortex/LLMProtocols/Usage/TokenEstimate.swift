@@ -25,8 +25,9 @@ package enum TokenEstimate {
     guard value.byteCount > 4 * attachmentTokens, value.isArray || value.isObject else {
       return tokens(utf8Bytes: value.byteCount)
     }
-    return value.elements.reduce(0) { $0 + tokens(in: $1) }
-      + value.members.reduce(0) { $0 + tokens(in: $1.value) }
+    if value.member("type")?.isString("base64") == true { return attachmentTokens }
+    return value.sumOfElements(tokens(in:))
+      + value.members.reduce(0) { $0 + tokens(utf8Bytes: $1.key.utf8.count) + tokens(in: $1.value) }
   }
 
   /// Estimates the messages and tools of a chat completions request.
@@ -38,7 +39,11 @@ package enum TokenEstimate {
   package static func message(_ message: JSONNode) -> Int {
     var tokens = messageTokens
     tokens += self.tokens(utf8Bytes: message.member("tool_calls")?.byteCount ?? 0)
-    guard let content = message.member("content") else { return tokens }
+    // In the Responses API, tool calls and their results are items without content.
+    guard
+      let content = message.member("content") ?? message.member("output")
+        ?? message.member("arguments")
+    else { return tokens }
     tokens += self.tokens(utf8Bytes: content.rawContentsCount)
     return tokens + content.sumOfElements(partTokens)
   }

@@ -84,16 +84,24 @@ package struct TokenUsage: Sendable, Hashable {
     return usage.flatMap(TokenUsage.init)
   }
 
-  package static func + (left: Self, right: Self) -> Self {
-    var sum = TokenUsage(input: left.input + right.input, output: left.output + right.output)
-    sum.total = left.total + right.total
-    sum.cachedInput = left.cachedInput + right.cachedInput
-    sum.cacheWrite = left.cacheWrite + right.cacheWrite
-    sum.oneHourCacheWrite = left.oneHourCacheWrite + right.oneHourCacheWrite
-    sum.reasoning = left.reasoning + right.reasoning
-    sum.audioInput = left.audioInput + right.audioInput
-    sum.audioOutput = left.audioOutput + right.audioOutput
-    return sum
+  package static func + (left: Self, right: Self) -> Self { left.combined(with: right, by: +) }
+
+  /// Returns what was used after `right`. No count is negative.
+  package static func - (left: Self, right: Self) -> Self {
+    left.combined(with: right) { max(0, $0 - $1) }
+  }
+
+  private func combined(with other: Self, by operation: (Int, Int) -> Int) -> Self {
+    var result = TokenUsage(
+      input: operation(input, other.input), output: operation(output, other.output))
+    result.total = operation(total, other.total)
+    result.cachedInput = operation(cachedInput, other.cachedInput)
+    result.cacheWrite = operation(cacheWrite, other.cacheWrite)
+    result.oneHourCacheWrite = operation(oneHourCacheWrite, other.oneHourCacheWrite)
+    result.reasoning = operation(reasoning, other.reasoning)
+    result.audioInput = operation(audioInput, other.audioInput)
+    result.audioOutput = operation(audioOutput, other.audioOutput)
+    return result
   }
 
   /// Writes the usage object in the chat completions format.
@@ -106,6 +114,10 @@ package struct TokenUsage: Sendable, Hashable {
         details.field("cached_tokens", cachedInput)
         if cacheWrite > 0 { details.field("cache_write_tokens", cacheWrite) }
         details.field("audio_tokens", audioInput)
+      }
+      // OpenAI has no such field, but an agent's rounds are priced from this format.
+      if oneHourCacheWrite > 0 {
+        usage.object("cache_creation") { $0.field("ephemeral_1h_input_tokens", oneHourCacheWrite) }
       }
       usage.object("completion_tokens_details") { details in
         details.field("reasoning_tokens", reasoning)

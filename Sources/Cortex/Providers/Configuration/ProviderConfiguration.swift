@@ -38,13 +38,17 @@ package struct ProviderConfiguration: Sendable {
   package var modelNames: [String: String] = [:]
   /// The PEM file of the CAs to trust; `nil` uses the system's.
   var caFile: String?
-  /// The timeout from the end of a request to the response head.
+  /// The most requests that this process has in flight there; `nil` for no limit.
+  package var maximumConcurrent: Int?
+  /// The most requests that wait because of `maximumConcurrent`.
+  var maximumQueued = 100
+  /// The timeout from the end of a request to the start of the response's body.
   var responseTimeout = ProviderConfiguration.defaultResponseTimeout
   /// The timeout between two chunks of a response body.
   var idleTimeout = ProviderConfiguration.defaultIdleTimeout
 
   static let defaultResponseTimeout = Duration.seconds(600)
-  static let defaultIdleTimeout = Duration.seconds(300)
+  static let defaultIdleTimeout = defaultResponseTimeout
 
   /// Every provider serves requests that name no model.
   package func serves(_ model: String?) -> Bool {

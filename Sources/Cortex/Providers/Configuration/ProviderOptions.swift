@@ -76,6 +76,12 @@ package struct ProviderOptions: ParsableArguments, Sendable {
     help: "How long the provider may send nothing during a response.")
   private var idleTimeout = ProviderConfiguration.defaultIdleTimeout
 
+  @Option(
+    "upstream-max-concurrent", .integer(in: 1...1_000_000),
+    help: "The most requests in flight at a provider, per replica. Others wait (default: no limit)."
+  )
+  private var maximumConcurrent: Int?
+
   package init() {}
 
   private var proxy: HTTPProxy? { proxyURL.flatMap { HTTPProxy($0) } }
@@ -104,6 +110,7 @@ package struct ProviderOptions: ParsableArguments, Sendable {
     provider.profile = profile
     provider.apis = apis
     provider.caFile = caFile
+    provider.maximumConcurrent = maximumConcurrent
     provider.responseTimeout = responseTimeout
     provider.idleTimeout = idleTimeout
     guard let path = upstreamsFile else { return ([provider], nil) }

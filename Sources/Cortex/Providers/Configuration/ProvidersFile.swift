@@ -11,7 +11,7 @@ package struct ProvidersFile: Sendable {
   private static let maximumWeight = 1_000_000
   private static let fields = [
     "name", "base_url", "key_file", "key_env", "keys", "weight", "type", "api_version", "profile",
-    "apis", "models", "names", "ca_file",
+    "apis", "models", "names", "ca_file", "max_concurrent", "max_queued",
   ]
 
   let path: String
@@ -76,6 +76,10 @@ package struct ProvidersFile: Sendable {
       } ?? ""
     provider.keys = keys(entry)
     provider.weight = weight(entry) ?? defaults.weight
+    provider.maximumConcurrent =
+      entry.optional("max_concurrent", in: 1...1_000_000) ?? defaults.maximumConcurrent
+    provider.maximumQueued =
+      entry.optional("max_queued", in: 0...1_000_000) ?? defaults.maximumQueued
     provider.style =
       entry.optional("type", as: ProviderConfiguration.Style.self, toBe: "openai or azure")
       ?? defaults.style

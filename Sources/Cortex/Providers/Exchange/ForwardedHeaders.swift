@@ -28,6 +28,20 @@ package enum ForwardedHeaders {
       "anthropic-organization-id", "x-ratelimit-*", "anthropic-ratelimit-*",
     ])
 
+  /// Request headers that are known not to select a model, as others do at Azure and at proxies.
+  private static let harmless = HeaderNameSet(
+    Affinity.sessionHeaders + [
+      "accept", "content-type", "user-agent", "idempotency-key", "range", "openai-beta",
+      "anthropic-version", "anthropic-beta", "originator", "x-app", "x-title", "http-referer",
+      "x-stainless-*", "x-codex-*", "x-openai-internal-codex-*", "x-openai-subagent", "thread-id",
+      "x-client-request-id",
+    ])
+
+  /// Returns the request headers that cannot make a provider run another model than the body names.
+  package static func harmless(in headers: HTTPHeaders) -> HTTPHeaders {
+    HTTPHeaders(headers.filter { harmless.contains($0.name) })
+  }
+
   /// Returns the request headers to send to a provider.
   static func toProvider(_ headers: HTTPHeaders) -> HTTPHeaders {
     HTTPHeaders(filter(headers, removing: gatewayOnly))

@@ -23,17 +23,14 @@ package struct GenerationExchange: Sendable {
   private let headers: HTTPHeaders
   private let clientHeaders: HTTPHeaders
   private let providers: ProviderPool
-  private let account: String
 
   /// - Parameters:
   ///   - call: The request, without its headers and body.
   ///   - body: Decides the affinity and whether to retry, for all requests of this exchange.
   ///   - clientHeaders: The client's headers. Those that a provider may see are forwarded.
-  ///   - account: Identifies the user. Users share neither conversations nor learned quirks.
   ///   - providers: Where to send the requests.
   package init(
-    _ call: ProviderCall, body: JSONNode, clientHeaders: HTTPHeaders, account: String,
-    providers: ProviderPool
+    _ call: ProviderCall, body: JSONNode, clientHeaders: HTTPHeaders, providers: ProviderPool
   ) async {
     var headers = providers.headers(forwarding: clientHeaders)
     if headers["content-type"] != ["application/json"] {
@@ -43,12 +40,11 @@ package struct GenerationExchange: Sendable {
     self.headers = headers
     self.clientHeaders = clientHeaders
     self.providers = providers
-    self.account = account
     // OpenAI's cheaper tier often has no capacity, which says nothing about the other tiers.
     self.call.allowsRetries = body.member("service_tier")?.isString("flex") != true
     guard providers.hasSeveralRoutes else { return }
     self.call.affinity = await CPUOffload.run(byteCount: body.byteCount) {
-      Affinity(request: body, headers: clientHeaders, caller: account)
+      Affinity(request: body, headers: clientHeaders, caller: call.account)
     }
   }
 
@@ -57,22 +53,22 @@ package struct GenerationExchange: Sendable {
   /// - Throws: Status 400 if the request cannot be translated for any provider of its model, and
   ///   what ``ProviderPool/send(_:to:exchange:)`` throws.
   package func send(_ request: GenerationRequest) async throws -> ProviderReply {
-    try await providers.send(call) { sender in
-      let quirks = sender.provider.learned.quirks(for: sender.model, account: account)
-      let prepared = try await prepare(request, model: sender.model, quirks)
-      let reply = try await send(prepared, with: sender)
-      guard reply.errorBody != nil else { return reply }
-      return try await adapt(request, sentAs: prepared, refusal: reply, with: sender)
-    }
+    try await providers.send(call) { try await send(request, with: $0) }
+  }
+
+  /// Sends the request to one provider.
+  func send(_ request: GenerationRequest, with sender: ProviderSender) async throws -> ProviderReply
+  {
+    let quirks = sender.provider.learned.quirks(for: sender.model, account: call.account)
+    return try await send(request, quirks, with: sender)
   }
 
   /// Repairs and repeats a request for as long as the provider's errors show how.
-  private func adapt(
-    _ request: GenerationRequest, sentAs first: PreparedRequest, refusal: ProviderReply,
-    with sender: ProviderSender
+  private func send(
+    _ request: GenerationRequest, _ quirks: ProviderQuirks, with sender: ProviderSender
   ) async throws -> ProviderReply {
-    var prepared = first
-    var reply = refusal
+    var prepared = try await prepare(request, model: sender.model, quirks)
+    var reply = try await send(prepared, with: sender)
     for _ in 0..<Self.maximumAdaptations {
       guard let body = reply.errorBody else { break }
       let error = APIError(providerStatus: reply.response.status, body: body)
@@ -92,10 +88,16 @@ package struct GenerationExchange: Sendable {
       prepared = next
       reply = try await send(prepared, with: sender)
     }
-    if prepared.quirks != first.quirks, reply.response.status < 300 {
-      sender.provider.learned.remember(prepared.quirks, for: sender.model, account: account)
+    if prepared.needsServerCheck, let known = try await prepared.identifyServer(of: reply) {
+      reply.response.close()
+      sender.provider.learned.remember(known, for: sender.model, account: call.account)
+      return try await send(request, known, with: sender)
+    }
+    // A provider that cannot compact may still have the rest of the Responses API.
+    if prepared.quirks != quirks, reply.response.status < 300, !request.isCompaction {
+      sender.provider.learned.remember(prepared.quirks, for: sender.model, account: call.account)
       sender.provider.monitor.recordAdaptations(
-        prepared.quirks.adaptations(since: first.quirks), model: sender.model)
+        prepared.quirks.adaptations(since: quirks), model: sender.model)
     }
     return reply
   }
@@ -121,7 +123,7 @@ package struct GenerationExchange: Sendable {
   ) async throws -> ProviderReply {
     var call = call
     var headers = headers
-    call.path = request.api.path
+    call.path = request.path
     if request.translation != nil {
       call.query = nil
     } else if request.api == .messages {
@@ -136,6 +138,6 @@ package struct GenerationExchange: Sendable {
       errorBody = (try? await response.collect(upTo: Self.maximumErrorBytes)) ?? ByteBuffer()
     }
     return ProviderReply(
-      response, from: sender.provider, to: call, request: request, errorBody: errorBody)
+      response, from: sender, to: call, request: request, errorBody: errorBody)
   }
 }

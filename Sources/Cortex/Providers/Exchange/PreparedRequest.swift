@@ -1,9 +1,13 @@
+import HTTPClient
 import JSON
 import LLMProtocols
+import NIOCore
 
 /// A generation request in the form that one provider accepts.
 final class PreparedRequest {
   let api: ModelAPI
+  /// The path after `/v1/`.
+  let path: String
   let quirks: ProviderQuirks
   let body: JSONDocument
   /// `nil` if the provider speaks the request's API.
@@ -20,6 +24,7 @@ final class PreparedRequest {
     clientModel: String?, isTranslated: Bool
   ) throws(APIError) {
     self.api = api
+    path = request.isCompaction && api == .responses ? "responses/compact" : api.path
     self.quirks = quirks
     let draft: JSONDocument
     if api == request.api {
@@ -33,9 +38,42 @@ final class PreparedRequest {
     }
     let repaired = try quirks.repair(
       draft, api: api, isTranslated: isTranslated || api != request.api)
-    let removed = repaired.map { Self.fields(of: draft.root, missingIn: $0.root) } ?? []
+    var removed = repaired.map { Self.fields(of: draft.root, missingIn: $0.root) } ?? []
+    let marker = #""cache_control":"#
+    if translation != nil, api == .messages, repaired?.bytes.contains(text: marker) == false,
+      draft.bytes.contains(text: marker)
+    {
+      removed.append("cache_control")
+    }
     body = repaired ?? draft
     ignoredFields = (translation?.ignoredFields ?? []) + removed
+  }
+
+  /// Whether the provider is unidentified, and a local server would mishandle the request silently.
+  var needsServerCheck: Bool {
+    guard quirks.isUnidentified else { return false }
+    let root = body.root
+    guard api == .responses else {
+      return root.member("response_format")?.member("type")?.isString("json_object") == true
+    }
+    return root.member("text")?.member("format") != nil
+      || ["max_output_tokens", "previous_response_id", "conversation"].contains {
+        root.nonNullMember($0) != nil
+      }
+  }
+
+  /// Returns the quirks with which to repeat the request, if a local server has sent the reply.
+  func identifyServer(of reply: ProviderReply) async throws(HTTPUpstreamError) -> ProviderQuirks? {
+    var start = ByteBuffer()
+    if api == .responses, reply.response.status == 200 {
+      var newlines = 0
+      // An event has two lines and a blank one.
+      start = try await reply.response.peek(upTo: 1 << 20) { chunk in
+        newlines += chunk.readableBytesView.count { $0 == UInt8(ascii: "\n") }
+        return newlines < 3
+      }
+    }
+    return quirks.adapted(toServer: reply.response.header("server"), start: Array(buffer: start))
   }
 
   /// Returns the top-level fields that a repair removed. A renamed token limit does not count.

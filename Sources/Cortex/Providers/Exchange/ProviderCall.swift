@@ -10,12 +10,23 @@ package struct ProviderCall: Sendable {
   package var query: String?
   /// The client's name for the model.
   package var model: String?
+  /// Identifies the user. Users share neither conversations, learned quirks nor suspicions.
+  package var account = ""
   /// Whether to retry after a delay when all providers have failed. Failover happens either way.
   package var allowsRetries = true
   var affinity = Affinity()
 
   /// Whether the call creates or refers to something that only one provider and API key can see.
   var usesStoredState: Bool { affinity.usesStoredState || (endpoint == .other && model == nil) }
+  /// Whether the call can be sent again after a provider may have processed it. That can cost tokens,
+  /// but has no side effects.
+  var isRepeatable: Bool {
+    switch endpoint {
+    case .chat, .messages, .responses, .embeddings, .models: true
+    case .images, .audio, .realtime: false
+    case .other: ["completions", "moderations", "rerank", "responses/compact"].contains(path)
+    }
+  }
   /// `nil` unless the request's trace is exported.
   package var span: GenAISpan?
 

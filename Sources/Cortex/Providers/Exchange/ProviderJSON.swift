@@ -20,6 +20,14 @@ package enum ProviderJSON {
     }
   }
 
+  /// Returns the error that a provider has sent with status 200 in place of any output.
+  package static func error(in root: JSONNode) -> ErrorObject? {
+    let hasOutput = ["choices", "output", "content", "data"].contains {
+      root.member($0)?.elementCount ?? 0 > 0
+    }
+    return hasOutput ? nil : ErrorObject(root)
+  }
+
   /// Returns the document with its `model` replaced, or `nil` if it has no such field.
   package static func replacingModel(in root: JSONNode?, with model: String) -> [UInt8]? {
     guard let root, root.isObject, root.member("model") != nil else { return nil }

@@ -5,11 +5,11 @@ package import NIOCore
 
 /// A response whose head has arrived, and the provider that sends it.
 package final class ProviderReply: Sendable {
-  package let provider: Provider
+  private let sender: ProviderSender
+  private let call: ProviderCall
   package let response: HTTPUpstreamResponse
   /// The client's name for the model, if the provider uses a different one.
   package let modelAlias: String?
-  package let span: GenAISpan?
   /// Set if the request was translated, and so the response must be too.
   package let translation: Translation?
   /// The fields of the request that translation or a repair left out.
@@ -22,19 +22,25 @@ package final class ProviderReply: Sendable {
   package let repairsResponsesEvents: Bool
 
   init(
-    _ response: HTTPUpstreamResponse, from provider: Provider, to call: ProviderCall,
+    _ response: HTTPUpstreamResponse, from sender: ProviderSender, to call: ProviderCall,
     request: PreparedRequest? = nil, errorBody: ByteBuffer? = nil
   ) {
-    self.provider = provider
+    self.sender = sender
+    self.call = call
     self.response = response
     self.errorBody = errorBody
-    modelAlias = provider.upstreamName(of: call.model) == call.model ? nil : call.model
-    span = call.span
+    modelAlias = sender.provider.upstreamName(of: call.model) == call.model ? nil : call.model
     translation = request?.translation
     ignoredFields = request?.ignoredFields ?? []
     serviceTier = request?.body.root.member("service_tier")?.string
     repairsResponsesEvents = request?.quirks.repairsResponsesEvents ?? false
   }
+
+  package var provider: Provider { sender.provider }
+  package var span: GenAISpan? { call.span }
+
+  /// Counts a body that has stalled against the provider's health.
+  package func recordStall() { provider.health.record(.timeout, sender.route.quota, of: call) }
 
   package var contentLength: Int? { response.header("content-length").flatMap { Int($0) } }
 
@@ -71,12 +77,14 @@ extension APIError {
       }
   }
 
-  /// Converts a provider's error response. A 401 becomes a 502, because the rejected API key is the
-  /// gateway's and the client cannot fix it.
+  /// Converts a provider's error response. A 401 or 402 becomes a 502, because the client would take
+  /// it for a problem of its own API key or budget.
   package init(providerStatus status: Int, body: ByteBuffer) {
     self =
-      status == 401
-      ? .badGateway("The provider rejected the gateway's API key.")
-      : .upstream(status: status, body: Array(body.readableBytesView))
+      switch status {
+      case 401: .badGateway("The provider rejected the gateway's API key.")
+      case 402: .badGateway("The gateway's account at the provider has no credit.")
+      default: .upstream(status: status, body: Array(body.readableBytesView))
+      }
   }
 }

@@ -1,5 +1,7 @@
+import Core
 package import HTTPClient
 import JSON
+import LLMProtocols
 package import NIOCore
 package import NIOHTTP1
 
@@ -19,7 +21,7 @@ package struct ProviderSender: Sendable {
   ) async throws(HTTPUpstreamError) -> ProviderReply {
     let response = try await response(
       to: call, headers: headers, body: body.map { .bytes([$0]) } ?? .none)
-    return ProviderReply(response, from: provider, to: call)
+    return ProviderReply(response, from: self, to: call)
   }
 
   /// - Parameters:
@@ -32,8 +34,15 @@ package struct ProviderSender: Sendable {
     var headers = headers
     await call.span?.willSend(
       call, to: provider, headers: &headers, body: body, parsedBody: parsedBody)
-    let request = provider.request(for: call, key: route.quota.key, headers: headers, body: body)
+    var request = provider.request(for: call, key: route.quota.key, headers: headers, body: body)
     do throws(HTTPUpstreamError) {
+      // Requests that run no model need no slot.
+      if let slots = provider.slots, call.endpoint != .models,
+        call.endpoint != .other || call.model != nil
+      {
+        try await acquire(slots)
+        request.onFinish = { slots.release() }
+      }
       let response = try await provider.upstream.send(request, from: source)
       provider.monitor.record(response)
       call.span?.recordStatus(response.status)
@@ -41,6 +50,33 @@ package struct ProviderSender: Sendable {
     } catch {
       provider.monitor.record(error)
       throw error
+    }
+  }
+
+  /// Records that the provider has responded without a fault.
+  func recordSuccess(_ endpoint: Endpoint) {
+    guard provider.health.recordSuccess(route.quota, endpoint) else { return }
+    provider.monitor.recordHealth(isHealthy: true, model: model)
+  }
+
+  /// Records that a call got no response, unless the gateway itself is the reason.
+  func record(_ error: HTTPUpstreamError, of call: ProviderCall) {
+    switch error.kind {
+    case .busy, .shutDown, .sourceFailed: break
+    case .cancelled where !error.mayHaveBeenProcessed: break
+    default:
+      provider.health.record(
+        error.kind == .timedOut ? .timeout : .noResponse, route.quota, of: call)
+    }
+  }
+
+  private func acquire(_ slots: AsyncSemaphore) async throws(HTTPUpstreamError) {
+    do {
+      try await slots.acquire(until: .now + provider.configuration.responseTimeout)
+    } catch {
+      throw HTTPUpstreamError(
+        error == .cancelled ? .cancelled : .busy, provider.origin, "has no free slot",
+        mayHaveBeenProcessed: false)
     }
   }
 }

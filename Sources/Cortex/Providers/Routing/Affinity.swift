@@ -10,13 +10,9 @@ struct Affinity: Equatable, Sendable {
   var usesStoredState = false
 
   /// The headers in which Claude Code, Codex CLI and similar clients name their session.
-  private static let sessionHeaders = [
+  static let sessionHeaders = [
     "x-claude-code-session-id", "session-id", "session_id", "x-session-id", "x-session-affinity",
   ]
-  private static let stateFields = ["previous_response_id", "conversation", "prompt", "container"]
-  private static let referenceFields = ["file_id", "file_ids", "vector_store_ids"]
-  /// Fields whose content the client defines, so that their members are not references.
-  private static let opaqueFields = ["parameters", "input_schema", "input"]
   /// Longer strings are hashed as the client escaped them, which is the same in each of its requests.
   private static let maximumDecodedBytes = 4096
 }
@@ -26,10 +22,7 @@ extension Affinity {
   init(request root: JSONNode, headers: HTTPHeaders, caller: String) {
     let input = root.member("messages") ?? root.member("input")
     let items = input?.elements ?? []
-    usesStoredState =
-      Self.stateFields.contains { root.nonNullMember($0) != nil }
-      || items.contains { Self.isItemReference($0) || Self.refersToFile($0) }
-      || root.member("tools").map(Self.refersToFile) == true
+    usesStoredState = RequestReferences(in: root).storedObject != nil
 
     var hash = StableHash()
     hash.add(field: caller)
@@ -91,22 +84,5 @@ extension Affinity {
     {
       addStrings(in: value, to: &hash)
     }
-  }
-
-  /// The `type` of an item reference is optional.
-  private static func isItemReference(_ item: JSONNode) -> Bool {
-    guard let type = item.member("type")?.string else {
-      return item.member("id") != nil && item.member("role") == nil
-    }
-    return type == "item_reference"
-  }
-
-  private static func refersToFile(_ node: JSONNode) -> Bool {
-    node.containsElement(where: refersToFile)
-      || node.containsMember { name, value in
-        if referenceFields.contains(where: name.isString) { return !value.isNull }
-        guard value.isArray || value.isObject else { return false }
-        return !opaqueFields.contains(where: name.isString) && refersToFile(value)
-      }
   }
 }

@@ -19,32 +19,28 @@ struct Failover {
   private(set) var minimumRetryDelay: Duration?
   /// The response that is most useful to the client so far.
   private var best: ProviderReply?
-  private var transportError: HTTPUpstreamError?
-  /// The first response from a provider that lacks the stored state that the request refers to.
+  /// The last failure without a usable response.
+  private var failure: (any Error)?
+  /// The first response from a provider that lacks the path, or the stored state in question.
   private var miss: ProviderReply?
   /// Why the request could not be written for the first provider that was skipped.
   private var refusal: APIError?
 
   init(_ call: ProviderCall) { self.call = call }
 
-  mutating func record(_ reply: ProviderReply, from route: LoadBalancer.Route) -> Step {
+  mutating func record(
+    _ reply: ProviderReply, _ fault: ProviderFault?, from route: LoadBalancer.Route
+  ) -> Step {
     let status = reply.response.status
     if isMiss(reply) {
       if miss == nil { miss = reply } else { reply.response.close() }
       return .nextKey
     }
-    let isRepeatable = call.endpoint.isRepeatable
     minimumRetryDelay =
-      isRepeatable && [502, 503, 529].contains(status) ? reply.response.retryAfter ?? .zero : nil
-    if status == 500 || status == 504 { spentProviders.insert(route.index) }
-    let step: Step =
-      switch status {
-      // The provider did nothing: it rejected the gateway's key, or it is overloaded.
-      case 401, 429: .nextKey
-      case 503, 529: .nextProvider
-      case 500, 502, 504: isRepeatable ? .nextProvider : .stop
-      default: .stop
-      }
+      call.isRepeatable && [502, 503, 529].contains(status)
+      ? reply.response.retryAfter ?? .zero : nil
+    if fault == .server, status != 502 { spentProviders.insert(route.index) }
+    let step = step(after: fault)
     if let best, step != .stop, Self.isMoreUseful(best.response, than: reply.response) {
       reply.response.close()
     } else {
@@ -56,11 +52,27 @@ struct Failover {
   }
 
   mutating func record(_ error: HTTPUpstreamError, from route: LoadBalancer.Route) -> Step {
-    transportError = error
+    failure = error
     minimumRetryDelay = !error.mayHaveBeenProcessed && error.kind == .notConnected ? .zero : nil
     if error.mayHaveBeenProcessed { spentProviders.insert(route.index) }
-    let isSafeToRepeat = !error.mayHaveBeenProcessed || call.endpoint.isRepeatable
+    let isSafeToRepeat = !error.mayHaveBeenProcessed || call.isRepeatable
     return error.kind != .cancelled && isSafeToRepeat ? .nextProvider : .stop
+  }
+
+  mutating func record(_ failure: ResponseCheck.Failure, from route: LoadBalancer.Route) -> Step {
+    self.failure = failure.error
+    minimumRetryDelay = nil
+    spentProviders.insert(route.index)
+    return step(after: failure.fault)
+  }
+
+  private func step(after fault: ProviderFault?) -> Step {
+    switch fault {
+    case .account, .rateLimit: .nextKey
+    case .overloaded: .nextProvider
+    case .server: call.isRepeatable ? .nextProvider : .stop
+    case nil: .stop
+    }
   }
 
   mutating func record(_ error: APIError) -> Step {
@@ -70,9 +82,9 @@ struct Failover {
 
   /// Returns the response for the client, and closes the others.
   func result() throws -> ProviderReply {
-    if let transportError, best == nil || transportError.kind == .cancelled {
+    if let failure, best == nil || (failure as? HTTPUpstreamError)?.kind == .cancelled {
       close()
-      throw transportError
+      throw failure
     }
     if best != nil { miss?.response.close() }
     guard let reply = best ?? miss else { throw refusal ?? APIError.internal() }
@@ -86,10 +98,9 @@ struct Failover {
 
   /// OpenAI reports an unknown `previous_response_id` or a foreign response ID with status 400.
   private func isMiss(_ reply: ProviderReply) -> Bool {
-    guard call.usesStoredState else { return false }
     switch reply.response.status {
-    case 404: return call.endpoint != .other || call.path.contains("/")
-    case 400:
+    case 404, 405, 501: return call.usesStoredState || !call.endpoint.isResumable
+    case 400 where call.usesStoredState:
       guard let body = reply.errorBody else { return call.path.hasPrefix("responses/") }
       let text = String(decoding: body.readableBytesView.prefix(4096), as: UTF8.self).lowercased()
       return ["not found", "not_found", "does not exist", "previous_response"].contains {

@@ -19,6 +19,9 @@ final class ModelRoutes: Sendable {
     isBalanced = configurations.contains { $0.weight != nil || $0.keys.count > 1 }
   }
 
+  /// Whether a request can fail over.
+  var hasAlternatives: Bool { inConfiguredOrder.count > 1 }
+
   /// Returns every route in a call's order of preference.
   func ordered(for call: ProviderCall) -> [LoadBalancer.Route] {
     // Stored state is created at the first route, and found there unless a session leads elsewhere.

@@ -1,5 +1,5 @@
 package import Accounting
-import LLMProtocols
+package import LLMProtocols
 package import NIOCore
 package import WebSocket
 
@@ -30,6 +30,10 @@ package final class RealtimeRelay: WebSocketRelay {
   package private(set) var meter = RealtimeMeter()
   /// Why the session ended abnormally, for the access log.
   package private(set) var failure: String?
+  /// Returns why a message of the client must not reach the provider. The session then ends before
+  /// the message's last bytes are forwarded.
+  package var refusal: (([UInt8]) -> APIError?)?
+  private var clientMessages = MessageAssembler(maximumBytes: 16 << 20)
   private var isClosing = false
   /// Whether either peer has sent a close frame.
   private var isAwaitingCloseHandshake = false
@@ -67,21 +71,20 @@ package final class RealtimeRelay: WebSocketRelay {
 
   /// Charges each response as it completes, and ends the session when a budget has run out.
   /// Returns when the client's connection has closed or the task is cancelled.
-  ///
-  /// - Parameters:
-  ///   - tracker: The session's usage.
-  ///   - caller: Whose budgets to charge.
-  ///   - errorEventID: The ID of the event that reports an exhausted budget.
-  package func charge(_ tracker: UsageTracker, caller: Caller, errorEventID: String) async {
+  package func charge(_ tracker: UsageTracker) async {
     for await _ in usageUpdates {
-      guard let usage = meter.takeUnsettledUsage(),
-        let refusal = await tracker.settleAndRenew(usage, for: caller)
-      else { continue }
-      close(with: refusal.error, eventID: errorEventID)
+      do {
+        try await tracker.beginRound(
+          after: .init(usage: meter.usage ?? TokenUsage(), isEstimate: false),
+          expecting: RequestCost(promptTokens: 1))
+      } catch {
+        if let error = error as? APIError, error != .budgetReserved { close(with: error.error) }
+      }
     }
     let isEstimate = meter.finish()
-    tracker.recordUsage(meter.usage.map { .init(usage: $0, isEstimate: isEstimate) })
-    await tracker.settle(meter.takeUnsettledUsage().map { .init(usage: $0, isEstimate: true) })
+    let total = meter.usage.map { UsageMeter.Reading(usage: $0, isEstimate: isEstimate) }
+    tracker.recordUsage(total)
+    await tracker.settle(total)
   }
 
   /// Starts relaying. The future succeeds when the client's connection has closed.
@@ -120,10 +123,19 @@ package final class RealtimeRelay: WebSocketRelay {
     guard !isClosing else { return }
     do throws(WebSocketProtocolError) {
       switch side {
-      case .client: provider?.write(try clientPeer.scan(bytes, at: eventLoop.now) { _ in })
+      case .client:
+        var refused: APIError?
+        let frames = try clientPeer.scan(bytes, at: eventLoop.now) { piece in
+          if let refusal, let message = clientMessages.add(piece) {
+            refused = refused ?? refusal(message)
+          }
+        }
+        if let refused { return close(with: refused.error) }
+        provider?.write(frames)
       case .server:
+        let before = meter.usage
         client?.write(try providerPeer.scan(bytes, at: eventLoop.now) { meter.observe($0) })
-        if meter.hasUnsettledUsage { usageContinuation.yield() }
+        if meter.usage != before { usageContinuation.yield() }
       }
     } catch {
       switch side {
@@ -178,24 +190,26 @@ package final class RealtimeRelay: WebSocketRelay {
   // MARK: Closing
 
   /// Sends the client an error event, as a provider would, and ends the session.
-  func close(with error: ErrorObject, eventID: String) {
+  package func close(with error: ErrorObject) {
+    failure = failure ?? error.code
     if !isClosing, providerPeer.scanner.isBetweenMessages, !providerPeer.hasClosed {
-      let event = RealtimeEvent.encodeError(error, eventID: eventID)
+      let event = RealtimeEvent.encodeError(error, eventID: "event_\(RandomID().text)")
       var frame = ByteBuffer()
       WebSocketFrameHeader(opcode: .text, length: event.count).write(to: &frame)
       frame.writeBytes(event)
       client?.write(frame)
     }
-    close(1008, error.message)
+    // The provider may be in the middle of a refused message, which a close frame could complete.
+    close(1008, error.message, notifiesProvider: refusal == nil)
   }
 
   /// Sends close frames to both peers and closes their connections.
-  package func close(_ code: UInt16, _ reason: String) {
+  package func close(_ code: UInt16, _ reason: String, notifiesProvider: Bool = true) {
     guard !isClosing else { return }
     if providerPeer.canInsertFrame {
       client?.write(.webSocketClose(code, reason, sentBy: .server))
     }
-    if clientPeer.canInsertFrame {
+    if notifiesProvider, clientPeer.canInsertFrame {
       provider?.write(.webSocketClose(1001, "", sentBy: .client))
       provider?.flush()
     }

@@ -83,11 +83,11 @@ final class Generation: Sendable {
   }
 
   private func waitForResumeTimeout() async {
-    while !Task.isCancelled {
+    while !Task.isCancelled, usage?.isRevoked != true {
       let idle = min(feed.timeSinceDisconnect ?? .zero, writer.timeSinceReader)
       if idle >= resumeTimeout { return }
       // Heartbeats of readers on other replicas arrive late, so polling faster gains nothing.
-      try? await Task.sleep(for: max(resumeTimeout - idle, .milliseconds(100)))
+      try? await Task.sleep(for: min(max(resumeTimeout - idle, .milliseconds(100)), .seconds(1)))
     }
   }
 }

@@ -65,7 +65,7 @@ extension PriceTable {
     #expect(table.entry(for: names, at: upstream)?.model.text == pattern)
   }
 
-  @Test func eachRoundOfAnAgentHasThePriceOfItsUpstream() throws {
+  @Test func aModelCallHasThePriceOfItsUpstream() throws {
     let table = try PriceTable(
       entries: """
         {"model":"m","upstream":"a","input":1,"output":0},
@@ -75,11 +75,9 @@ extension PriceTable {
     var record = UsageRecord(endpoint: .chat, model: "m", user: "u", start: .zero, promptTokens: 0)
     let total = TokenUsage(input: 4_000_000)
     #expect(quote.cost(of: total, record)?.description == "40")
-    for (round, name) in ["a", "b", "a", "a"].enumerated() {
-      record.beginRound(at: name, after: TokenUsage(input: round * 1_000_000))
-    }
-    #expect(quote.cost(of: total, record)?.description == "13")
-    record.beginRound(at: "c", after: total)
+    record.provider = "a"
+    #expect(quote.cost(of: total, record)?.description == "4")
+    record.provider = "c"
     #expect(quote.cost(of: total, record) == nil)
   }
 

@@ -27,12 +27,13 @@ import Testing
   }
 
   private func admit(_ limiter: SpendLimiter, _ tokens: Int) async throws -> SpendLimiter.Hold {
-    try #require(try await limiter.admit(.anonymous, model: "m", expected: .init(input: tokens)))
+    let hold = try limiter.hold(for: .anonymous, model: "m", expected: .init(input: tokens))
+    return try await limiter.admit(try #require(hold), of: .anonymous)
   }
 
   private func refusal(_ limiter: SpendLimiter) async -> APIError? {
     await #expect(throws: APIError.self) {
-      try await limiter.admit(.anonymous, model: "m", expected: TokenUsage(input: 1))
+      try await admit(limiter, 1)
     }
   }
 
@@ -45,16 +46,20 @@ import Testing
     #expect(error?.status == 402)
     #expect(error?.error.message.hasSuffix("\(date) 2028 00:00:00 GMT.") == true)
     clock.advance(by: .seconds(1))
-    #expect(try await admit(limiter, 1).availableTokens == 10)
+    #expect(try await limiter.balance(of: limiter.budget(ofAccount: "anonymous"))?.spent == .zero)
+    _ = try await admit(limiter, 1)
   }
 
-  @Test func theLastRequestReservesTheRest() async throws {
+  @Test func onlyOneRequestInFlightCanExceedTheBudget() async throws {
     let limiter = try limiter(per: .day)
     let first = try await admit(limiter, 7)
-    #expect(try await admit(limiter, 7).availableTokens == 3)
+    let second = try await admit(limiter, 7)
     #expect(await refusal(limiter)?.status == 429)
-    await limiter.release(first)
-    #expect(try await admit(limiter, 1).availableTokens == 7)
+    // The second still holds all of its 7, not only the 3 that were left.
+    _ = await limiter.settle(first, usage: .init(input: 5), record: record)
+    #expect(await refusal(limiter)?.status == 429)
+    await limiter.release(second)
+    _ = try await admit(limiter, 7)
   }
 
   @Test(arguments: StoreKind.allCases)
@@ -70,20 +75,23 @@ import Testing
       store = try await StoreFixture(redis: client, name: "ledger").store
     }
     let limit = TokenLimit(tokens: 1_000_000, interval: .seconds(60))
-    for index in 0..<LedgerEntry.maximumModels + 2 {
+    for index in 0..<2 * LedgerRow.maximumCount + 2 {
       let admission = try await store.admit(
         "user:a", limit: limit, estimate: 1, holdFor: .seconds(600))
       var reservation = try #require(admission.reservation)
       reservation.ledgerEntry = LedgerEntry(
-        account: "user:a", model: "m:\(index)", time: Self.start)
+        account: "user:a", row: LedgerRow(model: "m:\(index)", key: "k", endUser: "u"),
+        time: Self.start)
       reservation.ledgerEntry?.inputTokens = 3
       for _ in 0..<2 { try await store.settle(reservation, used: 5) }
     }
     for name in ["2028-02", "2028-02-28"] {
       let period = try #require(Period(parsing: name, now: 0))
       let models = try await ledger.spend(of: "user:a", in: period)
-      #expect(models.count == LedgerEntry.maximumModels + 1)
-      #expect(models["m:0"] == SpendTotals(cost: Money(billionths: 5), requests: 1, inputTokens: 3))
+      #expect(models.count == 2 * LedgerRow.maximumCount + 1)
+      #expect(models["m:\(LedgerRow.maximumCount)\tk\t"]?.requests == 1)
+      #expect(
+        models["m:0\tk\tu"] == SpendTotals(cost: Money(billionths: 5), requests: 1, inputTokens: 3))
       #expect(models["other"]?.requests == 2)
       #expect(try await ledger.accounts(in: period, after: "", limit: 9) == ["user:a"])
       #expect(try await ledger.accounts(in: period, after: "user:a", limit: 9) == [])

@@ -97,7 +97,8 @@ import Testing
     #""expires": "2027-00-01""#, #""expires": "2027-01-00""#, #""expires": "1969-12-31""#,
     #""expires": "31.01.2027""#, #""expires": "2027-01-31T24:00:00Z""#,
     #""expires": "2027-01-31T12:00:00+01:00""#, #""expires": 1801440000"#,
-    #""expires": "2027-1-31""#, #""expires": "+027-01-31""#,
+    #""expires": "2027-1-31""#, #""expires": "+027-01-31""#, #""name": "a\tb""#, #""team": 1"#,
+    #""requests_per_minute": 0"#,
   ])
   func errorNamesTheInvalidFieldAndEntry(field: String) throws {
     let name = try #require(field.split(separator: "\"").first)
@@ -145,10 +146,11 @@ import Testing
     #expect(
       text == """
         entry 1: "sha256" must be a string of 64 hexadecimal digits; \
-        entry 1: "token_limit" must be a whole number from 1 to 10^15, without quotes; \
+        entry 1: "token_limit" must be a whole number from 1 to 1000000000000000, without quotes; \
         entry 2: "owner" appears twice; \
         entry 2: a field is unknown; \
-        allowed: sha256, owner, token_limit, models, expires, budget, budget_period; \
+        allowed: sha256, owner, token_limit, models, expires, budget, budget_period, name, team, \
+        requests_per_minute; \
         entry 3: "owner" is missing
         """)
   }

@@ -23,8 +23,8 @@ import Testing
       providers: providers, holdFor: .seconds(600), logger: .silent)
     let admission = try await accountant.admit(
       ProviderCall(method: .POST, path: "chat/completions"), of: .anonymous,
-      expected: TokenUsage(input: 100), start: .zero)
-    return try #require(admission.tracker)
+      cost: RequestCost(promptTokens: 100), start: .zero)
+    return try admission.tracker.get()
   }
 
   /// Reads the used and held tokens with an admission that is too large to succeed.
@@ -43,6 +43,21 @@ import Testing
     #expect(try await usedAndHeld() == [30, 0])
     await tracker.requestEnded(throwing: nil)
     #expect(try await usedAndHeld() == [30, 0])
+  }
+
+  @Test func eachRoundIsChargedOnceEvenAfterARefusal() async throws {
+    func total(_ tokens: Int) -> UsageMeter.Reading {
+      .init(usage: TokenUsage(input: tokens), isEstimate: false)
+    }
+    let tracker = try await admit()
+    try await tracker.beginRound(after: total(30), expecting: RequestCost(promptTokens: 200))
+    #expect(try await usedAndHeld() == [30, 200])
+    await #expect(throws: APIError.self) {
+      try await tracker.beginRound(after: total(900), expecting: RequestCost(promptTokens: 200))
+    }
+    #expect(try await usedAndHeld() == [900, 0])
+    await tracker.settle(total(950))
+    #expect(try await usedAndHeld() == [950, 0])
   }
 
   @Test func failedRequestReleasesItsReservation() async throws {

@@ -63,6 +63,17 @@ import Testing
     #expect(MessagesError(error).message.hasPrefix("prompt is too long") == isOverflow)
   }
 
+  @Test func aRefusalOfTokenIDsNamesTheClientSetting() {
+    let error = APIError.upstream(status: 400, body: bytes(#"{"error":"invalid input type"}"#))
+    #expect(error.error.message.hasSuffix("check_embedding_ctx_length=False."))
+  }
+
+  @Test(arguments: [("image input is not supported", 400), ("out of memory", 500)])
+  func inputThatTheModelCannotReadIsAClientError(message: String, status: Int) {
+    let body: JSONValue = ["error": ["message": .string(message)]]
+    #expect(APIError.upstream(status: 500, body: body.encoded).status == status)
+  }
+
   @Test func longMessagesAreTruncated() throws {
     let long = ErrorObject(String(repeating: "é", count: 10_000), type: "t")
     let read = try #require(ErrorObject(try json(text(long.encoded))))

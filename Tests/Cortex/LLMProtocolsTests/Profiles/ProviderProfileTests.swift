@@ -22,6 +22,31 @@ import Testing
     #expect(ProviderProfile.detect(host: host).name == name)
   }
 
+  @Test(arguments: ["ollama", "llama.cpp"])
+  func aLocalServerGetsStructuredOutputThroughChatCompletions(name: String) throws {
+    let quirks = try #require(ProviderProfile(named: name)).quirks
+    let request = try object(members: "'top_k':1,'output_config':{'format':{}}")
+    #expect(quirks.api(for: .responses, request: request) == .chat)
+    #expect(quirks.api(for: .messages, request: request) == .chat)
+  }
+
+  @Test(arguments: [
+    ("llama.cpp", "", "llama.cpp"),
+    ("", "'id':'resp_918543','store':false,'presence_penalty':0", "ollama"),
+    ("", "'response':{'id':'resp_7','store':false,'presence_penalty':0}", "ollama"),
+    ("", "'id':'resp_0a1b','store':false,'presence_penalty':0", "none"),
+    ("", "'id':'resp_1'", "none"),
+  ])
+  func aResponseRevealsALocalServer(server: String, members: String, name: String) throws {
+    var quirks = ProviderProfile.generic.quirks
+    let body = try object(members: members).document.bytes
+    let isEvent = members.hasPrefix("'response'")
+    let start = isEvent ? bytes("event: response.created\ndata: \(text(body))\n\nev") : body
+    #expect(quirks.adapted(toServer: server, start: start) == ProviderProfile(named: name)?.quirks)
+    quirks.useOnly([.responses])
+    #expect(quirks.adapted(toServer: server, start: start) == nil)
+  }
+
   @Test func ollamaIsDetectedFromItsPort() {
     #expect(ProviderProfile.detect(host: "localhost", port: 11434).name == "ollama")
   }

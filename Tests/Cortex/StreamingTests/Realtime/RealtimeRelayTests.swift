@@ -185,7 +185,7 @@ import WebSocket
 
   @Test func sendsAnErrorEventBeforeClosing() throws {
     let session = try Session()
-    session.relay.close(with: APIError.rateLimited("Spent.").error, eventID: "event_1")
+    session.relay.close(with: APIError.rateLimited("Spent.").error)
     let frames = try session.toClient()
     #expect(frames.map(\.0) == [.text, .close])
     #expect(frames.first.map { String(buffer: $0.1) }?.contains("rate_limit_exceeded") == true)

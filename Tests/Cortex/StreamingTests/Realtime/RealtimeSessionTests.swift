@@ -7,32 +7,6 @@ import WebSocket
 @testable import Streaming
 
 @Suite struct RealtimeSessionTests {
-  @Test func readsTheModelFromTheQuery() throws {
-    let query = try RealtimeQuery("model=gpt%2Drealtime&intent=x&flag")
-    #expect(query.model == "gpt-realtime")
-    #expect(query.text(model: "gpt-realtime") == "model=gpt%2Drealtime&intent=x&flag")
-    #expect(query.text(model: "other one") == "model=other%20one&intent=x&flag")
-    #expect(
-      query.azureText(deployment: "d", version: "v") == "api-version=v&deployment=d&intent=x&flag")
-    let none = try RealtimeQuery(nil)
-    #expect(none.model == nil)
-    #expect(none.text(model: nil) == "")
-  }
-
-  @Test(arguments: [
-    "model=a&model=b", "model=a&%6Dodel=b", "model", "model=", "mod%zz=a", "model=%ff",
-  ])
-  func rejectsAmbiguousQueries(_ query: String) {
-    #expect(throws: APIError.self) { try RealtimeQuery(query) }
-  }
-
-  @Test func clientsOfAzureCannotChooseTheDeployment() throws {
-    let query = try RealtimeQuery("model=a&deployment=b&api-version=c")
-    #expect(query.azureText(deployment: "a", version: "v") == "api-version=v&deployment=a")
-  }
-
-  // MARK: Usage
-
   private static let done =
     #"{"type":"response.done","response":{"usage":{"input_tokens":5,"output_tokens":2,"total_tokens":7}}}"#
 
@@ -61,12 +35,10 @@ import WebSocket
     messages.writeFrame(.text, String(Self.done.prefix(20)), isFinal: false)
     messages.writeFrame(.ping, "response.done")
     messages.writeFrame(.continuation, String(Self.done.dropFirst(20)))
-    var meter = try meter(messages, pieces: pieces)
+    let meter = try meter(messages, pieces: pieces)
     #expect(meter.usage?.input == 10)
     #expect(meter.usage?.output == 4)
     #expect(meter.skippedEvents == 0)
-    #expect(meter.takeUnsettledUsage()?.total == 14)
-    #expect(meter.takeUnsettledUsage() == nil)
     #expect(meter.usage?.total == 14)
   }
 
@@ -80,11 +52,11 @@ import WebSocket
     messages.writeFrame(.text, #"{"type":"response.output_audio.delta","delta":"\#(audio)"}"#)
     messages.writeFrame(.text, #"{"type":"conversation.item.added","item":{"id":"i"}}"#)
     var meter = try meter(messages, pieces: 1000)
-    #expect(meter.takeUnsettledUsage()?.total == 7)
+    #expect(meter.usage?.total == 7)
     let isEstimate = meter.finish()
     #expect(isEstimate)
     // One second of audio and one word.
-    #expect(meter.takeUnsettledUsage() == TokenUsage(output: 22))
+    #expect(meter.usage?.output == 2 + 22)
     let isMore = meter.finish()
     #expect(!isMore)
     #expect(meter.usage?.total == 29)

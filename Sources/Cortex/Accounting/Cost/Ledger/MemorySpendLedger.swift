@@ -3,7 +3,7 @@ import Synchronization
 
 /// Keeps the spend of a single replica in memory.
 final class MemorySpendLedger: SpendLedger {
-  /// The limit on combinations of account and model per period. Further ones count as `other`.
+  /// The limit on the rows of all accounts per period, as `LedgerRow.maximumCount` is for one.
   private static let maximumRows = 20_000
 
   private struct Page {
@@ -13,18 +13,21 @@ final class MemorySpendLedger: SpendLedger {
 
     mutating func add(_ entry: LedgerEntry, cost: Money) {
       var account = entry.account
-      var model = entry.model
-      if accounts[account]?[model] == nil {
-        if accounts[account]?.count ?? 0 >= LedgerEntry.maximumModels { model = LedgerEntry.other }
-        if rows >= maximumRows { (account, model) = (LedgerEntry.other, LedgerEntry.other) }
+      var name = entry.row.name
+      let count = accounts[account]?.count ?? 0
+      if accounts[account]?[name] == nil, count >= LedgerRow.maximumCount || rows >= maximumRows {
+        name = entry.row.nameWithoutEndUser
       }
-      var totals = accounts[account]?[model] ?? SpendTotals()
+      if accounts[account]?[name] == nil {
+        if count >= 2 * LedgerRow.maximumCount || rows >= 2 * maximumRows { name = LedgerRow.other }
+        if rows >= 2 * maximumRows { account = LedgerRow.other }
+      }
+      let totals = accounts[account]?[name] ?? SpendTotals()
       if totals.requests == 0 { rows += 1 }
-      totals.cost = totals.cost + cost
-      totals.requests += 1
-      totals.inputTokens += min(entry.inputTokens, .max - totals.inputTokens)
-      totals.outputTokens += min(entry.outputTokens, .max - totals.outputTokens)
-      accounts[account, default: [:]][model] = totals
+      accounts[account, default: [:]][name] =
+        totals
+        + SpendTotals(
+          cost: cost, requests: 1, inputTokens: entry.inputTokens, outputTokens: entry.outputTokens)
     }
   }
 

@@ -2,8 +2,8 @@ import Redis
 
 /// Keeps the spend of all replicas in Redis.
 ///
-/// Each period has a sorted set of accounts, and a hash per account. Its fields are `cost:MODEL`
-/// (in billionths), `requests:MODEL`, `input:MODEL` and `output:MODEL`.
+/// Each period has a sorted set of accounts, and a hash per account. Its fields are `cost:ROW`
+/// (in billionths), `requests:ROW`, `input:ROW` and `output:ROW`.
 struct RedisSpendLedger: SpendLedger {
   /// The prefix of the ledger and of money budgets.
   static let keyPrefix = "cortex:spend:"
@@ -20,15 +20,19 @@ struct RedisSpendLedger: SpendLedger {
     local function record(cost)
       if KEYS[4] and not redis.call('SET', KEYS[4], 1, 'NX', 'PX', ARGV[14]) then return false end
       for index = 5, #KEYS do
-        local totals, model = KEYS[index], ARGV[11]
-        if redis.call('HLEN', totals) >= \(4 * LedgerEntry.maximumModels)
-          and redis.call('HEXISTS', totals, 'cost:' .. model) == 0 then
-          model = '\(LedgerEntry.other)'
+        local totals, row = KEYS[index], ARGV[11]
+        local function overflows(rows)
+          return redis.call('HEXISTS', totals, 'cost:' .. row) == 0
+            and redis.call('HLEN', totals) >= 4 * rows
         end
-        redis.pcall('HINCRBY', totals, 'cost:' .. model, text(cost))
-        redis.pcall('HINCRBY', totals, 'requests:' .. model, 1)
-        redis.pcall('HINCRBY', totals, 'input:' .. model, ARGV[12])
-        redis.pcall('HINCRBY', totals, 'output:' .. model, ARGV[13])
+        if overflows(\(LedgerRow.maximumCount)) then
+          row = string.match(row, '^.*\\t')
+          if overflows(\(2 * LedgerRow.maximumCount)) then row = '\(LedgerRow.other)' end
+        end
+        redis.pcall('HINCRBY', totals, 'cost:' .. row, text(cost))
+        redis.pcall('HINCRBY', totals, 'requests:' .. row, 1)
+        redis.pcall('HINCRBY', totals, 'input:' .. row, ARGV[12])
+        redis.pcall('HINCRBY', totals, 'output:' .. row, ARGV[13])
         redis.call('PEXPIRE', totals, ARGV[14 + index - 5])
       end
       return true
@@ -54,9 +58,12 @@ struct RedisSpendLedger: SpendLedger {
     "\(keyPrefix){\(account.text)}:"
   }
 
-  /// The model, the input and output tokens, and each period's retention in ms.
+  /// The row, the input and output tokens, and each period's retention in ms.
   static func arguments(for entry: LedgerEntry) -> [RESPArgument] {
-    [.string(entry.model), .integer(Int64(entry.inputTokens)), .integer(Int64(entry.outputTokens))]
+    [
+      .string(entry.row.name), .integer(Int64(entry.inputTokens)),
+      .integer(Int64(entry.outputTokens)),
+    ]
       + retentions(of: entry)
   }
 
@@ -70,21 +77,21 @@ struct RedisSpendLedger: SpendLedger {
   func spend(of account: String, in period: Period) async throws -> [String: SpendTotals] {
     let key = Self.prefix(keyPrefix, of: SHA256Hash(of: account)) + period.name
     let reply = try await client.send(RESPCommand("HGETALL", .string(key)), timeout: Self.timeout)
-    var models: [String: SpendTotals] = [:]
+    var rows: [String: SpendTotals] = [:]
     for field in reply.entries ?? [] {
       guard let name = field.key.string?.utf8, let colon = name.firstIndex(of: UInt8(ascii: ":")),
         let value = field.value.string.flatMap({ Int($0) })
       else { continue }
-      let model = String(decoding: name[colon...].dropFirst(), as: UTF8.self)
+      let row = String(decoding: name[colon...].dropFirst(), as: UTF8.self)
       switch String(decoding: name[..<colon], as: UTF8.self) {
-      case "cost": models[model, default: SpendTotals()].cost = Money(billionths: value)
-      case "requests": models[model, default: SpendTotals()].requests = value
-      case "input": models[model, default: SpendTotals()].inputTokens = value
-      case "output": models[model, default: SpendTotals()].outputTokens = value
+      case "cost": rows[row, default: SpendTotals()].cost = Money(billionths: value)
+      case "requests": rows[row, default: SpendTotals()].requests = value
+      case "input": rows[row, default: SpendTotals()].inputTokens = value
+      case "output": rows[row, default: SpendTotals()].outputTokens = value
       default: continue
       }
     }
-    return models
+    return rows
   }
 
   func accounts(in period: Period, after cursor: String, limit: Int) async throws -> [String] {

@@ -1,9 +1,9 @@
-/// Reads what each user has spent per model, day and month.
+/// Reads what each user has spent per day and month.
 ///
 /// The budget store writes the ledger in the same step as it charges a reservation that has a
 /// `LedgerEntry`. A repeated settlement therefore appears once.
 protocol SpendLedger: Sendable {
-  /// Returns the totals by model.
+  /// Returns the totals by the name of their `LedgerRow`.
   ///
   /// - Parameter account: See `Caller.account`.
   func spend(of account: String, in period: Period) async throws -> [String: SpendTotals]
@@ -14,29 +14,34 @@ protocol SpendLedger: Sendable {
 
 /// What the ledger records about one charge, besides its amount.
 struct LedgerEntry: Sendable, Hashable {
-  /// Clients choose model names. Those beyond this number per account and period count as `other`.
-  static let maximumModels = 200
-  static let other = "other"
-
   let account: String
-  let model: String
+  let row: LedgerRow
   /// The day and the month in which the request was admitted.
   let periods: [Period]
   var inputTokens = 0
   var outputTokens = 0
 
   /// - Parameter time: Unix seconds.
-  init(account: String, model: String?, time: Int64) {
+  init(account: String, row: LedgerRow, time: Int64) {
     self.account = account
-    self.model = model.flatMap { (1...128).contains($0.utf8.count) ? $0 : nil } ?? Self.other
+    self.row = row
     periods = Period.Length.allCases.map { Period($0, containing: time) }
   }
 }
 
-/// The sums of one account, model and period.
-struct SpendTotals: Sendable, Hashable {
-  var cost = Money.zero
-  var requests = 0
-  var inputTokens = 0
-  var outputTokens = 0
+/// The sums of some charges.
+package struct SpendTotals: Sendable, Hashable {
+  package var cost = Money.zero
+  /// Each round of an agent counts as one.
+  package var requests = 0
+  package var inputTokens = 0
+  package var outputTokens = 0
+
+  /// Saturates instead of overflowing.
+  package static func + (left: Self, right: Self) -> Self {
+    Self(
+      cost: left.cost + right.cost, requests: left.requests + right.requests,
+      inputTokens: left.inputTokens + min(right.inputTokens, .max - left.inputTokens),
+      outputTokens: left.outputTokens + min(right.outputTokens, .max - left.outputTokens))
+  }
 }

@@ -19,26 +19,16 @@ struct Quote: Sendable {
     }
   }
 
-  /// The highest cost at any upstream and service tier.
+  /// The highest cost at any upstream and service tier, whether or not the prompt gets cached.
   func highestCost(of usage: TokenUsage) -> Money {
-    allRates.map { $0.cost(of: usage) }.max() ?? .zero
+    var cached = usage
+    cached.cacheWrite = usage.input
+    return allRates.map { max($0.cost(of: usage), $0.cost(of: cached)) }.max() ?? .zero
   }
 
-  /// The number of tokens that `amount` buys at the highest price.
-  func tokens(for amount: Money) -> Int { allRates.map { $0.tokens(for: amount) }.min() ?? .max }
-
-  /// Returns what a request costs, or `nil` if an upstream that served it has no price.
+  /// Returns what a model call costs, or `nil` if the upstream that served it has no price.
   func cost(of usage: TokenUsage, _ record: UsageRecord) -> Money? {
-    var total = Money.zero
-    var before = TokenUsage()
-    for (provider, after) in record.earlierProviders + [(record.provider, usage)] {
-      guard let rates = rates(at: provider, tier: record.serviceTier, for: after) else {
-        return nil
-      }
-      total = total + (rates.cost(of: after) - rates.cost(of: before))
-      before = after
-    }
-    return total
+    rates(at: record.provider, tier: record.serviceTier, for: usage)?.cost(of: usage)
   }
 
   private var allRates: [Rates] { entries.values.flatMap { [$0.standard] + $0.tiers.values } }

@@ -48,12 +48,6 @@ struct Rates: Sendable, Hashable {
     return Money(billionths: Tokens.clamped(Int(clamping: (sum + Self.million - 1) / Self.million)))
   }
 
-  /// The number of tokens that `amount` buys, whatever their kind.
-  func tokens(for amount: Money) -> Int {
-    guard let highest = prices.values.max(), highest > .zero else { return .max }
-    return Int(clamping: Int128(amount.billionths) * Self.million / Int128(highest.billionths))
-  }
-
   /// Distributes `tokens` over the parts in order. Counts are below 2^63 and prices below 2^50, so
   /// the result cannot overflow.
   private func price(_ tokens: Int, _ parts: [(Kind, Int)]) -> Int128 {

@@ -51,13 +51,13 @@ struct TokenWindow: Sendable {
     removeExpired(now: now)
     let limit = reservation.limit
     func refuse(_ reason: TokenRefusal.Reason) -> TokenAdmission {
-      let wait = timeUntilAvailable(reservation.tokens, limit, now: now)
+      let wait = timeUntilAvailable(reservation.requiredTokens, limit, now: now)
       return .refused(
         TokenRefusal(reason: reason, status: status(limit, now: now), retryAfter: wait))
     }
-    if reservation.tokens > limit.tokens { return refuse(.tooLarge) }
+    if reservation.requiredTokens > limit.tokens { return refuse(.tooLarge) }
     if holds.count >= maximumHolds { return refuse(.tooManyInFlight) }
-    if used + held + reservation.tokens > limit.tokens { return refuse(.exhausted) }
+    if used + held + reservation.requiredTokens > limit.tokens { return refuse(.exhausted) }
     var admitted = reservation.held(for: holdFor)
     admitted.expiresAt = now + holdFor.clampedMilliseconds
     holds[reservation.id] = Hold(tokens: reservation.tokens, expiresAt: admitted.expiresAt)

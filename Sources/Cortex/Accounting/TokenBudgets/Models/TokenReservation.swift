@@ -12,6 +12,9 @@ struct TokenReservation: Sendable, Hashable {
   let limit: TokenLimit
   /// The estimated usage; at least 1.
   let tokens: Int
+  /// How many of them must be free for the request to be admitted. The hold then has all of them,
+  /// so at most one request in flight can exceed the budget.
+  let requiredTokens: Int
   /// The tokens charged so far.
   var charged = 0
   /// When the hold expires, in milliseconds on the store's clock; 0 if there is none or it is
@@ -30,11 +33,14 @@ struct TokenReservation: Sendable, Hashable {
   /// Whether the store has confirmed the hold. If so, settling is idempotent.
   var isHeld: Bool { expiresAt > 0 }
 
-  init(_ user: String, account: String? = nil, limit: TokenLimit, estimate: Int?) {
+  init(
+    _ user: String, account: String? = nil, limit: TokenLimit, estimate: Int?, required: Int? = nil
+  ) {
     self.user = SHA256Hash(of: user)
     self.account = account.map(SHA256Hash.init(of:)) ?? self.user
     self.limit = limit
     tokens = max(1, Tokens.clamped(estimate ?? 1))
+    requiredTokens = max(1, required ?? tokens)
   }
 
   /// Returns a copy with a new ID, for another attempt to place the hold.

@@ -13,8 +13,9 @@ import Redis
 /// the request fits (or -1), charged, expiry of the hold, and generation of the holds. These are
 /// packed into one string of big-endian doubles, which is cheaper to read than an array.
 struct BudgetScripts: Sendable {
-  /// ARGV 5 to 7: tokens, hold duration in ms, and the maximum number of holds. The decision is 1
-  /// (admitted), 0 (exhausted), -1 (too large) or -2 (too many in flight).
+  /// ARGV 5 to 8: the tokens to hold, the hold duration in ms, the maximum number of holds, and the
+  /// tokens that must be free.
+  /// The decision is 1 (admitted), 0 (exhausted), -1 (too large) or -2 (too many in flight).
   let admit: RedisScript
   /// ARGV 5 to 10: the tokens used, the tokens already charged, the hold's expiry, ms to keep the
   /// remainder (or -1), the hold's generation, and the tombstone's TTL in ms. The decision is
@@ -169,12 +170,12 @@ struct BudgetScripts: Sendable {
     """
 
   private static let admitting = """
-    local tokens, ttl = tonumber(ARGV[5]), tonumber(ARGV[6])
+    local tokens, ttl, required = tonumber(ARGV[5]), tonumber(ARGV[6]), tonumber(ARGV[8])
     -- The admission arrived after its own settlement; the caller has already timed out.
     if ownHold then return reply(1, 1, 0, 0) end
-    if tokens > limit then return reply(-1, tokens, 0, 0) end
-    if inFlight >= tonumber(ARGV[7]) then return reply(-2, tokens, 0, 0) end
-    if used + held + tokens > limit then return reply(0, tokens, 0, 0) end
+    if required > limit then return reply(-1, required, 0, 0) end
+    if inFlight >= tonumber(ARGV[7]) then return reply(-2, required, 0, 0) end
+    if used + held + required > limit then return reply(0, required, 0, 0) end
     held = held + tokens
     hold(text(tokens) .. ' 0', ttl)
     return reply(1, 1, 0, now + ttl)

@@ -52,7 +52,7 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
         scripts.admit, reservation, keys: keys(of: reservation).all,
         [
           .integer(Int64(reservation.tokens)), .integer(holdFor.clampedMilliseconds),
-          .integer(Int64(configuration.maximumHolds)),
+          .integer(Int64(configuration.maximumHolds)), .integer(Int64(reservation.requiredTokens)),
         ])
       return reply.admission(of: reservation)
     } catch {

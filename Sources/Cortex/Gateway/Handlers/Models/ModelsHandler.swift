@@ -20,8 +20,9 @@ struct ModelsHandler: Sendable {
   let providers: ProviderPool
 
   func respond(to context: RequestContext) async throws -> Response {
-    let headers = providers.headers(forwarding: context.headers)
+    let headers = providers.headers(forwarding: context.providerHeaders)
     var call = context.call
+    call.method = .GET
     // The gateway paginates, so Anthropic's parameters are not forwarded.
     if context.usesAnthropicFormat { call.query = nil }
     guard call.path == "models" else {

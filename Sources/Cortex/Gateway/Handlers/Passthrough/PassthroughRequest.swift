@@ -3,7 +3,7 @@ import LLMProtocols
 
 /// A JSON request of which only `model` and `stream` are interpreted.
 struct PassthroughRequest {
-  private let root: JSONNode
+  let root: JSONNode
   private let bytes: [UInt8]
   let model: String?
   let isStreaming: Bool

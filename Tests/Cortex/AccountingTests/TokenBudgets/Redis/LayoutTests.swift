@@ -77,7 +77,7 @@ import Testing
     let fixture = try await StoreFixture(redis: redis, name: "receipt")
     var answered = try await fixture.hold("ann", limit, 500)
     var unanswered = try await fixture.hold("ann", limit, 500)
-    answered.ledgerEntry = LedgerEntry(account: "ann", model: "m", time: 0)
+    answered.ledgerEntry = LedgerEntry(account: "ann", row: LedgerRow(model: "m"), time: 0)
     (unanswered.ledgerEntry, unanswered.mayBeSettled) = (answered.ledgerEntry, true)
     _ = try await fixture.settle(answered, 100)
     for _ in 0..<3 {

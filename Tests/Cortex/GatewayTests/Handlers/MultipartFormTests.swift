@@ -1,9 +1,10 @@
 import LLMProtocols
+import NIOCore
 import Testing
 
 @testable import Gateway
 
-@Suite struct MultipartModelFieldTests {
+@Suite struct MultipartFormTests {
   private func form(_ parts: [(head: String, content: String)], end: String = "--b--\r\n")
     -> [UInt8]
   {
@@ -14,9 +15,7 @@ import Testing
   private func model(
     _ body: [UInt8], _ type: String = "multipart/form-data; boundary=b"
   ) throws -> String? {
-    try MultipartModelField.find(in: body, contentType: type).map {
-      String(decoding: body[$0], as: UTF8.self)
-    }
+    try MultipartForm(body, contentType: type).model
   }
 
   private let file = (
@@ -66,15 +65,26 @@ import Testing
 
   @Test func returnsNilWithoutAModelField() throws {
     #expect(try model(form([file])) == nil)
-    #expect(try model([]) == nil)
-    #expect(try model(Array("--b".utf8)) == nil)
-    #expect(try model(form([file], end: "")) == nil)
-    let field = (head: "content-disposition: form-data; name=\"model\"", content: "x")
-    #expect(try model(form([field]), "multipart/form-data") == nil)
-    #expect(try model(form([field]), "text/plain; boundary=b") == nil)
   }
 
-  /// For any input, the search terminates and its result lies within the body.
+  @Test func rejectsWhatIsNotAForm() {
+    for body in [[], Array("--b".utf8), form([file], end: "")] {
+      #expect(throws: APIError.self) { try model(body) }
+    }
+    for type in ["multipart/form-data", "text/plain; boundary=b"] {
+      #expect(throws: APIError.self) { try model(form([file]), type) }
+    }
+  }
+
+  @Test func forwardsOnlyThePartsWithTheProvidersName() throws {
+    let head = "content-disposition: form-data; name=model"
+    let body = Array("{}\r\n".utf8) + form([(head, "a"), file]) + form([(head, "b")])
+    let parsed = try MultipartForm(body, contentType: "multipart/form-data; boundary=b")
+    #expect(parsed.model == "a")
+    #expect(Array(buffer: parsed.encoded(model: "long")) == form([(head, "long"), file]))
+  }
+
+  /// Any input is rejected, or forwarded as a form with the same model.
   @Test func handlesMutatedForms() {
     var random = SystemRandomNumberGenerator()
     let field = (head: "content-disposition: form-data; name=\"model\"", content: "whisper-1")
@@ -90,9 +100,11 @@ import Testing
         }
       }
       do throws(APIError) {
-        let found = try MultipartModelField.find(
-          in: body, contentType: "multipart/form-data; boundary=b")
-        #expect(found.map { $0.upperBound <= body.count } ?? true)
+        let type = "multipart/form-data; boundary=b"
+        let form = try MultipartForm(body, contentType: type)
+        let forwarded = try MultipartForm(
+          Array(buffer: form.encoded(model: form.model)), contentType: type)
+        #expect(forwarded.model == form.model)
       } catch {
         #expect(error.status == 400)
       }

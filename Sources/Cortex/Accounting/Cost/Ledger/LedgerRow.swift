@@ -1,0 +1,35 @@
+/// What the spend of one account is broken down by.
+package struct LedgerRow: Sendable, Hashable {
+  /// Clients choose models and end users. Beyond this many rows per account and period, a new row
+  /// loses its end user. Beyond twice as many, it counts as `other`.
+  static let maximumCount = 1000
+  static let other = "other"
+
+  package let model: String
+  /// The API key's label; empty without a key.
+  package let key: String
+  /// The request's `user`; empty if it has none.
+  let endUser: String
+
+  init(model: String?, key: String? = nil, endUser: String? = nil) {
+    func valid(_ text: String) -> String? {
+      (1...128).contains(text.utf8.count) && !text.utf8.contains(UInt8(ascii: "\t")) ? text : nil
+    }
+    self.model = model.flatMap(valid) ?? Self.other
+    self.key = key ?? ""
+    self.endUser = endUser.flatMap(valid) ?? ""
+  }
+
+  init(name: String) {
+    let parts =
+      name.utf8.split(separator: UInt8(ascii: "\t"), omittingEmptySubsequences: false)
+      .map { String(Substring($0)) } + ["", ""]
+    model = parts[0]
+    key = parts[1]
+    endUser = parts[2]
+  }
+
+  /// The row as a store keeps it.
+  var name: String { nameWithoutEndUser + endUser }
+  var nameWithoutEndUser: String { "\(model)\t\(key)\t" }
+}

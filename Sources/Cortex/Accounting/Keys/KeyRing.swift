@@ -1,0 +1,66 @@
+import Core
+import JSON
+package import LLMProtocols
+import Logging
+import ServiceKit
+
+/// The API keys that are valid now, from a file that is reloaded when it changes.
+///
+/// An invalid version of the file adds and changes nothing. But if it is still a list of keys, those
+/// that it lacks are revoked, so that a mistake in one entry does not keep another key alive.
+package final class KeyRing: Sendable {
+  let file: ReloadingFile<APIKeys>
+  /// The hashes in the latest version that had a list of keys, valid or not.
+  private let listed = Observed<Set<SHA256Hash>>([])
+
+  init(path: String, hasPrices: Bool, logger: Logger) throws(FatalError) {
+    file = try ReloadingFile(
+      "keys file", path: path, limit: APIKeys.maximumBytes, logger: logger,
+      parse: { [listed] bytes in
+        if let entries = try? JSONDocument(parsing: bytes).root.member("keys"), entries.isArray {
+          let hashes = Set(
+            entries.elements.compactMap {
+              $0.member("sha256")?.string.flatMap(SHA256Hash.init(parsing:))
+            })
+          listed.update { $0 = hashes }
+        }
+        return try APIKeys(parsing: bytes, hasPrices: hasPrices)
+      })
+  }
+
+  var current: APIKeys { file.value }
+
+  /// Returns the owner of the key that a client has sent.
+  ///
+  /// - Throws: Status 401 if the key is unknown, revoked or expired.
+  package func caller(with secret: String) throws(APIError) -> Caller {
+    // Reload on a miss, so that a key works as soon as it is added to the file.
+    guard let key = current.find(secret) ?? (file.refresh() ? current.find(secret) : nil) else {
+      throw .unauthenticated("The API key is unknown.")
+    }
+    return Caller(try valid(key))
+  }
+
+  /// Returns a caller with the limits that its key has now, for a session that goes on.
+  ///
+  /// - Throws: Status 401 if the key is revoked or expired, or 403 if it has lost the model.
+  package func refreshed(_ caller: Caller, using model: String?) throws(APIError) -> Caller {
+    guard let hash = caller.key?.keyHash else { return caller }
+    var refreshed = Caller(try valid(current[hash]))
+    refreshed.endUser = caller.endUser
+    guard model == nil || refreshed.mayUse(model) else {
+      throw .forbidden("You are no longer allowed to use this model.")
+    }
+    return refreshed
+  }
+
+  private func valid(_ key: APIKey?) throws(APIError) -> APIKey {
+    guard let key, listed.current.contains(key.keyHash) else {
+      throw .unauthenticated("The API key has been revoked.")
+    }
+    guard !key.isExpired(at: Int64(SystemTime().unixSeconds)) else {
+      throw .unauthenticated("The API key has expired.")
+    }
+    return key
+  }
+}

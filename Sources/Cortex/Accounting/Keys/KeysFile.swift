@@ -1,0 +1,81 @@
+import ArgumentParser
+import FoundationEssentials
+import Glibc
+import JSON
+import LLMProtocols
+import ServiceKit
+
+/// The API keys file, as the `keys` commands read and change it.
+struct KeysFile: ParsableArguments {
+  /// The file's entries as they were written.
+  struct Contents {
+    var keys: [JSONValue] = []
+    var teams = JSONObject()
+
+    /// One line for each team and key, so that the file is easy to read and to compare.
+    var encoded: [UInt8] {
+      func text(_ value: JSONValue) -> String { String(decoding: value.encoded, as: UTF8.self) }
+      let teams = teams.members.map { "\n  \(text(.string($0.key))): \(text($0.value))" }.joined(
+        separator: ",")
+      let keys = keys.map { "\n  \(text($0))" }.joined(separator: ",")
+      return Array("{\"teams\": {\(teams)\n}, \"keys\": [\(keys)\n]}\n".utf8)
+    }
+  }
+
+  @Option("api-keys-file", .string, help: "The keys file.")
+  private var path = "keys.json"
+
+  /// - Throws: If the file is missing or invalid.
+  func read() throws(FatalError) -> (Contents, APIKeys) {
+    do {
+      let bytes = try SmallFile.read(path, limit: APIKeys.maximumBytes)
+      let keys = try APIKeys(parsing: bytes)
+      let root = try JSONValue(JSONDocument(parsing: bytes).root)
+      return (
+        Contents(keys: root["keys"]?.array ?? [], teams: root["teams"]?.object ?? JSONObject()),
+        keys
+      )
+    } catch {
+      throw FatalError("the keys file \(path) cannot be used: \(error)")
+    }
+  }
+
+  /// Replaces or creates the file atomically, unless the result is invalid. Concurrent edits take
+  /// turns.
+  func edit(_ change: (inout Contents, [APIKey]) throws -> Void) throws {
+    let url = URL(filePath: path).resolvingSymlinksInPath()
+    // A lock on the file itself would end with its replacement.
+    let directory = open(url.deletingLastPathComponent().path, O_RDONLY | O_CLOEXEC)
+    defer { close(directory) }
+    guard directory >= 0, flock(directory, LOCK_EX) == 0 else {
+      throw FatalError("the directory of \(path) cannot be locked: \(SystemError.text(errno))")
+    }
+    let before = FileStamp(path) == nil ? nil : try read()
+    var contents = before?.0 ?? Contents()
+    try change(&contents, before?.1.all ?? [])
+    do {
+      _ = try APIKeys(parsing: contents.encoded)
+      try Self.replace(url.path, with: contents.encoded)
+    } catch {
+      throw FatalError("\(path) was not changed: \(error)")
+    }
+  }
+
+  /// Keeps the mode and, where that is permitted, the owner. Foundation's atomic write keeps neither.
+  private static func replace(_ path: String, with bytes: [UInt8]) throws(FatalError) {
+    let temporary = "\(path).\(RandomID().text)"
+    let file = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o644)
+    defer {
+      close(file)
+      unlink(temporary)
+    }
+    var old = stat()
+    if file >= 0, stat(path, &old) == 0 {
+      _ = fchown(file, old.st_uid, old.st_gid)
+      fchmod(file, old.st_mode)
+    }
+    guard file >= 0, StandardStream.write(String(decoding: bytes, as: UTF8.self), to: file),
+      fsync(file) == 0, rename(temporary, path) == 0
+    else { throw FatalError(SystemError.text(errno)) }
+  }
+}

@@ -1,0 +1,101 @@
+package import JSON
+
+/// What a request or a realtime event refers to at a provider, besides the model in its top-level
+/// field `model`.
+///
+/// Parsers disagree about repeated fields and about the case of names, so every spelling counts.
+package struct RequestReferences {
+  private enum Meaning {
+    case models
+    case storedObject
+    /// The history, in which `model` only says who wrote a message.
+    case history
+    /// The client defines its content, as with a JSON schema.
+    case opaque
+  }
+
+  /// OpenRouter, LiteLLM and Anthropic take lists of fallback models.
+  private static let meanings: [String: Meaning] = [
+    "model": .models, "models": .models, "fallbacks": .models, "context_window_fallbacks": .models,
+    "content_policy_fallbacks": .models, "deployment_id": .models, "engine": .models,
+    "preset": .models, "lora_path": .models,
+    "previous_response_id": .storedObject, "conversation": .storedObject, "prompt": .storedObject,
+    "container": .storedObject, "container_id": .storedObject, "file_id": .storedObject,
+    "file_ids": .storedObject, "vector_store_ids": .storedObject, "cached_content": .storedObject,
+    "cachedcontent": .storedObject, "skill_id": .storedObject, "audio": .storedObject,
+    "messages": .history, "input": .history, "documents": .history,
+    "parameters": .opaque, "input_schema": .opaque, "output_schema": .opaque, "schema": .opaque,
+    "json_schema": .opaque, "guided_json": .opaque, "structured_outputs": .opaque,
+    "input_examples": .opaque, "arguments": .opaque, "metadata": .opaque,
+    "client_metadata": .opaque,
+  ]
+
+  /// The values that name further models, such as fallbacks or the model of a built-in tool.
+  package private(set) var models: [JSONNode] = []
+  /// A value that refers to a file, a response or another object that the provider stores.
+  package private(set) var storedObject: JSONNode?
+
+  /// Visits each value of the document once.
+  package init(in root: JSONNode) { visit(root, isRoot: true, isInHistory: false) }
+
+  /// Whether a field of a form, whose value is text, names a model or a stored object.
+  package static func isReference(formField name: String) -> Bool {
+    [.models, .storedObject].contains(meanings[name]) && name != "prompt" && name != "audio"
+  }
+
+  private mutating func visit(_ node: JSONNode, isRoot: Bool = false, isInHistory: Bool) {
+    for element in node.elements { visit(element, isInHistory: isInHistory) }
+    for (key, value) in node.members
+    where !value.isNull && !(value.isArray && value.elementCount == 0) {
+      // Go's parser folds case, so that even "ſ" matches "s".
+      let isLowercase = key.utf8.allSatisfy { (0x5F...0x7A).contains($0) }
+      let name = isLowercase ? key : key.uppercased().lowercased()
+      switch Self.meanings[name] {
+      case .opaque: continue
+      case .models:
+        let isElsewhere = name == "engine" && !isRoot
+        if !isInHistory, !isElsewhere, !(isRoot && key == "model") { models.append(value) }
+      // Anthropic's own skills are the same for everyone.
+      case .storedObject where name == "skill_id" && node.member("type")?.string == "anthropic":
+        continue
+      case .storedObject where Self.isReference(value, named: name): storedObject = value
+      case .history where isRoot:
+        if name == "input" {
+          storedObject = value.elements.first(where: Self.isItemReference) ?? storedObject
+        }
+        visit(value, isInHistory: true)
+      // These are the arguments of a tool call.
+      case .history where isInHistory: continue
+      default: visit(value, isInHistory: isInHistory)
+      }
+    }
+  }
+
+  private static func isReference(_ value: JSONNode, named name: String) -> Bool {
+    switch name {
+    // Elsewhere than in the Responses API, a prompt is text or tokens.
+    case "prompt": value.isObject
+    case "container": value.isString || hasID(value)
+    case "audio": hasID(value)
+    default: true
+    }
+  }
+
+  /// Whether an item has an ID in place of its content. The `type` of a reference is optional.
+  ///
+  /// Reasoning items do not count, because SDKs send them back with only an ID in ordinary histories.
+  private static func isItemReference(_ item: JSONNode) -> Bool {
+    if item.containsMember(where: { $0.isString("type") && $1.isString("item_reference") }) {
+      return true
+    }
+    switch item.member("type")?.string {
+    case nil: return hasID(item) && item.nonNullMember("content") == nil
+    case "image_generation_call": return item.nonNullMember("result") == nil
+    default: return false
+    }
+  }
+
+  private static func hasID(_ object: JSONNode) -> Bool {
+    object.containsMember { $0.isString("id") && !$1.isNull }
+  }
+}
