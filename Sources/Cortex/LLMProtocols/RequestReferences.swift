@@ -44,6 +44,8 @@ package struct RequestReferences {
   }
 
   private mutating func visit(_ node: JSONNode, isRoot: Bool = false, isInHistory: Bool) {
+    // Most of a long conversation is plain messages and text parts.
+    if node.isObject, !node.containsMember(where: Self.mayRefer) { return }
     for element in node.elements { visit(element, isInHistory: isInHistory) }
     for (key, value) in node.members
     where !value.isNull && !(value.isArray && value.elementCount == 0) {
@@ -69,6 +71,13 @@ package struct RequestReferences {
       default: visit(value, isInHistory: isInHistory)
       }
     }
+  }
+
+  private static func mayRefer(key: JSONNode, value: JSONNode) -> Bool {
+    let isPlain =
+      key.isString("role") || key.isString("content") || key.isString("type")
+      || key.isString("text")
+    return !isPlain || !value.isString
   }
 
   private static func isReference(_ value: JSONNode, named name: String) -> Bool {

@@ -108,6 +108,8 @@ tables:
       "Anthropic lacks `json_object`, which LangChain and pydantic-ai use.": ["[2023-06-01](https://platform.claude.com/docs/en/build-with-claude/structured-outputs), langchain-openai 1.8.11, pydantic-ai 2.82.0", "replayed", "Adds an instruction, and removes a Markdown fence. Only a schema guarantees valid JSON."]
       "Codex CLI retries a WebSocket on `/v1/responses` unless it gets 426.": ["[0.169.0](https://github.com/openai/codex/issues/43353)", "run", "Responds with 426."]
       "Codex CLI sends `compaction_trigger` when its history is full.": ["[0.169.0](https://github.com/openai/codex/pull/22809)", "run", "Returns the model's summary as one `compaction` item, which is not encrypted."]
+      "Anthropic can begin a stream with `overloaded_error`.": ["[2023-06-01](https://github.com/musistudio/claude-code-router/issues/1759)", "replayed", "Fails over."]
+      "DeepSeek reports missing credit with status 402.": ["[V4](https://api-docs.deepseek.com/quick_start/error_codes)", "replayed", "Fails over, or responds with 502."]
   Upstreams file:
     columns: ["Key", "Meaning"]
     note: >-
