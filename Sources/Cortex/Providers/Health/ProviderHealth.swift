@@ -63,7 +63,7 @@ package final class ProviderHealth: Sendable {
   /// The failures in a row after which the provider is tried last.
   private static let threshold = 3
   /// The longest time between probes, and how long requests may wait before the first.
-  private static let patience = Duration.seconds(30)
+  private static let maximumProbeInterval = Duration.seconds(30)
   /// A model is not probed once nobody has requested it for this long.
   private static let idleTime = Duration.seconds(900)
   /// Clients choose the model names, so their number and length are limited.
@@ -108,7 +108,7 @@ package final class ProviderHealth: Sendable {
 
   /// Records that a call waits for the provider, so that a hang is found before any timeout.
   func recordStart(_ quota: LoadBalancer.Quota, of call: ProviderCall) {
-    update(quota, call) { $0.nextProbe = $0.nextProbe ?? time.now + Self.patience }
+    update(quota, call) { $0.nextProbe = $0.nextProbe ?? time.now + Self.maximumProbeInterval }
   }
 
   func record(_ failure: Failure, _ quota: LoadBalancer.Quota, of call: ProviderCall) {
@@ -141,9 +141,10 @@ package final class ProviderHealth: Sendable {
         $0.value.nextProbe.map { $0 <= now } == true && now - $0.value.lastRequest < Self.idleTime
       }
       .map { key, entry in
-        let timeout = entry.failures < Self.threshold ? Self.patience : entry.probeInterval
+        let timeout =
+          entry.failures < Self.threshold ? Self.maximumProbeInterval : entry.probeInterval
         entries[key]?.nextProbe = now + timeout
-        entries[key]?.probeInterval = min(entry.probeInterval * 2, Self.patience)
+        entries[key]?.probeInterval = min(entry.probeInterval * 2, Self.maximumProbeInterval)
         return Probe(quota: key.quota, endpoint: key.endpoint, timeout: timeout)
       }
     }
@@ -169,7 +170,9 @@ package final class ProviderHealth: Sendable {
     entries.withLock { entries in
       let key = Key(probe.quota, probe.endpoint)
       let isChange = entries[key]?.isAvoided(by: nil) == false
-      if entries[key]?.nextProbe == nil { entries[key]?.nextProbe = time.now + Self.patience }
+      if entries[key]?.nextProbe == nil {
+        entries[key]?.nextProbe = time.now + Self.maximumProbeInterval
+      }
       entries[key]?.failures = Self.threshold
       entries[key]?.account = nil
       entries[key]?.isUnresponsive = isUnresponsive
