@@ -190,8 +190,8 @@ class IsolationInContexts(Isolation):
 
     def test_a_new_context_takes_only_known_parameters(self):
         first, _ = self.first
-        with self.assertRaisesRegex(Refused, "proxyBypassList takes only ASCII strings"):
-            first("Target.createBrowserContext", proxyBypassList=7)
+        with self.assertRaisesRegex(Refused, "originsWithUniversalNetworkAccess takes only ASCII strings"):
+            first("Target.createBrowserContext", originsWithUniversalNetworkAccess=[7])
         context = first("Target.createBrowserContext", unknown=7)["browserContextId"]
         self.assertIn(context, first("Target.getBrowserContexts")["browserContextIds"])
         first("Target.disposeBrowserContext", browserContextId=context)

@@ -106,20 +106,25 @@ class Leaks(ServerCase):
                 until(self.server.processes, "a browser starts")
             self.check_nothing_is_left(self.server)
 
-    def test_a_server_that_is_killed(self):
+    def test_browsers_end_with_a_killed_server_and_its_successor_removes_their_files(self):
         beside = self.client(self.server)
         for isolation in size(["browser"], ["browser", "context"]):
             with self.subTest(isolation=isolation):
                 server = self.start("--prewarm", size(0, 1), "--isolation", isolation,
                                     "--termination-grace-period", "1h")
+                # A launch script that stays the browser's parent.
+                server.chromium.write_text(server.chromium.read_text().replace(" exec ", " ") + "exit\n")
                 for _ in range(size(1, 3)):
                     self.client(server).page("data:text/html,<script>setInterval(() => 1, 10)</script>")
+                # A stopped browser cannot notice that the server is gone.
+                for browser in server.browsers():
+                    with contextlib.suppress(ProcessLookupError):
+                        os.killpg(browser, signal.SIGSTOP)
                 server.kill()
-                left = set(server.processes())
-                self.assertTrue(left)
+                until(lambda: not server.processes(), "the browsers have ended with the server")
+                self.assertTrue(server.files())
                 # It is ready only when a new browser has responded.
                 server.start()
-                until(lambda: not left & set(server.processes()), "none is left")
                 server.process.terminate()
                 self.assertEqual(server.process.wait(TIMEOUT), 0)
                 until(lambda: not server.processes(), "no process is left")

@@ -8,7 +8,8 @@ import threading
 import time
 import unittest
 
-from testbed import size
+from playwright.sync_api import sync_playwright
+from testbed import TIMEOUT, size
 
 from namespaces import OWN, OWN6, PRIVATE, PRIVATE6, PUBLIC, PUBLIC6, DNSServer, Network
 from servers import Client, Refused, Server, Site, Stack, until
@@ -42,8 +43,24 @@ class UDPListener:
             pass
 
 
+class PasswordProxy(Site):
+    """An HTTP proxy that requires a password, and serves its own pages for every host."""
+
+    def answer(self, handler):
+        if handler.headers["Proxy-Authorization"] == "Basic " + base64.b64encode(b"me:secret").decode():
+            return super().answer(handler)
+        handler.send_response(407)
+        handler.send_header("Proxy-Authenticate", 'Basic realm="proxy"')
+        handler.send_header("Content-Length", "0")
+        handler.end_headers()
+
+
+# A private address that is allowed for proxies, but not for pages.
+PROXY = "192.168.7.7"
+
+
 class Networks(unittest.TestCase):
-    options = ()
+    options = ("--allow-proxy-networks", PROXY)
 
     @classmethod
     def setUpClass(cls):
@@ -178,13 +195,25 @@ class Filtered:
         until(lambda: "/last" in self.site.seen, "the last beacon has arrived")
         self.check_unseen()
 
-    def test_proxies_of_the_clients_own(self):
-        for server in (f"http://127.0.0.1:{self.port}", f"{PUBLIC}:{self.port}", "direct://"):
-            with self.subTest(server=server):
-                self.assertRaises(Refused, self.client, "Target.createBrowserContext",
-                                  proxyServer=server)
-                self.assertRaises(Refused, self.client, "Target.createBrowserContext",
-                                  proxyServer=server, proxyBypassList="<-loopback>")
+    def test_unsafe_proxy_settings_are_refused(self):
+        public = f"http://{PUBLIC}:{self.port}"
+        for server, bypass, reason in (
+            (f"http://127.0.0.1:{self.port}", "", "127.0.0.1 is this host"),
+            (f"socks5://10.1.2.3:{self.port}", "", "the proxy cannot be used"),
+            ("direct://", "", "proxyServer must be"), (f"{public},direct://", "", "proxyServer must be"),
+            (f"https={public}", "", "proxyServer must be"), (public, "127.0.0.1", "proxyBypassList must be"),
+        ):
+            with self.subTest(server=server, bypass=bypass), self.assertRaisesRegex(Refused, reason):
+                self.client("Target.createBrowserContext", proxyServer=server, proxyBypassList=bypass)
+
+    def test_a_context_sends_everything_to_its_proxy(self):
+        proxy = self.enterContext(Stack()).start(Site("::"))
+        page = self.page_in_new_context(proxyServer=f"{PROXY}:{proxy.port}")
+        # By default, Chromium bypasses a proxy for these addresses.
+        for host in ("127.0.0.1", "169.254.169.254"):
+            self.client.navigate(page, self.url(host, "/?direct"))
+            self.assertIn(self.url(host, "/?direct"), proxy.seen)
+        self.assertNotIn("/?direct", self.site.seen)
 
     def test_other_contexts(self):
         page = self.page_in_new_context()
@@ -387,6 +416,31 @@ class Blocked(Filtered, Networks):
             self.client.navigate(self.page_in_new_context(), self.url("rebind.example", "/secret")))
         self.assertNotIn("127.0.0.1", self.site.addresses)
 
+    def test_the_address_of_a_proxy_is_checked_for_each_connection(self):
+        proxy = self.enterContext(Stack()).start(Site("::"))
+        names.answers["proxy.example"] = [PUBLIC]
+        first, second = (self.page_in_new_context(proxyServer=f"proxy.example:{proxy.port}") for _ in range(2))
+        self.assertIsNone(self.client.navigate(first, "http://elsewhere.example/"))
+        names.answers["proxy.example"] = ["127.0.0.1"]
+        self.assertTrue(self.client.navigate(second, "http://elsewhere.example/"))
+        self.assertEqual(proxy.addresses, {PUBLIC})
+
+    def test_playwright_authenticates_to_a_proxy_whose_port_closes_with_the_session(self):
+        def listeners():
+            with open(f"/proc/{self.server.process.pid}/net/tcp") as table:
+                return {row[1] for row in map(str.split, table) if row[3] == "0A"}
+
+        proxy = self.enterContext(Stack()).start(PasswordProxy("::"))
+        before = listeners()
+        with sync_playwright() as playwright:
+            browser = playwright.chromium.connect_over_cdp(self.server.url, timeout=TIMEOUT * 1000)
+            page = browser.new_context(proxy={
+                "server": f"http://public.example:{proxy.port}", "username": "me", "password": "secret",
+            }).new_page()
+            page.goto("http://elsewhere.example/", timeout=TIMEOUT * 1000)
+            self.assertEqual(page.title(), "home")
+        until(lambda: listeners() <= before, "the session's ports are closed")
+
     def test_alternating_dns_records(self):
         state = {"count": 0}
 
@@ -411,7 +465,7 @@ class Blocked(Filtered, Networks):
 
 
 class BlockedInContexts(Filtered, Networks):
-    options = ("--isolation", "context")
+    options = (*Networks.options, "--isolation", "context")
 
 
 class Allowed(Networks):

@@ -11,7 +11,7 @@ metrics:
   chromium_session_memory_bytes: "Memory of a session's browser when the session ends, with `--isolation browser`."
   chromium_refused_clients_total{reason}: "Rejected requests. `reason` is `queue_full` or `queue_timeout` (429), `unauthorized` (401), `origin` (403), `browser` or `stopping` (503), or `request` (a wrong path or method)."
   chromium_refused_commands_total: "Client commands that the server rejected."
-  chromium_refused_connections_total: "Connections from pages that the SSRF filter blocked."
+  chromium_refused_connections_total: "Connections that the SSRF filter blocked, from pages or to a context's proxy."
 tables:
   Clients:
     columns: [Client, How to connect, Notes]

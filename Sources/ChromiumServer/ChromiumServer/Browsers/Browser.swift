@@ -185,6 +185,8 @@ final class Browser: Sendable {
     _ directories: ChromiumCommand.Directories, _ descriptor: Int32, _ launch: LaunchConfiguration
   ) async -> End {
     do {
+      let killSwitch = try ProcessGroupKillSwitch()
+      defer { killSwitch.trigger() }
       let status = try await launch.reaper.withChild { didSpawn in
         try await Subprocess.run(
           configuration(directories, launch), input: .none, output: .discarded,
@@ -192,6 +194,7 @@ final class Browser: Sendable {
             FileDescriptor(rawValue: descriptor), closeAfterSpawningProcess: true)
         ) { [self] execution in
           let child = execution.processIdentifier.value
+          killSwitch.arm(group: child)
           didSpawn(child)
           state.update { $0.leader = child }
         }.terminationStatus
@@ -230,7 +233,8 @@ final class Browser: Sendable {
       variables[Environment.Key(stringLiteral: name)] = value
     }
     var options = PlatformOptions()
-    // The POSIX session ID is one of the ways to identify the browser's processes.
+    // The POSIX session ID is one of the ways to identify the browser's processes. A new session
+    // is also a new process group, which the kill switch needs.
     options.createSession = true
     return Subprocess.Configuration(
       executable: command.executable.contains("/")

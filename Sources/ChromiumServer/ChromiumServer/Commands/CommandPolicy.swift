@@ -1,13 +1,18 @@
 /// The server-wide settings from which each connection's ``CommandRules`` are built.
 struct CommandPolicy: Sendable {
-  var allowsAnyNetwork: Bool
+  /// Nil if the SSRF filter is off.
+  var proxy: FilteringProxy?
   var sharedDirectory: SharedDirectory?
   let pausingConnections = PausingConnections()
 
   /// Returns the rules for one client connection.
   func rules(for allocation: BrowserAllocation, isBrowserTarget: Bool) -> CommandRules {
-    CommandRules(
-      allowsAnyNetwork: allowsAnyNetwork, downloads: allocation.downloads,
+    var forwarder: CommandRules.PortForwarder?
+    if let proxy {
+      forwarder = { try allocation.forwardedPorts.port(to: $0, through: proxy) }
+    }
+    return CommandRules(
+      forwarder: forwarder, downloads: allocation.downloads,
       sharedDirectory: sharedDirectory,
       context: allocation.ownership.map {
         ContextRules(

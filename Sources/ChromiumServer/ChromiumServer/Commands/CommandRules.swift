@@ -6,8 +6,11 @@ struct CommandRules {
   /// The deepest nesting of `Target.sendMessageToTarget` that is allowed.
   static let maximumDepth = 4
 
-  /// Whether the SSRF filter is off, so that a client's own proxy bypasses nothing.
-  private let allowsAnyNetwork: Bool
+  /// Returns a port of 127.0.0.1 that leads to a destination through the SSRF filter.
+  typealias PortForwarder = (SOCKSDestination) throws -> Int
+
+  /// Nil if the SSRF filter is off, so that a client's own proxy bypasses nothing.
+  private let forwarder: PortForwarder?
   /// The session's download directory.
   private let downloads: String
   /// Where clients may name files to upload or download. Nil allows none.
@@ -17,10 +20,10 @@ struct CommandRules {
   private let replies: PendingReplies
 
   init(
-    allowsAnyNetwork: Bool, downloads: String, sharedDirectory: SharedDirectory?,
+    forwarder: PortForwarder?, downloads: String, sharedDirectory: SharedDirectory?,
     context: ContextRules? = nil
   ) {
-    self.allowsAnyNetwork = allowsAnyNetwork
+    self.forwarder = forwarder
     self.downloads = downloads
     self.sharedDirectory = sharedDirectory
     self.context = context
@@ -82,12 +85,7 @@ struct CommandRules {
     case let method where Self.accessesHost(method):
       return .reject(command.refused("not allowed on this server"))
     case "Browser.close": return .endSession(reply: command.reply())
-    case "Target.createBrowserContext":
-      let proxy = try command.parameters?.field("proxyServer")
-      let bypass = try command.parameters?.field("proxyBypassList")
-      guard proxy != nil || bypass != nil, !allowsAnyNetwork else { return .forward }
-      return .reject(
-        command.refused("a context may not have a proxy of its own"))
+    case "Target.createBrowserContext": return try proxyDecision(on: command)
     case "Target.setRemoteLocations", "Target.exposeDevToolsProtocol",
       "Target.openDevTools", "Browser.executeBrowserCommand":
       // Commands sent from a page would bypass these rules. The others reach the host.
@@ -109,6 +107,32 @@ struct CommandRules {
     case "Input.dispatchDragEvent":
       return try fileDecision(on: command, try command.parameters?.field("data", "files"))
     default: return .forward
+    }
+  }
+
+  /// Replaces a new context's proxy with a local port that leads to it through the SSRF filter.
+  private func proxyDecision(on command: Command) throws(JSONError) -> CommandDecision {
+    let server = try command.parameters?.field("proxyServer")
+    let bypass = try command.parameters?.field("proxyBypassList")
+    guard let forwarder, server != nil || bypass != nil else { return .forward }
+    if let bypass, !bypass.isNull, bypass.string != "", bypass.string != ContextProxy.noBypass {
+      return .reject(command.refused("proxyBypassList must be empty or \(ContextProxy.noBypass)"))
+    }
+    guard let text = server?.string, let proxy = ContextProxy(text) else {
+      return .reject(
+        command.refused(
+          "proxyServer must be one http://HOST:PORT or socks5://HOST:PORT, without credentials"))
+    }
+    let port: Int
+    do {
+      port = try forwarder(proxy.destination)
+    } catch {
+      return .reject(command.refused("the proxy cannot be used: \(error)"))
+    }
+    let changed = try command.setting("proxyServer", to: "\(proxy.scheme)://127.0.0.1:\(port)")
+    return parseAndDecide(changed) { command throws(JSONError) in
+      let message = try command.setting("proxyBypassList", to: ContextProxy.noBypass)
+      return decisionInContext(on: message)
     }
   }
 

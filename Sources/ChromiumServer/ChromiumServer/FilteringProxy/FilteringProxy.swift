@@ -3,6 +3,7 @@ import Glibc
 package import Logging
 package import NIOCore
 import NIOPosix
+import ServiceKit
 import ServiceLifecycle
 import Synchronization
 
@@ -15,6 +16,8 @@ package final class FilteringProxy: Service {
   package struct Configuration: Sendable {
     /// The resolver, and the rules for allowed addresses.
     package var lookup = GuardedResolver()
+    /// The same for connections to the proxy of a browser context.
+    package var contextProxyLookup = GuardedResolver()
     /// The time limit for the SOCKS handshake, and again for connecting to the destination.
     package var timeout = TimeAmount.seconds(15)
     /// The limit on concurrent connections. Further ones are closed immediately.
@@ -25,6 +28,10 @@ package final class FilteringProxy: Service {
 
   package let port: Int
   private let listener: any Channel
+  private let configuration: Configuration
+  private let limiter: ConnectionLimiter
+  private let eventLoopGroup: any EventLoopGroup
+  private let onEvent: @Sendable (FilteringProxyEvent) -> Void
   private let logger: Logger
 
   /// Starts to listen on a free port.
@@ -35,23 +42,55 @@ package final class FilteringProxy: Service {
     logger: Logger, onEvent: @escaping @Sendable (FilteringProxyEvent) -> Void = { _ in }
   ) async throws {
     let limiter = ConnectionLimiter(limit: configuration.maximumConnections)
-    listener = try await ServerBootstrap(group: eventLoopGroup)
+    let bootstrap = Self.bootstrap(eventLoopGroup, limiter) { channel in
+      let handshake = SOCKSHandshakeHandler(timeout: configuration.timeout) { destination in
+        ConnectHandler(to: destination, configuration, sendsReply: true, onEvent: onEvent)
+      }
+      try handshake.install(in: channel.pipeline.syncOperations)
+    }
+    listener = try await bootstrap.bind(host: "127.0.0.1", port: 0).get()
+    port = listener.localAddress?.port ?? 0
+    self.configuration = configuration
+    self.limiter = limiter
+    self.eventLoopGroup = eventLoopGroup
+    self.onEvent = onEvent
+    self.logger = logger
+  }
+
+  private static func bootstrap(
+    _ group: any EventLoopGroup, _ limiter: ConnectionLimiter,
+    addHandlers: @escaping @Sendable (any Channel) throws -> Void
+  ) -> ServerBootstrap {
+    ServerBootstrap(group: group)
       .serverChannelOption(.backlog, value: 1024)
       .childChannelOption(.allowRemoteHalfClosure, value: true)
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
       .childChannelInitializer { channel in
         guard limiter.acquire() else { return channel.close() }
         channel.closeFuture.whenComplete { _ in limiter.release() }
-        return channel.eventLoop.makeCompletedFuture {
-          let handshake = SOCKSHandshakeHandler(timeout: configuration.timeout) { destination in
-            SOCKSConnectHandler(to: destination, configuration, onEvent: onEvent)
-          }
-          try handshake.install(in: channel.pipeline.syncOperations)
-        }
+        return channel.eventLoop.makeCompletedFuture { try addHandlers(channel) }
       }
-      .bind(host: "127.0.0.1", port: 0).get()
-    port = listener.localAddress?.port ?? 0
-    self.logger = logger
+  }
+
+  /// Opens a port of 127.0.0.1 that forwards TCP connections to the proxy of a browser context.
+  ///
+  /// The destination is resolved and checked for each connection. The caller closes the listener.
+  ///
+  /// - Throws: If the destination is a blocked IP address, or no port can be opened.
+  func forward(to destination: SOCKSDestination) throws -> ForwardedPort {
+    var forwarding = configuration
+    forwarding.lookup = configuration.contextProxyLookup
+    if case .address(let address) = destination.host {
+      _ = try forwarding.lookup.allowedAddresses(among: [address])
+    }
+    let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
+    let descriptor = try socket.takeDescriptor()
+    let bootstrap = Self.bootstrap(eventLoopGroup, limiter) { [forwarding, onEvent] channel in
+      try channel.pipeline.syncOperations.addHandler(
+        ConnectHandler(to: destination, forwarding, sendsReply: false, onEvent: onEvent))
+    }
+    return ForwardedPort(
+      number: socket.address.port ?? 0, listener: bootstrap.withBoundSocket(descriptor))
   }
 
   /// Serves until cancellation or graceful shutdown. Open connections continue until a peer closes
@@ -65,6 +104,12 @@ package final class FilteringProxy: Service {
       listener.close(promise: nil)
     }
   }
+}
+
+/// A port of 127.0.0.1 whose connections are forwarded to one destination.
+struct ForwardedPort: Sendable {
+  let number: Int
+  let listener: EventLoopFuture<any Channel>
 }
 
 /// The outcome of a `CONNECT` request, for logs and metrics. A destination is the `host:port` that

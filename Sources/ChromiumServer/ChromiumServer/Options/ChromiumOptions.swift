@@ -92,6 +92,14 @@ package struct ChromiumOptions: ParsableArguments, Sendable {
       """)
   var blockedNetworks: [AddressRange] = []
 
+  @Option(
+    "allow-proxy-networks", .list(of: "networks such as 10.0.8.0/24") { AddressRange($0) },
+    help: """
+      Private networks in which a browser context's own proxy may be: 10.0.8.0/24,10.0.9.7. \
+      Clients can then reach every port of these addresses.
+      """)
+  var allowedProxyNetworks: [AddressRange] = []
+
   @Flag(
     "sandbox",
     help: "Run Chromium in its sandbox, which needs user namespaces and a user other than root.")

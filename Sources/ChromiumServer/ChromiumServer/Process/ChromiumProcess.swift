@@ -65,7 +65,7 @@ package struct ChromiumProcess: Sendable {
       sessions: sessions, pool: pool, description: ProtocolDescription(pool, on: eventLoopGroup),
       tokens: tokens,
       rules: CommandPolicy(
-        allowsAnyNetwork: options.allowsPrivateNetworks,
+        proxy: proxy,
         sharedDirectory: options.sharedDirectory.map { SharedDirectory(path: $0) }),
       trustsForwarded: options.trustsForwarded,
       hasSessionPerIP: options.hasSessionPerIP, authority: "\(socket.address)",
@@ -143,9 +143,13 @@ package struct ChromiumProcess: Sendable {
     guard !options.allowsPrivateNetworks else { return nil }
     let refused = Counter(label: "chromium_refused_connections_total")
     var settings = FilteringProxy.Configuration()
-    settings.lookup = GuardedResolver(
-      addressGuard: AddressGuard().blocking(
-        options.blockedNetworks, as: "blocked by --block-networks"))
+    func lookup(allowing allowed: [AddressRange]) -> GuardedResolver {
+      GuardedResolver(
+        addressGuard: AddressGuard(allowed: allowed).blocking(
+          options.blockedNetworks, as: "blocked by --block-networks"))
+    }
+    settings.lookup = lookup(allowing: [])
+    settings.contextProxyLookup = lookup(allowing: options.allowedProxyNetworks)
     return try await FilteringProxy(settings, eventLoopGroup: group, logger: logger) { event in
       switch event {
       case .refused(let destination, let reason):

@@ -6,6 +6,7 @@ import JSON
 struct BrowserAllocation: Sendable {
   let browser: Browser
   let details: BrowserDetails
+  let forwardedPorts = ForwardedPorts()
   /// The session's download directory.
   private(set) var downloads: String
   /// What the session owns in a shared browser. Nil if it has the whole browser.

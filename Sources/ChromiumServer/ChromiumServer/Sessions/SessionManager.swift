@@ -263,5 +263,6 @@ final class SessionManager: Service, CustomStringConvertible {
       allocation.browser.stop()
       _ = try? await allocation.browser.waitUntilCleanedUp()
     }
+    allocation.forwardedPorts.close()
   }
 }

@@ -6,8 +6,10 @@ import Testing
 
 @Suite struct CommandRulesTests {
   private func rules(allowsAnyNetwork: Bool = false, shared: String? = nil) -> CommandRules {
-    CommandRules(
-      allowsAnyNetwork: allowsAnyNetwork, downloads: "/data/b/downloads",
+    var forwarder: CommandRules.PortForwarder?
+    if !allowsAnyNetwork { forwarder = { $0.port + 1 } }
+    return CommandRules(
+      forwarder: forwarder, downloads: "/data/b/downloads",
       sharedDirectory: shared.map { SharedDirectory(path: $0) })
   }
 
@@ -67,15 +69,33 @@ import Testing
     #expect(reason(command(method)) == "\(method): not allowed on this server")
   }
 
-  @Test func aClientProxyIsRejectedUnlessPrivateNetworksAreAllowed() {
-    for parameters in [
-      #"{"proxyServer":"http://10.0.0.1:3128"}"#, #"{"proxyBypassList":"127.0.0.1"}"#,
-      #"{"pr\u006fxyServer":"direct://"}"#,
-    ] {
-      let message = command("Target.createBrowserContext", parameters)
-      #expect(reason(message)?.contains("proxy of its own") == true)
-      #expect(reason(message, rules(allowsAnyNetwork: true)) == nil)
-    }
+  @Test(arguments: [
+    ("http://proxy.example:3128", "http://127.0.0.1:3129"),
+    ("proxy.example", "http://127.0.0.1:81"),
+    ("SOCKS5://[2606:2800::1]", "socks5://127.0.0.1:1081"),
+  ])
+  func aContextProxyIsReplacedByALocalPort(_ server: String, _ local: String) {
+    let message = command("Target.createBrowserContext", #"{"pr\u006fxyServer":"\#(server)"}"#)
+    let expected = #"{"proxyBypassList":"<-loopback>","pr\u006fxyServer":"\#(local)"}"#
+    #expect(change(message) == command("Target.createBrowserContext", expected))
+    #expect(change(message, rules(allowsAnyNetwork: true)) == nil)
+  }
+
+  @Test(arguments: [
+    "", "direct://", "http://a:1,direct://", "a,b", "http=a:1", "a:1;b:2", "a b", "https://a:1",
+    "socks4://a:1", "quic://a:1", "http://me:secret@a:1", "http://a/proxy.pac",
+  ])
+  func otherProxiesAreRejectedUnlessPrivateNetworksAreAllowed(_ server: String) {
+    let message = command("Target.createBrowserContext", #"{"proxyServer":"\#(server)"}"#)
+    #expect(reason(message)?.contains("proxyServer must be one http://HOST:PORT") == true)
+    #expect(reason(message, rules(allowsAnyNetwork: true)) == nil)
+  }
+
+  @Test(arguments: [#""127.0.0.1""#, #""<-loopback>,*""#, "7"])
+  func proxyBypassRulesAreRejected(_ list: String) {
+    let parameters = #"{"proxyServer":"a:1","proxyBypassList":\#(list)}"#
+    let message = command("Target.createBrowserContext", parameters)
+    #expect(reason(message)?.contains("proxyBypassList must be empty") == true)
   }
 
   @Test func nestedCommandsAreChecked() throws {

@@ -9,7 +9,7 @@ import Testing
 
   private func rules(isBrowserTarget: Bool) -> CommandRules {
     CommandRules(
-      allowsAnyNetwork: false, downloads: "/d", sharedDirectory: nil,
+      forwarder: nil, downloads: "/d", sharedDirectory: nil,
       context: ContextRules(view: view, isBrowserTarget: isBrowserTarget))
   }
 

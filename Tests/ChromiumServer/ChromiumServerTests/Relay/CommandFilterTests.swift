@@ -7,7 +7,7 @@ import WebSocket
 
 @Suite struct CommandFilterTests {
   private let rules = CommandRules(
-    allowsAnyNetwork: false, downloads: "/d", sharedDirectory: nil)
+    forwarder: nil, downloads: "/d", sharedDirectory: nil)
 
   private let budget = ByteBudget(limit: 3 << 20)
 

@@ -1,35 +1,41 @@
 import NIOCore
 import NIOSOCKS
 
-/// Connects to the destination of a SOCKS request and replies to the client. On success, it
-/// replaces itself with a ``TunnelHandler``.
-final class SOCKSConnectHandler: ChannelInboundHandler, RemovableChannelHandler {
+/// Connects a client to a destination that the SSRF rules allow. On success, it replaces itself
+/// with a ``TunnelHandler``.
+final class ConnectHandler: ChannelInboundHandler, RemovableChannelHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
   typealias OutboundOut = ByteBuffer
 
   private let destination: SOCKSDestination
   private let configuration: FilteringProxy.Configuration
+  /// Whether the client waits for a SOCKS reply. Otherwise a failure only closes the connection.
+  private let sendsReply: Bool
   private let onEvent: @Sendable (FilteringProxyEvent) -> Void
   /// Payload that the client sent before the reply.
   private var earlyData = ByteBuffer()
 
   init(
     to destination: SOCKSDestination, _ configuration: FilteringProxy.Configuration,
-    onEvent: @escaping @Sendable (FilteringProxyEvent) -> Void
+    sendsReply: Bool, onEvent: @escaping @Sendable (FilteringProxyEvent) -> Void
   ) {
     self.destination = destination
     self.configuration = configuration
+    self.sendsReply = sendsReply
     self.onEvent = onEvent
   }
 
   func handlerAdded(context: ChannelHandlerContext) {
     // Bounds `earlyData`: nothing more is read until the tunnel exists.
     try? context.channel.syncOptions?.setOption(.autoRead, value: false)
+    guard context.channel.isActive else { return }
     // Wait until the SOCKS codec has left the pipeline: an error can be written immediately, and
     // the codec does not accept raw bytes.
     context.eventLoop.assumeIsolated().execute { self.connect(context) }
   }
+
+  func channelActive(context: ChannelHandlerContext) { connect(context) }
 
   private func connect(_ context: ChannelHandlerContext) {
     let connection = Connector(configuration, on: context.eventLoop).connect(to: destination)
@@ -57,14 +63,18 @@ final class SOCKSConnectHandler: ChannelInboundHandler, RemovableChannelHandler 
         ? .refused("\(destination)", reason: failure.reason)
         : .failed("\(destination)", reason: failure.reason))
     guard context.channel.isActive else { return }
-    context.writeAndFlush(wrapOutboundOut(failure.reply.bytes), promise: nil)
+    send(failure.reply, context)
     context.close(promise: nil)
+  }
+
+  private func send(_ reply: SOCKSServerReply, _ context: ChannelHandlerContext) {
+    if sendsReply { context.writeAndFlush(wrapOutboundOut(reply.bytes), promise: nil) }
   }
 
   private func startTunnel(to upstream: any Channel, _ context: ChannelHandlerContext) {
     guard context.channel.isActive else { return upstream.close(promise: nil) }
     onEvent(.connected("\(destination)"))
-    context.writeAndFlush(wrapOutboundOut(SOCKSServerReply.succeeded.bytes), promise: nil)
+    send(.succeeded, context)
     let (clientEnd, upstreamEnd) = TunnelHandler.pair()
     do {
       try upstream.pipeline.syncOperations.addHandler(upstreamEnd)
