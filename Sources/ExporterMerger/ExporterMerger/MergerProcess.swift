@@ -12,8 +12,16 @@ package struct MergerProcess: Sendable {
   private let options: MergerOptions
   private let logger: Logger
 
-  /// Binds the port, so that a conflict is reported before anything runs.
+  /// Checks the TLS files and binds the port, so that errors are reported before anything runs.
   package init(_ options: MergerOptions, logger: Logger) throws(FatalError) {
+    for source in options.sources {
+      do throws(ScrapeFailure) {
+        try DefaultSourceReader.checkTLSFiles(of: source)
+      } catch {
+        throw FatalError(
+          "cannot set up TLS for \(source.label): \(error.detail)", code: .certificates)
+      }
+    }
     self.options = options
     self.logger = logger
     socket = try ListenSocket(options.address, option: "address")

@@ -47,9 +47,9 @@ package struct RegistrySettings: Sendable {
   /// Returns a TLS context that trusts the CAs in a PEM file in addition to the system's.
   package static func tls(trusting file: String) -> NIOSSLContext? {
     guard let authorities = try? NIOSSLCertificate.fromPEMFile(file) else { return nil }
-    var configuration = TLSConfiguration.makeClientConfiguration()
+    var configuration = DefaultTrust.clientConfiguration()
     configuration.minimumTLSVersion = .tlsv12
-    configuration.additionalTrustRoots = [.certificates(authorities)]
+    configuration.additionalTrustRoots.append(.certificates(authorities))
     return try? NIOSSLContext(configuration: configuration)
   }
 

@@ -25,7 +25,7 @@ struct HTTPConnector: Sendable {
   }
 
   private static var defaultTLS: TLSConfiguration {
-    var tls = TLSConfiguration.makeClientConfiguration()
+    var tls = DefaultTrust.clientConfiguration()
     tls.minimumTLSVersion = .tlsv12
     tls.applicationProtocols = ["http/1.1"]
     return tls
@@ -38,11 +38,10 @@ struct HTTPConnector: Sendable {
     _ configuration: HTTPUpstreamConfiguration
   ) throws(HTTPUpstreamError) -> NIOSSLContext {
     if let shared = configuration.tlsContext { return shared }
-    let usesDefaults =
-      configuration.caFile == nil && configuration.caCertificates == nil
-      && configuration.identity == nil
-    if usesDefaults, let defaultContext { return defaultContext }
+    let usesDefaultTrust = configuration.caFile == nil && configuration.caCertificates == nil
+    if usesDefaultTrust, configuration.identity == nil, let defaultContext { return defaultContext }
     var tls = defaultTLS
+    if !usesDefaultTrust { tls.additionalTrustRoots = [] }
     let origin = configuration.origin
     do {
       if let file = configuration.caFile {
@@ -60,9 +59,10 @@ struct HTTPConnector: Sendable {
       if let identity = configuration.identity { try applyIdentity(identity, in: &tls) }
       return try NIOSSLContext(configuration: tls)
     } catch {
-      let source =
-        configuration.identity == nil
-        ? configuration.caFile ?? "the system's trust store" : "the client's identity"
+      var source = configuration.caFile ?? DefaultTrust.name
+      if configuration.identity != nil {
+        source = "the client's identity" + (usesDefaultTrust ? " or \(source)" : "")
+      }
       throw HTTPUpstreamError(
         .configuration, origin, "cannot use the certificates of \(source)",
         mayHaveBeenProcessed: false,

@@ -8,7 +8,7 @@ package struct HTTPUpstreamConfiguration: Sendable {
   package var address: String?
   /// A Unix socket to connect to instead of the origin's host and port.
   package var unixSocketPath: String?
-  /// A PEM file with the trusted CA certificates; `nil` uses the system's trust store.
+  /// A PEM file with the trusted CA certificates; `nil` uses ``DefaultTrust``.
   package var caFile: String?
   /// The trusted CA certificates as PEM bytes, instead of a file.
   package var caCertificates: [UInt8]?

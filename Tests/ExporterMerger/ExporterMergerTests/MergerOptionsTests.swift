@@ -65,6 +65,17 @@ import Testing
     #expect(error?.description.contains("secret") == false)
   }
 
+  @Test(arguments: [
+    ("--ca-file", "http://h/=/ca"), ("--ca-file", "https://other/=/ca"),
+    ("--certificate-file", "https://h/=/certificate"), ("--key-file", "https://h/=/key"),
+  ])
+  func rejectsTLSFilesThatWouldNotBeUsed(option: String, entry: String) {
+    let error = #expect(throws: UsageError.self) {
+      try parse(["--url", "http://h/ https://h/", option, entry])
+    }
+    #expect(error?.errors.count == 1)
+  }
+
   @Test func anEmptySourceLabelDisablesIt() throws {
     #expect(try parse(["--url", "http://h/", "--source-label", ""]).sourceLabel.isEmpty)
   }

@@ -29,4 +29,4 @@ tables:
       "too_large": "The response exceeded `--max-body-bytes` or `--max-total-bytes`."
       "encoding": "The content encoding is unsupported, or the compressed data is corrupt."
       "syntax": "The response is not valid Prometheus text, OpenMetrics or protobuf, or exceeds a limit of the parser."
-      "file": "A metrics file or a bearer token file cannot be read."
+      "file": "A metrics file, a bearer token file or a TLS file cannot be read or is invalid."

@@ -23,6 +23,27 @@ package struct MergerOptions: ParsableArguments, Sendable {
   var bearerTokenFiles: [String] = OptionContext.variable("BEARER_TOKEN_FILE").map { [$0] } ?? []
 
   @Option(
+    name: .customLong("ca-file"),
+    help: ArgumentHelp(
+      "An https URL from --url, and the absolute path of a PEM file with the CAs to trust for it "
+        + "instead of the system's. The file is read for each scrape. Repeat the option, or "
+        + "separate entries with spaces.", valueName: "url=path"))
+  var caFiles: [String] = OptionContext.variable("CA_FILE").map { [$0] } ?? []
+
+  @Option(
+    name: .customLong("certificate-file"),
+    help: ArgumentHelp(
+      "Like --ca-file, for the client certificate and its intermediates. It requires --key-file.",
+      valueName: "url=path"))
+  var certificateFiles: [String] = OptionContext.variable("CERTIFICATE_FILE").map { [$0] } ?? []
+
+  @Option(
+    name: .customLong("key-file"),
+    help: ArgumentHelp(
+      "Like --ca-file, for the unencrypted key of the client certificate.", valueName: "url=path"))
+  var keyFiles: [String] = OptionContext.variable("KEY_FILE").map { [$0] } ?? []
+
+  @Option(
     "timeout", .duration(in: .milliseconds(1)...(.seconds(3600))),
     help: """
       The timeout for each source. It is limited to 90% of Prometheus's scrape timeout \
@@ -57,8 +78,8 @@ package struct MergerOptions: ParsableArguments, Sendable {
 
   package init() {}
 
-  /// The sources in `--url`, with their token files.
-  package var sources: [Source] { sources { _ in } }
+  /// The sources in `--url`, with their token files and TLS files.
+  package var sources: [Source] { sources { _, _ in } }
 
   package func validate() {
     // Errors do not quote an entry: it may contain a password, or a token instead of a path.
@@ -69,13 +90,45 @@ package struct MergerOptions: ParsableArguments, Sendable {
       OptionContext.reject(
         "url", value: nil, allowed: "\(SourceAddress.syntax), in --url or MERGER_URLS")
     }
-    _ = sources { OptionContext.reject("bearer-token-file", value: nil, allowed: $0) }
+    _ = sources { OptionContext.reject($0, value: nil, allowed: $1) }
   }
 
-  /// - Parameter reject: Receives what is allowed, for each invalid `--bearer-token-file`.
-  private func sources(reject: (String) -> Void) -> [Source] {
+  /// - Parameter reject: Receives the option and what it allows, for each invalid entry.
+  private func sources(reject: (String, String) -> Void) -> [Source] {
     var sources = Source.all(Self.words(urls).compactMap { SourceAddress($0) })
-    for entry in Self.words(bearerTokenFiles) {
+    let addresses = sources.map(\.address)
+    let tokens = Self.paths(bearerTokenFiles, for: addresses) { reject("bearer-token-file", $0) }
+    let authorities = Self.paths(caFiles, for: addresses) { reject("ca-file", $0) }
+    let certificates = Self.paths(certificateFiles, for: addresses) {
+      reject("certificate-file", $0)
+    }
+    let keys = Self.paths(keyFiles, for: addresses) { reject("key-file", $0) }
+    for (index, address) in addresses.enumerated() {
+      let tls = SourceTLS(
+        caFile: authorities[index], certificateFile: certificates[index], keyFile: keys[index])
+      if tokens[index] != nil, !address.acceptsBearerToken {
+        reject("bearer-token-file", "no token file for file: URLs or URLs with credentials")
+      }
+      if tls != SourceTLS(), !address.usesTLS {
+        reject("url", "an https URL for each source with a CA file, certificate or key")
+      }
+      if (tls.certificateFile == nil) != (tls.keyFile == nil) {
+        reject("key-file", "a key for exactly the URLs in --certificate-file")
+      }
+      sources[index].bearerTokenFile = tokens[index]
+      sources[index].tls = tls
+    }
+    return sources
+  }
+
+  /// Parses `URL=PATH` entries, and returns the paths by the index of their URL in `addresses`.
+  ///
+  /// - Parameter reject: Receives what is allowed, for each invalid entry.
+  private static func paths(
+    _ entries: [String], for addresses: [SourceAddress], reject: (String) -> Void
+  ) -> [Int: String] {
+    var paths: [Int: String] = [:]
+    for entry in words(entries) {
       guard let separator = entry.lastIndex(of: "="),
         let address = SourceAddress(String(entry[..<separator])),
         entry[separator...].hasPrefix("=/")
@@ -83,18 +136,15 @@ package struct MergerOptions: ParsableArguments, Sendable {
         reject("URL=PATH, with an absolute path that has no '='")
         continue
       }
-      let matches = sources.indices.filter { sources[$0].address == address }
+      let matches = addresses.indices.filter { addresses[$0] == address }
       guard matches.count == 1, let index = matches.first else {
         reject("a URL that is given exactly once in --url")
         continue
       }
-      guard address.acceptsBearerToken, sources[index].bearerTokenFile == nil else {
-        reject("one token file per URL, and none for file: URLs or URLs with credentials")
-        continue
-      }
-      sources[index].bearerTokenFile = String(entry[separator...].dropFirst())
+      if paths[index] != nil { reject("one file per URL") }
+      paths[index] = String(entry[separator...].dropFirst())
     }
-    return sources
+    return paths
   }
 
   private static func words(_ values: [String]) -> [String] {

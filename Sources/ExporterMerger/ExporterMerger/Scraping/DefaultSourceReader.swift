@@ -31,26 +31,35 @@ struct DefaultSourceReader: SourceReader {
     switch source.address {
     case .file(let path): return try FileSourceReader.read(path, request)
     case .unix(let socket, let target):
-      return try await Self.get("http://localhost\(target)", socket: socket, headers, request)
+      return try await Self.get(
+        "http://localhost\(target)", socket: socket, source.tls, headers, request)
     case .http(let url, let authorization):
       if let authorization { headers.add(name: "Authorization", value: authorization) }
-      return try await Self.get(url, socket: nil, headers, request)
+      return try await Self.get(url, socket: nil, source.tls, headers, request)
     }
+  }
+
+  /// Loads a source's TLS files as a scrape would, without connecting.
+  static func checkTLSFiles(of source: Source) throws(ScrapeFailure) {
+    guard case .http(let url, _) = source.address, let location = Location(url) else { return }
+    try makeClient(location.origin, socket: nil, source.tls, timeout: .seconds(1)).abort()
   }
 
   /// Follows redirects, except from a Unix socket. Credentials are sent only to the first origin.
   private static func get(
-    _ url: String, socket: String?, _ headers: HTTPHeaders, _ request: SourceRequest
+    _ url: String, socket: String?, _ tls: SourceTLS, _ headers: HTTPHeaders,
+    _ request: SourceRequest
   ) async throws(ScrapeFailure) -> SourceResponse {
     guard var location = Location(url) else {
       throw ScrapeFailure(.connection, "the URL is invalid")
     }
     var headers = headers
+    var tls = tls
     var visited: [Location] = []
     do {
       while visited.count <= maximumRedirects, !visited.contains(location) {
         visited.append(location)
-        let client = try makeClient(location.origin, socket: socket, timeout: request.timeout)
+        let client = try makeClient(location.origin, socket: socket, tls, timeout: request.timeout)
         defer { client.abort() }
         let response = try await client.send(
           HTTPUpstreamRequest(.GET, location.target, headers: headers))
@@ -58,7 +67,10 @@ struct DefaultSourceReader: SourceReader {
           let reference = response.header("location"),
           let next = Location(reference, relativeTo: location.url)
         else { return try await collect(response, request) }
-        if next.origin != location.origin { headers.remove(name: "Authorization") }
+        if next.origin != location.origin {
+          headers.remove(name: "Authorization")
+          tls = SourceTLS(caFile: tls.caFile)
+        }
         location = next
       }
     } catch {
@@ -83,17 +95,22 @@ struct DefaultSourceReader: SourceReader {
   }
 
   private static func makeClient(
-    _ origin: HTTPOrigin, socket: String?, timeout: Duration
-  ) throws -> HTTPUpstream {
-    var configuration = HTTPUpstreamConfiguration(origin: origin)
+    _ origin: HTTPOrigin, socket: String?, _ tls: SourceTLS, timeout: Duration
+  ) throws(ScrapeFailure) -> HTTPUpstream {
+    var configuration = HTTPUpstreamConfiguration(origin: origin, caFile: tls.caFile)
+    configuration.identity = try tls.identity()
     configuration.unixSocketPath = socket
     configuration.connectTimeout = .seconds(10)
     configuration.waitTimeout = timeout
     configuration.responseTimeout = timeout
     configuration.bodyIdleTimeout = timeout
     configuration.allowsCloseDelimitedBodies = true
-    return try HTTPUpstream(
-      configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton.next())
+    do throws(HTTPUpstreamError) {
+      return try HTTPUpstream(
+        configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton.next())
+    } catch {
+      throw tls.failure(error)
+    }
   }
 
   private static func collect(

@@ -14,7 +14,7 @@ package struct ScrapeFailure: Error, Hashable, Sendable {
     case encoding
     /// The body is not in a valid Prometheus exposition format.
     case syntax
-    /// A metrics file or bearer token file cannot be read.
+    /// A metrics file, bearer token file or TLS file cannot be used.
     case file
   }
 

@@ -5,6 +5,7 @@ package struct Source: Hashable, Sendable {
   package let label: String
   /// The file with the bearer token for this source, which is read for each scrape.
   package internal(set) var bearerTokenFile: String?
+  var tls = SourceTLS()
 
   /// Returns one source per address, in order.
   ///

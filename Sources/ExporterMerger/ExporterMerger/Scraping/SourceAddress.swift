@@ -81,6 +81,11 @@ package enum SourceAddress: Hashable, Sendable {
     }
   }
 
+  var usesTLS: Bool {
+    guard case .http(let url, _) = self else { return false }
+    return url.hasPrefix("https:")
+  }
+
   /// Whether the source is on this machine, where compression costs more than it saves.
   var isLocal: Bool {
     guard case .http(let url, _) = self else { return true }

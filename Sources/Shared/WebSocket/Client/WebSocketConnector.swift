@@ -76,7 +76,7 @@ enum WebSocketConnector {
   ) throws(WebSocketError) -> TLSClient {
     do {
       return try TLSClient(
-        configuration.tls ?? NIOSSLContext(configuration: .makeClientConfiguration()),
+        configuration.tls ?? NIOSSLContext(configuration: DefaultTrust.clientConfiguration()),
         host: url.host, isTunneled: configuration.proxy != nil)
     } catch {
       throw WebSocketError(

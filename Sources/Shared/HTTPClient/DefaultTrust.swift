@@ -1,0 +1,24 @@
+import Glibc
+package import NIOSSL
+
+/// The CAs that a client trusts unless it is given its own: the system's, and those in the PEM file
+/// that the environment variable `SSL_CERT_FILE` names.
+///
+/// The file adds to the system's CAs, as it does with OpenSSL and Go, which keep reading
+/// `/etc/ssl/certs`. NIOSSL itself ignores the variable.
+package enum DefaultTrust {
+  private static let file: String? = {
+    guard let value = getenv("SSL_CERT_FILE"), value.pointee != 0 else { return nil }
+    return String(cString: value)
+  }()
+
+  /// Names the trusted CAs in error messages.
+  static var name: String { file.map { "SSL_CERT_FILE (\($0))" } ?? "the system's trust store" }
+
+  /// Returns a client configuration that trusts these CAs.
+  package static func clientConfiguration() -> TLSConfiguration {
+    var configuration = TLSConfiguration.makeClientConfiguration()
+    if let file { configuration.additionalTrustRoots = [.file(file)] }
+    return configuration
+  }
+}
