@@ -9,7 +9,7 @@ ARG PRODUCT
 FROM swift:6.3-bookworm AS build
 ARG TARGETARCH
 RUN apt-get update \
-    && apt-get install --yes --no-install-recommends libexpat1-dev libyaml-dev make zlib1g-dev
+    && apt-get install --yes --no-install-recommends libexpat1-dev libxxhash-dev libyaml-dev make zlib1g-dev
 WORKDIR /source
 COPY Package.swift VERSION ./
 COPY Benchmarks Benchmarks

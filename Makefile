@@ -13,7 +13,7 @@ PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-m
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
   helm helm-3 minio weed tofu ccache gcc chromium crane curl docker-registry faketime ip pdftotext promtool \
-  prometheus-node-exporter prometheus-redis-exporter
+  prometheus-node-exporter prometheus-redis-exporter garage litmus rclone restic
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
   ip iptables

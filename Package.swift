@@ -117,7 +117,10 @@ let cortex: [Target] = [
 ]
 
 let kvs: [Target] = [
-  library("KVS/ObjectStore", ["CLinux", "CloudCredentials", .crypto, .lifecycle, .logging]),
+  .systemLibrary(name: "CXXHash", path: "Sources/KVS/CXXHash"),
+  library(
+    "KVS/ObjectStore",
+    ["CLinux", "CloudCredentials", "CXXHash", "CZlib", .crypto, .lifecycle, .logging]),
   library("KVS/KeyValueServer", ["HTTPServer", "ObjectStore", "OTLP", "ServiceKit"]),
   executable("KVS/http-kvs", ["KeyValueServer"]),
 

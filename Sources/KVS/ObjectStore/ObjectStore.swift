@@ -50,6 +50,26 @@ package protocol ObjectContent: AnyObject {
   func next() async throws(ObjectStoreError) -> ByteBuffer?
 }
 
+extension ObjectContent {
+  /// The remaining bytes as the source of a write. An error of the read becomes that write's `cause`.
+  package var source: any ObjectSource { ContentSource(self) }
+
+  /// Returns the remaining bytes. The caller must know that they are few.
+  package func collect() async throws(ObjectStoreError) -> ByteBuffer {
+    var bytes = ByteBuffer()
+    while var chunk = try await next() { bytes.writeBuffer(&chunk) }
+    return bytes
+  }
+}
+
+private final class ContentSource: ObjectSource {
+  private let content: any ObjectContent
+
+  init(_ content: any ObjectContent) { self.content = content }
+
+  func next() async throws -> ByteBuffer? { try await content.next() }
+}
+
 /// The streamed body of a write.
 package protocol ObjectSource: AnyObject {
   /// Returns the next chunk, or nil at the end. Throwing aborts the write.

@@ -37,11 +37,11 @@ class Response:
 class Server(Process):
     """An http-kvs that is ready."""
 
-    def __init__(self, *options, environment=None):
+    def __init__(self, *options, environment=None, wrapper=()):
         self.port, self.monitor_port = free_port(), free_port()
         self.url = f"http://127.0.0.1:{self.port}"
         super().__init__(
-            PROGRAMS / "http-kvs", "--address", f"127.0.0.1:{self.port}", "--lameduck", "0s",
+            *wrapper, PROGRAMS / "http-kvs", "--address", f"127.0.0.1:{self.port}", "--lameduck", "0s",
             "--monitor-address", f"127.0.0.1:{self.monitor_port}", *options, environment=environment or {})
         self.wait_until(lambda: self.request("GET", "/readyz").status == 200, "http-kvs is ready")
 
@@ -72,15 +72,15 @@ class ServerTest(unittest.TestCase):
     def folder(self):
         return pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def start(self, *options, environment=None):
-        server = Server(*options, environment=environment)
+    def start(self, *options, **settings):
+        server = Server(*options, **settings)
         self.addCleanup(server.stop)
         return server
 
-    def start_with_tokens(self, *options):
+    def start_with_tokens(self, *options, **settings):
         path = self.folder() / "tokens.json"
         path.write_text(json.dumps({"tokens": TOKENS}))
-        return self.start("--tokens-file", path, *options)
+        return self.start("--tokens-file", path, *options, **settings)
 
     def run_client(self, *command, status=0, **options):
         """Runs a command, checks its exit status, and returns its output."""

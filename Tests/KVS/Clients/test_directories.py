@@ -32,7 +32,7 @@ class Directories(ServerTest):
         for path, depth, expected in (
             ("/", "1", {"/": None, "/other": "3", "/team/": None}), ("/team/", "1", team), ("/team", "1", team),
             ("/team", "0", {"/team/": None}), ("/team/a", "1", {"/team/a": "3"}), ("/missing", "0", 404),
-            ("/new/", "0", {"/new/": None}), ("/", "infinity", 403),
+            ("/new/", "0", {"/new/": None}), ("/new/", "1", 404), ("/team/a/", "1", 404), ("/", "infinity", 403),
         ):
             self.assertEqual(find(server, path, depth), expected, (path, depth))
 

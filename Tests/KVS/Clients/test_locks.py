@@ -7,7 +7,7 @@ import threading
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-from s3_server import MinIO, SeaweedFS
+from s3_server import Garage, MinIO, SeaweedFS
 from servers import ServerTest, basic
 from testbed import size
 
@@ -140,6 +140,10 @@ class InMinIO(InBucket, ServerTest):
 
 class InSeaweedFS(InBucket, ServerTest):
     store_type = SeaweedFS
+
+
+class InGarage(InBucket, ServerTest):
+    store_type = Garage
 
 
 class Protocol(ServerTest):

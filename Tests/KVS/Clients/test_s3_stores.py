@@ -1,14 +1,16 @@
-"""Replicas of http-kvs and boto3 share a bucket of MinIO or SeaweedFS.
+"""Replicas of http-kvs and boto3 share a bucket of MinIO, SeaweedFS or Garage.
 
 The behavior of a single store is in ObjectStoreTests/Conformance.
 """
 
 import concurrent.futures
+import gzip
 import json
 import threading
 import urllib.parse
 
-from s3_server import ACCESS_KEY, SECRET_KEY, MinIO, SeaweedFS
+from forwarder import Forwarder
+from s3_server import Garage, MinIO, SeaweedFS
 from servers import TOKENS, Server, ServerTest
 from testbed import TIMEOUT, eventually, free_port, size
 
@@ -56,8 +58,8 @@ class OnEveryServer:
     def setUpClass(cls):
         port = free_port()
         cls.early = [EarlyServer("--store", "s3://late", environment={
-            "S3_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": ACCESS_KEY,
-            "AWS_SECRET_ACCESS_KEY": SECRET_KEY}) for _ in range(3)]
+            "S3_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": cls.store_type.access_key,
+            "AWS_SECRET_ACCESS_KEY": cls.store_type.secret_key}) for _ in range(3)]
         for server in cls.early:
             cls.addClassCleanup(server.stop)
         cls.status_without_store = cls.early[0].status("PUT", "/key", b"value")
@@ -86,9 +88,11 @@ class OnEveryServer:
                for server in self.early])
         for server in self.early:
             tag = server.request("PUT", "/other", b"value").headers["etag"]
-            self.assertEqual(server.status("DELETE", "/other", headers={"If-Match": tag}), self.conditional_delete)
+            self.assertEqual(server.status("DELETE", "/other", headers={"If-Match": tag}), 200)
             self.assertEqual(server.output.count("probed the S3 server"), 1)
-        self.assertLessEqual(set(self.objects("late")), {"key", "other"})
+        # SeaweedFS lists the empty directory of the shared records for a while.
+        self.assertLessEqual(set(self.objects("late")), {"key", "other", ".http-kvs/"})
+        self.assertNotIn("Contents", self.store.client.list_objects_v2(Bucket="late", Prefix=".http-kvs/locks/"))
 
     def test_of_a_conditional_delete_and_a_conditional_write_one_succeeds(self):
         a, b = self.replica(), self.replica()
@@ -96,7 +100,7 @@ class OnEveryServer:
             condition = {"If-Match": a.request("PUT", "/key", b"old %d" % number).headers["etag"]}
             delete, write = race(lambda: a.status("DELETE", "/key", headers=condition),
                                  lambda: b.status("PUT", "/key", b"new", condition))
-            self.assertIn((delete, write), self.race_outcomes)
+            self.assertIn((delete, write), [(200, 412), (412, 200)])
             self.assertEqual(a.request("GET", "/key").body, b"new" if write == 200 else b"Not Found")
 
     def test_of_conditional_writes_in_two_replicas_one_succeeds(self):
@@ -129,18 +133,8 @@ class OnEveryServer:
                         self.assertEqual(replica.keys(urllib.parse.quote(start), bearer("other")), [])
                     self.assertIn(replica.status("GET", path(key), headers=bearer("other")), (400, 404))
                 self.assertIn(server.status("PUT", path(key), b"other", bearer("other")), (200, 400, 409))
-                self.assertIn(server.status("DELETE", path(key), headers=bearer("other")), (200, 400))
+                self.assertIn(server.status("DELETE", path(key), headers=bearer("other")), (200, 400, 404))
                 self.assertEqual(server.request("GET", "/team/key", headers=bearer("team")).body, b"private")
-
-    def test_refusals_say_why(self):
-        server = self.replica()
-        self.assertEqual(server.status("PUT", "/users/1", b"user"), 200)
-        for key, status, reason in (("u/https://example.com/x", 400, b"contain //"),
-                                    ("x" * 256, 400, b"255 bytes"), ("users/1/avatar", 409, b"below it")):
-            response = server.request("PUT", path(key), b"value")
-            self.assertEqual(response.status, status)
-            self.assertIn(reason, response.body)
-        self.assertEqual(server.keys(), ["users/1"])
 
     def test_objects_of_other_tools_are_listed_and_served_with_any_credentials(self):
         objects = {"empty": b"", "folder/": b"", "p/app-web/1": b"1", "p/app/1": b"2", "p/app/a b+%2F": b"3"}
@@ -176,6 +170,41 @@ class OnEveryServer:
         self.assertEqual(server.status("DELETE", "/users/1"), 200)
         self.assertEqual(server.keys(), ["users/1/avatar"])
 
+    def test_bytes_that_change_on_the_way_are_neither_stored_nor_served(self):
+        forwarder = self.enterContext(Forwarder(self.store.port))
+        server = self.replica("--cache-dir", self.folder(), "--immutable-prefix", "cas/", environment=(
+            self.store.environment | {"S3_ENDPOINT_URL": f"http://127.0.0.1:{forwarder.port}"}))
+        small, large = b"value" + Forwarder.MARK, bytes(8 << 20) + Forwarder.MARK
+        forwarder.corrupts = "upload"
+        self.assertEqual(race(lambda: server.status("PUT", "/small", small),
+                              lambda: server.status("PUT", "/large", large)), [503, 503])
+        self.assertEqual(server.keys(), [])
+        self.assertIn("corrupted on its way", server.output)
+        forwarder.corrupts = "download"
+        self.assertEqual(server.status("PUT", "/cas/a", small), 200)
+        self.assertEqual(server.status("GET", "/cas/a"), 500)
+        forwarder.corrupts = None
+        self.assertEqual(server.request("GET", "/cas/a").body, small)
+
+    def test_replicas_with_caches_serve_what_the_bucket_has(self):
+        a, b = (self.replica("--cache-dir", self.folder(), "--immutable-prefix", "cas/") for _ in range(2))
+        for value in b"one", b"two":
+            self.assertEqual(a.status("PUT", "/ac/key", value), 200)
+            self.assertEqual([b.request("GET", "/ac/key").body for _ in range(2)], [value] * 2)
+        self.assertEqual([a.status("PUT", "/cas/key", value) for value in (b"one", b"one", b"two")], [200, 200, 409])
+        self.assertEqual([b.request("GET", "/cas/key").body for _ in range(2)], [b"one"] * 2)
+        self.assertEqual([b.metric(f'kvs_cache_reads_total{{result="{result}"}}')
+                          for result in ("hit", "revalidated", "miss")], [1, 2, 3])
+
+    def test_the_content_encoding_of_another_tool_is_kept(self):
+        body = gzip.compress(b"value")
+        self.store.client.put_object(Bucket=self.bucket, Key="key", Body=body, ContentEncoding="gzip")
+        server = self.replica("--cache-dir", self.folder())
+        self.assertEqual(server.status("COPY", "/key", headers={"Destination": "/copy"}), 201)
+        for key in "/key", "/key", "/copy":
+            response = server.request("GET", key)
+            self.assertEqual((response.headers["Content-Encoding"], response.body), ("gzip", body))
+
     def test_an_expired_key_is_not_listed(self):
         server = self.replica()
         self.assertEqual(server.status("PUT", "/dir/key", b"value", {"x-kvs-ttl": "1"}), 200)
@@ -183,10 +212,20 @@ class OnEveryServer:
         self.assertEqual(pages(server) + pages(server, delimiter="/"), [])
 
 
-class OnMinIO(OnEveryServer, ServerTest):
+class OnServersWithDirectories(OnEveryServer):
+    def test_refusals_say_why(self):
+        server = self.replica()
+        self.assertEqual(server.status("PUT", "/users/1", b"user"), 200)
+        for key, status, reason in (("u/https://example.com/x", 400, b"contain //"),
+                                    ("x" * 256, 400, b"255 bytes"), ("users/1/avatar", 409, b"below it")):
+            response = server.request("PUT", path(key), b"value")
+            self.assertEqual(response.status, status)
+            self.assertIn(reason, response.body)
+        self.assertEqual(server.keys(), ["users/1"])
+
+
+class OnMinIO(OnServersWithDirectories, ServerTest):
     store_type = MinIO
-    conditional_delete = 501
-    race_outcomes = [(501, 200)]
     race_rounds = 25
     # No listing of MinIO contains the lower key.
     nested_listing = ["users/1"]
@@ -198,20 +237,24 @@ class OnMinIO(OnEveryServer, ServerTest):
         self.assertEqual(server.keys(), ["back\\slash"])
 
 
-class OnSeaweedFS(OnEveryServer, ServerTest):
+class OnSeaweedFS(OnServersWithDirectories, ServerTest):
     store_type = SeaweedFS
-    conditional_delete = 200
-    race_outcomes = [(200, 412), (412, 200)]
     # The loser of each race waits one second for a lock in the server.
     race_rounds = 5
     nested_listing = ["users/1", "users/1/avatar"]
 
     def test_a_name_that_the_server_may_still_clean_up_is_refused(self):
-        server = self.replica()
-        self.assertEqual(server.status("PUT", "/a/b/c", b"value"), 200)
-        self.assertEqual(server.status("DELETE", "/a/b/c"), 200)
+        server, other = self.replica(), self.replica()
+        self.assertEqual(other.status("PUT", "/a/b/c", b"value"), 200)
+        self.assertEqual(other.status("DELETE", "/a/b/c"), 200)
         # Removes the empty directories now, as the server's first cleanup cycle would.
         for directory in "a/b", "a":
             self.store.client.delete_object(Bucket=self.bucket, Key=directory)
         self.assertEqual(server.status("PUT", "/a", b"value"), 409)
         self.assertEqual(server.status("PUT", "/a/other", b"value"), 200)
+
+
+class OnGarage(OnEveryServer, ServerTest):
+    store_type = Garage
+    race_rounds = 25
+    nested_listing = ["users/1", "users/1/avatar"]

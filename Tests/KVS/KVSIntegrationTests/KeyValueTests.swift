@@ -30,7 +30,7 @@ import Testing
         #expect(head.headers[name] == read.headers[name], "\(name)")
       }
       #expect(try await server.send(.DELETE, "/a/b").text == "OK")
-      #expect(try await server.send(.DELETE, "/a/b").status == 200)
+      #expect(try await server.send(.DELETE, "/a/b").status == 404)
       let missing = try await server.send(.GET, "/a/b")
       #expect(missing.status == 404)
       #expect(missing.text == "Not Found")
@@ -227,7 +227,7 @@ import Testing
       #expect(patch.status == 405)
       #expect(
         patch.headers.first(name: "allow")
-          == "GET, HEAD, POST, PUT, DELETE, OPTIONS, LOCK, UNLOCK, PROPFIND, MKCOL")
+          == "GET, HEAD, POST, PUT, DELETE, OPTIONS, LOCK, UNLOCK, PROPFIND, MKCOL, COPY, MOVE")
       #expect(try await server.send(.PUT, "/healthz", "x").status == 405)
       #expect(try await server.send(.GET, "/healthz").text == "OK")
       let preflight = try await server.send(

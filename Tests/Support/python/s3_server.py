@@ -1,6 +1,7 @@
-"""MinIO and SeaweedFS on 127.0.0.1, each with empty storage.
+"""MinIO, SeaweedFS and Garage on 127.0.0.1, each with empty storage.
 
-As a program, `s3_server.py minio|seaweedfs PORT` prints a line when it is ready, and serves until it is killed.
+As a program, `s3_server.py minio|seaweedfs|garage PORT` prints a line when it is ready, and serves until it is
+killed.
 """
 
 import functools
@@ -8,6 +9,7 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import socket
 import subprocess
 import sys
@@ -25,12 +27,15 @@ TOOLS = ROOT / ".build/tools"
 class S3Server(Process):
     """A server that has stored a first object. `bucket` is an empty bucket."""
 
-    def __init__(self, port=None, access_key=ACCESS_KEY, secret_key=SECRET_KEY):
-        self.port, self.access_key, self.secret_key = port or free_port(), access_key, secret_key
+    access_key, secret_key = ACCESS_KEY, SECRET_KEY
+
+    def __init__(self, port=None, access_key=None, secret_key=None):
+        self.port = port or free_port()
+        self.access_key, self.secret_key = access_key or self.access_key, secret_key or self.secret_key
         self.endpoint = f"http://127.0.0.1:{self.port}"
         # The variables that point http-kvs to this server.
         self.environment = {"S3_ENDPOINT_URL": self.endpoint, "AWS_REGION": "us-east-1",
-                            "AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key}
+                            "AWS_ACCESS_KEY_ID": self.access_key, "AWS_SECRET_ACCESS_KEY": self.secret_key}
         self.numbers = itertools.count()
         command, variables = self.command()
         super().__init__(*command, environment={"PATH": os.environ["PATH"], "HOME": ".", **variables})
@@ -134,7 +139,48 @@ class SeaweedFS(S3Server):
             return True
 
 
+class Garage(S3Server):
+    # Garage accepts only credentials of this form.
+    access_key, secret_key = "GK" + "0" * 24, "0" * 64
+
+    def read_only_environment(self):
+        key = "GK" + "1" * 24
+        if key not in self.administer("key", "list"):
+            self.administer("key", "import", "--yes", key, self.secret_key)
+        for bucket in re.findall(r"^[0-9a-f]{16}", self.administer("bucket", "list"), re.MULTILINE):
+            self.administer("bucket", "allow", "--read", "--key", key, bucket)
+        return self.environment | {"AWS_ACCESS_KEY_ID": key}
+
+    def command(self):
+        self.settings = tempfile.NamedTemporaryFile("w", buffering=1)
+        rpc_port = next(port for port in iter(free_port, None) if port != self.port)
+        print(f"""
+            metadata_dir = "meta"
+            data_dir = "data"
+            replication_factor = 1
+            rpc_bind_addr = "127.0.0.1:{rpc_port}"
+            rpc_public_addr = "127.0.0.1:{rpc_port}"
+            rpc_secret = "{'0' * 64}"
+            s3_api = {{ s3_region = "us-east-1", api_bind_addr = "127.0.0.1:{self.port}" }}""", file=self.settings)
+        return [TOOLS / "garage", "-c", self.settings.name, "server"], {"RUST_LOG": "warn"}
+
+    def administer(self, *arguments):
+        return subprocess.run([TOOLS / "garage", "-c", self.settings.name, *arguments], cwd=self.directory,
+                              capture_output=True, text=True, timeout=TIMEOUT, check=True).stdout
+
+    def configure(self):
+        try:
+            self.administer("status")
+        except subprocess.CalledProcessError:
+            return False
+        self.administer("layout", "assign", "--zone=local", "--capacity=1G", self.administer("node", "id", "-q")[:16])
+        self.administer("layout", "apply", "--version=1")
+        self.administer("key", "import", "--yes", self.access_key, self.secret_key)
+        self.administer("key", "allow", "--create-bucket", self.access_key)
+        return True
+
+
 if __name__ == "__main__":
-    server = {"minio": MinIO, "seaweedfs": SeaweedFS}[sys.argv[1]](int(sys.argv[2]))
+    server = {"minio": MinIO, "seaweedfs": SeaweedFS, "garage": Garage}[sys.argv[1]](int(sys.argv[2]))
     print("the server accepts requests", flush=True)
     sys.exit(f"the server exited with status {server.process.wait()}\n{server.output[-4000:]}")

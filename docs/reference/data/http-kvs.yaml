@@ -7,37 +7,41 @@ metrics:
   kvs_requests_in_flight: "Requests whose response is not complete yet."
   kvs_connections: "Open client connections."
   kvs_store_errors_total{kind}: "Failed store operations: `full` (no space), `denied` (access refused), `unavailable` (no response), `busy` (throttling or contention), `corrupt` (invalid data) or `cancelled` (client disconnect or shutdown)."
-  kvs_evictions_total: "Values evicted to stay within `--max-store-bytes`."
+  kvs_evictions_total: "Values evicted to stay within `--max-store-bytes` or `--max-cache-bytes`, or because the disk was full."
+  kvs_cache_reads_total{result}: "Reads with `--cache-dir`: `hit` (served without asking the bucket), `revalidated` (served after the bucket confirmed the copy) or `miss`."
+  kvs_cache_errors_total: "Failed operations on `--cache-dir`. The reads were served from the bucket."
   kvs_tokens_file_errors_total: "Failed reloads of the tokens file."
 tables:
   Requests:
-    note: "A key is the percent-decoded path, with up to 1024 bytes of UTF-8. NUL and the segments `.` and `..` are invalid. `healthz`, `readyz` and the prefix `.kvslocks` are reserved."
+    note: "A key is the percent-decoded path, with up to 1024 bytes of UTF-8. NUL and the segments `.` and `..` are invalid. `healthz`, `readyz` and the prefixes `.kvslocks` and `.http-kvs` are reserved."
     columns: [Request, Meaning]
     rows:
       "GET /KEY": "Reads a value. `HEAD` returns only its headers. Supports one `Range`, and conditional headers."
-      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `Content-MD5` and `x-kvs-ttl`. A missing or generic `Content-Type` is detected from the content."
-      "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key also returns 200."
+      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A missing or generic `Content-Type` is detected from the content."
+      "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key returns 404."
+      "DELETE /DIRECTORY/": "Deletes all keys with this prefix, up to 100,000, unless one is locked. It also needs the right `list`. If a non-empty value has exactly this name, only that is deleted. `DELETE /` is refused."
+      "COPY, MOVE": "Copies or moves a value, or a directory of up to 100,000 keys, to `Destination`. Supports `Overwrite`, and `If-Match` for a value. A directory also needs the right `list`. A value does not replace a directory."
       "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. `delimiter` groups keys into `prefixes`. Pass the response's `next` as `after`. On S3, each key costs one `HeadObject` request."
       "LOCK /KEY, UNLOCK /KEY": "Acquires or releases an OpenTofu lock. Changes to a locked key need `?ID=`. OpenTofu's lock requests with other methods are recognised, and are not stored as values."
-      "PROPFIND, MKCOL": "The WebDAV subset for rclone and sccache. `COPY`, `MOVE`, `PROPPATCH` and WebDAV locks are not supported."
+      "PROPFIND, MKCOL": "WebDAV, for rclone and sccache. Empty directories are not stored, and listing one returns 404. `PROPPATCH` and WebDAV locks are not supported."
       "GET /healthz, /readyz": "Liveness and readiness. Neither needs a token."
   Status codes:
     columns: [Status, Meaning]
     rows:
-      400: "The request is invalid, or the S3 server cannot store this key."
+      400: "The request is invalid, the body does not match its digest, or the S3 server cannot store this key."
       401: "The token is missing or unknown."
       403: "The token lacks the right, or a browser wrote with Basic authentication."
       404: "The key is missing or has expired."
       408: "The request stalled."
-      409: "The lock is no longer held, or MinIO or SeaweedFS cannot store both `a` and `a/b`."
+      409: "The lock is no longer held, an immutable key has a different value, or MinIO or SeaweedFS cannot store both `a` and `a/b`."
       412: "The condition failed."
       413: "The value exceeds `--max-value-bytes` or `--max-store-bytes`."
       415: "`Content-Encoding` is unsupported."
       423: "Another client holds the lock."
       431: "The request line and headers exceed 64 KiB."
       500: "The stored value is corrupt."
-      501: "The S3 server cannot check the condition, such as `DELETE` with `If-Match` on MinIO."
-      502: "The store denied access."
+      501: "The S3 server lacks a feature, or needs locks that the credentials do not permit."
+      502: "The store denied access, or `Destination` is on another server."
       503: "The store is unavailable or busy, or http-kvs is stopping."
       507: "The store is full."
   Tokens file:
@@ -56,4 +60,6 @@ tables:
       Gradle: ["9.3.1", "`HttpBuildCache` with `url = 'http://kvs:8080/gradle/'`, `allowInsecureProtocol = true`, `push = true`, and the token as the password"]
       OpenTofu: ["1.11.5", "`backend \"http\"`"]
       rclone: ["1.73.3", "`type = webdav`, `url = http://kvs:8080`, `bearer_token = TOKEN`. The token also needs `list`."]
+      litmus: ["0.13", "The suites `basic`, `copymove` and `http` pass, except for tests that need empty or missing directories: `put_no_parent`, `delete_fragment`, `mkcol_again`, `delete_coll`, `mkcol_no_parent`, `copy_nodestcoll`, `copy_coll` and `move_coll`."]
+      restic: ["0.18.1", "`--repo rclone:kvs:backup`, with that rclone remote"]
       fsspec: ["2026.9.0", "The `http` file system, read-only. Listing needs `--directory-index`."]

@@ -58,16 +58,13 @@ struct RegistryOptions: ParsableArguments, Sendable {
   /// An invalid proxy is only logged, because clusters often set one in every Pod for other
   /// programs.
   func settings(environment: [String: String], logger: Logger) -> RegistrySettings {
-    func variable(_ name: String) -> String? {
-      [environment[name], environment[name.lowercased()]].compactMap { $0 }.first { !$0.isEmpty }
-    }
     var settings = RegistrySettings()
     settings.mirrors = mirrors
     settings.privateOrigins = privateOrigins
     settings.tls = tls
-    guard let proxy = variable("HTTPS_PROXY") else { return settings }
-    settings.proxies = HTTPProxy(proxy).map { ProxyRules($0, except: variable("NO_PROXY") ?? "") }
-    if settings.proxies == nil {
+    do {
+      settings.proxies = try ProxyRules { environment[$0] }
+    } catch {
       logger.warning(
         "HTTPS_PROXY is ignored: image lookups connect directly",
         metadata: ["allowed": "http://[user:password@]host:port"])

@@ -51,13 +51,19 @@ struct AccessControl: Sendable {
         .forbidden, "the token has no \(permission.rawValue) permission for \(object)")
     }
   }
+
+  func allows(_ permission: Permission, _ key: String, for context: borrowing RequestContext)
+    -> Bool
+  {
+    (try? check(permission, key, for: context)) != nil
+  }
 }
 
 /// A class of operations that a token can allow. The raw values appear in the tokens file.
 enum Permission: String, CaseIterable, Decodable, Sendable, Hashable {
-  /// GET and HEAD of values.
+  /// GET and HEAD of values, and the source of COPY and MOVE.
   case read
-  /// POST, PUT, DELETE, MKCOL, LOCK and UNLOCK.
+  /// POST, PUT, DELETE, MKCOL, MOVE, LOCK and UNLOCK, and the destination of COPY.
   case write
   /// Listing keys.
   case list

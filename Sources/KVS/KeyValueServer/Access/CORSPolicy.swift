@@ -11,8 +11,8 @@ struct CORSPolicy: Sendable, Hashable {
 
   private static let methods = "GET, HEAD, POST, PUT, DELETE"
   private static let requestHeaders =
-    "authorization, content-md5, content-type, if-match, if-none-match, if-modified-since, "
-    + "if-unmodified-since, if-range, range, x-kvs-ttl"
+    "authorization, content-digest, content-md5, content-type, if-match, if-none-match, "
+    + "if-modified-since, if-unmodified-since, if-range, range, x-kvs-ttl"
   private static let responseHeaders =
     "accept-ranges, content-length, content-range, etag, last-modified, retry-after, x-kvs-ttl"
 

@@ -7,8 +7,8 @@ import ObjectStore
 /// Presents keys as files in directories: `PROPFIND` and `MKCOL` of WebDAV (RFC 4918), and an HTML
 /// index.
 ///
-/// Directories are not stored. For WebDAV, every path that ends in a slash is one, so a client can
-/// write anywhere without creating parents. Paths here have no leading slash; the root is empty.
+/// Directories are not stored. One exists while it has keys, and a client can write anywhere without
+/// creating parents. Paths here have no leading slash; the root is empty.
 struct DirectoryHandler {
   /// The maximum size of the body of a `PROPFIND`, in bytes.
   private static let maximumBodyBytes = 64 << 10
@@ -20,6 +20,17 @@ struct DirectoryHandler {
   /// Serves `MKCOL`, which has nothing to create.
   func makeCollection(_ path: String, _ context: inout RequestContext) async throws {
     try access.check(.write, Self.isDirectory(path) ? path : path + "/", for: context)
+    if try await !RequestBody(context.exchange).peek(1).isEmpty {
+      throw ErrorResponse(.unsupportedMediaType, "MKCOL takes no body")
+    }
+    let name = Array(path.utf8.dropLast(Self.isDirectory(path) ? 1 : 0))
+    if let key = try? ObjectKey(name), access.allows(.read, key.text, for: context),
+      try await store.head(key, ReadRequest()) != .missing
+    {
+      var response = ErrorResponse.methodNotAllowed(KeyValueService.keyMethods)
+      response.message = "a value has this name"
+      throw response
+    }
     let head = context.makeHead(.created)
     try await context.exchange.respond(head)
   }
@@ -37,9 +48,14 @@ struct DirectoryHandler {
       entry = try await find(key, context)
     } else {
       let path = key?.text ?? ""
-      // Depth 0 reveals nothing, and sccache sends it before each write.
-      if depth == "1" || !(allows(.read, path, context) || allows(.write, path, context)) {
+      // Before each write, sccache asks with depth 0 whether the directory exists, and
+      // after a 404 walks up to directories that its token does not cover.
+      if depth == "1"
+        || ![.read, .write].contains(where: { access.allows($0, path, for: context) })
+      {
         try access.check(.list, path, for: context)
+        // An empty listing would make `rclone sync` delete all files at its destination.
+        if !path.isEmpty, try await !hasKeys(below: path) { throw ErrorResponse.notFound }
       }
       entry = .prefix(path)
     }
@@ -59,7 +75,8 @@ struct DirectoryHandler {
       if !path.isEmpty, try await !hasKeys(below: path) { throw ErrorResponse.notFound }
       return try await send(.html, first: "", childrenOf: path, &context)
     }
-    guard allows(.list, path + "/", context), try await hasKeys(below: path + "/") else {
+    guard access.allows(.list, path + "/", for: context), try await hasKeys(below: path + "/")
+    else {
       throw ErrorResponse.notFound
     }
     // The location is relative, so that a key with a leading slash cannot name another host.
@@ -72,9 +89,9 @@ struct DirectoryHandler {
   /// Returns the value of a key, or else the directory of that name.
   private func find(_ key: ObjectKey, _ context: RequestContext) async throws -> ListPage.Entry {
     let directory = key.text + "/"
-    let mayList = allows(.list, directory, context)
+    let mayList = access.allows(.list, directory, for: context)
     if !mayList { try access.check(.read, key.text, for: context) }
-    if allows(.read, key.text, context),
+    if access.allows(.read, key.text, for: context),
       case .content(let info, _) = try await store.head(key, ReadRequest())
     {
       return .object(ListedObject(key, info))
@@ -117,10 +134,6 @@ struct DirectoryHandler {
     let request = ListRequest(prefix: directory, limit: 1, delimiter: "/")
     let page = try await listing.page(request)
     return !page.entries.isEmpty || page.next != nil
-  }
-
-  private func allows(_ permission: Permission, _ path: String, _ context: RequestContext) -> Bool {
-    (try? access.check(permission, path, for: context)) != nil
   }
 
   private static func isDirectory(_ path: String) -> Bool {

@@ -54,6 +54,7 @@ struct ReadHandler {
       head.add("content-range", "bytes \(range.lowerBound)-\(range.upperBound - 1)/\(info.size)")
     }
     head.add("content-type", info.contentType ?? "application/octet-stream")
+    if let encoding = info.contentEncoding { head.add("content-encoding", encoding) }
     // Browsers must not sniff a different content type.
     head.add("x-content-type-options", "nosniff")
     // A browser remembers credentials, so a stored page could use those of its reader (XSS).

@@ -4,13 +4,14 @@ import NIOCore
 import NIOHTTP1
 import ObjectStore
 
-/// Serves `PUT`, `POST` and `DELETE` of a key, respecting OpenTofu and Terraform state locks.
+/// Serves `PUT`, `POST` and `DELETE` of a key or directory, respecting OpenTofu and Terraform state locks.
 struct WriteHandler {
   let store: any ObjectStore
   let access: AccessControl
   let clock: any TimeSource
   let maximumValueBytes: Int
   let lockHandler: LockHandler
+  let listing: KeyListing
 
   func put(_ key: ObjectKey, _ context: inout RequestContext) async throws {
     let headers = context.headers
@@ -22,12 +23,13 @@ struct WriteHandler {
     request.contentType = try headers.explicitContentType()
     request.length = try length(context)
     let lockID = try RequestTarget.lockID(in: context.exchange.request.uri)
+    let digests = try BodyDigest.all(in: headers)
     if headers.expectsContinue { try await checkConditionBeforeBody(key, request.condition) }
     let body = RequestBody(context.exchange)
     defer { context.bytesReceived = body.received }
     if try await lockHandler.respondIfLockRequest(key, body, &context) { return }
     // The lock is checked last, because it can be lost during a slow upload.
-    let source = try VerifiedBody(body, contentMD5: headers.contentMD5) {
+    let source = VerifiedBody(body, digests: digests) {
       try await lockHandler.locks.checkChange(of: key, id: lockID)
     }
     if request.contentType == nil {
@@ -53,9 +55,33 @@ struct WriteHandler {
     if try await lockHandler.respondIfLockRequest(key, RequestBody(context.exchange), &context) {
       return
     }
+    // A corrupt or unreadable value can still be deleted.
+    let current = try? await store.head(key, ReadRequest())
+    // An empty value with a trailing slash is how other tools mark a directory.
+    if key.isDirectory, condition == .none, current == .missing || current?.info?.size == 0,
+      current == .missing || access.allows(.list, key.text, for: context)
+    {
+      return try await deleteDirectory(key, &context)
+    }
     try await lockHandler.locks.checkChange(
       of: key, id: RequestTarget.lockID(in: context.exchange.request.uri))
     try await store.delete(key, if: condition)
+    if current == .missing, condition == .none { throw ErrorResponse.notFound }
+    try await context.send(text: "OK")
+  }
+
+  /// Deletes every key below a directory (RFC 4918, section 9.6.1), unless one of them is locked.
+  private func deleteDirectory(_ directory: ObjectKey, _ context: inout RequestContext) async throws
+  {
+    try access.check(.list, directory.text, for: context)
+    let depth = context.exchange.request.headers.first(name: "depth") ?? "infinity"
+    guard "infinity".equalsIgnoringCase(depth) else {
+      throw ErrorResponse.badRequest("to delete a directory, Depth must be infinity")
+    }
+    let keys = try await listing.allKeys(below: directory.text).map(\.key)
+    if keys.isEmpty { throw ErrorResponse.notFound }
+    try await lockHandler.locks.checkChanges(of: keys)
+    for key in keys.reversed() { try await store.delete(key, if: .none) }
     try await context.send(text: "OK")
   }
 
@@ -76,11 +102,7 @@ struct WriteHandler {
   private func checkConditionBeforeBody(_ key: ObjectKey, _ condition: WriteCondition) async throws
   {
     if case .none = condition { return }
-    let info: ObjectInfo? =
-      switch try await store.head(key, ReadRequest()) {
-      case .content(let info, _), .notModified(let info), .unsatisfiable(let info): info
-      case .missing, .conditionFailed: nil
-      }
+    let info = try await store.head(key, ReadRequest()).info
     if !condition.holds(for: info) { throw ErrorResponse.preconditionFailed }
   }
 }

@@ -1,3 +1,4 @@
+import NIOHTTP1
 import ObjectStore
 
 /// Lists the keys in the storage backend for clients. It hides lock records: the internal objects
@@ -6,7 +7,38 @@ struct KeyListing {
   /// Sorts after every lock record.
   private static let endOfRecords = StateLocks.directory + "/~"
 
+  /// The most keys, and bytes of keys, that one request can change.
+  private static let maximumKeys = 100_000
+  private static let maximumKeyBytes = 16 << 20
+
   let store: any ObjectStore
+
+  /// Returns all keys below a directory, at any depth.
+  ///
+  /// - Throws: A 403 if there are too many for one request.
+  func allKeys(below directory: String) async throws -> [KeyVersion] {
+    var request = ListRequest(prefix: directory, limit: ListRequest.maximumLimit)
+    var keys: [KeyVersion] = []
+    var bytes = 0
+    repeat {
+      let page = try await page(request)
+      for case .object(let object) in page.entries {
+        guard let key = try? ObjectKey(object.key) else {
+          throw ErrorResponse(.conflict, "another tool stored a name here that is not a valid key")
+        }
+        keys.append(KeyVersion(key: key, etag: object.etag))
+        bytes += object.key.utf8.count
+      }
+      guard keys.count <= Self.maximumKeys, bytes <= Self.maximumKeyBytes else {
+        throw ErrorResponse(
+          .forbidden,
+          "one request can change at most \(Self.maximumKeys) keys, with \(Self.maximumKeyBytes) "
+            + "bytes of names: nothing was changed")
+      }
+      request.after = page.next
+    } while request.after != nil
+    return keys
+  }
 
   /// Returns a page that is as full as it would be without lock records.
   func page(_ request: ListRequest) async throws -> ListPage {

@@ -9,11 +9,11 @@ import ObjectStore
 ///
 /// | record | content |
 /// | --- | --- |
-/// | `.kvslocks/key-<SHA-256 of the key>` | the holder's ``LockInfo``, or a marker if released |
-/// | `.kvslocks/id-<SHA-256 of the lock ID>` | the locked key, while the lock is held |
+/// | `.kvslocks/key-<SHA-256 of the key>` | the holder's ``LockInfo`` |
+/// | `.kvslocks/id-<SHA-256 of the lock ID>` | the locked key |
 ///
-/// A lock is acquired and released only by conditional writes, because some backends ignore the
-/// condition of a delete. The second record serves clients whose `lock_address` is not the URL of
+/// A lock is acquired by a conditional write. It is released by a conditional delete, which also
+/// works on a full disk. The second record serves clients whose `lock_address` is not the URL of
 /// their state.
 struct StateLocks: Sendable {
   /// The first segment of the records' keys. Clients cannot use keys that begin with it.
@@ -30,24 +30,32 @@ struct StateLocks: Sendable {
   ///
   /// - Throws: An ``ErrorResponse`` (423) if another client holds the lock.
   func acquire(_ key: ObjectKey, for info: LockInfo) async throws {
-    try await replaceRecord(of: key) { holder in
-      guard let holder else { return info.json }
-      guard holder.id == info.id else { throw ErrorResponse.locked(by: holder) }
-      return nil
+    try await changeRecord(of: key) { name, record in
+      if let holder = record?.holder {
+        guard holder.id == info.id else { throw ErrorResponse.locked(by: holder) }
+        return
+      }
+      try await write(info.json, to: name, if: record.map { .isVersion($0.info) } ?? .isMissing)
     }
-    // If one ID locks several keys, the record stays with the first.
-    guard try await lockedKey(id: info.id) == nil else { return }
-    try await write(Array(key.text.utf8), to: Self.record("id", info.id), if: .none)
+    do {
+      // If one ID locks several keys, the record stays with the first.
+      guard try await lockedKey(id: info.id) == nil else { return }
+      try await write(Array(key.text.utf8), to: Self.record("id", info.id), if: .none)
+    } catch {
+      // A client that gets an error does not unlock.
+      try? await release(key, id: info.id)
+      throw error
+    }
   }
 
   /// Unlocks a key. Succeeds if the key is not locked.
   ///
   /// - Throws: An ``ErrorResponse`` (423) if the lock has another ID.
   func release(_ key: ObjectKey, id: String) async throws {
-    try await replaceRecord(of: key) { holder in
-      guard let holder else { return nil }
+    try await changeRecord(of: key) { name, record in
+      guard let record, let holder = record.holder else { return }
       guard holder.id == id else { throw ErrorResponse.locked(by: holder) }
-      return Self.releaseMarker()
+      try await store.delete(name, if: .isVersion(record.info))
     }
     try await deleteIDRecord(id: id)
   }
@@ -59,9 +67,9 @@ struct StateLocks: Sendable {
       holder = try await self.holder(of: key)
       if holder == nil { return }
     } catch let error as ObjectStoreError where error.kind == .corrupt {
-      // The record is overwritten below.
+      // The record is deleted below.
     }
-    try await write(Self.releaseMarker(), to: Self.record("key", key.text), if: .none)
+    try await store.delete(Self.record("key", key.text), if: .none)
     if let holder { try await deleteIDRecord(id: holder.id) }
   }
 
@@ -90,9 +98,26 @@ struct StateLocks: Sendable {
     }
   }
 
+  /// Checks that none of the keys is locked.
+  ///
+  /// - Throws: An ``ErrorResponse`` (423) for the first one that is.
+  func checkChanges(of keys: [ObjectKey]) async throws {
+    var candidates = keys
+    // One listing is cheaper than a read for each of many keys, unless there are as many locks.
+    if keys.count > 2 {
+      let page = try await store.list(
+        ListRequest(prefix: "\(Self.directory)/key-", limit: ListRequest.maximumLimit))
+      let records = Set(page.entries.map(\.name))
+      if page.next == nil {
+        candidates = try keys.filter { records.contains(try Self.record("key", $0.text).text) }
+      }
+    }
+    for key in candidates { try await checkChange(of: key, id: nil) }
+  }
+
   /// Returns the holder of a key's lock, or nil if the key is not locked.
   func holder(of key: ObjectKey) async throws -> LockInfo? {
-    try await read(Self.record("key", key.text)).flatMap { LockInfo($0.bytes) }
+    try await read(Self.record("key", key.text))?.holder
   }
 
   /// Returns the key that is locked with an ID, if there is one.
@@ -102,22 +127,17 @@ struct StateLocks: Sendable {
     return try await holder(of: key)?.id == id ? key : nil
   }
 
-  /// Replaces a key's record by compare-and-swap.
-  ///
-  /// - Parameter content: Returns the new record given the holder, or nil to change nothing.
-  private func replaceRecord(
-    of key: ObjectKey, with content: (LockInfo?) throws -> [UInt8]?
+  /// Calls `change` with the name and the content of a key's record, and again whenever the
+  /// condition of its change fails.
+  private func changeRecord(
+    of key: ObjectKey, _ change: (ObjectKey, Record?) async throws -> Void
   ) async throws {
     let name = try Self.record("key", key.text)
     for _ in 0..<Self.maximumAttempts {
-      let record = try await read(name)
-      guard let bytes = try content(record.flatMap { LockInfo($0.bytes) }) else { return }
-      var condition = WriteCondition.isMissing
-      if let record { condition = .matches(.oneOf([record.etag])) }
       do {
-        return try await write(bytes, to: name, if: condition)
-      } catch {
-        guard error.kind == .conditionFailed else { throw error }
+        return try await change(name, try await read(name))
+      } catch let error as ObjectStoreError where error.kind == .conditionFailed {
+        continue
       }
     }
     throw ObjectStoreError(.busy, "the lock is contended")
@@ -129,11 +149,7 @@ struct StateLocks: Sendable {
       guard info.size <= LockInfo.maximumBytes else {
         throw ObjectStoreError(.corrupt, "\(name) is too large for a lock record")
       }
-      var bytes: [UInt8] = []
-      while let chunk = try await content.next() {
-        bytes.append(contentsOf: chunk.readableBytesView)
-      }
-      return Record(bytes: bytes, etag: info.etag)
+      return Record(bytes: Array(try await content.collect().readableBytesView), info: info)
     }
   }
 
@@ -149,14 +165,11 @@ struct StateLocks: Sendable {
     return try ObjectKey("\(directory)/\(kind)-\(digest)")
   }
 
-  /// S3 derives the ETag from the content, so each release needs content of its own.
-  private static func releaseMarker() -> [UInt8] {
-    Array("released \(UInt64.random(in: 0...UInt64.max))".utf8)
-  }
-
   private struct Record: Sendable {
     let bytes: [UInt8]
-    let etag: ETag
+    let info: ObjectInfo
+
+    var holder: LockInfo? { LockInfo(bytes) }
   }
 }
 

@@ -1,4 +1,6 @@
+import Core
 import CoreMetrics
+import Crypto
 package import Logging
 import Metrics
 package import NIOCore
@@ -23,6 +25,9 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   var prefix = ""
   /// The size limit of a directory, in bytes.
   var maximumBytes: Int?
+  var immutableKeys = KeyPrefixes([])
+  /// The directory of a bucket's local cache, and its size limit in bytes.
+  var cache: (directory: String, maximumBytes: Int)?
 
   /// The size limit, from which OpenTofu and Terraform state locks are exempt.
   var sizeLimit: SizeLimit? {
@@ -47,24 +52,40 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   package func makeStore(
     eventLoopGroup: any EventLoopGroup, logger: Logger
   ) throws(FatalError) -> any ObjectStore {
+    var store: any ObjectStore
     do throws(ObjectStoreError) {
-      switch location {
-      case .memory: return MemoryObjectStore()
-      case .directory(let path):
-        var files = FileObjectStore.Configuration(directory: path)
-        files.sizeLimit = sizeLimit
-        // Exports the counter before the first eviction.
-        Self.evictions.increment(by: 0)
-        return try FileObjectStore(files, logger: logger)
-      case .bucket(let name):
-        var settings = s3 ?? S3Configuration(bucket: name)
-        settings.keyPrefix = prefix
-        let bucket = try S3ObjectStore(settings, eventLoopGroup: eventLoopGroup, logger: logger)
-        if prefix.isEmpty { return bucket }
-        return PrefixedObjectStore(bucket, prefix: prefix)
-      }
+      store = try makeBackend(eventLoopGroup: eventLoopGroup, logger: logger)
     } catch {
       throw FatalError("the store \(self) cannot be opened: \(error)")
+    }
+    // Exports the counter before the first eviction.
+    Self.evictions.increment(by: 0)
+    if !prefix.isEmpty { store = PrefixedObjectStore(store, prefix: prefix) }
+    if !immutableKeys.isEmpty { store = ImmutableObjectStore(store, keys: immutableKeys) }
+    guard let cache else { return store }
+    // Another bucket's copies must never be served, and other files must never be evicted.
+    let name = SHA256.hash(data: Array(description.utf8)).prefix(8).hexString
+    var files = FileObjectStore.Configuration(directory: "\(cache.directory)/\(name)")
+    files.sizeLimit = SizeLimit(bytes: cache.maximumBytes) { Self.evictions.increment() }
+    let counters = CacheCounters()
+    return CachingObjectStore(store, in: files, immutableKeys: immutableKeys, logger: logger) {
+      counters.count($0)
+    }
+  }
+
+  private func makeBackend(
+    eventLoopGroup: any EventLoopGroup, logger: Logger
+  ) throws(ObjectStoreError) -> any ObjectStore {
+    switch location {
+    case .memory: return MemoryObjectStore()
+    case .directory(let path):
+      var files = FileObjectStore.Configuration(directory: path)
+      files.sizeLimit = sizeLimit
+      return try FileObjectStore(files, logger: logger)
+    case .bucket(let name):
+      var settings = s3 ?? S3Configuration(bucket: name)
+      settings.keyPrefix = prefix
+      return try S3ObjectStore(settings, eventLoopGroup: eventLoopGroup, logger: logger)
     }
   }
 

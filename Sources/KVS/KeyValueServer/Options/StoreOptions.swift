@@ -1,5 +1,6 @@
 import Core
 import ArgumentParser
+import CloudCredentials
 import ObjectStore
 import ServiceKit
 
@@ -25,8 +26,27 @@ struct StoreOptions: ParsableArguments {
     "s3-endpoint-url",
     .string(allowed: "http://host:port or https://host:port") {
       $0.hasPrefix("http://") || $0.hasPrefix("https://")
-    }, help: "The URL of an S3-compatible server.")
+    },
+    help: "The URL of an S3-compatible server (default: AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL).")
   private var endpoint: String?
+
+  @Option(
+    "s3-encryption",
+    .string(allowed: "AES256, aws:kms or aws:kms:dsse") {
+      ["AES256", "aws:kms", "aws:kms:dsse"].contains($0)
+    },
+    help: """
+      The server-side encryption to request for each object: AES256, aws:kms or aws:kms:dsse \
+      (default: aws:kms with --s3-kms-key-id, or else the bucket's).
+      """)
+  private var encryption: String?
+
+  @Option(
+    "s3-kms-key-id",
+    .string(allowed: "the ID, ARN or alias of a KMS key") { text in
+      !text.isEmpty && text.utf8.allSatisfy { $0.isAlphanumeric(or: "-_:/.") }
+    }, help: "The KMS key for server-side encryption.")
+  private var kmsKeyID: String?
 
   @Option(
     "s3-path-style", .boolean,
@@ -52,13 +72,42 @@ struct StoreOptions: ParsableArguments {
       """)
   private var maximumBytes: Int?
 
+  @Option(
+    "cache-dir", .directory,
+    help: """
+      Keep copies of a bucket's values in this directory. Each read still asks the bucket whether \
+      the copy is current, except below an --immutable-prefix.
+      """)
+  private var cacheDirectory: String?
+
+  @Option(
+    "max-cache-bytes", .bytes(in: (64 << 10)...(1 << 60)),
+    help: "The size limit of --cache-dir. The least recently used copies are deleted.")
+  private var maximumCacheBytes = 10 << 30
+
+  @Option(
+    "immutable-prefix",
+    .list(of: "key prefixes that do not begin with a slash or a dot, such as bazel/cas/") {
+      $0.isEmpty || $0.hasPrefix("/") || $0.hasPrefix(".") ? nil : $0
+    },
+    help: """
+      Comma-separated prefixes of keys that refuse a different value, and are served from \
+      --cache-dir without asking the bucket. All replicas need the same prefixes.
+      """)
+  private var immutablePrefixes: [String] = []
+
   var configuration: StoreConfiguration {
     var configuration =
       named ?? StoreConfiguration(location: bucket.map { .bucket($0) } ?? .directory("./data"))
     configuration.maximumBytes = maximumBytes
+    configuration.immutableKeys = KeyPrefixes(immutablePrefixes)
     guard let name = configuration.location.bucket else { return configuration }
+    configuration.cache = cacheDirectory.map { ($0, maximumCacheBytes) }
     var s3 = S3Configuration(bucket: name)
-    s3.endpoint = endpoint
+    let environment = s3.environment
+    s3.endpoint = endpoint ?? environment["AWS_ENDPOINT_URL_S3"] ?? environment["AWS_ENDPOINT_URL"]
+    s3.encryption = encryption ?? kmsKeyID.map { _ in "aws:kms" }
+    s3.kmsKeyID = kmsKeyID
     s3.region = region
     s3.usesPathStyle = usesPathStyle
     s3.partMemory = partMemory
@@ -67,6 +116,14 @@ struct StoreOptions: ParsableArguments {
   }
 
   func validate() {
+    if encryption == "AES256", kmsKeyID != nil {
+      OptionContext.reject(
+        "s3-encryption", value: "AES256", allowed: "aws:kms or aws:kms:dsse with --s3-kms-key-id")
+    }
+    if let cacheDirectory, configuration.location.bucket == nil {
+      OptionContext.reject(
+        "cache-dir", value: cacheDirectory, allowed: "only with a bucket as the store")
+    }
     if case .directory = configuration.location { return }
     if let maximumBytes {
       OptionContext.reject(

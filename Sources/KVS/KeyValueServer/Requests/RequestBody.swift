@@ -1,5 +1,3 @@
-import Crypto
-import FoundationEssentials
 import HTTPServer
 import NIOCore
 import ObjectStore
@@ -45,38 +43,25 @@ final class RequestBody: ObjectSource {
 /// A request body that fails at its end, before the store commits it, if it must not be stored.
 final class VerifiedBody: ObjectSource {
   private let body: RequestBody
-  private let expectedMD5: [UInt8]?
-  private var md5: Insecure.MD5?
+  private var digests: [BodyDigest]
   private let finalCheck: () async throws -> Void
   /// Why the body was rejected. The store reports only that its source failed.
   private(set) var rejection: (any Error)?
 
-  /// - Parameters:
-  ///   - contentMD5: The `Content-MD5` header (RFC 1864), if there is one.
-  ///   - finalCheck: Runs after the last byte, and rejects the body by throwing.
-  init(
-    _ body: RequestBody, contentMD5: String?, finalCheck: @escaping () async throws -> Void
-  ) throws(ErrorResponse) {
-    let digest = contentMD5.flatMap { Data(base64Encoded: $0) }.map { [UInt8]($0) }
-    guard contentMD5 == nil || digest?.count == 16 else {
-      throw .badRequest("Content-MD5 must be the Base64 encoding of a 16-byte MD5 digest")
-    }
+  /// - Parameter finalCheck: Runs after the last byte, and rejects the body by throwing.
+  init(_ body: RequestBody, digests: [BodyDigest], finalCheck: @escaping () async throws -> Void) {
     self.body = body
+    self.digests = digests
     self.finalCheck = finalCheck
-    expectedMD5 = digest
-    md5 = digest == nil ? nil : Insecure.MD5()
   }
 
   func next() async throws -> ByteBuffer? {
     if let bytes = try await body.next() {
-      bytes.withUnsafeReadableBytes { pointer -> Void in md5?.update(bufferPointer: pointer) }
+      for index in digests.indices { digests[index].update(bytes) }
       return bytes
     }
     do {
-      if let md5, let expectedMD5, !md5.finalize().elementsEqual(expectedMD5) {
-        throw ErrorResponse.badRequest(
-          "the body does not match its Content-MD5: nothing was stored")
-      }
+      for digest in digests { try digest.verify() }
       try await finalCheck()
     } catch {
       rejection = error

@@ -6,6 +6,10 @@ import ObjectStore
 struct RequestHeaders: Hashable {
   var accept: String?
   var authorization: String?
+  var contentDigest: String?
+  var representationDigest: String?
+  var legacyDigest: String?
+  var trailer: String?
   var contentEncoding: String?
   var contentLength: String?
   var contentMD5: String?
@@ -49,6 +53,10 @@ struct RequestHeaders: Hashable {
     let all = [
       Header(name: "accept", path: \.accept, isList: true),
       Header(name: "authorization", path: \.authorization),
+      Header(name: "content-digest", path: \.contentDigest, isList: true),
+      Header(name: "repr-digest", path: \.representationDigest, isList: true),
+      Header(name: "digest", path: \.legacyDigest, isList: true),
+      Header(name: "trailer", path: \.trailer, isList: true),
       Header(name: "content-encoding", path: \.contentEncoding, isList: true),
       Header(name: "content-length", path: \.contentLength),
       Header(name: "content-md5", path: \.contentMD5),

@@ -36,6 +36,9 @@ enum RequestTarget: Hashable {
     guard !StateLocks.isReserved(key.text) else {
       throw .badRequest("keys that begin with \(StateLocks.directory) are reserved for locks")
     }
+    guard !key.text.utf8.starts(with: S3ObjectStore.reservedPrefix.utf8) else {
+      throw .badRequest("keys that begin with \(S3ObjectStore.reservedPrefix) are reserved")
+    }
     switch key.text {
     case "healthz": self = .health
     case "readyz": self = .readiness

@@ -71,3 +71,24 @@ struct KeyValueMetrics: Sendable {
 
   func connectionsChanged(by difference: Int) { connections.increment(by: Double(difference)) }
 }
+
+/// The metrics of the local cache.
+struct CacheCounters: Sendable {
+  private let hits = Self.reads("hit")
+  private let revalidations = Self.reads("revalidated")
+  private let misses = Self.reads("miss")
+  private let errors = Counter(label: "kvs_cache_errors_total")
+
+  func count(_ event: CachingObjectStore.Event) {
+    switch event {
+    case .hit: hits.increment()
+    case .revalidated: revalidations.increment()
+    case .miss: misses.increment()
+    case .error: errors.increment()
+    }
+  }
+
+  private static func reads(_ result: String) -> Counter {
+    Counter(label: "kvs_cache_reads_total", dimensions: [("result", result)])
+  }
+}

@@ -8,7 +8,8 @@ import ServiceKit
 
 /// Routes each request to its handler, turns errors into responses, and records logs and metrics.
 final class KeyValueService: Sendable {
-  static let keyMethods = "GET, HEAD, POST, PUT, DELETE, OPTIONS, LOCK, UNLOCK, PROPFIND, MKCOL"
+  static let keyMethods =
+    "GET, HEAD, POST, PUT, DELETE, OPTIONS, LOCK, UNLOCK, PROPFIND, MKCOL, COPY, MOVE"
   private static let readMethods = "GET, HEAD, OPTIONS"
 
   private let reads: ReadHandler
@@ -16,6 +17,7 @@ final class KeyValueService: Sendable {
   private let listings: ListHandler
   private let locks: LockHandler
   private let directories: DirectoryHandler
+  private let transfers: TransferHandler
   private let cors: CORSPolicy
   private let readiness: Readiness
   private let metrics: KeyValueMetrics
@@ -37,7 +39,8 @@ final class KeyValueService: Sendable {
       directoryIndex: options.servesDirectoryIndex ? directories : nil)
     writes = WriteHandler(
       store: store, access: access, clock: clock,
-      maximumValueBytes: options.maximumValueBytes, lockHandler: locks)
+      maximumValueBytes: options.maximumValueBytes, lockHandler: locks, listing: listing)
+    transfers = TransferHandler(store: store, access: access, listing: listing, locks: locks.locks)
     cors = options.access.cors
     accessLog = AccessLog(logger: logger, logsEveryRequest: options.logsEveryRequest)
     self.readiness = readiness
@@ -85,10 +88,13 @@ final class KeyValueService: Sendable {
       case (.root, .PROPFIND): try await directories.findProperties(nil, &context)
       case (.key(let key), .MKCOL): try await directories.makeCollection(key.text, &context)
       case (.root, .MKCOL): try await directories.makeCollection("", &context)
+      case (.key(let key), .COPY), (.key(let key), .MOVE):
+        try await transfers.respond(key, &context)
       case (.root(nil), .GET), (.root(nil), .HEAD):
         guard reads.directoryIndex != nil else { throw ErrorResponse.badRequest("missing key") }
         try await directories.index("", &context)
-      case (.root, .PUT), (.root, .POST), (.root, .DELETE), (.root, .LOCK), (.root, .UNLOCK):
+      case (.root, .PUT), (.root, .POST), (.root, .DELETE), (.root, .LOCK), (.root, .UNLOCK),
+        (.root, .COPY), (.root, .MOVE):
         throw ErrorResponse.badRequest("missing key")
       case (.health, .GET), (.health, .HEAD): try await context.send(text: "OK")
       case (.readiness, .GET), (.readiness, .HEAD): try await ready(&context)
@@ -107,7 +113,9 @@ final class KeyValueService: Sendable {
   private func options(_ context: inout RequestContext) async throws {
     var head = context.makeHead(.noContent)
     switch context.target {
-    case .key, .root, .server: head.add("allow", Self.keyMethods)
+    case .key, .root, .server:
+      head.add("allow", Self.keyMethods)
+      head.add("dav", "1")
     case .health, .readiness: head.add("allow", Self.readMethods)
     }
     cors.addPreflight(to: &head, origin: context.headers.origin)

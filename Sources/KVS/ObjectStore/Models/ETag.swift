@@ -14,8 +14,8 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
     self.text = text
   }
 
-  /// Skips validation, for text that has only letters and digits.
-  init(digits: String) { text = digits }
+  /// Skips the validation of a text that is known to be valid.
+  init(validated text: String) { self.text = text }
 
   package var description: String { "\"\(text)\"" }
 
@@ -26,7 +26,7 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
     return ETag(high: generator.next(), low: generator.next())
   }
 
-  init(high: UInt64, low: UInt64) { self.init(digits: String(hexadecimal: SIMD2(high, low))) }
+  init(high: UInt64, low: UInt64) { text = String(hexadecimal: SIMD2(high, low)) }
 
   /// Parses an `ETag` header, which some servers send without quotes. Returns nil for a weak tag.
   init?(header text: String) {

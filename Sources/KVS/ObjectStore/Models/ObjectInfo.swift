@@ -6,16 +6,20 @@ package struct ObjectInfo: Sendable, Hashable {
   /// In seconds since 1970, which is the precision of `Last-Modified`.
   package var modified: Int64
   package var contentType: String?
+  /// The `Content-Encoding` with which another tool stored the value, such as `gzip`.
+  package var contentEncoding: String?
   /// The time from which the value counts as missing, in seconds since 1970. Nil means never.
   package var expires: Int64?
 
   package init(
-    size: Int, etag: ETag, modified: Int64, contentType: String? = nil, expires: Int64? = nil
+    size: Int, etag: ETag, modified: Int64, contentType: String? = nil,
+    contentEncoding: String? = nil, expires: Int64? = nil
   ) {
     self.size = size
     self.etag = etag
     self.modified = modified
     self.contentType = contentType
+    self.contentEncoding = contentEncoding
     self.expires = expires
   }
 

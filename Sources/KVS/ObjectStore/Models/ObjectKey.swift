@@ -50,6 +50,11 @@ package struct ObjectKey: Sendable, Hashable, Comparable, CustomStringConvertibl
   }
 
   package var description: String { text }
+
+  /// The parts between the slashes, including empty ones.
+  var segments: [ArraySlice<UInt8>] {
+    Array(text.utf8).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+  }
 }
 
 /// The reason why bytes are not a valid key.

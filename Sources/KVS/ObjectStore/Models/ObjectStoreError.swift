@@ -9,8 +9,8 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
     case tooLarge
     /// The store cannot hold this key. Nothing was changed. The message is meant for the client.
     case invalidKey
-    /// The store cannot hold this key together with an existing one. Nothing was changed. The
-    /// message is meant for the client.
+    /// The store cannot hold this key together with an existing one, or the key is immutable.
+    /// Nothing was changed. The message is meant for the client.
     case conflict
     /// The store cannot perform the operation safely. Nothing was changed. The message is meant for
     /// the client.
@@ -46,6 +46,9 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
   }
 
   package var description: String { message }
+
+  /// The same error, for a preparatory step that failed before the change itself was attempted.
+  var withoutEffect: ObjectStoreError { ObjectStoreError(kind, message, cause: cause) }
 
   /// The task was cancelled before anything was changed.
   package static var cancelled: ObjectStoreError {

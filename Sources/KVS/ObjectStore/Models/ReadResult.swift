@@ -27,6 +27,14 @@ package enum HeadResult: Sendable, Hashable {
   case conditionFailed
   case unsatisfiable(ObjectInfo)
   case missing
+
+  /// The value's metadata, or nil if it is missing or a precondition failed.
+  package var info: ObjectInfo? {
+    switch self {
+    case .content(let info, _), .notModified(let info), .unsatisfiable(let info): info
+    case .conditionFailed, .missing: nil
+    }
+  }
 }
 
 /// The portion of a value that a read returns.

@@ -5,6 +5,7 @@ package struct WriteRequest: Sendable, Hashable {
   /// The limit in bytes for a body of unknown length.
   package var maximumLength: Int
   package var contentType: String?
+  package var contentEncoding: String?
   /// In seconds since 1970. Nil means never.
   package var expires: Int64?
   package var condition: WriteCondition
@@ -19,6 +20,20 @@ package struct WriteRequest: Sendable, Hashable {
     self.expires = expires
     self.condition = condition
   }
+
+  /// Returns a request that writes a copy of a value, with its metadata.
+  package init(copying info: ObjectInfo, if condition: WriteCondition = .none) {
+    self.init(
+      length: info.size, contentType: info.contentType, expires: info.expires, condition: condition)
+    contentEncoding = info.contentEncoding
+  }
+
+  /// Returns the metadata of the written value.
+  func info(size: Int, etag: ETag, modified: Int64) -> ObjectInfo {
+    ObjectInfo(
+      size: size, etag: etag, modified: modified, contentType: contentType,
+      contentEncoding: contentEncoding, expires: expires)
+  }
 }
 
 /// A precondition that is checked atomically with a write. Of concurrent writers with mutually
@@ -29,6 +44,9 @@ package enum WriteCondition: Sendable, Hashable {
   case isMissing
   /// `If-Match`: the key has a value with a matching ETag.
   case matches(ETagCondition)
+
+  /// Requires the version that `info` describes.
+  package static func isVersion(_ info: ObjectInfo) -> Self { .matches(.oneOf([info.etag])) }
 
   package func holds(for info: ObjectInfo?) -> Bool {
     switch self {

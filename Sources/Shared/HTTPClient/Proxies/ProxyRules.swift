@@ -32,6 +32,23 @@ package struct ProxyRules: Sendable {
     exceptions = list.split { $0 == "," || $0.isWhitespace }.compactMap(Self.exception)
   }
 
+  /// `HTTPS_PROXY` is not a supported URL. The text is left out, because it may hold a password.
+  package struct InvalidVariable: Error, CustomStringConvertible {
+    package let description = "HTTPS_PROXY must be http://[user:password@]host:port"
+  }
+
+  /// Reads `HTTPS_PROXY` and `NO_PROXY`, in upper or lower case. Returns `nil` if no proxy is set.
+  ///
+  /// - Parameter environment: Returns the value of an environment variable.
+  package init?(environment: (String) -> String?) throws(InvalidVariable) {
+    func variable(_ name: String) -> String? {
+      [environment(name), environment(name.lowercased())].compactMap { $0 }.first { !$0.isEmpty }
+    }
+    guard let text = variable("HTTPS_PROXY") else { return nil }
+    guard let proxy = HTTPProxy(text) else { throw InvalidVariable() }
+    self.init(proxy, except: variable("NO_PROXY") ?? "")
+  }
+
   /// Returns the proxy for a server, or `nil` to connect directly. IPv6 hosts have no brackets.
   package func proxy(forHost host: String, port: Int) -> HTTPProxy? {
     let address = IPAddress(host)

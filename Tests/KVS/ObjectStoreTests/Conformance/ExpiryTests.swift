@@ -52,7 +52,7 @@ struct ExpiryTests {
             == .conditionFailed)
         #expect(
           try await failure { try await store.remove("key", if: condition) }
-            == (kind.hasConditionalDeletes ? .conditionFailed : .unsupported))
+            == .conditionFailed)
       }
       try await store.put("key", "new", if: .isMissing)
       #expect(try await store.text("key") == "new")

@@ -10,7 +10,19 @@ struct ModelTests {
   func matchesModel(_ kind: StoreKind, seed: UInt64) async throws {
     let clock = ManualTime()
     try await withObjectStore(kind, clock: clock) { store in
-      var model = StoreModel(store, kind: kind, clock: clock, seed: seed)
+      var model = StoreModel([store], kind: kind, clock: clock, seed: seed)
+      for _ in 0..<Soak.size(250, soaking: 1000) { try await model.step() }
+      try await model.compareEverything()
+    }
+  }
+
+  @Test(
+    "Two replicas with local caches behave like one dictionary",
+    arguments: StoreKind.allCases, 101...UInt64(100 + Soak.size(1, soaking: 20)))
+  func cachedReplicasMatchModel(_ kind: StoreKind, seed: UInt64) async throws {
+    let clock = ManualTime()
+    try await withReplicas(2, of: kind, isCached: true, clock: clock) { replicas in
+      var model = StoreModel(replicas, kind: kind, clock: clock, seed: seed)
       for _ in 0..<Soak.size(250, soaking: 1000) { try await model.step() }
       try await model.compareEverything()
     }
@@ -25,7 +37,9 @@ private struct StoreModel {
     let expires: Int64?
   }
 
-  private let store: any ObjectStore
+  private let replicas: [any ObjectStore]
+  /// The replica of the current step.
+  private var store: any ObjectStore
   private let kind: StoreKind
   private let clock: ManualTime
   private var random: SeededRandom
@@ -36,8 +50,9 @@ private struct StoreModel {
   private var written: [String] = []
   private var steps = 0
 
-  init(_ store: any ObjectStore, kind: StoreKind, clock: ManualTime, seed: UInt64) {
-    self.store = store
+  init(_ replicas: [any ObjectStore], kind: StoreKind, clock: ManualTime, seed: UInt64) {
+    self.replicas = replicas
+    store = replicas[0]
     self.kind = kind
     self.clock = clock
     random = SeededRandom(seed: seed)
@@ -45,10 +60,16 @@ private struct StoreModel {
 
   mutating func step() async throws {
     steps += 1
+    if replicas.count > 1 { store = pick(replicas) }
     let key = nextKey()
     switch Int.random(in: 0..<20, using: &random) {
-    case 0..<10: try await write(key)
-    case 10..<13: try await delete(key)
+    case 0..<10:
+      try await write(key)
+      // This fills every cache, and checks that no earlier copy is served.
+      if replicas.count > 1 { try await read(key) }
+    case 10..<13:
+      try await delete(key)
+      if replicas.count > 1 { try await read(key) }
     case 13..<16: try await read(key)
     case 16..<19: try await list(near: key)
     default:
@@ -96,8 +117,7 @@ private struct StoreModel {
 
   private mutating func delete(_ key: String) async throws {
     let (condition, holds) = try nextCondition(for: key)
-    var expected: ObjectStoreError.Kind? = holds ? nil : .conditionFailed
-    if condition != .none, !kind.hasConditionalDeletes { expected = .unsupported }
+    let expected: ObjectStoreError.Kind? = holds ? nil : .conditionFailed
     let outcome = try await failure { [store] in try await store.remove(key, if: condition) }
     if outcome == .invalidKey, kind.refusesName(key) { return }
     try #require(outcome == expected, "step \(steps): delete \(key.debugDescription)")
@@ -105,6 +125,10 @@ private struct StoreModel {
   }
 
   private func read(_ key: String) async throws {
+    for replica in replicas { try await read(key, from: replica) }
+  }
+
+  private func read(_ key: String, from store: any ObjectStore) async throws {
     let found: StoredValue?
     do {
       found = try await store.get(key).value

@@ -10,11 +10,9 @@ struct WriteConditionTests {
   func conditions(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let other = WriteCondition.matches(.oneOf([try #require(ETag("other"))]))
-      let refusal: ObjectStoreError.Kind =
-        kind.hasConditionalDeletes ? .conditionFailed : .unsupported
       for condition in [WriteCondition.matches(.any), other] {
         #expect(try await writing(store, "missing", condition) == .conditionFailed)
-        #expect(try await deleting(store, "missing", condition) == refusal)
+        #expect(try await deleting(store, "missing", condition) == .conditionFailed)
       }
       #expect(try await store.get("missing") == .missing)
 
@@ -27,12 +25,12 @@ struct WriteConditionTests {
       let several = WriteCondition.matches(.oneOf([first.etag, third.etag]))
       let fourth = try await store.put("key", "4", if: several)
 
-      #expect(try await deleting(store, "key", other) == refusal)
-      #expect(try await deleting(store, "key", .matches(.oneOf([second.etag]))) == refusal)
-      #expect(try await deleting(store, "key", .isMissing) == refusal)
+      #expect(try await deleting(store, "key", other) == .conditionFailed)
+      #expect(try await deleting(store, "key", .matches(.oneOf([second.etag]))) == .conditionFailed)
+      #expect(try await deleting(store, "key", .isMissing) == .conditionFailed)
       #expect(try await store.text("key") == "4")
       let current: WriteCondition =
-        kind.hasConditionalDeletes ? .matches(.oneOf([fourth.etag])) : .none
+        .matches(.oneOf([fourth.etag]))
       #expect(try await deleting(store, "key", current) == nil)
       #expect(try await store.get("key") == .missing)
       #expect(try await deleting(store, "key", .none) == nil)

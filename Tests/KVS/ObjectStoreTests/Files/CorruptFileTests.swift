@@ -50,6 +50,24 @@ struct CorruptFileTests {
     }
   }
 
+  @Test(
+    "A changed byte fails the reads of its block, and no others",
+    arguments: [0, 65_535, 65_536, 299_999])
+  func changedContent(offset: Int) async throws {
+    try await withTemporaryDirectory { directory in
+      let store = try fileStore(directory)
+      let info = try await store.put("key", String(repeating: "x", count: 300_000))
+      let start = ValueHeader(key: try ObjectKey("key"), info: info).length
+      try Self.change("\(directory)/values/key=") { $0[start + offset] ^= 1 }
+      for range in [nil, ByteRangeRequest.closed(offset...offset)] {
+        #expect(
+          try await failure { _ = try await store.get("key", .init(range: range)) } == .corrupt)
+      }
+      #expect(
+        try await store.get("key", .init(range: .closed(140_000...140_001))).value?.text == "xx")
+    }
+  }
+
   @Test("A file that is truncated during a read fails the read")
   func shorterWhileRead() async throws {
     try await withTemporaryDirectory { directory in

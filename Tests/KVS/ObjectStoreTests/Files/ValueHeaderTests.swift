@@ -14,7 +14,7 @@ struct ValueHeaderTests {
           var bytes = header.bytes
           #expect(bytes.readableBytes == header.length)
           bytes.writeString("content")
-          guard case .header(let read) = ValueHeader.read(from: &bytes) else {
+          guard case .header(let read) = ValueHeader.read(header.key, from: &bytes) else {
             Issue.record("not read")
             continue
           }
@@ -34,7 +34,9 @@ struct ValueHeaderTests {
         var bytes = header.bytes
         let byte = try #require(bytes.getInteger(at: index, as: UInt8.self))
         bytes.setInteger(byte ^ change, at: index)
-        if case .header = ValueHeader.read(from: &bytes) { Issue.record("byte \(index)") }
+        if case .header = ValueHeader.read(header.key, from: &bytes) {
+          Issue.record("byte \(index)")
+        }
       }
     }
   }
@@ -45,7 +47,7 @@ struct ValueHeaderTests {
     for count in 0..<header.length {
       var bytes = header.bytes
       bytes.moveWriterIndex(to: count)
-      guard case .incomplete = ValueHeader.read(from: &bytes) else {
+      guard case .incomplete = ValueHeader.read(header.key, from: &bytes) else {
         Issue.record("\(count) bytes")
         continue
       }
@@ -56,7 +58,10 @@ struct ValueHeaderTests {
     _ key: String, expires: Int64?, contentType: String?
   ) throws -> ValueHeader {
     ValueHeader(
-      key: try ObjectKey(key), size: 1 << 40, etag: (high: 1, low: .max), modified: 1_750_000_000,
-      expires: expires, contentType: contentType)
+      key: try ObjectKey(key),
+      info: ObjectInfo(
+        size: 1 << 40, etag: ETag(high: 1, low: .max), modified: 1_750_000_000,
+        contentType: contentType, contentEncoding: contentType.map { _ in "gzip" }, expires: expires
+      ))
   }
 }

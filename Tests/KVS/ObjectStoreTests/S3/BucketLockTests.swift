@@ -6,53 +6,145 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: removing expired values without conditional deletes")
-struct RemovalTests {
-  @Test("A write waits for a removal in progress, but not for one whose process has failed")
+@Suite("S3: replicas on servers that need locks")
+struct BucketLockTests {
+  private static let kinds: [StoreKind] = [.minio, .seaweedfs, .garage]
+
+  @Test("A write waits for a delete that may be in flight, but only until its lock expires")
   func writeWaits() async throws {
     let clock = ManualTime()
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()
     let capabilities = try await SharedS3Server.capabilities(.minio)
     try await FaultProxy.with(server.port) { head, _ in
-      head.method == .DELETE ? .drop : .none
+      head.method == .DELETE && head.uri.hasSuffix("/key") ? .drop : .none
     } _: { proxy in
       let stores = try (0..<2).map { _ in
         try s3Store(proxy.endpoint, bucket: bucket, clock: clock) { $0.capabilities = capabilities }
       }
-      let (sweeper, writer) = (stores[0], stores[1])
+      let sweeper = stores[0]
+      let writer = stores[1]
       try await writer.put("key", "old", expires: clock.objectTime)
       clock.advance(by: .seconds(sweeper.bucket.configuration.sweepDelay))
       // The delete is dropped, so the writer must assume that it is still in flight.
       await sweeper.sweeper.sweepOnce()
-      #expect(proxy.requests.last?.hasPrefix("DELETE") == true)
+      #expect(proxy.requests.contains("DELETE /\(bucket)/key"))
       let before = proxy.requests.count
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { _ = try await writer.put("key", "new") }
-        try await waitUntil("the writer has checked the key repeatedly") {
-          proxy.requests.count >= before + 5
+        try await waitUntil("the writer has tried the lock repeatedly") {
+          proxy.requests.count >= before + 10
         }
-        #expect(proxy.requests.dropFirst(before).allSatisfy { $0.hasPrefix("HEAD") })
+        #expect(!proxy.requests.dropFirst(before).contains { $0.hasSuffix("/key") })
         clock.advance(by: .seconds(60))
         try await group.waitForAll()
       }
       #expect(try await writer.text("key") == "new")
+      clock.advance(by: .seconds(1000))
+      await writer.sweeper.sweepOnce()
+      let objects = try await writer.bucket.listPage(ListRequest(), nil, limit: 100).entries
+      #expect(objects.map(\.name) == ["key"])
+    }
+  }
+
+  @Test("A value that replaces an expired one survives the removal", arguments: kinds)
+  func replaced(_ kind: StoreKind) async throws {
+    let clock = ManualTime()
+    try await withReplicas(2, of: kind, clock: clock) { replicas in
+      let sweeper = try #require(replicas[0] as? S3ObjectStore).sweeper
+      let writer = replicas[1]
+      for round in 0..<Soak.size(5, soaking: 100) {
+        let key = try ObjectKey("key \(round)")
+        try await writer.put(key.text, "same", expires: 0)
+        async let removal = sweeper.removeIfDue(key)
+        try await writer.put(key.text, "same")
+        #expect(await removal)
+        #expect(try await writer.text(key.text) == "same")
+      }
+    }
+  }
+
+  @Test("A conditional write never undoes another replica's delete", arguments: kinds)
+  func deleteStays(_ kind: StoreKind) async throws {
+    try await withReplicas(2, of: kind) { replicas in
+      for round in 0..<Soak.size(15, soaking: 300) {
+        let old = try await replicas[0].put("key", "old \(round)")
+        async let write = failure { try await replicas[1].put("key", "new", if: .isVersion(old)) }
+        try await replicas[0].remove("key")
+        #expect([nil, .conditionFailed].contains(try await write))
+        try #require(try await replicas[0].text("key") == nil)
+      }
+    }
+  }
+
+  @Test("A conditional delete never removes another replica's write", arguments: kinds)
+  func writeStays(_ kind: StoreKind) async throws {
+    try await withReplicas(2, of: kind) { replicas in
+      for round in 0..<Soak.size(15, soaking: 300) {
+        let old = try await replicas[0].put("key", "old \(round)")
+        async let delete = failure { try await replicas[0].remove("key", if: .isVersion(old)) }
+        try await replicas[1].put("key", "new")
+        #expect([nil, .conditionFailed].contains(try await delete))
+        try #require(try await replicas[0].text("key") == "new")
+      }
+    }
+  }
+
+  @Test("Replicas that increment one counter lose no update, and none starves", arguments: kinds)
+  func counter(_ kind: StoreKind) async throws {
+    let increments = Soak.size(5, soaking: 100)
+    try await withReplicas(3, of: kind) { replicas in
+      try await replicas[0].put("counter", "0")
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        for replica in replicas {
+          group.addTask {
+            var done = 0
+            while done < increments {
+              let current = try #require(try await replica.get("counter").value)
+              let next = String(try #require(Int(current.text)) + 1)
+              let outcome = try await failure {
+                try await replica.put("counter", next, if: .isVersion(current.info))
+              }
+              try #require(outcome == nil || outcome == .conditionFailed)
+              if outcome == nil { done += 1 }
+            }
+          }
+        }
+        try await group.waitForAll()
+      }
+      #expect(try await replicas[0].text("counter") == String(3 * increments))
     }
   }
 
   @Test(
-    "A value that replaces an expired one survives the removal",
+    "Of two replicas that create a key and a key below it, one is refused",
     arguments: [StoreKind.minio, .seaweedfs])
-  func replaced(_ kind: StoreKind) async throws {
-    let clock = ManualTime()
-    try await withObjectStore(kind, clock: clock) { opened in
-      let store = try #require(opened as? S3ObjectStore)
-      let key = try ObjectKey("key")
-      try await store.put("key", "old", expires: clock.objectTime)
-      let expired = try #require(try await store.sweeper.metadata.find(key))
-      try await store.put("key", "new")
-      #expect(try await store.sweeper.deleter.removeExpired(key, expired) == false)
-      #expect(try await store.text("key") == "new")
+  func nestedKeys(_ kind: StoreKind) async throws {
+    try await withReplicas(2, of: kind) { replicas in
+      for round in 0..<Soak.size(10, soaking: 200) {
+        async let parent = failure { try await replicas[0].put("top/\(round)", "parent") }
+        let child = try await failure { try await replicas[1].put("top/\(round)/b/c", "child") }
+        #expect(Set([try await parent, child]) == [nil, .conflict])
+      }
+    }
+  }
+
+  @Test("A cancelled write leaves no lock behind")
+  func cancelledWrite() async throws {
+    let server = try await SharedS3Server.server()
+    let bucket = try await server.newBucket()
+    let capabilities = try await SharedS3Server.capabilities(.minio)
+    try await FaultProxy.with(server.port) { _, _ in
+      .none
+    } _: { proxy in
+      let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask { _ = try? await store.put("key", "value") }
+        try await waitUntil("the lock is requested") { !proxy.requests.isEmpty }
+        group.cancelAll()
+      }
+      let request = ListRequest(prefix: S3Bucket.recordsDirectory)
+      #expect(try await store.bucket.listPage(request, nil, limit: 100).entries == [])
     }
   }
 }

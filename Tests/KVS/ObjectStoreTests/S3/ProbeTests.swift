@@ -6,20 +6,24 @@ import Testing
 
 @Suite("S3: probing a server")
 struct ProbeTests {
-  @Test("The probe finds the limits of MinIO and SeaweedFS")
+  @Test("The probe finds the limits of MinIO, SeaweedFS and Garage")
   func realServers() async throws {
     let minio = S3Capabilities(
       conditionalDeletes: false, nestedKeys: false,
-      keyRestrictions: [.emptySegment, .longSegment, .minioDirectorySuffix])
+      keyRestrictions: [.emptySegment, .leadingSlash, .longSegment, .minioDirectorySuffix])
     #expect(try await SharedS3Server.capabilities(.minio) == minio)
     let seaweedfs = S3Capabilities(
       nestedKeys: false, sortedListings: false, hasDirectories: true,
       keyRestrictions: S3KeyRestriction.allCases.filter { $0 != .minioDirectorySuffix })
     #expect(try await SharedS3Server.capabilities(.seaweedfs) == seaweedfs)
+    let garage = S3Capabilities(
+      conditionalWrites: false, conditionalUploads: false, conditionalDeletes: false,
+      keyRestrictions: [.leadingSlash])
+    #expect(try await SharedS3Server.capabilities(.garage) == garage)
   }
 
   @Test(
-    "Conditions are refused where the server ignores or rejects them",
+    "Conditions hold where the server ignores or rejects them",
     arguments: [HTTPMethod.PUT, .POST], [200, 501])
   func ignoredConditions(_ method: HTTPMethod, status: Int) async throws {
     let server = try await SharedS3Server.server()
@@ -31,11 +35,15 @@ struct ProbeTests {
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.partBytes = 5 << 20 }
       let size = method == .PUT ? 10 : 6 << 20
-      for condition in [WriteCondition.isMissing, .matches(.any), .none] {
+      let steps: [(WriteCondition, ObjectStoreError.Kind?)] = [
+        (.matches(.any), .conditionFailed), (.isMissing, nil), (.isMissing, .conditionFailed),
+        (.matches(.any), nil),
+      ]
+      for (condition, expected) in steps {
         let outcome = try await store.failure(
           writing: "key", WriteRequest(length: size, condition: condition),
           from: PatternSource(size: size))
-        #expect(outcome == (condition == .none ? nil : .unsupported))
+        #expect(outcome == expected)
       }
     }
   }

@@ -11,6 +11,7 @@ struct SweepTests {
   /// Returns the names in the bucket, including those of expired objects.
   private func objects(_ store: S3ObjectStore) async throws -> [String] {
     try await store.bucket.listPage(ListRequest(), nil, limit: 100).entries.map(\.name)
+      .filter { !$0.hasPrefix(S3Bucket.recordsDirectory) }
   }
 
   @Test("A sweep removes only expired values", arguments: S3Server.Kind.allCases)
@@ -18,8 +19,7 @@ struct SweepTests {
     let server = try await SharedS3Server.server(kind)
     let bucket = try await server.newBucket()
     let clock = ManualTime()
-    let store = try s3Store(server.endpoint, bucket: bucket, clock: clock) {
-      $0.sweepRate = 10_000
+    let store = try s3Store(server.endpoint, kind: kind, bucket: bucket, clock: clock) {
       $0.sweepDelay = 0
     }
     for number in 0..<6 {
@@ -34,6 +34,33 @@ struct SweepTests {
     #expect(try await objects(store) == ["key 1", "key 3", "key 5", "later"])
   }
 
+  @Test("A sweep costs one request while nothing is due, and leaves no records behind")
+  func cost() async throws {
+    let clock = ManualTime()
+    let server = try await SharedS3Server.server()
+    let bucket = try await server.newBucket()
+    try await FaultProxy.with(server.port) { _, _ in
+      .none
+    } _: { proxy in
+      let store = try s3Store(proxy.endpoint, bucket: bucket, clock: clock) {
+        $0.capabilities = .standard
+      }
+      for number in 0..<20 {
+        try await store.put("kept \(number)", "value")
+        try await store.put("renewed", "value", expires: clock.objectTime + 3600)
+        clock.advance(by: .seconds(1))
+      }
+      let before = proxy.requests.count
+      await store.sweeper.sweepOnce()
+      #expect(proxy.requests.count == before + 1)
+      #expect(try await store.bucket.listPage(ListRequest(), nil, limit: 100).entries.count <= 23)
+      clock.advance(by: .seconds(5000))
+      await store.sweeper.sweepOnce()
+      #expect(!proxy.requests.dropFirst(before).contains { $0.contains("kept") })
+      #expect(try await store.bucket.listPage(ListRequest(), nil, limit: 100).entries.count == 20)
+    }
+  }
+
   @Test("A value that is rewritten during its removal survives")
   func rewritten() async throws {
     let clock = ManualTime()
@@ -46,7 +73,6 @@ struct SweepTests {
       head.method == .DELETE && !isWritten.current ? .refuse(503, "SlowDown") : .none
     } _: { proxy in
       let store = try s3Store(proxy.endpoint, bucket: bucket, clock: clock) {
-        $0.sweepRate = 10_000
         $0.sweepDelay = 0
         $0.retries.attempts = 10_000
         $0.capabilities = .standard

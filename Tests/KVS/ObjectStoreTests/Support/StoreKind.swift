@@ -11,6 +11,7 @@ enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
   case file
   case minio
   case seaweedfs
+  case garage
 
   var testDescription: String { rawValue }
 
@@ -19,7 +20,7 @@ enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
   var conflictBackoff: Int {
     switch self {
     case .memory, .file: 0
-    case .minio, .seaweedfs: Soak.size(50, soaking: 300)
+    case .minio, .seaweedfs, .garage: Soak.size(50, soaking: 300)
     }
   }
 
@@ -28,11 +29,9 @@ enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
     switch self {
     case .memory: Soak.size(16 << 20, soaking: 64 << 20)
     case .file: Soak.size(32 << 20, soaking: 1 << 30)
-    case .minio, .seaweedfs: Soak.size(20 << 20, soaking: 256 << 20)
+    case .minio, .seaweedfs, .garage: Soak.size(20 << 20, soaking: 256 << 20)
     }
   }
-
-  var hasConditionalDeletes: Bool { self != .minio }
 
   /// Whether the store must refuse to write a key. Stated independently of the store's own rules.
   func refusesName(_ key: String) -> Bool {
@@ -41,6 +40,7 @@ enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
     let isNoPath = segments.dropLast().contains("") || segments.contains { $0.utf8.count > 255 }
     switch self {
     case .memory, .file: return false
+    case .garage: return key.utf8.first == UInt8(ascii: "/") || key.utf8.count > 479
     case .minio:
       let visible = segments.map { $0.drop(while: \.isWhitespace).reversed() }
         .map { String($0.drop(while: \.isWhitespace)) }
@@ -90,22 +90,55 @@ func withObjectStore<Result: Sendable>(
   _ kind: StoreKind, clock: ManualTime = ManualTime(),
   _ body: (any ObjectStore) async throws -> Result
 ) async throws -> Result {
-  switch kind {
-  case .memory:
-    return try await running(MemoryObjectStore(clock: clock), body)
-  case .file:
-    return try await withTemporaryDirectory { directory in
-      try await running(try fileStore(directory, clock: clock), body)
+  try await withReplicas(1, of: kind, clock: clock) { try await body($0[0]) }
+}
+
+/// Runs `body` with stores that share one new, empty backend, and run as services meanwhile.
+///
+/// - Parameter isCached: Whether each has a local cache of its own, small enough to evict.
+func withReplicas<Result: Sendable>(
+  _ count: Int, of kind: StoreKind, isCached: Bool = false, clock: ManualTime = ManualTime(),
+  _ body: ([any ObjectStore]) async throws -> Result
+) async throws -> Result {
+  try await withTemporaryDirectory { directory in
+    var stores: [any ObjectStore]
+    if let serverKind = S3Server.Kind(rawValue: kind.rawValue) {
+      let server = try await SharedS3Server.server(serverKind)
+      let capabilities = try await SharedS3Server.capabilities(serverKind)
+      let bucket = try await server.newBucket()
+      stores = try (0..<count).map { _ in
+        try s3Store(server.endpoint, kind: serverKind, bucket: bucket, clock: clock) {
+          $0.capabilities = capabilities
+        }
+      }
+    } else if kind == .file {
+      stores = try (0..<count).map { _ in try fileStore("\(directory)/store", clock: clock) }
+    } else {
+      stores = Array(repeating: MemoryObjectStore(clock: clock), count: count)
     }
-  case .minio, .seaweedfs:
-    let serverKind: S3Server.Kind = kind == .minio ? .minio : .seaweedfs
-    let server = try await SharedS3Server.server(serverKind)
-    let capabilities = try await SharedS3Server.capabilities(serverKind)
-    let store = try s3Store(server.endpoint, bucket: try await server.newBucket(), clock: clock) {
-      $0.capabilities = capabilities
+    if isCached {
+      stores = stores.enumerated().map { cachingStore($1, in: "\(directory)/\($0)", clock: clock) }
     }
-    return try await running(store, body)
+    return try await withThrowingTaskGroup(of: Void.self) { [stores] group in
+      for store in stores { group.addTask { try await store.run() } }
+      defer { group.cancelAll() }
+      return try await body(stores)
+    }
   }
+}
+
+/// Returns a cache in which the keys below `cas/` are immutable.
+func cachingStore(
+  _ origin: any ObjectStore, in directory: String, bytes: Int = 128 << 10,
+  clock: ManualTime = ManualTime(),
+  onEvent: @escaping @Sendable (CachingObjectStore.Event) -> Void = { _ in }
+) -> CachingObjectStore {
+  var files = FileObjectStore.Configuration(directory: directory, lockTimeout: .seconds(120))
+  files.sizeLimit = SizeLimit(bytes: bytes)
+  let keys = KeyPrefixes(["cas/"])
+  return CachingObjectStore(
+    ImmutableObjectStore(origin, keys: keys), in: files, immutableKeys: keys, clock: clock,
+    logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }), onEvent: onEvent)
 }
 
 func fileStore(
@@ -115,14 +148,4 @@ func fileStore(
     FileObjectStore.Configuration(directory: directory, lockTimeout: .seconds(120)),
     clock: clock,
     logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
-}
-
-private func running<Result: Sendable>(
-  _ store: any ObjectStore, _ body: (any ObjectStore) async throws -> Result
-) async throws -> Result {
-  try await withThrowingTaskGroup(of: Void.self) { group in
-    group.addTask { try await store.run() }
-    defer { group.cancelAll() }
-    return try await body(store)
-  }
 }

@@ -6,18 +6,27 @@ package final class S3Server: Sendable {
   package enum Kind: String, Sendable, CaseIterable {
     case minio
     case seaweedfs
+    case garage
+
+    /// Garage accepts only credentials of its own form.
+    package var credentials: (id: String, secret: String) {
+      guard self == .garage else { return (accessKeyID, secretAccessKey) }
+      return ("GK" + String(repeating: "0", count: 24), String(repeating: "0", count: 64))
+    }
   }
 
   package static let accessKeyID = "AKIDTEST"
   package static let secretAccessKey = "test/secret+key"
 
+  package let kind: Kind
   package let port: Int
   private let processes: LocalProcesses
   private let buckets = Mutex(0)
 
   package var endpoint: String { "http://127.0.0.1:\(port)" }
 
-  fileprivate init(_ processes: LocalProcesses, port: Int) {
+  fileprivate init(_ processes: LocalProcesses, kind: Kind, port: Int) {
+    self.kind = kind
     self.processes = processes
     self.port = port
   }
@@ -41,7 +50,8 @@ package final class S3Server: Sendable {
         name: "boto3", executable: Repository.python,
         arguments: ["-c", preamble + script] + arguments,
         environment: [
-          "AWS_ACCESS_KEY_ID": Self.accessKeyID, "AWS_SECRET_ACCESS_KEY": Self.secretAccessKey,
+          "AWS_ACCESS_KEY_ID": kind.credentials.id,
+          "AWS_SECRET_ACCESS_KEY": kind.credentials.secret,
           "PYTHONDONTWRITEBYTECODE": "1", "PYTHONUTF8": "1",
         ], installHint: Repository.installHint))
   }
@@ -59,7 +69,7 @@ package final class S3Server: Sendable {
         arguments: [
           "-sSf", "--noproxy", "*", "--max-time", "120", "-X", "PUT", "--data-binary", "",
           "--aws-sigv4", "aws:amz:us-east-1:s3", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD",
-          "-u", "\(Self.accessKeyID):\(Self.secretAccessKey)", "\(endpoint)/\(name)",
+          "-u", "\(kind.credentials.id):\(kind.credentials.secret)", "\(endpoint)/\(name)",
         ], installHint: Repository.installHint))
     return name
   }
@@ -84,6 +94,6 @@ extension LocalProcesses {
         installHint: Repository.installHint))
     // The script has its own deadline.
     try await process.line(containing: "accepts requests")
-    return S3Server(self, port: port)
+    return S3Server(self, kind: kind, port: port)
   }
 }

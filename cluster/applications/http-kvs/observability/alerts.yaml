@@ -76,6 +76,18 @@ groups:
             restore the value.
           runbook: docs/troubleshooting.md#the-value-is-corrupt
 
+      - alert: HttpKvsCacheFailing
+        expr: |
+          sum by (namespace, pod) (increase(kvs_cache_errors_total[5m])) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: The local cache of {{ $labels.namespace }}/{{ $labels.pod }} is failing
+          description: >-
+            Values are read from the bucket, which is slower. Check the volume and its permissions.
+          runbook: docs/troubleshooting.md#the-cache-failed
+
       - alert: HttpKvsNotReady
         expr: |
           min by (namespace, pod) (process_ready and on (instance) hippocampus_build_info{component="http-kvs"}) == 0

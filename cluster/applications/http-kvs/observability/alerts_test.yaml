@@ -130,3 +130,17 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="HttpKvsNotReady",alertstate="firing",namespace="hippocampus",pod="ours-1",severity="warning"}
             value: 1
+
+  - name: the cache of one Pod keeps failing, and that of another fails once
+    interval: 1m
+    input_series:
+      - series: kvs_cache_errors_total{namespace="shop",pod="kvs-1"}
+        values: 0+2x30
+      - series: kvs_cache_errors_total{namespace="shop",pod="kvs-2"}
+        values: 0 1x30
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples:
+          - labels: ALERTS{alertname="HttpKvsCacheFailing",alertstate="firing",namespace="shop",pod="kvs-1",severity="warning"}
+            value: 1

@@ -46,6 +46,12 @@ rows:
         queries:
           written: sum(rate(kvs_received_bytes_total{namespace=~"$namespace"}[$__rate_interval]))
           read: sum(rate(kvs_sent_bytes_total{namespace=~"$namespace"}[$__rate_interval]))
+      - title: Local cache
+        about: Reads with --cache-dir by result, and failed operations on that directory.
+        unit: cps
+        queries:
+          "{{result}}": sum by (result) (rate(kvs_cache_reads_total{namespace=~"$namespace"}[$__rate_interval]))
+          errors: sum(rate(kvs_cache_errors_total{namespace=~"$namespace"}[$__rate_interval]))
       - title: Memory
         about: Memory used by each Pod. --part-memory limits the buffers for uploads to S3.
         unit: bytes

@@ -6,6 +6,8 @@ struct FileError: Error, Hashable {
 
   var isMissing: Bool { code == ENOENT || code == ENOTDIR || code == ENAMETOOLONG }
 
+  var isOutOfSpace: Bool { code == ENOSPC || code == EDQUOT }
+
   /// Converts the error. `operation` starts the message, as in "cannot read a value".
   func storeError(_ operation: String, mayHaveRun: Bool = false) -> ObjectStoreError {
     let reason = String(cString: strerror(code))

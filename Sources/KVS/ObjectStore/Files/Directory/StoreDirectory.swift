@@ -1,4 +1,5 @@
 import Glibc
+import Synchronization
 
 /// The on-disk layout of the file storage backend, which all its processes share:
 ///
@@ -14,29 +15,43 @@ final class StoreDirectory: Sendable {
   let values: Descriptor
   let locks: Descriptor
   let temporary: Descriptor
-  /// This process's directory in `temporary/`. It is removed on deinitialization if it is empty.
-  let processDirectory: Descriptor
-  private let processDirectoryName: String
+  let path: String
+  private let own = Mutex<(directory: Descriptor, name: String)?>(nil)
 
   /// Creates missing directories, and removes the temporary files of dead processes.
   init(_ path: String) throws(FileError) {
+    self.path = path
     try Self.makeDirectories(path)
     root = try Descriptor(path, O_RDONLY | O_DIRECTORY)
     values = try Self.directory("values", in: root)
     locks = try Self.directory("locks", in: root)
     temporary = try Self.directory("temporary", in: root)
     try root.sync()
-    // Clean up first, because a full disk may have no room for another directory.
-    try Self.removeOrphanedFiles(in: temporary)
-    (processDirectory, processDirectoryName) = try Self.makeProcessDirectory(in: temporary)
+    try removeOrphanedFiles()
+    // A process must be able to start on a full disk, so that clients can delete and unlock.
+    do throws(FileError) {
+      _ = try processDirectory()
+    } catch {
+      guard error.isOutOfSpace else { throw error }
+    }
   }
 
-  deinit { unlinkat(temporary.rawValue, processDirectoryName, AT_REMOVEDIR) }
+  deinit {
+    if let own = own.withLock({ $0 }) { unlinkat(temporary.rawValue, own.name, AT_REMOVEDIR) }
+  }
+
+  /// Returns this process's directory in `temporary/`, and creates it if necessary.
+  func processDirectory() throws(FileError) -> Descriptor {
+    try own.withLock { (own) throws(FileError) in
+      if let own { return own.directory }
+      let created = try Self.makeProcessDirectory(in: temporary)
+      own = created
+      return created.0
+    }
+  }
 
   /// Removes the temporary files of dead processes.
-  func removeOrphanedFiles() throws(FileError) { try Self.removeOrphanedFiles(in: temporary) }
-
-  private static func removeOrphanedFiles(in temporary: Descriptor) throws(FileError) {
+  func removeOrphanedFiles() throws(FileError) {
     for name in try DirectoryStream(temporary, ".").all() {
       // Skip directories that were just removed, and those that a live process has locked.
       guard let directory = try? Descriptor(in: temporary.rawValue, name, O_RDONLY | O_DIRECTORY),
@@ -115,9 +130,6 @@ final class StoreDirectory: Sendable {
 
   /// Probes whether the file system supports reads with `RWF_NOWAIT`.
   func supportsNonblockingReads() throws(FileError) -> Bool {
-    let name = "probe"
-    defer { unlinkat(processDirectory.rawValue, name, 0) }
-    return FileReader(try Descriptor(in: processDirectory.rawValue, name, O_RDWR | O_CREAT))
-      .supportsNonblockingReads
+    FileReader(try Descriptor(in: locks.rawValue, "0", O_RDWR | O_CREAT)).supportsNonblockingReads
   }
 }

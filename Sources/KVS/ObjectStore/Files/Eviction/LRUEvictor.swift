@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import Synchronization
 
@@ -14,6 +15,10 @@ final class LRUEvictor: Sendable {
   /// The remaining eviction candidates of the last scan, oldest first; nil before the first scan.
   /// Access times only increase, so every other file is newer than these.
   private let candidates = Mutex<ArraySlice<FileUsage>?>(nil)
+  /// The keys that were marked as used since the last change, within one ``markInterval``.
+  private let marked = Mutex<(interval: Int, keys: Set<ObjectKey>)>((0, []))
+  /// In milliseconds.
+  private static let markInterval = 100
 
   init(_ limit: SizeLimit, directory: StoreDirectory, timeout: Duration) throws(FileError) {
     self.limit = limit
@@ -21,12 +26,14 @@ final class LRUEvictor: Sendable {
     ledger = try UsageLedger(in: directory.root, timeout: timeout)
   }
 
-  /// Marks a value as used now. Does nothing if the value is gone.
-  func touch(_ path: ValuePath) {
-    // The kernel's own time stamps advance only every few milliseconds.
-    var now = timespec()
-    clock_gettime(CLOCK_REALTIME, &now)
-    _ = utimensat(tree.root.rawValue, path.text, [now, now], 0)
+  /// Marks a value as used now. That is a write to the file system, so quick repeats are skipped.
+  func markUsed(_ file: ValueFile) {
+    let interval = SystemTime().unixMilliseconds / Self.markInterval
+    let isFirst = marked.withLock { marked in
+      if marked.interval != interval { marked = (interval, []) }
+      return marked.keys.insert(file.key).inserted
+    }
+    if isFirst { file.reader.touch() }
   }
 
   /// Runs `change`, which places or removes the file at `path`, and records the difference.
@@ -39,7 +46,8 @@ final class LRUEvictor: Sendable {
     try ledger.update { (totals) throws(ObjectStoreError) -> Void in
       let old = FileUsage(path.text, in: tree.root)
       try change()
-      touch(path)
+      _ = utimensat(tree.root.rawValue, path.text, FileUsage.currentTimes, 0)
+      marked.withLock { $0.keys = [] }
       totals.record(old: old?.size ?? 0, new: FileUsage(path.text, in: tree.root)?.size ?? 0)
     }
   }
@@ -52,11 +60,25 @@ final class LRUEvictor: Sendable {
       while try totals().used > limit.bytes {
         try cancellation.check()
         if let oldest = candidates?.first {
-          if try evict(oldest) { candidates?.removeFirst() }
+          if try evict(oldest, above: limit.bytes) != nil { candidates?.removeFirst() }
         } else {
           candidates = try scan(cancellation)
           if candidates?.isEmpty == true { return }
         }
+      }
+    }
+  }
+
+  /// The disk space that evictions could free, in bytes.
+  var evictableBytes: Int { (try? totals().used) ?? 0 }
+
+  /// Evicts the least recently used value whatever the limit, and returns whether there was one.
+  func evictOldest() throws(ObjectStoreError) -> Bool {
+    try candidates.withLock { (candidates) throws(ObjectStoreError) -> Bool in
+      while true {
+        if candidates?.first == nil { candidates = try scan(CancellationFlag()) }
+        guard let oldest = candidates?.popFirst() else { return false }
+        if try evict(oldest, above: .min) == true { return true }
       }
     }
   }
@@ -76,17 +98,17 @@ final class LRUEvictor: Sendable {
     return found.oldest[...]
   }
 
-  /// Removes a file unless it was used after the scan.
+  /// Removes a file unless it was used after the scan, and returns whether it did.
   ///
-  /// - Returns: False if the file is still a candidate, because another process has made room.
-  private func evict(_ file: FileUsage) throws(ObjectStoreError) -> Bool {
+  /// - Returns: Nil if no more than `bytes` are in use, because another process has made room.
+  private func evict(_ file: FileUsage, above bytes: Int) throws(ObjectStoreError) -> Bool? {
     // Freeing the blocks of a large file is slow. This defers it until the ledger is unlocked.
     let descriptor = try? Descriptor(in: tree.root.rawValue, file.path, O_RDONLY)
     defer { withExtendedLifetime(descriptor) {} }
-    return try ledger.update { (totals) throws(ObjectStoreError) -> Bool in
-      guard totals.used > limit.bytes else { return false }
+    return try ledger.update { (totals) throws(ObjectStoreError) -> Bool? in
+      guard totals.used > bytes else { return nil }
       guard let current = FileUsage(file.path, in: tree.root), current.lastUse == file.lastUse
-      else { return true }
+      else { return false }
       guard unlinkat(tree.root.rawValue, file.path, 0) == 0 else {
         throw FileError(code: errno).storeError("cannot evict a value")
       }

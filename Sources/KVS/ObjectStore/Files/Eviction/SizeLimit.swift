@@ -20,8 +20,11 @@ package struct SizeLimit: Sendable {
     self.onEviction = onEviction
   }
 
-  /// The size of the largest value that fits together with its header, in bytes.
+  /// The size of the largest value that fits together with its header and checksums, in bytes.
   package var maximumValueBytes: Int {
-    max(0, (bytes / FileUsage.blockSize - 2) * FileUsage.blockSize)
+    max(
+      0,
+      (bytes / FileUsage.blockSize - 2) * FileUsage.blockSize
+        - BlockChecksums.length(forContent: bytes))
   }
 }

@@ -5,6 +5,15 @@ struct FileUsage: Sendable {
   /// File systems allocate whole blocks, so even a tiny value takes this many bytes.
   static let blockSize = 4096
 
+  /// The access and modification times that mark a file as used now. The kernel's own time stamps
+  /// advance only every few milliseconds.
+  static var currentTimes: [timespec] {
+    var now = timespec()
+    clock_gettime(CLOCK_REALTIME, &now)
+    // An access time after the other times keeps the next read from updating it (`relatime`).
+    return [timespec(tv_sec: now.tv_sec + 1, tv_nsec: now.tv_nsec), now]
+  }
+
   /// Relative to `values/`.
   let path: String
   let isDirectory: Bool

@@ -1,3 +1,4 @@
+import CLinux
 import Core
 import Glibc
 import Synchronization
@@ -10,12 +11,17 @@ final class BlockingFileStore: Sendable {
   let clock: any TimeSource
   /// Nil if the store has no size limit.
   let evictor: LRUEvictor?
-  /// Whether the file system supports `RWF_NOWAIT`. If not, small values are still read on the
-  /// calling thread, and large ones on the pool.
-  let supportsNonblockingReads: Bool
+  /// Whether the file system supports `RWF_NOWAIT`. If not, a file's first 8 KiB are still read on
+  /// the calling thread, and the rest on the pool.
+  private let supportsNonblockingReads: Bool
+  /// Whether changes are synced to the disk.
+  let isDurable: Bool
   private let hasExpiringValues: Atomic<Bool>
 
-  init(_ directory: StoreDirectory, evictor: LRUEvictor?, clock: any TimeSource) throws(FileError) {
+  init(
+    _ directory: StoreDirectory, evictor: LRUEvictor?, isDurable: Bool, clock: any TimeSource
+  ) throws(FileError) {
+    self.isDurable = isDurable
     self.evictor = evictor
     self.directory = directory
     self.clock = clock
@@ -29,16 +35,13 @@ final class BlockingFileStore: Sendable {
   ///
   /// - Throws: `corrupt`, or an I/O error.
   func open(_ key: ObjectKey, blocking: Bool) throws(ObjectStoreError) -> ValueFile.OpenResult {
-    try ValueFile.open(
-      key, at: ValuePath(key), in: directory.values, blocking: blocking || !supportsNonblockingReads
-    )
+    try ValueFile.open(key, in: directory.values, blocking: blocking || !supportsNonblockingReads)
   }
 
   /// Returns a value's metadata, or nil if it is missing or has expired.
   func info(_ key: ObjectKey) throws(ObjectStoreError) -> ObjectInfo? {
     guard case .value(let file) = try open(key, blocking: true) else { return nil }
-    let info = file.header.info
-    return info.isExpired(at: clock.objectTime) ? nil : info
+    return file.info.isExpired(at: clock.objectTime) ? nil : file.info
   }
 
   func check(_ condition: WriteCondition, for key: ObjectKey) throws(ObjectStoreError) {
@@ -57,7 +60,7 @@ final class BlockingFileStore: Sendable {
       path throws(ObjectStoreError) in
       try check(condition, for: key)
       try changeFile(at: path, "cannot commit a value") { () throws(FileError) in
-        try tree.place(file.name, in: directory.processDirectory, at: path)
+        try tree.place(file.name, in: file.directory, at: path)
       }
     }
   }
@@ -77,7 +80,7 @@ final class BlockingFileStore: Sendable {
     let path = ValuePath(key)
     let isRemoved = try locks.tryWithLock(key) { () throws(ObjectStoreError) in
       guard case .value(let file) = try open(key, blocking: true),
-        file.header.info.isExpired(at: clock.objectTime)
+        file.info.isExpired(at: clock.objectTime)
       else { return false }
       try changeFile(at: path, "cannot remove an expired value") { () throws(FileError) in
         try tree.remove(path)
@@ -97,6 +100,26 @@ final class BlockingFileStore: Sendable {
       try directory.markExpiring()
     }
     hasExpiringValues.store(true, ordering: .relaxed)
+  }
+
+  /// Runs a repeatable operation. While it finds the disk full, a store with a size limit evicts a
+  /// value and repeats it.
+  ///
+  /// - Parameter bytes: The space that the caller still needs. Nothing is evicted if that much
+  ///   cannot be freed.
+  func makingRoom<Value>(
+    for bytes: Int = 0, _ operation: () throws(ObjectStoreError) -> Value
+  ) throws(ObjectStoreError) -> Value {
+    while true {
+      do throws(ObjectStoreError) {
+        return try operation()
+      } catch {
+        guard let evictor, (error.cause as? FileError)?.isOutOfSpace == true, !error.mayHaveRun,
+          bytes - evictor.evictableBytes <= linux_available_bytes(directory.path),
+          try evictor.evictOldest()
+        else { throw error }
+      }
+    }
   }
 
   /// Places or removes a file, and accounts for it if the store has a size limit.
@@ -123,6 +146,7 @@ final class BlockingFileStore: Sendable {
       return true
     }
     guard done == true else { return false }
+    guard isDurable else { return true }
     // Syncing outside the lock is safe: the next writer sees this change and syncs it too.
     try withStoreError(operation, mayHaveRun: true) { () throws(FileError) in
       try tree.sync(path)

@@ -7,10 +7,10 @@ import ServiceLifecycle
 ///
 /// A value is written to a temporary file, synced, and renamed into place. Readers see the old
 /// value or the new one, even after a crash. `StoreDirectory` describes the layout, `ValuePath` the
-/// file names, and `ValueHeader` the file format.
+/// file names, and `ValueFile` the file format.
 ///
-/// Disk I/O runs on a thread pool. The exception is opening a file for a read, which blocks the
-/// caller if the directory entry is not cached.
+/// Disk I/O runs on a thread pool. The exceptions are opening a file for a read and recording that
+/// use, which block the caller if the file's metadata are not cached.
 package final class FileObjectStore: ObjectStore {
   package struct Configuration: Sendable {
     /// A directory on a local file system. It is created, with its parents, if it does not exist.
@@ -21,6 +21,8 @@ package final class FileObjectStore: ObjectStore {
     package var sweepInterval: Duration
     /// Makes the store a cache. All processes that share the directory need the same limit.
     package var sizeLimit: SizeLimit?
+    /// Whether changes are synced to the disk. If not, a power failure can undo or corrupt them.
+    var isDurable = true
 
     package init(
       directory: String, lockTimeout: Duration = .seconds(10),
@@ -52,7 +54,8 @@ package final class FileObjectStore: ObjectStore {
       if let limit = configuration.sizeLimit {
         evictor = try LRUEvictor(limit, directory: directory, timeout: configuration.lockTimeout)
       }
-      files = try BlockingFileStore(directory, evictor: evictor, clock: clock)
+      files = try BlockingFileStore(
+        directory, evictor: evictor, isDurable: configuration.isDurable, clock: clock)
     } catch {
       throw error.storeError("cannot use the directory \(configuration.directory)")
     }
@@ -63,38 +66,30 @@ package final class FileObjectStore: ObjectStore {
   package func read<Result: Sendable>(
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
-    if Task.isCancelled { throw ObjectStoreError.cancelled }
-    let result: FileReadResult
-    if let immediate = try FileReadResult(
-      key, request, from: files, blocking: !files.supportsNonblockingReads)
-    {
-      result = immediate
-    } else {
-      result = try await FileThreadPool.io.run { [files] () throws(ObjectStoreError) in
-        try FileReadResult(key, request, from: files, blocking: true) ?? .other(.missing)
-      }
-    }
-    if files.evictor != nil, result.hasValue { await recordUse(of: key) }
-    return try await use(result.readResult(of: key))
+    let result = ReadResult(of: try await open(key), request)
+    return try await use(result)
   }
 
   package func head(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> HeadResult {
+    request.evaluate(against: try await open(key)?.info)
+  }
+
+  /// Opens a value and marks it as recently used. Returns nil if it is missing or has expired.
+  func open(_ key: ObjectKey) async throws(ObjectStoreError) -> ValueFile? {
     if Task.isCancelled { throw .cancelled }
-    let now = clock.objectTime
-    let file: ValueFile?
-    switch try files.open(key, blocking: false) {
-    case .missing: file = nil
-    case .value(let open): file = open
-    case .wouldBlock:
-      file = try await FileThreadPool.io.run { [files] () throws(ObjectStoreError) in
-        if case .value(let open) = try files.open(key, blocking: true) { open } else { nil }
+    var result = try files.open(key, blocking: false)
+    if case .wouldBlock = result {
+      result = try await FileThreadPool.io.run { [files] () throws(ObjectStoreError) in
+        try files.open(key, blocking: true)
       }
     }
-    if file != nil { await recordUse(of: key) }
-    let info = file?.header.info
-    return request.evaluate(against: info.flatMap { $0.isExpired(at: now) ? nil : $0 })
+    guard case .value(let file) = result, !file.info.isExpired(at: clock.objectTime) else {
+      return nil
+    }
+    files.evictor?.markUsed(file)
+    return file
   }
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
@@ -111,7 +106,7 @@ package final class FileObjectStore: ObjectStore {
 
   package func check() async throws(ObjectStoreError) {
     try await FileThreadPool.io.runCancellable { [files] (_) throws(ObjectStoreError) in
-      let file = try TemporaryFile(in: files.directory.processDirectory)
+      let file = try TemporaryFile(in: files.directory)
       defer { file.discard() }
       try file.write(ByteBuffer(string: "check"), at: 0)
     }
@@ -122,11 +117,21 @@ package final class FileObjectStore: ObjectStore {
   package func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
+    try await write(key, request, from: source, version: nil)
+  }
+
+  /// Stores a value.
+  ///
+  /// - Parameter version: The original of a copy, whose ETag and modification time it keeps.
+  func write(
+    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource, version: ObjectInfo?
+  ) async throws(ObjectStoreError) -> ObjectInfo {
     if Task.isCancelled { throw .cancelled }
-    if let type = request.contentType, type.utf8.count > ValueHeader.maximumContentTypeLength {
+    var header = ValueHeader(
+      key: key, info: request.info(size: 0, etag: version?.etag ?? .random(), modified: 0))
+    guard header.length <= ValueHeader.maximumLength else {
       throw ObjectStoreError(
-        .tooLarge,
-        "a content type can have at most \(ValueHeader.maximumContentTypeLength) bytes")
+        .tooLarge, "a key and its metadata can have at most \(ValueHeader.maximumLength) bytes")
     }
     var request = request
     if let limit = configuration.sizeLimit?.maximumValueBytes {
@@ -141,13 +146,17 @@ package final class FileObjectStore: ObjectStore {
         try files.check(request.condition, for: key)
       }
     }
-    let write = FileWrite(in: files.directory.processDirectory)
+    let write = FileWrite(in: files, headerLength: header.length, length: request.length)
     do throws(ObjectStoreError) {
-      return try await self.write(key, request, from: source, by: write)
+      header.info.size = try await write.fill(from: LengthCheckedSource(source, request))
+      header.info.modified = version?.modified ?? clock.objectTime
+      try await commit(write, header, if: request.condition)
     } catch {
-      await FileThreadPool.io.runForResult { write.file?.discard() }
+      await FileThreadPool.io.runForResult { write.discard() }
       throw error
     }
+    await enforceSizeLimit()
+    return header.info
   }
 
   package func delete(
@@ -159,31 +168,19 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
-  private func write(
-    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource, by write: FileWrite
-  ) async throws(ObjectStoreError) -> ObjectInfo {
-    var generator = SystemRandomNumberGenerator()
-    var header = ValueHeader(
-      key: key, etag: (generator.next(), generator.next()), expires: request.expires,
-      contentType: request.contentType)
-    header.size = try await write.fill(
-      from: LengthCheckedSource(source, request), headerLength: header.length,
-      length: request.length)
-    header.modified = clock.objectTime
+  private func commit(
+    _ write: FileWrite, _ header: ValueHeader, if condition: WriteCondition
+  ) async throws(ObjectStoreError) {
     if Task.isCancelled { throw .cancelled }
-    let (file, isPublished) = try await FileThreadPool.io.run {
-      [files, header] () throws(ObjectStoreError) in
-      let file = try write.finish(header)
-      if header.expires != nil { try files.markExpiring() }
-      return (file, try files.publish(file, as: key, if: request.condition))
+    let file = try await FileThreadPool.io.run { () throws(ObjectStoreError) in
+      try write.finish(header)
     }
-    if !isPublished {
-      try await retryWhileLocked { [files] () throws(ObjectStoreError) in
-        try files.publish(file, as: key, if: request.condition)
+    try await retryWhileLocked { [files] () throws(ObjectStoreError) in
+      try files.makingRoom { () throws(ObjectStoreError) in
+        if header.info.expires != nil { try files.markExpiring() }
+        return try files.publish(file, as: header.key, if: condition)
       }
     }
-    await enforceSizeLimit()
-    return header.info
   }
 
   /// Repeats `change` after short random delays while another process holds the key's lock.
@@ -212,10 +209,15 @@ package final class FileObjectStore: ObjectStore {
   package func run() async throws {
     await cancelWhenGracefulShutdown {
       repeat {
-        await self.sweepAndLog()
-        await self.enforceSizeLimit()
+        await self.maintain()
       } while (try? await Task.sleep(for: self.configuration.sweepInterval)) != nil
     }
+  }
+
+  /// Does the work of ``run()`` once.
+  func maintain() async {
+    await sweepAndLog()
+    await enforceSizeLimit()
   }
 
   /// Removes expired values and orphaned files once, and returns the number of removed values.
@@ -257,14 +259,6 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
-  /// Marks a value as recently used, if the store has a size limit.
-  private func recordUse(of key: ObjectKey) async {
-    guard let evictor = files.evictor else { return }
-    await FileThreadPool.io.runForResult { () throws(ObjectStoreError) in
-      evictor.touch(ValuePath(key))
-    }
-  }
-
   /// Evicts values until the store is within its size limit. A failure is logged, and the next
   /// write tries again.
   private func enforceSizeLimit() async {
@@ -276,52 +270,6 @@ package final class FileObjectStore: ObjectStore {
     } catch {
       if error.kind == .cancelled { return }
       logger.error("cannot enforce the size limit", metadata: ["reason": "\(error)"])
-    }
-  }
-}
-
-/// The result of reading a file. Unlike ``ReadResult``, it can be returned from a pool thread.
-private enum FileReadResult: Sendable {
-  /// A range that has been read completely.
-  case small(ObjectInfo, ReadPart, ByteBuffer)
-  case large(ObjectInfo, ReadPart, ValueFile)
-  case other(HeadResult)
-
-  /// Returns nil if `blocking` is false and the read would block.
-  init?(
-    _ key: ObjectKey, _ request: ReadRequest, from files: BlockingFileStore, blocking: Bool
-  ) throws(ObjectStoreError) {
-    let file: ValueFile?
-    switch try files.open(key, blocking: blocking) {
-    case .wouldBlock: return nil
-    case .missing: file = nil
-    case .value(let open): file = open.header.isExpired(at: files.clock.objectTime) ? nil : open
-    }
-    let result = request.evaluate(against: file?.header.info)
-    guard let file, case .content(let info, let part) = result else {
-      self = .other(result)
-      return
-    }
-    let range = part.range(of: info)
-    guard range.count <= ValueFile.smallSize else {
-      self = .large(info, part, file)
-      return
-    }
-    guard let bytes = try file.read(range, blocking: blocking) else { return nil }
-    self = .small(info, part, bytes)
-  }
-
-  var hasValue: Bool {
-    if case .other(.missing) = self { false } else { true }
-  }
-
-  func readResult(of key: ObjectKey) -> ReadResult {
-    switch self {
-    case .small(let info, let part, let bytes):
-      .content(info, part, FileContent(key, first: bytes))
-    case .large(let info, let part, let file):
-      .content(info, part, file.content(part.range(of: info)))
-    case .other(let result): ReadResult(withoutContent: result)
     }
   }
 }

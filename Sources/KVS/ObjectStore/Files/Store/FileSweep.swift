@@ -88,7 +88,7 @@ struct FileSweep {
     do { key = try ObjectKey(bytes) } catch { return }
     do throws(ObjectStoreError) {
       guard case .value(let file) = try files.open(key, blocking: true),
-        file.header.isExpired(at: files.clock.objectTime)
+        file.info.isExpired(at: files.clock.objectTime)
       else { return }
       if try files.removeExpired(key) { outcome.removed += 1 }
     } catch {

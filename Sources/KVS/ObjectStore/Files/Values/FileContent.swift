@@ -6,52 +6,39 @@ import NIOCore
 /// Read-ahead is left to the kernel.
 final class FileContent: ObjectContent {
   /// The maximum size of one read, in bytes.
-  static let chunkSize = 256 << 10
+  private static let chunkSize = 4 * BlockChecksums.blockSize
 
-  private let key: ObjectKey
-  /// Nil if `first` holds the whole range.
-  private let reader: FileReader?
-  private var first: ByteBuffer
-  /// The file offsets that remain to be read.
-  private var rest: Range<Int>
+  /// Nil after the last read, so that a slow client does not keep a small file open.
+  private var file: ValueFile?
+  private var remaining: Range<Int>
 
-  /// - Parameter first: The leading bytes of the range that have already been read.
-  init(_ key: ObjectKey, first: ByteBuffer, rest: Range<Int> = 0..<0, reader: FileReader? = nil) {
-    self.key = key
-    self.first = first
-    self.rest = rest
-    self.reader = reader
+  init(_ file: ValueFile, _ range: Range<Int>) {
+    self.file = range.isEmpty ? nil : file
+    remaining = range
+    if range.count > Self.chunkSize { file.reader.adviseSequentialAccess() }
   }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
     if Task.isCancelled { throw .cancelled }
-    if first.readableBytes > 0 {
-      defer { first = ByteBuffer() }
-      return first
+    guard let file else { return nil }
+    let chunk = remaining.prefix(Self.chunkSize - remaining.lowerBound % BlockChecksums.blockSize)
+    remaining = chunk.upperBound..<remaining.upperBound
+    if remaining.isEmpty { self.file = nil }
+    if let bytes = try file.read(chunk, blocking: false) { return bytes }
+    return try await FileThreadPool.io.run { () throws(ObjectStoreError) in
+      try file.read(chunk, blocking: true)
     }
-    guard let reader, !rest.isEmpty else { return nil }
-    let offset = rest.lowerBound
-    let count = min(rest.count, Self.chunkSize)
-    var buffer = try Self.read(reader, of: key, at: offset, count: count, blocking: false)
-    if buffer == nil {
-      buffer = try await FileThreadPool.io.run { [key] () throws(ObjectStoreError) in
-        try Self.read(reader, of: key, at: offset, count: count, blocking: true)
-      }
-    }
-    guard let buffer, buffer.readableBytes > 0 else {
-      throw FileError.corrupt.readError(of: key)
-    }
-    rest = (offset + buffer.readableBytes)..<rest.upperBound
-    return buffer
   }
+}
 
-  private static func read(
-    _ reader: FileReader, of key: ObjectKey, at offset: Int, count: Int, blocking: Bool
-  ) throws(ObjectStoreError) -> ByteBuffer? {
-    do throws(FileError) {
-      return try reader.read(at: offset, count: count, blocking: blocking)
-    } catch {
-      throw error.readError(of: key)
+extension ReadResult {
+  /// Applies a request to a value's file, which is nil if the key is missing.
+  init(of file: ValueFile?, _ request: ReadRequest) {
+    let result = request.evaluate(against: file?.info)
+    if let file, case .content(let info, let part) = result {
+      self = .content(info, part, FileContent(file, part.range(of: info)))
+    } else {
+      self.init(withoutContent: result)
     }
   }
 }

@@ -3,7 +3,7 @@ import Glibc
 import NIOCore
 import Synchronization
 
-/// Reads an open file, and reuses its buffer once the caller has released the previous result.
+/// Reads an open file, and reuses a large buffer once the caller has released the previous result.
 final class FileReader: Sendable {
   private let descriptor: Descriptor
   private let reusableBuffer = Mutex(ByteBuffer())
@@ -17,15 +17,15 @@ final class FileReader: Sendable {
     _ = posix_fadvise(descriptor.rawValue, 0, 0, POSIX_FADV_SEQUENTIAL)
   }
 
+  /// Sets the modification time to now.
+  func touch() { _ = futimens(descriptor.rawValue, FileUsage.currentTimes) }
+
   /// Reads at most `count` bytes. The result is empty only at the end of the file.
   ///
   /// - Returns: Nil if `blocking` is false and the read might block.
   func read(at offset: Int, count: Int, blocking: Bool) throws(FileError) -> ByteBuffer? {
-    var buffer = reusableBuffer.withLock { reusableBuffer in
-      let buffer = reusableBuffer
-      reusableBuffer = ByteBuffer()
-      return buffer
-    }
+    let isLarge = count >= BlockChecksums.blockSize
+    var buffer = isLarge ? reusableBuffer.withLock { exchange(&$0, with: ByteBuffer()) } : .init()
     buffer.clear(minimumCapacity: count)
     let fileDescriptor = descriptor.rawValue
     do throws(FileError) {
@@ -43,7 +43,7 @@ final class FileReader: Sendable {
       }
       throw error
     }
-    reusableBuffer.withLock { $0 = buffer }
+    if isLarge { reusableBuffer.withLock { $0 = buffer } }
     return buffer
   }
 

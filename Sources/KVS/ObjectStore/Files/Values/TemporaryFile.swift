@@ -5,15 +5,16 @@ import NIOCore
 /// The file of a value that is being written. Its creator must rename or discard it.
 final class TemporaryFile: Sendable {
   let name: String
-  private let directory: Descriptor
+  let directory: Descriptor
   private let descriptor: Descriptor
 
-  init(in directory: Descriptor) throws(ObjectStoreError) {
+  init(in store: StoreDirectory) throws(ObjectStoreError) {
     name = ETag.random().text
-    self.directory = directory
-    descriptor = try withStoreError("cannot create a temporary file") {
-      [name] () throws(FileError) in
-      try Descriptor(in: directory.rawValue, name, O_WRONLY | O_CREAT | O_EXCL)
+    do throws(FileError) {
+      directory = try store.processDirectory()
+      descriptor = try Descriptor(in: directory.rawValue, name, O_WRONLY | O_CREAT | O_EXCL)
+    } catch {
+      throw error.storeError("cannot create a temporary file")
     }
   }
 

@@ -1,14 +1,16 @@
 import Glibc
 import NIOCore
 
-/// The open file of a value. It stays readable even if the key is overwritten or deleted.
+/// The open file of a value: a ``ValueHeader``, the content, and ``BlockChecksums``. It stays
+/// readable even if the key is overwritten or deleted.
 struct ValueFile: Sendable {
-  let header: ValueHeader
-  /// The file offset of the content.
-  let contentStart: Int
-  /// The leading bytes of the content, which were read together with the header.
-  let first: ByteBuffer
+  let key: ObjectKey
+  let info: ObjectInfo
   let reader: FileReader
+  /// The file offset of the content.
+  private let contentStart: Int
+  /// The bytes that follow the header and were read together with it.
+  private let first: ByteBuffer
 
   enum OpenResult: Sendable {
     case missing
@@ -22,10 +24,10 @@ struct ValueFile: Sendable {
   /// - Parameter blocking: Whether the read may block. Opening the file can block regardless.
   /// - Throws: `corrupt` if the file is not a complete value of this key.
   static func open(
-    _ key: ObjectKey, at path: ValuePath, in root: Descriptor, blocking: Bool
+    _ key: ObjectKey, in root: Descriptor, blocking: Bool
   ) throws(ObjectStoreError) -> OpenResult {
     do throws(FileError) {
-      let descriptor = try Descriptor(in: root.rawValue, path.text, O_RDONLY)
+      let descriptor = try Descriptor(in: root.rawValue, ValuePath(key).text, O_RDONLY)
       return try open(key, FileReader(descriptor), blocking: blocking)
     } catch {
       if error.isMissing { return .missing }
@@ -36,65 +38,56 @@ struct ValueFile: Sendable {
   private static func open(
     _ key: ObjectKey, _ reader: FileReader, blocking: Bool
   ) throws(FileError) -> OpenResult {
-    guard var buffer = try reader.read(at: 0, count: initialReadSize, blocking: blocking) else {
+    // This reads any header, and small values in full.
+    let limit = ValueHeader.maximumLength
+    guard var buffer = try reader.read(at: 0, count: limit, blocking: blocking) else {
       return .wouldBlock
     }
     let count = buffer.readableBytes
-    let header: ValueHeader
-    switch ValueHeader.read(from: &buffer) {
+    let info: ObjectInfo
+    switch ValueHeader.read(key, from: &buffer) {
     case .corrupt: throw .corrupt
     // A nonblocking read may be short because only part of the header is cached.
     case .incomplete: if blocking { throw .corrupt } else { return .wouldBlock }
-    case .header(let whole): header = whole
+    case .header(let header): info = header.info
     }
     let start = count - buffer.readableBytes
-    let (fileSize, overflow) = start.addingReportingOverflow(header.size)
+    let overhead = start + BlockChecksums.length(forContent: info.size)
     // If the read returned all of a small file, `fstat` is not needed.
-    let isComplete =
-      fileSize == count && count < initialReadSize ? true : try reader.size() == fileSize
-    guard isComplete, !overflow, header.key == key else { throw .corrupt }
-    return .value(ValueFile(header: header, contentStart: start, first: buffer, reader: reader))
+    let fileSize =
+      if count - overhead == info.size, count < limit { count } else { try reader.size() }
+    guard fileSize - overhead == info.size else { throw .corrupt }
+    return .value(
+      ValueFile(key: key, info: info, reader: reader, contentStart: start, first: buffer))
   }
 
-  /// Large enough for any header, and for small values in full.
-  private static let initialReadSize = 8 << 10
-
-  /// Ranges up to this size are read at once, and the file is closed before the result is returned.
-  static let smallSize = 64 << 10
-
-  /// Reads a small range in full. Returns nil if `blocking` is false and the read would block.
+  /// Reads and verifies the blocks that hold a range of the content, and returns that range.
+  ///
+  /// - Returns: Nil if `blocking` is false and the read would block.
+  /// - Throws: `corrupt`, or an I/O error.
   func read(_ range: Range<Int>, blocking: Bool) throws(ObjectStoreError) -> ByteBuffer? {
-    if let slice = prefix(of: range), slice.readableBytes == range.count { return slice }
-    var bytes = ByteBuffer()
+    let size = BlockChecksums.blockSize
+    let start = range.lowerBound / size * size
+    let count = min(info.size, (range.upperBound + size - 1) / size * size) - start
     do throws(FileError) {
-      while bytes.readableBytes < range.count {
-        let offset = contentStart + range.lowerBound + bytes.readableBytes
-        guard
-          var next = try reader.read(
-            at: offset, count: range.count - bytes.readableBytes, blocking: blocking)
-        else { return nil }
-        if next.readableBytes == 0 { throw .corrupt }
-        bytes.writeBuffer(&next)
-      }
+      guard let blocks = try read(at: start, count: count, blocking: blocking),
+        let checksums = try read(
+          at: info.size + BlockChecksums.length(forContent: start),
+          count: BlockChecksums.length(forContent: count), blocking: blocking)
+      else { return nil }
+      guard BlockChecksums.compute(blocks, at: start) == checksums else { throw .corrupt }
+      return blocks.getSlice(at: blocks.readerIndex + range.lowerBound - start, length: range.count)
     } catch {
-      throw error.readError(of: header.key)
+      throw error.readError(of: key)
     }
-    return bytes
   }
 
-  /// Returns a stream of a large range.
-  func content(_ range: Range<Int>) -> FileContent {
-    reader.adviseSequentialAccess()
-    let first = prefix(of: range) ?? ByteBuffer()
-    let start = contentStart + range.lowerBound + first.readableBytes
-    return FileContent(
-      header.key, first: first, rest: start..<(contentStart + range.upperBound), reader: reader)
-  }
-
-  /// Returns the leading bytes of a range that have already been read.
-  private func prefix(of range: Range<Int>) -> ByteBuffer? {
-    let buffered = range.clamped(to: 0..<first.readableBytes)
-    guard buffered.lowerBound == range.lowerBound else { return nil }
-    return first.getSlice(at: first.readerIndex + buffered.lowerBound, length: buffered.count)
+  /// Reads exactly `count` bytes at an offset from the end of the header.
+  private func read(at offset: Int, count: Int, blocking: Bool) throws(FileError) -> ByteBuffer? {
+    if let slice = first.getSlice(at: first.readerIndex + offset, length: count) { return slice }
+    let bytes = try reader.read(at: contentStart + offset, count: count, blocking: blocking)
+    if bytes?.readableBytes == count { return bytes }
+    if blocking { throw .corrupt }
+    return nil
   }
 }

@@ -1,11 +1,13 @@
+import NIOHTTP1
+
 /// The S3 features that a server implements. Compatible servers differ in all of them.
 package struct S3Capabilities: Sendable, Hashable {
   /// `PutObject` honors `If-Match` and `If-None-Match`.
   var conditionalWrites = true
   /// `CompleteMultipartUpload` honors them too. Ceph's gateway 16.2 does not.
   var conditionalUploads = true
-  /// `DeleteObject` honors `If-Match`. MinIO does not
-  /// (https://github.com/minio/minio/issues/21677).
+  /// `DeleteObject` honors `If-Match`, and a write with `If-Match` fails after a delete. On MinIO,
+  /// neither holds (https://github.com/minio/minio/issues/21677).
   var conditionalDeletes = true
   /// `a` and `a/b` can both be stored and listed.
   var nestedKeys = true
@@ -18,6 +20,10 @@ package struct S3Capabilities: Sendable, Hashable {
   /// False if the other properties are assumptions, because the startup probe could not write test
   /// objects.
   var isVerified = true
+  /// The credentials may write, list and delete in an ``S3RecordDirectory``.
+  var mayKeepRecords = true
+  /// The probe failed because the server is full, so no write can conflict with a delete.
+  var isFull = false
 
   /// The behavior of Amazon S3.
   package static let standard = S3Capabilities()
@@ -25,14 +31,17 @@ package struct S3Capabilities: Sendable, Hashable {
   /// The assumptions for a server that cannot be probed, for example with read-only credentials.
   static let unverified = S3Capabilities(
     conditionalDeletes: false, nestedKeys: false, sortedListings: false,
-    keyRestrictions: S3KeyRestriction.allCases, isVerified: false)
+    keyRestrictions: S3KeyRestriction.allCases, isVerified: false, mayKeepRecords: false)
+
+  /// Whether replicas must exclude each other with ``S3BucketLocks`` when they change a key.
+  var needsLocks: Bool {
+    !(conditionalWrites && conditionalUploads && conditionalDeletes && nestedKeys)
+  }
 
   /// Describes what is refused on this server, for the log.
   var unsupportedFeatures: [String] {
     let features = [
-      (conditionalWrites, "conditional writes"),
-      (conditionalUploads, "conditional multipart writes"),
-      (conditionalDeletes, "conditional deletes"), (nestedKeys, "keys below other keys"),
+      (mayKeepRecords || conditionalDeletes, "If-Match"), (nestedKeys, "keys below other keys"),
     ]
     return features.filter { !$0.0 }.map { $0.1 } + keyRestrictions.map(\.description)
   }
@@ -48,23 +57,15 @@ package struct S3Capabilities: Sendable, Hashable {
     }
   }
 
-  /// Checks that the server can perform a write safely.
-  ///
-  /// - Throws: `invalidKey` or `unsupported`.
-  func check(_ write: S3Write, isMultipart: Bool) throws(ObjectStoreError) {
-    if let restriction = keyRestrictions.first(where: { $0.applies(to: write.key) }) {
+  /// Throws `invalidKey` if the server cannot store a key.
+  func checkWrite(of key: ObjectKey) throws(ObjectStoreError) {
+    if let restriction = keyRestrictions.first(where: { $0.applies(to: key) }) {
       throw restriction.error
     }
-    guard write.request.condition != .none else { return }
-    guard conditionalWrites else {
-      throw ObjectStoreError(
-        .unsupported, "this S3 server does not support If-Match and If-None-Match on writes")
-    }
-    guard conditionalUploads || !isMultipart else {
-      throw ObjectStoreError(
-        .unsupported,
-        "this S3 server does not support If-Match and If-None-Match on multipart uploads, "
-          + "which this value needs")
-    }
+  }
+
+  /// Whether the server checks the preconditions of a request that stores a value.
+  func checksPreconditions(of call: S3Call) -> Bool {
+    call.method == .PUT ? conditionalWrites : conditionalUploads
   }
 }

@@ -70,7 +70,7 @@ final class S3CapabilityCache: Sendable {
       } catch {
         if error.kind == .cancelled { throw .cancelled }
         // The client's own request has not been sent.
-        let failure = ObjectStoreError(error.kind, error.message, cause: error.cause)
+        let failure = error.withoutEffect
         state.withLock { $0.failure = (failure, ContinuousClock.now) }
         throw failure
       }
@@ -85,6 +85,7 @@ final class S3CapabilityCache: Sendable {
       : "the credentials may not write probe objects; assuming the limits of all known S3 servers"
     let unsupported =
       unsupportedFeatures.isEmpty ? "none" : unsupportedFeatures.joined(separator: "; ")
-    logger.notice(message, metadata: ["unsupported": "\(unsupported)"])
+    logger.notice(
+      message, metadata: ["unsupported": "\(unsupported)", "locks": "\(capabilities.needsLocks)"])
   }
 }

@@ -1,6 +1,7 @@
 /// A kind of key that is valid in S3, but not on a server that maps keys to file paths.
 enum S3KeyRestriction: Sendable, Hashable, CaseIterable, CustomStringConvertible {
   case emptySegment
+  case leadingSlash
   case trailingSlash
   case backslash
   case longSegment
@@ -14,6 +15,7 @@ enum S3KeyRestriction: Sendable, Hashable, CaseIterable, CustomStringConvertible
   var description: String {
     switch self {
     case .emptySegment: "keys that begin with / or contain //"
+    case .leadingSlash: "keys that begin with /"
     case .trailingSlash: "keys that end with /"
     case .backslash: "keys that contain a backslash"
     case .longSegment: "keys with more than \(Self.maximumSegmentBytes) bytes between slashes"
@@ -24,9 +26,11 @@ enum S3KeyRestriction: Sendable, Hashable, CaseIterable, CustomStringConvertible
   }
 
   /// A key of this kind. The restriction is lifted if the server stores and lists it unchanged.
-  var sample: String {
+  /// Nil if no such key fits into the probe's directory.
+  var sample: String? {
     switch self {
     case .emptySegment: "empty//segment"
+    case .leadingSlash: nil
     case .trailingSlash: "trailing/"
     case .backslash: "back\\slash"
     case .longSegment: String(repeating: "x", count: Self.maximumSegmentBytes + 1)
@@ -39,7 +43,7 @@ enum S3KeyRestriction: Sendable, Hashable, CaseIterable, CustomStringConvertible
   /// Whether the server may resolve such a key to the object of a different key.
   var isAmbiguous: Bool {
     switch self {
-    case .emptySegment, .trailingSlash, .backslash, .minioDirectorySuffix: true
+    case .emptySegment, .leadingSlash, .trailingSlash, .backslash, .minioDirectorySuffix: true
     case .longSegment, .seaweedUploads, .seaweedVersions: false
     }
   }
@@ -58,6 +62,7 @@ enum S3KeyRestriction: Sendable, Hashable, CaseIterable, CustomStringConvertible
     case .emptySegment:
       return bytes.first == Self.slash
         || zip(bytes, bytes.dropFirst()).contains { $0.0 == Self.slash && $0.1 == Self.slash }
+    case .leadingSlash: return bytes.first == Self.slash
     case .trailingSlash: return bytes.last == Self.slash
     case .backslash: return bytes.contains(UInt8(ascii: "\\"))
     case .longSegment: return segments().contains { $0.count > Self.maximumSegmentBytes }

@@ -1,4 +1,3 @@
-import NIOCore
 import NIOHTTP1
 import XML
 
@@ -6,13 +5,13 @@ import XML
 /// objects.
 ///
 /// Each probe uses a random directory, so replicas can probe at the same time. Its objects are
-/// written as already expired: clients never see them, and the sweep (the periodic removal of
-/// expired objects) deletes any that are left.
+/// written as already expired: clients never see them, and a listing that meets any that are left
+/// has them deleted.
 struct S3Probe {
   private static let body = "probe"
   /// The order of the last two differs between byte order and directory order.
   private static let names =
-    ["value", "parent", "parent/child"] + S3KeyRestriction.allCases.map(\.sample) + [
+    ["value", "parent", "parent/child"] + S3KeyRestriction.allCases.compactMap(\.sample) + [
       "order/1", "order-1",
     ]
   private static let otherVersion = S3Precondition.version(ETag(high: 0, low: 0))
@@ -22,7 +21,8 @@ struct S3Probe {
 
   init(_ bucket: S3Bucket) {
     self.bucket = bucket
-    directory = "\(bucket.configuration.keyPrefix).http-kvs-probe-\(ETag.random().text)"
+    directory =
+      "\(bucket.configuration.keyPrefix)\(S3ObjectStore.reservedPrefix)-probe-\(ETag.random().text)"
   }
 
   /// Runs the probe. The result is unverified if the credentials may not write.
@@ -61,8 +61,12 @@ struct S3Probe {
       }
       if try await !rejectsUpload(by: precondition) { capabilities.conditionalUploads = false }
     }
-    capabilities.conditionalDeletes = try await isRejected(
-      call(.DELETE, "value"), by: Self.otherVersion)
+    let isDeleteRejected = try await isRejected(call(.DELETE, "value"), by: Self.otherVersion)
+    capabilities.mayKeepRecords = try await bucket.client.perform(call(.DELETE, "value")).isSuccess
+    var update = try put("value")
+    update.headers += Self.otherVersion.headers
+    let isUpdated = try await bucket.client.perform(update).isSuccess
+    capabilities.conditionalDeletes = isDeleteRejected && !isUpdated
   }
 
   /// Whether the server rejects a request because of a condition that does not hold.
@@ -77,13 +81,14 @@ struct S3Probe {
   private func rejectsUpload(by precondition: S3Precondition) async throws(ObjectStoreError) -> Bool
   {
     var begin = try put("value")
-    (begin.method, begin.body) = (.POST, nil)
+    begin.method = .POST
+    begin.body = nil
     begin.query = [("uploads", "")]
     let begun = try await bucket.client.perform(begin)
     guard let upload = (try? XMLFields(begun.body))?["UploadId"] else { return false }
     var part = try call(.PUT, "value")
     part.query = [("partNumber", "1"), ("uploadId", upload)]
-    part.body = ByteBuffer(string: Self.body)
+    part.body = S3Body(Self.body)
     let etag = try await bucket.client.perform(part).header("etag") ?? ""
     var complete = S3MultipartUpload.completion(
       of: try key("value"), upload, [S3MultipartUpload.Part(number: 1, etag: etag)])
@@ -113,6 +118,7 @@ struct S3Probe {
     } catch {
       // Without a listing, the assumptions about names remain.
       guard error.kind == .denied || error.kind == .corrupt else { throw error }
+      capabilities.mayKeepRecords = false
       return
     }
     // Every server can store these, so a missing one means a temporary failure.
@@ -121,7 +127,12 @@ struct S3Probe {
     }
     capabilities.nestedKeys = stored.contains("parent") && stored.contains("parent/child")
     capabilities.sortedListings = first == ["order-1"]
-    capabilities.keyRestrictions.removeAll { stored.contains($0.sample) }
+    capabilities.keyRestrictions.removeAll { $0.sample.map(stored.contains) ?? false }
+    // Garage drops leading slashes, and so finds an object under a name that was never written.
+    let alias = try? ObjectKey("/\(directory)/order-1")
+    if try await !bucket.client.perform(S3Call(.HEAD, alias)).isSuccess {
+      capabilities.keyRestrictions.removeAll { $0 == .leadingSlash }
+    }
   }
 
   /// Returns the names of the probe's objects that were stored with their content.
@@ -136,7 +147,7 @@ struct S3Probe {
     }
   }
 
-  /// Removes what the probe wrote. Errors are ignored because the sweep removes the rest.
+  /// Removes what the probe wrote. Errors are ignored, because the objects have expired.
   private func removeObjects(hasDirectories: Bool) async {
     for name in Self.names.reversed() {
       guard (try? await bucket.client.perform(call(.DELETE, name))) != nil else { return }
@@ -153,7 +164,7 @@ struct S3Probe {
 
   private func put(_ name: String) throws(ObjectStoreError) -> S3Call {
     var call = try self.call(.PUT, name)
-    call.body = ByteBuffer(string: Self.body)
+    call.body = S3Body(Self.body)
     // Expired despite clock skew, but too recently for another replica's sweep.
     call.headers = [(S3ObjectRecord.expiresHeader, String(bucket.clock.objectTime - 60))]
     return call

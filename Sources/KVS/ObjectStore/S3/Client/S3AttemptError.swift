@@ -41,6 +41,9 @@ struct S3AttemptError: Error {
     let code = response.error.code
     let text = "status \(response.status)\(code.isEmpty ? "" : ", \(code)")"
     switch (response.status, code) {
+    case (503, _) where response.error.message.contains("MDB_BAD_VALSIZE"):
+      // Garage's default database limits the length of a key.
+      self.init(.invalidKey, "this S3 server does not support keys of more than 479 bytes")
     case (503, _), (429, _), (_, "SlowDown"), (_, "ServiceUnavailable"), (_, "Throttling"):
       self.init(.busy, "the server is throttling requests (\(text))")
       isTemporary = true
@@ -51,6 +54,9 @@ struct S3AttemptError: Error {
       self.init(.unavailable, "the server failed (\(text))")
       isTemporary = true
       mayHaveRun = response.status != 408
+    case (400, "BadDigest"), (400, "InvalidDigest"):
+      self.init(.unavailable, "the upload was corrupted on its way to the server (\(text))")
+      isTemporary = true
     case (409, "ConditionalRequestConflict"), (409, "OperationAborted"):
       self.init(.busy, "another client is writing the same object (\(text))")
       isTemporary = true

@@ -1,5 +1,4 @@
 import HTTPClient
-import NIOCore
 import NIOHTTP1
 
 /// An unsigned S3 API request.
@@ -10,7 +9,7 @@ struct S3Call: Sendable {
   var query: [(name: String, value: String)] = []
   /// All of these headers are signed.
   var headers: [(name: String, value: String)] = []
-  var body: ByteBuffer?
+  var body: S3Body?
   /// Whether the body of a successful response is streamed to the caller instead of buffered.
   var streamsResponse = false
   /// Whether a 200 can carry an error document. Slow operations send their status early.
@@ -34,6 +33,9 @@ struct S3Call: Sendable {
     default: false
     }
   }
+
+  /// Whether this is `PutObject` or `CreateMultipartUpload`, which set an object's properties.
+  var createsObject: Bool { method == .PUT ? query.isEmpty : query.first?.name == "uploads" }
 
   /// The name of the operation, for error messages.
   var name: String {
@@ -63,6 +65,8 @@ struct S3Response {
   var mayHaveRunBefore: Bool
 
   var isSuccess: Bool { (200..<300).contains(status) }
+
+  var etag: ETag? { header("etag").flatMap { ETag(header: $0) } }
 
   func header(_ name: String) -> String? { headers.first(name: name) }
 }

@@ -1,5 +1,6 @@
 import CloudCredentials
 import Core
+import FoundationEssentials
 import HTTPClient
 import NIOCore
 import NIOHTTP1
@@ -28,6 +29,15 @@ final class S3Client: Sendable {
     var settings = HTTPUpstreamConfiguration(
       origin: endpoint.origin,
       caFile: environment["AWS_CA_BUNDLE"])
+    let proxies: ProxyRules?
+    do {
+      proxies = try ProxyRules(environment: { environment[$0] })
+    } catch {
+      // Plain HTTP never uses the proxy, and clusters often set one in every Pod for other programs.
+      guard !endpoint.origin.usesTLS else { throw ObjectStoreError(.unavailable, "\(error)") }
+      proxies = nil
+    }
+    settings.proxy = proxies?.proxy(forHost: endpoint.origin.host, port: endpoint.origin.port)
     settings.maximumConnections = configuration.maximumConnections
     settings.connectTimeout = configuration.connectTimeout
     settings.responseTimeout = configuration.responseTimeout
@@ -42,7 +52,8 @@ final class S3Client: Sendable {
     let chain = CredentialChain(
       environment, sessionName: "http-kvs",
       httpClient: CredentialHTTPClient(
-        eventLoopGroup: eventLoopGroup, authorityFile: environment["AWS_CA_BUNDLE"]))
+        eventLoopGroup: eventLoopGroup, authorityFile: environment["AWS_CA_BUNDLE"],
+        proxies: proxies))
     credentials = CredentialCache(configuration.credentials ?? chain, clock: SystemTime())
   }
 
@@ -77,6 +88,8 @@ final class S3Client: Sendable {
         isLastAttempt = hasNewCredentials
         hasNewCredentials = true
       }
+      // This message is for the client, so it does not name the server.
+      if failure.kind == .invalidKey { throw ObjectStoreError(.invalidKey, failure.message) }
       if isLastAttempt {
         throw ObjectStoreError(
           failure.kind, "\(call.name) at \(endpoint.origin): \(failure.message)",
@@ -188,6 +201,10 @@ final class S3Client: Sendable {
     headers.append(("x-amz-content-sha256", payloadHash))
     headers.append(("x-amz-date", signature.time))
     if let token = credentials.sessionToken { headers.append(("x-amz-security-token", token)) }
+    if let body = call.body {
+      headers.append(("content-md5", Data(body.md5).base64EncodedString()))
+    }
+    if call.createsObject { headers += configuration.encryptionHeaders }
     let path = endpoint.path(of: call.key)
     let query = SignatureV4.canonicalQuery(call.query)
     let authorization = signature.authorization(
@@ -197,7 +214,7 @@ final class S3Client: Sendable {
     headers.append(("authorization", authorization))
     return HTTPUpstreamRequest(
       call.method, query.isEmpty ? path : "\(path)?\(query)", headers: HTTPHeaders(headers),
-      body: call.body.map { .bytes([$0]) } ?? .none, isIdempotent: call.isIdempotent,
+      body: call.body.map { .bytes([$0.bytes]) } ?? .none, isIdempotent: call.isIdempotent,
       // An upload has no overall deadline as long as it makes progress.
       deadline: call.body == nil ? deadline : nil, responseTimeout: call.responseTimeout)
   }

@@ -14,10 +14,15 @@ package struct S3Configuration: Sendable {
   /// Defaults to `CredentialChain`.
   package var credentials: (any AWSCredentialSource)?
   package var environment = AWSEnvironment.process
+  /// The server-side encryption to request for each object, such as `AES256` or `aws:kms`. Nil leaves
+  /// it to the bucket.
+  package var encryption: String?
+  /// The KMS key for ``encryption``. Nil means the default key.
+  package var kmsKeyID: String?
   /// What the server supports. If nil, every server but Amazon S3 is tested at startup.
   package var capabilities: S3Capabilities?
-  /// The common prefix of all keys that the caller uses. Test objects, health checks and scans for
-  /// expired values stay below it, because the credentials may be limited to it.
+  /// The common prefix of all keys that the caller uses. Test objects, health checks and shared
+  /// records stay below it, because the credentials may be limited to it.
   package var keyPrefix = ""
 
   /// The bytes that all uploads together may buffer so that requests can be retried. Further
@@ -47,17 +52,21 @@ package struct S3Configuration: Sendable {
   /// The maximum number of consecutive times that a read resumes without making progress.
   package var maximumResumes = 8
 
-  /// The delay between sweeps (scans that delete expired values), or nil to disable them.
-  ///
-  /// A sweep costs one list request per 1,000 objects and one `HeadObject` per object, because
-  /// listings lack metadata. A lifecycle rule is free if all values can have the same lifetime.
-  package var sweepInterval: Duration? = .seconds(3600)
+  /// The mean delay between sweeps, which delete expired values, or nil to disable them. A sweep
+  /// that finds nothing to do costs one list request.
+  package var sweepInterval: Duration? = .seconds(300)
   /// The seconds between a value's expiry and its removal. Clients usually rewrite it sooner.
   package var sweepDelay: Int64 = 300
-  /// The maximum number of objects that a sweep checks per second.
-  package var sweepRate = 20
 
   package init(bucket: String) { self.bucket = bucket }
+
+  /// See https://docs.aws.amazon.com/AmazonS3/latest/userguide/specifying-kms-encryption.html.
+  var encryptionHeaders: [(name: String, value: String)] {
+    [
+      encryption.map { ("x-amz-server-side-encryption", $0) },
+      kmsKeyID.map { ("x-amz-server-side-encryption-aws-kms-key-id", $0) },
+    ].compactMap { $0 }
+  }
 }
 
 /// How requests are retried after temporary failures.

@@ -17,6 +17,9 @@ final class S3Bucket: Sendable {
   /// The maximum age of a cached list permission, in seconds.
   private static let permissionCacheSeconds: Int64 = 60
 
+  /// The directory of every ``S3RecordDirectory``, below the key prefix.
+  static let recordsDirectory = "\(S3ObjectStore.reservedPrefix)/"
+
   let configuration: S3Configuration
   let client: S3Client
   let clock: any TimeSource
@@ -39,6 +42,9 @@ final class S3Bucket: Sendable {
       timeout: configuration.retries.timeout)
   }
 
+  /// The beginning of the names of all shared records.
+  var recordsPrefix: String { configuration.keyPrefix + Self.recordsDirectory }
+
   // MARK: Capabilities
 
   /// The server's capabilities, or safe assumptions while it cannot be probed.
@@ -49,6 +55,18 @@ final class S3Bucket: Sendable {
   /// Returns the server's capabilities, or throws the error that prevents the probe.
   func writeCapabilities() async throws(ObjectStoreError) -> S3Capabilities {
     try await capabilityCache.forWriting(self)
+  }
+
+  /// Like ``writeCapabilities()``, but returns assumptions for a server that is too full to probe.
+  func deleteCapabilities() async throws(ObjectStoreError) -> S3Capabilities {
+    do throws(ObjectStoreError) {
+      return try await writeCapabilities()
+    } catch {
+      guard error.kind == .full else { throw error }
+      var capabilities = S3Capabilities.unverified
+      capabilities.isFull = true
+      return capabilities
+    }
   }
 
   /// Probes the server until its capabilities are verified or the task is cancelled.
@@ -179,7 +197,9 @@ final class S3Bucket: Sendable {
       (_, "ExistingObjectIsDirectory"), (_, "ExistingObjectIsFile"):
       return .nestedKey
     case (501, _):
-      return ObjectStoreError(.unsupported, "this S3 server does not implement the request")
+      return ObjectStoreError(
+        .unsupported,
+        "this S3 server does not implement the request: \(response.error.message)")
     default: break
     }
     let code = response.error.code.isEmpty ? "" : ", \(response.error.code)"

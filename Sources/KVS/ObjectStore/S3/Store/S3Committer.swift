@@ -1,13 +1,12 @@
 import Core
-import Crypto
-import NIOCore
 import NIOHTTP1
 
 /// Sends the S3 request that makes a value visible, and enforces the client's write condition.
 ///
 /// That request is `PutObject` or `CompleteMultipartUpload`. The condition is translated into an
-/// ``S3Precondition``, which the server checks atomically. The translation may need a `HeadObject`
-/// lookup, which returns the object's metadata (`record`), or `hidden` after a 403.
+/// ``S3Precondition``, which the server checks atomically. On a server that does not, the key's
+/// ``S3BucketLocks`` make the check atomic. The translation may need a `HeadObject` lookup,
+/// which returns the object's metadata (`record`), or `hidden` after a 403.
 struct S3Committer: Sendable {
   /// The maximum number of attempts when other writers change the key concurrently.
   private static let maximumAttempts = 16
@@ -15,64 +14,58 @@ struct S3Committer: Sendable {
   let bucket: S3Bucket
   let metadata: S3MetadataReader
   let locks: KeyedLock
+  let bucketLocks: S3BucketLocks
   let paths: S3PathGuard
+  let index: S3ExpiryIndex
 
   /// Sends `call` under the key's lock, adding the precondition that the write needs.
   func commit(_ write: S3Write, by call: S3Call) async throws(ObjectStoreError) -> S3CommitResult {
-    let mode: KeyedLock.Mode = write.request.condition == .none ? .write : .conditionalWrite
-    return try await locks.withLock(write.key, mode) { () async throws(ObjectStoreError) in
-      try await commitLocked(write, by: call)
+    let condition = write.request.condition
+    let capabilities = try await bucket.writeCapabilities()
+    if let expires = write.request.expires { try await index.add(write.key, expires: expires) }
+    let needsLock =
+      switch condition {
+      case .none: false
+      case .isMissing: !capabilities.checksPreconditions(of: call)
+      case .matches: !capabilities.checksPreconditions(of: call) || !capabilities.conditionalDeletes
+      }
+    // Requests of this process queue here, which is cheaper than contending in the bucket.
+    let isExclusive = condition != .none || capabilities.needsLocks
+    return try await locks.withLock(write.key, isExclusive ? .conditionalWrite : .write) {
+      () async throws(ObjectStoreError) in
+      try await bucketLocks.withLock(write.key, capabilities, isRequired: needsLock) {
+        () async throws(ObjectStoreError) in
+        try await commitLocked(write, by: call, capabilities)
+      }
     }
   }
 
   private func commitLocked(
-    _ write: S3Write, by call: S3Call
+    _ write: S3Write, by call: S3Call, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> S3CommitResult {
     let condition = write.request.condition
-    let capabilities = try await bucket.writeCapabilities()
-    if capabilities.conditionalDeletes, capabilities.nestedKeys {
-      if condition == .none { return try await send(write, by: call, precondition: .none) }
-      if condition == .isMissing, call.method == .PUT {
-        return try await send(write, by: call, precondition: .absent)
-      }
+    if capabilities.nestedKeys, condition == .none {
+      return try await send(write, by: call, precondition: .none)
     }
-    let lookup = try await metadata.lookUpAfterRemoval(write.key)
+    if !capabilities.needsLocks, condition == .isMissing, call.method == .PUT {
+      return try await send(write, by: call, precondition: .absent)
+    }
+    let lookup = try await metadata.lookUp(write.key)
     // Throws if the 403 means a missing permission, and not a missing key.
-    if case .hidden = lookup, case .matches = condition { _ = try await metadata.find(write.key) }
-    guard let found = try await makePrecondition(for: write, by: call, after: lookup) else {
-      throw .conditionFailed(condition)
+    if case .hidden = lookup, condition != .none,
+      condition != .isMissing || !capabilities.checksPreconditions(of: call)
+    {
+      _ = try await metadata.find(write.key)
     }
+    guard var found = S3Precondition(condition, for: lookup.record, at: bucket.clock.objectTime)
+    else { throw .conditionFailed(condition) }
+    if !capabilities.checksPreconditions(of: call) { found = .none }
     guard let first = try await preconditionAvoidingSameETag(found, call, write) else {
       return .sameETag
     }
     if case .found = lookup { return try await send(write, by: call, precondition: first) }
-    if capabilities.nestedKeys { return try await send(write, by: call, precondition: first) }
-    return try await paths.withPath(
-      write.key, mayHaveChildren: lookup.isDirectory || !capabilities.hasDirectories
-    ) { () async throws(ObjectStoreError) -> S3CommitResult in
-      try await send(write, by: call, precondition: first)
-    }
-  }
-
-  /// Returns the precondition for a write, or nil if the write's own condition does not hold.
-  ///
-  /// Without conditional deletes, an unconditional write also needs one unless it replaces a live
-  /// value: it must not replace the placeholder that ``S3Deleter/removeExpired(_:_:)`` is about to
-  /// delete.
-  private func makePrecondition(
-    for write: S3Write, by call: S3Call, after lookup: S3Lookup
-  ) async throws(ObjectStoreError) -> S3Precondition? {
-    guard write.request.condition == .none else {
-      return S3Precondition(
-        write.request.condition, for: lookup.record, at: bucket.clock.objectTime)
-    }
-    let capabilities = try await bucket.writeCapabilities()
-    let supportsPrecondition =
-      call.method == .PUT ? capabilities.conditionalWrites : capabilities.conditionalUploads
-    if case .hidden = lookup { return S3Precondition.none }
-    guard supportsPrecondition, !capabilities.conditionalDeletes else { return S3Precondition.none }
-    return S3Precondition(.isMissing, for: lookup.record, at: bucket.clock.objectTime)
-      ?? S3Precondition.none
+    if !capabilities.nestedKeys { try await paths.prepareToCreate(write.key, after: lookup) }
+    return try await send(write, by: call, precondition: first)
   }
 
   /// Sends the call, and repeats it with a new precondition while the write's condition holds.
@@ -92,7 +85,7 @@ struct S3Committer: Sendable {
         throw bucket.storeError(for: call, response)
       }
       // The key has changed, possibly through an attempt of this write whose response was lost.
-      let lookup = try await metadata.lookUpAfterRemoval(write.key)
+      let lookup = try await metadata.lookUp(write.key)
       let found = lookup.record
       if let found, found.writeID == write.id { return .found(found) }
       if response.mayHaveRunBefore, condition != .none {
@@ -104,7 +97,7 @@ struct S3Committer: Sendable {
       if precondition == .none { throw bucket.storeError(for: call, response) }
       // Without read permission, there is no way to tell whether the value has expired.
       if case .hidden = lookup, response.status == 412 { throw .conditionFailed(condition) }
-      guard let next = try await makePrecondition(for: write, by: call, after: lookup) else {
+      guard let next = S3Precondition(condition, for: found, at: bucket.clock.objectTime) else {
         throw .conditionFailed(condition)
       }
       if response.error.code == "NoSuchUpload" {
@@ -151,8 +144,7 @@ struct S3Committer: Sendable {
   /// Whether the write may produce the given ETag, which S3 derives from the content.
   private func mayProduceSameETag(_ call: S3Call, _ etag: ETag) -> Bool {
     guard call.method == .PUT, let body = call.body else { return etag.text.contains("-") }
-    return etag.text.lowercased()
-      == Insecure.MD5.hash(data: Array(body.readableBytesView)).hexString
+    return etag.text.lowercased() == body.md5.hexString
   }
 
   /// Replaces an expired object with an expired marker that has a unique ETag.
@@ -167,11 +159,11 @@ struct S3Committer: Sendable {
   ) async throws(ObjectStoreError) -> S3Precondition? {
     let marker = S3Write(key, WriteRequest(length: nil, expires: 0))
     var call = S3Call(.PUT, key)
-    call.body = ByteBuffer(string: marker.id)
+    call.body = S3Body(marker.id)
     call.headers = marker.headers + S3Precondition.version(etag).headers
     let response = try await bucket.client.perform(call)
     if response.isSuccess {
-      return response.header("etag").flatMap { ETag(header: $0) }.map { .version($0) }
+      return response.etag.map { .version($0) }
     }
     guard response.status == 412 || response.status == 404 else {
       throw bucket.storeError(for: call, response)
@@ -183,7 +175,7 @@ struct S3Committer: Sendable {
 }
 
 /// The outcome of the request that makes a value visible.
-enum S3CommitResult {
+enum S3CommitResult: Sendable {
   case response(S3Response)
   /// Nothing was written, because the value could get the ETag of the expired one that it replaces.
   case sameETag

@@ -2,6 +2,8 @@ import HTTPClient
 import NIOCore
 
 /// Streams an S3 object's content, and resumes with a range request if the connection breaks.
+///
+/// If the whole object is read and has a checksum, its last bytes are returned only if that matches.
 final class S3Content: ObjectContent {
   private let key: ObjectKey
   private let etag: ETag
@@ -9,6 +11,8 @@ final class S3Content: ObjectContent {
   private var stream: HTTPUpstreamResponse
   /// The byte offsets that have not been returned yet.
   private var remaining: Range<Int>
+  private let expectedCRC32: UInt32?
+  private var crc32: UInt32 = 0
   private var resumes = 0
   /// The bytes received since the last resume.
   private var received = 0
@@ -16,12 +20,13 @@ final class S3Content: ObjectContent {
   private static let minimumProgressBytes = 16 << 10
 
   init(
-    _ stream: HTTPUpstreamResponse, of key: ObjectKey, etag: ETag, bytes: Range<Int>,
+    _ stream: HTTPUpstreamResponse, of key: ObjectKey, _ record: S3ObjectRecord, bytes: Range<Int>,
     from reader: S3Reader
   ) {
     self.stream = stream
     self.key = key
-    self.etag = etag
+    etag = record.info.etag
+    expectedCRC32 = bytes.count == record.info.size ? record.crc32 : nil
     remaining = bytes
     self.reader = reader
   }
@@ -47,6 +52,12 @@ final class S3Content: ObjectContent {
       }
       remaining = (remaining.lowerBound + chunk.readableBytes)..<remaining.upperBound
       received += chunk.readableBytes
+      if let expectedCRC32 {
+        crc32 = chunk.crc32(continuing: crc32)
+        guard !remaining.isEmpty || crc32 == expectedCRC32 else {
+          throw corrupt("the object \(key.text.debugDescription) does not match its checksum")
+        }
+      }
       return chunk
     }
     return nil

@@ -1,34 +1,41 @@
 import NIOCore
 import NIOHTTP1
 
-/// Deletes values and expired objects from S3, with or without server support for conditional
-/// deletes.
-///
-/// A removal marker is a placeholder object that makes writers wait while an expired value is
-/// deleted. A `record` is an object's metadata, and a `hidden` lookup is one that S3 denied with
-/// 403.
+/// Deletes values and expired objects from S3. A `record` is an object's metadata, and a `hidden`
+/// lookup is one that S3 denied with 403.
 struct S3Deleter: Sendable {
   private static let maximumAttempts = 8
-  /// The seconds for which a removal marker blocks writers if its process crashes.
-  private static let removalSeconds: Int64 = 40
-  /// The seconds that a delete request may take to reach the server.
-  private static let deleteSeconds: Int64 = 20
 
   let bucket: S3Bucket
   let metadata: S3MetadataReader
   let locks: KeyedLock
+  let bucketLocks: S3BucketLocks
   let cleanups: DirectoryCleanups
 
   func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError) {
     if let restriction = try await metadata.ambiguousKeyRestriction(of: key) {
       throw restriction.error
     }
-    if condition == .none { return try await deleteAnyVersion(key) }
-    guard try await bucket.writeCapabilities().conditionalDeletes else {
-      throw ObjectStoreError(
-        .unsupported,
-        "this S3 server does not support If-Match on deletes: delete without it, or write a value "
-          + "with If-Match and x-kvs-ttl")
+    let capabilities = try await bucket.deleteCapabilities()
+    if condition == .none, !capabilities.needsLocks { return _ = try await remove(key, nil) }
+    try await locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) in
+      try await bucketLocks.withLock(
+        key, capabilities, isRequired: condition != .none && !capabilities.conditionalDeletes
+      ) { () async throws(ObjectStoreError) in
+        try await deleteLocked(key, if: condition)
+      }
+    }
+  }
+
+  private func deleteLocked(
+    _ key: ObjectKey, if condition: WriteCondition
+  ) async throws(ObjectStoreError) {
+    if condition == .none {
+      switch try await metadata.lookUp(key) {
+      // A directory is not this key's value.
+      case .missing, .directory(nil): return
+      case .found, .directory, .hidden: return _ = try await remove(key, nil)
+      }
     }
     for _ in 0..<Self.maximumAttempts {
       let record = try await metadata.findLive(key)
@@ -39,75 +46,29 @@ struct S3Deleter: Sendable {
     throw ObjectStoreError(.busy, "the value changes faster than it can be removed")
   }
 
-  private func deleteAnyVersion(_ key: ObjectKey) async throws(ObjectStoreError) {
+  /// Deletes an object. Returns false if `etag` is given, and the object is missing or has another.
+  ///
+  /// A server without conditional deletes does not compare the ETag. The caller must then hold the
+  /// key's ``S3BucketLocks``, and have looked the key up under it.
+  func remove(
+    _ key: ObjectKey, _ etag: ETag?, attempts: Int? = nil
+  ) async throws(ObjectStoreError) -> Bool {
     let capabilities = await bucket.readCapabilities
-    if capabilities.conditionalDeletes, !capabilities.hasDirectories {
-      return try await deleteObject(key)
+    if capabilities.hasDirectories, capabilities.mayKeepRecords {
+      try await cleanups.recordDelete(of: key)
     }
-    // MinIO accepts a write with `If-Match` if the key is missing, so those must not overlap this.
-    try await locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) -> Void in
-      // A directory, and the removal marker of another process, are not this key's value.
-      switch try await metadata.lookUpAfterRemoval(key) {
-      case .missing, .directory(nil): return
-      case .found, .directory, .hidden: try await deleteObject(key)
-      }
-    }
-  }
-
-  private func deleteObject(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) {
-    if await bucket.readCapabilities.hasDirectories { cleanups.recordDelete(of: key) }
     var call = S3Call(.DELETE, key)
     call.attempts = attempts
-    let response = try await bucket.client.perform(call)
-    guard response.isSuccess || response.status == 404 else {
-      throw bucket.storeError(for: call, response)
-    }
-  }
-
-  /// Removes an expired object, but never a value that replaces it meanwhile.
-  ///
-  /// Without conditional deletes, a conditional write first replaces the object with a marker.
-  /// Writers wait while they see the marker, so the delete that follows can only hit the marker.
-  ///
-  /// - Returns: Whether the object is gone.
-  func removeExpired(
-    _ key: ObjectKey, _ record: S3ObjectRecord
-  ) async throws(ObjectStoreError) -> Bool {
-    let capabilities = try await bucket.writeCapabilities()
-    if capabilities.conditionalDeletes {
-      return try await remove(key, record.info.etag, attempts: 1)
-    }
-    guard capabilities.conditionalWrites, !metadata.isBeingRemoved(record) else { return false }
-    let deadline = bucket.clock.objectTime + Self.removalSeconds
-    let marker = S3Write(key, WriteRequest(length: nil, expires: 0))
-    var call = S3Call(.PUT, key)
-    call.attempts = 1
-    call.body = ByteBuffer(string: marker.id)
-    call.headers = marker.headers + S3Precondition.version(record.info.etag).headers
-    call.headers.append((S3ObjectRecord.removalDeadlineHeader, String(deadline)))
-    let response = try await bucket.client.perform(call)
-    if response.status == 412 || response.status == 404 { return false }
-    guard response.isSuccess else { throw bucket.storeError(for: call, response) }
-    guard bucket.clock.objectTime + Self.deleteSeconds <= deadline else { return false }
-    try await deleteObject(key, attempts: 1)
-    return true
-  }
-
-  /// Deletes an object if it has the given ETag. Returns false if it is missing or has another.
-  private func remove(
-    _ key: ObjectKey, _ etag: ETag, attempts: Int? = nil
-  ) async throws(ObjectStoreError) -> Bool {
-    if await bucket.readCapabilities.hasDirectories { cleanups.recordDelete(of: key) }
-    var call = S3Call(.DELETE, key)
-    call.attempts = attempts
-    call.headers = S3Precondition.version(etag).headers
+    let precondition = capabilities.conditionalDeletes ? etag : nil
+    if let precondition { call.headers = S3Precondition.version(precondition).headers }
     let response = try await bucket.client.perform(call)
     if response.isSuccess { return true }
-    guard response.status == 412 || response.status == 404 else {
+    guard response.status == 404 || (response.status == 412 && precondition != nil) else {
       throw bucket.storeError(for: call, response)
     }
+    guard let precondition else { return true }
     // An earlier attempt, whose response was lost, may have deleted it.
-    if response.mayHaveRunBefore { return try await metadata.find(key)?.info.etag != etag }
+    if response.mayHaveRunBefore { return try await metadata.find(key)?.info.etag != precondition }
     return false
   }
 }

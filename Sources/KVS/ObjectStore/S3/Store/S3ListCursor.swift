@@ -1,4 +1,5 @@
-/// Iterates over an S3 listing in byte order, each entry once, whatever order the server uses.
+/// Iterates over an S3 listing in byte order, each entry once, whatever order the server uses. It
+/// leaves out the records that replicas share.
 ///
 /// A server that lists directory by directory returns `app/1` before `app-web/1`, although `-`
 /// sorts before `/`. The cursor reads such a server one directory at a time, and holds each
@@ -42,6 +43,7 @@ struct S3ListCursor {
 
   private let bucket: S3Bucket
   private let capabilities: S3Capabilities
+  private var request: ListRequest
   private let prefix: [UInt8]
   private let delimiter: [UInt8]
   private let after: [UInt8]
@@ -52,6 +54,7 @@ struct S3ListCursor {
   init(_ request: ListRequest, of bucket: S3Bucket, _ capabilities: S3Capabilities) {
     self.bucket = bucket
     self.capabilities = capabilities
+    self.request = request
     prefix = Array(request.prefix.utf8)
     delimiter = Array((request.delimiter ?? "").utf8)
     after = Array((request.after ?? "").utf8)
@@ -82,6 +85,15 @@ struct S3ListCursor {
       let commonPrefix = ListPageBuilder.commonPrefix(name, after: prefix, at: delimiter)
       guard position.isBefore(commonPrefix ?? name) else { continue }
       guard let commonPrefix else {
+        if name.starts(with: bucket.recordsPrefix.utf8) {
+          // Continue after the last shared record.
+          let end = bucket.recordsPrefix + "~"
+          if name.lexicographicallyPrecedes(end.utf8) {
+            request.after = end
+            self = S3ListCursor(request, of: bucket, capabilities)
+          }
+          continue
+        }
         position = .after(name)
         return candidate
       }

@@ -4,8 +4,8 @@ import Core
 /// to the sweeper, which deletes them in the background.
 struct S3MetadataReader: Sendable {
   let bucket: S3Bucket
-  /// Receives expired objects that are due for removal; ``S3Sweeper`` consumes them.
-  let expiredObjects: AsyncStream<S3ExpiredObject>.Continuation
+  /// Receives the keys of objects that are due for removal; ``S3Sweeper`` consumes them.
+  let expiredKeys: AsyncStream<ObjectKey>.Continuation
 
   /// Returns a key's object even if it has expired, or nil if there is none.
   ///
@@ -45,36 +45,13 @@ struct S3MetadataReader: Sendable {
   /// due.
   func isLive(_ record: S3ObjectRecord, _ key: ObjectKey) -> Bool {
     guard record.info.isExpired(at: bucket.clock.objectTime) else { return true }
-    if let object = S3ExpiredObject(key, record), isDueForRemoval(object) {
-      expiredObjects.yield(object)
-    }
+    if isDueForRemoval(record) { expiredKeys.yield(key) }
     return false
   }
 
   /// Whether the configured delay between an object's expiry and its removal has passed.
-  func isDueForRemoval(_ object: S3ExpiredObject) -> Bool {
-    let (time, overflows) = object.expires.addingReportingOverflow(bucket.configuration.sweepDelay)
-    return !overflows && bucket.clock.objectTime >= time
-  }
-
-  /// Like ``lookUp(_:attempts:)``, but first waits for a removal in progress to end.
-  func lookUpAfterRemoval(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Lookup {
-    let policy = bucket.configuration.retries
-    let limit = ContinuousClock.now + policy.timeout
-    var backoff = policy.backoff
-    while true {
-      let found = try await lookUp(key)
-      guard let record = found.record, isBeingRemoved(record) else { return found }
-      guard ContinuousClock.now < limit else {
-        throw ObjectStoreError(.busy, "another process is still removing the expired value")
-      }
-      // The next request reports a cancellation.
-      try? await Task.sleep(for: backoff.next())
-    }
-  }
-
-  func isBeingRemoved(_ record: S3ObjectRecord) -> Bool {
-    record.removalDeadline.map { bucket.clock.objectTime < $0 } ?? false
+  func isDueForRemoval(_ record: S3ObjectRecord) -> Bool {
+    record.info.isExpired(at: bucket.clock.objectTime - bucket.configuration.sweepDelay)
   }
 
   /// Returns the restriction under which the server might resolve a key to another key's object.

@@ -51,10 +51,11 @@ struct S3MultipartUpload {
   }
 
   /// Uploads a fully buffered value as a single part.
-  func run(_ value: ByteBuffer) async throws(ObjectStoreError) -> ObjectInfo {
+  func run(_ value: S3Body) async throws(ObjectStoreError) -> ObjectInfo {
     let uploadID = try await begin()
     do throws(ObjectStoreError) {
-      return try await complete(uploadID, [try await send(uploadID, 1, value)], value.readableBytes)
+      let part = try await send(uploadID, 1, value)
+      return try await complete(uploadID, [part], value.bytes.readableBytes)
     } catch {
       await abort(uploadID)
       throw error
@@ -67,7 +68,6 @@ struct S3MultipartUpload {
   /// without which the upload could not be aborted.
   private func begin() async throws(ObjectStoreError) -> String {
     if Task.isCancelled { throw .cancelled }
-    try await bucket.writeCapabilities().check(write, isMultipart: true)
     // Unstructured tasks do not inherit the cancellation. Both end within a bounded time.
     let beginning = Task { () async -> Result<String, ObjectStoreError> in
       do throws(ObjectStoreError) {
@@ -99,7 +99,7 @@ struct S3MultipartUpload {
   }
 
   private func send(
-    _ uploadID: String, _ number: Int, _ body: ByteBuffer
+    _ uploadID: String, _ number: Int, _ body: S3Body
   ) async throws(ObjectStoreError) -> Part {
     var call = S3Call(.PUT, write.key)
     call.query = [("partNumber", String(number)), ("uploadId", uploadID)]
@@ -123,7 +123,7 @@ struct S3MultipartUpload {
     var call = S3Call(.POST, key)
     call.query = [("uploadId", uploadID)]
     call.headers = [("content-type", "application/xml")]
-    call.body = ByteBuffer(string: xml)
+    call.body = S3Body(xml)
     call.mayFailInBody = true
     return call
   }
@@ -153,20 +153,16 @@ struct S3MultipartUpload {
     call.query = [("uploadId", uploadID)]
     call.attempts = 3
     call.responseTimeout = .seconds(5)
-    let (client, logger) = (bucket.client, bucket.logger)
-    // An unstructured task runs even if this one is cancelled.
-    await Task { [call] in
-      do throws(ObjectStoreError) {
-        let response = try await client.perform(call)
-        if response.isSuccess || response.status == 404 { return }
-        logger.warning(
-          "cannot abort an upload to S3; its parts remain",
-          metadata: ["status": "\(response.status)"])
-      } catch {
-        logger.warning(
-          "cannot abort an upload to S3; its parts remain", metadata: ["error": "\(error)"])
+    let outcome = await withoutCancellation { [bucket, call] () async throws(ObjectStoreError) in
+      let response = try await bucket.client.perform(call)
+      guard response.isSuccess || response.status == 404 else {
+        throw bucket.storeError(for: call, response)
       }
-    }.value
+    }
+    if case .failure(let error) = outcome {
+      bucket.logger.warning(
+        "cannot abort an upload to S3; its parts remain", metadata: ["error": "\(error)"])
+    }
   }
 
   // MARK: Parts
@@ -193,7 +189,7 @@ struct S3MultipartUpload {
           group.addTask { [next, number] in
             defer { next.close() }
             do throws(ObjectStoreError) {
-              return .success(try await send(uploadID, number, next.bytes))
+              return .success(try await send(uploadID, number, S3Body(next.bytes)))
             } catch {
               return .failure(error)
             }

@@ -6,18 +6,17 @@ import NIOHTTP1
 ///
 /// - `x-amz-meta-kvs-expires`: the expiry, in seconds since 1970.
 /// - `x-amz-meta-kvs-write-id`: identifies the write, in case its response is lost.
-/// - `x-amz-meta-kvs-removal-deadline`: marks an expired object that a process is about to delete.
+/// - `x-amz-meta-kvs-crc32`: the checksum of a value that was uploaded in one request, in hexadecimal.
 struct S3ObjectRecord: Sendable {
   static let expiresHeader = "x-amz-meta-kvs-expires"
   static let writeIDHeader = "x-amz-meta-kvs-write-id"
-  static let removalDeadlineHeader = "x-amz-meta-kvs-removal-deadline"
+  static let checksumHeader = "x-amz-meta-kvs-crc32"
   /// The content type that S3 reports for an object that was stored without one.
   static let defaultContentType = "binary/octet-stream"
 
   var info: ObjectInfo
   var writeID: String?
-  /// Until this second since 1970, an unconditional delete of the key may arrive at the server.
-  var removalDeadline: Int64?
+  var crc32: UInt32?
 
   /// False for the empty objects with which servers and other tools represent directories.
   var isCertainlyValue: Bool { info.size > 0 || writeID != nil }
@@ -26,7 +25,7 @@ struct S3ObjectRecord: Sendable {
   /// missing.
   init(_ response: S3Response, size: Int? = nil) throws(ObjectStoreError) {
     guard let size = size ?? response.header("content-length").flatMap({ Int($0) }), size >= 0,
-      let etag = response.header("etag").flatMap({ ETag(header: $0) }),
+      let etag = response.etag,
       let modified = response.header("last-modified").flatMap(AWSTime.seconds(httpDate:))
     else {
       throw ObjectStoreError(
@@ -34,12 +33,17 @@ struct S3ObjectRecord: Sendable {
         "the S3 response lacks the size, ETag or modification time (status \(response.status))")
     }
     let type = response.header("content-type")
+    // Some servers keep `aws-chunked`, although it only describes how the object was uploaded.
+    let encodings = response.headers[canonicalForm: "content-encoding"].filter {
+      $0 != "aws-chunked"
+    }
     info = ObjectInfo(
       size: size, etag: etag, modified: modified,
       contentType: type == Self.defaultContentType ? nil : type,
+      contentEncoding: encodings.isEmpty ? nil : encodings.joined(separator: ", "),
       expires: response.header(Self.expiresHeader).flatMap { Int64($0) })
     writeID = response.header(Self.writeIDHeader)
-    removalDeadline = response.header(Self.removalDeadlineHeader).flatMap { Int64($0) }
+    crc32 = response.header(Self.checksumHeader).flatMap { UInt32($0, radix: 16) }
   }
 }
 
@@ -63,7 +67,7 @@ enum S3Lookup: Sendable {
   var isDirectory: Bool { if case .directory = self { true } else { false } }
 }
 
-/// The `Content-Range` header of a 206 response (RFC 9110, section 14.4).
+/// The `Content-Range` header of a partial response (RFC 9110, section 14.4).
 struct ContentRange: Sendable, Hashable {
   let range: Range<Int>
   /// The size of the whole value, in bytes.

@@ -6,20 +6,23 @@ import ServiceLifecycle
 /// A store that keeps each value as an object in Amazon S3 or an S3-compatible server.
 ///
 /// An object's name is always its key. The store tests ("probes") the server at startup, and
-/// rejects the keys and conditions that the server would mishandle. Objects written by other tools
-/// are ordinary values.
+/// rejects the keys that the server would mishandle. Where the server's preconditions fall short,
+/// replicas lock keys through the bucket. Objects written by other tools are ordinary values.
 ///
 /// S3 derives the ETag from the content and compares nothing else, so rewriting a value with the
 /// same content does not create a new version. That matters when several clients create the same
 /// value over an expired one. The store then forces a different ETag: it uses a multipart upload
 /// with one part, or, for a large value, first replaces the expired object with a marker.
 ///
-/// One race remains. If another process rewrites an expired value with the same content between
+/// One race remains on servers that need no locks. If another process rewrites an expired value with the same content between
 /// this process's lookup and its delete or replace request, that write is lost. To make this
 /// unlikely, expired values are removed only after ``S3Configuration/sweepDelay``, and never while
 /// this process writes the key. A bucket lifecycle rule instead of that background removal avoids
 /// the race.
 package final class S3ObjectStore: ObjectStore {
+  /// Keys that begin with this are for the store's own objects. Callers must not use them.
+  package static let reservedPrefix = ".http-kvs"
+
   let bucket: S3Bucket
   let sweeper: S3Sweeper
   private let reader: S3Reader
@@ -41,18 +44,22 @@ package final class S3ObjectStore: ObjectStore {
     bucket = try S3Bucket(
       configuration, eventLoopGroup: eventLoopGroup, clock: clock, logger: logger)
     let expired = AsyncStream.makeStream(
-      of: S3ExpiredObject.self, bufferingPolicy: .bufferingNewest(256))
-    let metadata = S3MetadataReader(bucket: bucket, expiredObjects: expired.continuation)
+      of: ObjectKey.self, bufferingPolicy: .bufferingNewest(256))
+    let metadata = S3MetadataReader(bucket: bucket, expiredKeys: expired.continuation)
     let locks = KeyedLock(timeout: configuration.retries.timeout)
     reader = S3Reader(bucket: bucket, metadata: metadata)
     lister = S3Lister(bucket: bucket, metadata: metadata)
+    let bucketLocks = S3BucketLocks(bucket)
+    let index = S3ExpiryIndex(bucket)
     deleter = S3Deleter(
-      bucket: bucket, metadata: metadata, locks: locks, cleanups: DirectoryCleanups())
+      bucket: bucket, metadata: metadata, locks: locks, bucketLocks: bucketLocks,
+      cleanups: DirectoryCleanups(bucket))
     sweeper = S3Sweeper(
-      bucket: bucket, metadata: metadata, deleter: deleter, locks: locks,
-      expiredObjects: expired.stream)
+      bucket: bucket, metadata: metadata, deleter: deleter, index: index,
+      expiredKeys: expired.stream)
     let committer = S3Committer(
-      bucket: bucket, metadata: metadata, locks: locks, paths: S3PathGuard(deleter: deleter))
+      bucket: bucket, metadata: metadata, locks: locks, bucketLocks: bucketLocks,
+      paths: S3PathGuard(deleter: deleter), index: index)
     let memory = PartMemoryPool(
       size: configuration.partMemory, partBytes: configuration.partBytes,
       timeout: configuration.memoryTimeout)

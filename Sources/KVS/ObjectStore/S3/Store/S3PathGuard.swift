@@ -1,59 +1,37 @@
-import Synchronization
-
 /// Keeps keys from being created above or below other keys, on S3-compatible servers that cannot
 /// hold both `a` and `a/b`. MinIO would hide `a/b` from listings, and SeaweedFS would make `a`
 /// read-only.
 ///
-/// The check is atomic within a process. Two processes that create both keys within one round trip
-/// can both succeed; both values are then readable.
-final class S3PathGuard: Sendable {
+/// The caller holds the key's ``S3BucketLocks``, which also cover the keys above and below it.
+struct S3PathGuard: Sendable {
   private static let slash = UInt8(ascii: "/")
   private static let maximumAttempts = 4
 
-  /// The keys that this process is creating, each followed by a slash.
-  private let creating = Mutex<[[UInt8]]>([])
-  private let deleter: S3Deleter
+  let deleter: S3Deleter
 
-  init(deleter: S3Deleter) { self.deleter = deleter }
-
-  /// Runs `body`, which creates `key`, if no value is above or below the key. Expired values that
-  /// are in the way are removed.
+  /// Checks that no value is above or below a key. Expired values that are in the way are removed.
   ///
-  /// - Parameter mayHaveChildren: False if the caller knows that nothing is below the key.
-  /// - Throws: `conflict`, errors of the server, and what `body` throws.
-  func withPath<Value>(
-    _ key: ObjectKey, mayHaveChildren: Bool,
-    _ body: () async throws(ObjectStoreError) -> Value
-  ) async throws(ObjectStoreError) -> Value {
+  /// - Parameter lookup: The result of looking up the key, which has no value.
+  /// - Throws: `conflict`, or errors of the server.
+  func prepareToCreate(_ key: ObjectKey, after lookup: S3Lookup) async throws(ObjectStoreError) {
+    let capabilities = await deleter.bucket.readCapabilities
     let bytes = Array(key.text.utf8)
-    let path = bytes + [Self.slash]
-    let isReserved = creating.withLock { paths in
-      if paths.contains(where: { $0 != path && ($0.starts(with: path) || path.starts(with: $0)) }) {
-        return false
-      }
-      paths.append(path)
-      return true
-    }
-    guard isReserved else { throw .nestedKey }
-    defer {
-      creating.withLock { paths in
-        if let index = paths.firstIndex(of: path) { paths.remove(at: index) }
-      }
-    }
     for end in bytes.indices where bytes[end] == Self.slash {
       guard let parent = try? ObjectKey(Array(bytes[..<end])),
         try await deleter.bucket.headObject(parent).record != nil
       else { continue }
       try await removeIfExpired(parent)
     }
-    if mayHaveChildren, bytes.last != Self.slash {
+    if lookup.isDirectory || !capabilities.hasDirectories, bytes.last != Self.slash {
       try await clear(below: key)
-      // SeaweedFS removes an empty directory later, by name. Removing it here and storing a value
-      // in its place would let the server delete that value.
-      if try await deleter.metadata.lookUp(key).isDirectory { throw .nestedKey }
     }
-    if deleter.cleanups.isPending(for: key) { throw .nestedKey }
-    return try await body()
+    guard capabilities.hasDirectories else { return }
+    // SeaweedFS removes an empty directory later, by name. Removing it here and storing a value in
+    // its place would let the server delete that value.
+    if lookup.isDirectory { throw .nestedKey }
+    if capabilities.mayKeepRecords, try await deleter.cleanups.isPending(for: key) {
+      throw .nestedKey
+    }
   }
 
   /// Removes the expired values below a key. Throws `conflict` at the first one that has not
@@ -86,16 +64,17 @@ final class S3PathGuard: Sendable {
   }
 
   private func removeIfExpired(_ key: ObjectKey) async throws(ObjectStoreError) {
-    try await deleter.locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) in
-      for _ in 0..<Self.maximumAttempts {
-        let lookup = try await deleter.metadata.lookUpAfterRemoval(key)
-        if case .hidden = lookup { throw ObjectStoreError.nestedKey }
-        guard let record = lookup.record else { return }
-        guard record.info.isExpired(at: deleter.bucket.clock.objectTime) else { break }
-        if try await deleter.removeExpired(key, record) { return }
-      }
-      throw ObjectStoreError.nestedKey
+    let capabilities = await deleter.bucket.readCapabilities
+    for _ in 0..<Self.maximumAttempts {
+      let lookup = try await deleter.metadata.lookUp(key)
+      if case .hidden = lookup { break }
+      guard let record = lookup.record else { return }
+      guard record.info.isExpired(at: deleter.bucket.clock.objectTime),
+        capabilities.conditionalDeletes || capabilities.mayKeepRecords
+      else { break }
+      if try await deleter.remove(key, record.info.etag) { return }
     }
+    throw .nestedKey
   }
 }
 

@@ -54,7 +54,7 @@ struct S3Reader: Sendable {
     }
     let (call, response) = try await get(key, range?.rangeHeader, precondition: precondition)
     switch response.status {
-    case 206 where response.header("content-range")?.hasSuffix("/0") == true:
+    case 200..<300 where response.header("content-range")?.hasSuffix("/0") == true:
       // This is MinIO's response to a suffix range of an empty value.
       response.stream?.close()
       return try await tryReadAfterHead(key, request)
@@ -104,7 +104,12 @@ struct S3Reader: Sendable {
     call.streamsResponse = true
     if let range { call.headers.append(("range", range)) }
     if let precondition { call.headers.append(("if-match", precondition.description)) }
-    let response = try await bucket.client.perform(call)
+    var response = try await bucket.client.perform(call)
+    // Some servers ignore `If-Match`.
+    if response.isSuccess, let precondition, response.etag != precondition {
+      response.stream.take()?.close()
+      response.status = 412
+    }
     // SeaweedFS serves a value that has keys below it only as a whole.
     if response.status == 404, range != nil, await bucket.readCapabilities.hasDirectories {
       return try await get(key, nil, precondition: precondition)
@@ -117,9 +122,10 @@ struct S3Reader: Sendable {
     of key: ObjectKey, _ response: S3Response
   ) async throws(ObjectStoreError) -> ReadResult? {
     guard let stream = response.stream else { return nil }
-    let range: ContentRange? =
-      response.status == 206 ? response.header("content-range").flatMap { ContentRange($0) } : nil
-    if response.status == 206, range == nil {
+    // `rclone serve s3` sends a range with status 200.
+    let rangeHeader = response.header("content-range")
+    let range = rangeHeader.flatMap { ContentRange($0) }
+    if response.status == 206 || rangeHeader != nil, range == nil {
       throw ObjectStoreError(.corrupt, "S3 sent a partial response without a valid Content-Range")
     }
     let record = try S3ObjectRecord(response, size: range?.size)
@@ -135,7 +141,7 @@ struct S3Reader: Sendable {
       }
     }
     let bytes = range?.range ?? 0..<record.info.size
-    let content = S3Content(stream, of: key, etag: record.info.etag, bytes: bytes, from: self)
+    let content = S3Content(stream, of: key, record, bytes: bytes, from: self)
     return .content(record.info, range.map { .range($0.range) } ?? .whole, content)
   }
 
@@ -145,18 +151,16 @@ struct S3Reader: Sendable {
   ) async throws(ObjectStoreError) -> S3Response {
     let (call, response) = try await get(key, bytes.rangeHeader, precondition: etag)
     switch response.status {
-    case 206: break
+    case 200, 206: break
     case 404, 412, 416:
       throw ObjectStoreError(.unavailable, "the value was replaced while it was read")
     default:
       response.stream?.close()
       throw bucket.storeError(for: call, response)
     }
-    guard response.header("content-range").flatMap({ ContentRange($0) })?.range == bytes,
-      response.header("etag").flatMap({ ETag(header: $0) }) == etag
-    else {
+    guard response.header("content-range").flatMap({ ContentRange($0) })?.range == bytes else {
       response.stream?.close()
-      throw ObjectStoreError(.corrupt, "S3 sent a different range or version than requested")
+      throw ObjectStoreError(.corrupt, "S3 sent a different range than requested")
     }
     return response
   }

@@ -1,4 +1,5 @@
 import CloudCredentials
+import Core
 import NIOCore
 import NIOHTTP1
 
@@ -17,7 +18,7 @@ struct S3Uploader: Sendable {
   ) async throws(ObjectStoreError) -> ObjectInfo {
     var source = LengthCheckedSource(source, request)
     let write = S3Write(key, request)
-    try await bucket.writeCapabilities().check(write, isMultipart: false)
+    try await bucket.writeCapabilities().checkWrite(of: key)
     let upload = try S3MultipartUpload(write, uploader: self)
     let size = min(request.length ?? upload.partBytes, upload.partBytes)
     // The first block needs no reservation, so small values never wait for memory.
@@ -40,13 +41,16 @@ struct S3Uploader: Sendable {
   private func put(
     _ write: S3Write, _ value: ByteBuffer
   ) async throws(ObjectStoreError) -> ObjectInfo {
+    let body = try await S3Body(value)
+    var write = write
+    write.crc32 = body.crc32
     var call = S3Call(.PUT, write.key)
-    call.body = value
+    call.body = body
     call.headers = write.headers
     let stored = try await committer.commit(write, by: call)
     if case .sameETag = stored {
       // A multipart upload gives the same content a different ETag.
-      return try await S3MultipartUpload(write, uploader: self).run(value)
+      return try await S3MultipartUpload(write, uploader: self).run(body)
     }
     return try write.info(
       of: stored, size: value.readableBytes, etag: nil, at: bucket.clock.objectTime)
@@ -59,6 +63,8 @@ struct S3Write: Sendable {
   let request: WriteRequest
   /// A random ID that is stored with the object.
   let id: String
+  /// The checksum of the value, if it is known before the upload begins.
+  var crc32: UInt32?
 
   init(_ key: ObjectKey, _ request: WriteRequest) {
     self.key = key
@@ -76,6 +82,8 @@ struct S3Write: Sendable {
     if let expires = request.expires {
       headers.append((S3ObjectRecord.expiresHeader, String(expires)))
     }
+    if let encoding = request.contentEncoding { headers.append(("content-encoding", encoding)) }
+    if let crc32 { headers.append((S3ObjectRecord.checksumHeader, crc32.hexString)) }
     return headers
   }
 
@@ -87,14 +95,12 @@ struct S3Write: Sendable {
     case .found(let record): return record.info
     case .sameETag: throw ObjectStoreError(.busy, "the value has just expired; retry the write")
     case .response(let response):
-      guard let etag = etag ?? response.header("etag").flatMap({ ETag(header: $0) }) else {
+      guard let etag = etag ?? response.etag else {
         throw ObjectStoreError(
           .corrupt, "S3 stored a value without returning its ETag", mayHaveRun: true)
       }
       let date = response.header("date").flatMap(AWSTime.seconds(httpDate:))
-      return ObjectInfo(
-        size: size, etag: etag, modified: date ?? now, contentType: request.contentType,
-        expires: request.expires)
+      return request.info(size: size, etag: etag, modified: date ?? now)
     }
   }
 }

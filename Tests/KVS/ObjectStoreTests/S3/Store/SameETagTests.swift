@@ -22,16 +22,10 @@ struct SameETagTests {
       let (store, other) = (stores[0], stores[1])
       let key = try ObjectKey("key")
       try await store.put("key", "same", expires: clock.objectTime + 1)
-      let record = try #require(try await store.sweeper.metadata.find(key))
-      let seen = try #require(S3ExpiredObject(key, record))
       clock.advance(by: .seconds(10_000))
       try await other.put("key", "same")
-      #expect(await store.sweeper.remove(seen) == false)
+      #expect(await store.sweeper.removeIfDue(key))
       #expect(try await store.text("key") == "same")
-      // The same holds if the new value has the same expiry.
-      try await other.put("key", "same", expires: seen.expires)
-      #expect(await store.sweeper.remove(seen) == false)
-      #expect(try await store.sweeper.metadata.find(key) != nil)
     }
   }
 
@@ -47,10 +41,8 @@ struct SameETagTests {
       await store.sweeper.sweepOnce()
       #expect(try await store.sweeper.metadata.find(key) != nil)
       clock.advance(by: .seconds(store.bucket.configuration.sweepDelay))
-      let record = try #require(try await store.sweeper.metadata.find(key))
-      let seen = try #require(S3ExpiredObject(key, record))
-      let isRemoved = try await store.sweeper.locks.withLock(key, .write) {
-        () async throws(ObjectStoreError) in await store.sweeper.remove(seen)
+      let isRemoved = try await store.sweeper.deleter.locks.withLock(key, .write) {
+        () async throws(ObjectStoreError) in await store.sweeper.removeIfDue(key)
       }
       #expect(!isRemoved)
       await store.sweeper.sweepOnce()

@@ -13,6 +13,7 @@ enum SharedS3Server {
 
   private static let minio = Task { try await start(.minio) }
   private static let seaweedfs = Task { try await start(.seaweedfs) }
+  private static let garage = Task { try await start(.garage) }
 
   static func server(_ kind: S3Server.Kind = .minio) async throws -> S3Server {
     try await started(kind).server
@@ -26,8 +27,11 @@ enum SharedS3Server {
   private static func started(_ kind: S3Server.Kind) async throws -> Started {
     // SeaweedFS idles for 20 s at start, so it starts while other tests run.
     let slow = seaweedfs
-    let starting = kind == .minio ? minio : slow
-    return try await starting.value
+    return switch kind {
+    case .minio: try await minio.value
+    case .seaweedfs: try await slow.value
+    case .garage: try await garage.value
+    }
   }
 
   /// The server lasts as long as the process, whose end its watchdog notices.
@@ -45,7 +49,7 @@ enum SharedS3Server {
         }
       }
     }
-    let store = try s3Store(server.endpoint, bucket: try await server.newBucket())
+    let store = try s3Store(server.endpoint, kind: kind, bucket: try await server.newBucket())
     return (server, try await store.bucket.writeCapabilities())
   }
 }
@@ -69,7 +73,8 @@ private final class Once: Sendable {
 
 /// Returns a store on a bucket, with short retry delays.
 func s3Store(
-  _ endpoint: String, bucket: String, clock: ManualTime = ManualTime(),
+  _ endpoint: String, kind: S3Server.Kind = .minio, bucket: String,
+  clock: ManualTime = ManualTime(),
   _ change: (inout S3Configuration) -> Void = { _ in }
 ) throws(ObjectStoreError) -> S3ObjectStore {
   var configuration = S3Configuration(bucket: bucket)
@@ -78,7 +83,7 @@ func s3Store(
   configuration.environment = AWSEnvironment([:])
   configuration.credentials = StaticCredentials(
     AWSCredentials(
-      accessKeyID: S3Server.accessKeyID, secretAccessKey: S3Server.secretAccessKey))
+      accessKeyID: kind.credentials.id, secretAccessKey: kind.credentials.secret))
   configuration.sweepInterval = nil
   configuration.retries.backoff = Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
   // A timeout fires only in a test that shortens it.

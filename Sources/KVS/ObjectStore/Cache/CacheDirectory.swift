@@ -1,0 +1,139 @@
+import Core
+import Logging
+import Synchronization
+
+/// The copies of a ``CachingObjectStore``, in a file store that may fail at any time.
+///
+/// No method reports an error of the disk. After one, the directory takes no new copies until it has
+/// been opened again, which also repairs a directory that was removed.
+final class CacheDirectory: Sendable {
+  private struct State {
+    /// Nil until the directory could be opened.
+    var files: FileObjectStore?
+    var hasFailed = false
+    /// Keys whose outdated copy could not be removed.
+    var outdated: Set<ObjectKey> = []
+  }
+
+  private static let repairInterval = Duration.seconds(30)
+  /// Beyond this many outdated copies, the directory is not read any more.
+  private static let maximumOutdated = 10_000
+
+  private let configuration: FileObjectStore.Configuration
+  private let clock: any TimeSource
+  private let logger: Logger
+  private let onError: @Sendable () -> Void
+  private let state = Mutex(State())
+
+  init(
+    _ configuration: FileObjectStore.Configuration, clock: any TimeSource, logger: Logger,
+    onError: @escaping @Sendable () -> Void
+  ) {
+    var configuration = configuration
+    // Checksums detect what a power failure leaves behind.
+    configuration.isDurable = false
+    self.configuration = configuration
+    self.clock = clock
+    self.logger = logger
+    self.onError = onError
+    reopen()
+  }
+
+  /// The size of the largest value that can be cached, in bytes.
+  var maximumBytes: Int { configuration.sizeLimit?.maximumValueBytes ?? .max }
+
+  var acceptsCopies: Bool { state.withLock { !$0.hasFailed } }
+
+  /// Returns a key's copy, or nil if it is missing, expired or unreadable.
+  func open(_ key: ObjectKey) async -> ValueFile? {
+    let files = state.withLock { state in
+      state.outdated.count >= Self.maximumOutdated || state.outdated.contains(key)
+        ? nil : state.files
+    }
+    do throws(ObjectStoreError) {
+      return try await files?.open(key)
+    } catch {
+      await discard(key, after: error)
+      return nil
+    }
+  }
+
+  /// Stores a copy and opens it. Returns nil if the directory cannot hold it.
+  ///
+  /// - Throws: The error of `content`.
+  func store(
+    _ content: any ObjectContent, as key: ObjectKey, _ info: ObjectInfo
+  ) async throws -> ValueFile? {
+    guard let files = state.withLock({ $0.files }) else { return nil }
+    do throws(ObjectStoreError) {
+      _ = try await files.write(
+        key, WriteRequest(copying: info), from: content.source, version: info)
+      state.withLock { _ = $0.outdated.remove(key) }
+    } catch {
+      if error.kind == .sourceFailed { throw error.cause ?? error }
+      report(error)
+      return nil
+    }
+    let copy = await open(key)
+    // Another process may share the directory.
+    return copy?.info == info ? copy : nil
+  }
+
+  /// Removes a key's copy, even if the task is cancelled.
+  func remove(_ key: ObjectKey) async {
+    guard let files = state.withLock({ $0.files }) else { return }
+    let outcome = await withoutCancellation { () async throws(ObjectStoreError) in
+      do throws(ObjectStoreError) {
+        try await files.delete(key, if: .none)
+      } catch {
+        if (try? await files.open(key)) != nil { self.markOutdated(key) }
+        throw error
+      }
+    }
+    if case .failure(let error) = outcome { report(error) }
+  }
+
+  /// Reports a failed read of a copy, and removes the copy if it is corrupt.
+  func discard(_ key: ObjectKey, after error: ObjectStoreError) async {
+    report(error)
+    if error.kind == .corrupt { await remove(key) }
+  }
+
+  /// Repairs the directory and removes expired copies, until the task is cancelled.
+  func run() async {
+    var nextSweep = clock.now
+    repeat {
+      if !acceptsCopies { await FileThreadPool.scans.runForResult { self.reopen() } }
+      if clock.now >= nextSweep {
+        await state.withLock { $0.files }?.maintain()
+        nextSweep = clock.now + configuration.sweepInterval
+      }
+    } while (try? await clock.sleep(for: Self.repairInterval)) != nil
+  }
+
+  private func reopen() {
+    do throws(ObjectStoreError) {
+      let files = try FileObjectStore(configuration, clock: clock, logger: logger)
+      state.withLock { state in
+        state.files = files
+        state.hasFailed = false
+      }
+    } catch {
+      report(error)
+    }
+  }
+
+  private func markOutdated(_ key: ObjectKey) {
+    state.withLock { if $0.outdated.count < Self.maximumOutdated { $0.outdated.insert(key) } }
+  }
+
+  private func report(_ error: ObjectStoreError) {
+    if error.kind == .cancelled { return }
+    onError()
+    // These concern one value, and not the directory.
+    let isLocal = [.corrupt, .tooLarge].contains(error.kind)
+    if !isLocal, state.withLock({ exchange(&$0.hasFailed, with: true) }) { return }
+    logger.warning(
+      "the cache failed; values are read from the bucket", metadata: ["reason": "\(error)"])
+  }
+}

@@ -1,0 +1,52 @@
+import Core
+import Crypto
+import Logging
+
+/// The keys that have an expiry, in the order of their expiry. S3's listings lack metadata, so
+/// without it a sweep would have to look at every object.
+///
+/// An entry is only a hint: its key may have been rewritten or deleted since.
+struct S3ExpiryIndex: Sendable {
+  private let bucket: S3Bucket
+  private let records: S3RecordDirectory
+
+  init(_ bucket: S3Bucket) {
+    self.bucket = bucket
+    records = S3RecordDirectory("expiry", in: bucket)
+  }
+
+  /// Adds a key that is about to be written.
+  func add(_ key: ObjectKey, expires: Int64) async throws(ObjectStoreError) {
+    let now = bucket.clock.objectTime
+    let lifetime = min(max(0, expires - now), 1 << 40)
+    // Rounding up by at most a sixteenth bounds the entries of a key that is rewritten often.
+    let step = Int64(1) << max(0, Int64.bitWidth - lifetime.leadingZeroBitCount - 5)
+    let time = (now + lifetime + step - 1) / step * step
+    let digest = SHA256.hash(data: Array(key.text.utf8)).prefix(16).hexString
+    do throws(ObjectStoreError) {
+      try await records.put(.init(time: time, rest: digest), content: key.text)
+    } catch {
+      guard error.kind == .denied else { throw error }
+      bucket.logger.warning(
+        "cannot record an expiry; the object stays in the bucket until it is read after that time",
+        metadata: ["reason": "\(error)"])
+    }
+  }
+
+  /// Calls `body` with each key whose expiry is not after `time`, and removes the entries for which
+  /// it returns true.
+  func drain(
+    through time: Int64, _ body: (ObjectKey) async throws(ObjectStoreError) -> Bool
+  ) async throws(ObjectStoreError) {
+    try await records.forEachPage { (page) async throws(ObjectStoreError) in
+      let due = page.filter { $0.time <= time }
+      // In random order, replicas that sweep at the same time share the work.
+      for record in due.shuffled() {
+        guard let content = try await records.content(of: record) else { continue }
+        if let key = try? ObjectKey(content), try await !body(key) { continue }
+        try await records.delete(record)
+      }
+      return due.count == page.count
+    }
+  }
+}

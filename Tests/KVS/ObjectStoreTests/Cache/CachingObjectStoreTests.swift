@@ -1,0 +1,252 @@
+import Core
+import Glibc
+import NIOCore
+import TestSupport
+import Testing
+
+@testable import ObjectStore
+
+@Suite("The local cache")
+struct CachingObjectStoreTests {
+  /// A cache in front of a store that records its reads.
+  private struct Fixture {
+    let clock = ManualTime()
+    let origin: RecordingStore
+    let cache: CachingObjectStore
+    let directory: String
+    let events = Observed<[CachingObjectStore.Event]>([])
+
+    init(in directory: String) {
+      self.directory = directory
+      origin = RecordingStore(base: MemoryObjectStore(clock: clock))
+      cache = cachingStore(origin, in: directory, bytes: 4 << 20, clock: clock) { [events] event in
+        events.update { $0.append(event) }
+      }
+    }
+
+    /// Returns the requests that have reached the origin since the last call.
+    func takeRequests() -> [String] { origin.requests.update { exchange(&$0, with: []) } }
+  }
+
+  private func withFixture(_ body: (Fixture) async throws -> Void) async throws {
+    try await withTemporaryDirectory { try await body(Fixture(in: "\($0)/cache")) }
+  }
+
+  @Test("A copy is revalidated, and replaced when the origin's value or metadata change")
+  func revalidation() async throws {
+    try await withFixture { fixture in
+      let first = try await fixture.origin.put("key", "one", type: "text/css")
+      for expected in ["read", "head"] {
+        #expect(
+          try await fixture.cache.get("key")
+            == .value(.init(info: first, part: .whole, text: "one")))
+        #expect(fixture.takeRequests() == [expected])
+      }
+      try await fixture.origin.put("key", "two")
+      #expect(try await fixture.cache.text("key") == "two")
+      try await fixture.origin.remove("key")
+      #expect(try await fixture.cache.get("key") == .missing)
+    }
+  }
+
+  @Test("An immutable copy answers ranges and conditions alone, until it expires")
+  func immutableHits() async throws {
+    try await withFixture { fixture in
+      let info = try await fixture.origin.put(
+        "cas/a", "hello", expires: fixture.clock.objectTime + 5)
+      #expect(try await fixture.cache.text("cas/a") == "hello")
+      #expect(fixture.takeRequests() == ["read"])
+      #expect(
+        try await fixture.cache.get("cas/a", .init(range: .closed(1...2))).value?.text == "el")
+      let conditions = ReadConditions(ifNoneMatch: .oneOf([info.etag]))
+      #expect(
+        try await fixture.cache.get("cas/a", .init(conditions: conditions)) == .notModified(info))
+      #expect(try await fixture.cache.head(try ObjectKey("cas/a"), ReadRequest()).info == info)
+      #expect(fixture.takeRequests() == [])
+      fixture.clock.advance(by: .seconds(5))
+      #expect(try await fixture.cache.get("cas/a") == .missing)
+    }
+  }
+
+  @Test("A miss is not cached, and a delete drops the copy")
+  func missesAndDeletes() async throws {
+    try await withFixture { fixture in
+      #expect(try await fixture.cache.get("cas/a") == .missing)
+      try await fixture.origin.put("cas/a", "value")
+      #expect(try await fixture.cache.text("cas/a") == "value")
+      try await fixture.cache.remove("cas/a")
+      #expect(try await fixture.cache.get("cas/a") == .missing)
+    }
+  }
+
+  @Test("An immutable key accepts only the same bytes, which can postpone its expiry")
+  func immutableWrites() async throws {
+    try await withFixture { fixture in
+      let store = fixture.cache
+      let now = fixture.clock.objectTime
+      let first = try await store.put("cas/a", "value", expires: now + 10)
+      for condition in [WriteCondition.none, .isVersion(first)] {
+        #expect(
+          try await failure { try await store.put("cas/a", "other", if: condition) } == .conflict)
+      }
+      #expect(
+        try await failure { try await store.put("cas/a", "value", if: .isMissing) }
+          == .conditionFailed)
+      #expect(
+        try await failure { try await store.put("cas/b", "b", if: .matches(.any)) }
+          == .conditionFailed)
+      #expect(try await store.put("cas/a", "value", expires: now + 5) == first)
+      #expect(try await store.get("cas/a").value?.info == first)
+      try await store.put("cas/a", "value", expires: now + 20)
+      #expect(try await store.get("cas/a").value?.info.expires == now + 20)
+      #expect(try await store.text("cas/a") == "value")
+    }
+  }
+
+  @Test(
+    "Of replicas that create an immutable key, only those with the winner's bytes succeed",
+    arguments: [StoreKind.file, .minio])
+  func immutableRace(_ kind: StoreKind) async throws {
+    try await withReplicas(4, of: kind, isCached: true) { replicas in
+      let outcomes = try await withThrowingTaskGroup(of: (String, ObjectStoreError.Kind?).self) {
+        group in
+        for (index, replica) in replicas.enumerated() {
+          let text = "value \(index % 2)"
+          group.addTask { (text, try await failure { try await replica.put("cas/a", text) }) }
+        }
+        return try await group.reduce(into: []) { $0.append($1) }
+      }
+      let stored = try await replicas[0].text("cas/a")
+      for (text, outcome) in outcomes { #expect(outcome == (text == stored ? nil : .conflict)) }
+    }
+  }
+
+  @Test("Concurrent misses share one download", arguments: ["key", "cas/a"])
+  func sharedDownload(key: String) async throws {
+    try await withFixture { fixture in
+      try await fixture.origin.put(key, "value")
+      fixture.origin.isPaused.update { $0 = true }
+      let started = Observed(0)
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        for _ in 0..<8 {
+          group.addTask { [cache = fixture.cache] in
+            started.update { $0 += 1 }
+            let text = try await cache.text(key)
+            #expect(text == "value")
+          }
+        }
+        try await waitUntil("all have started") { started.current == 8 }
+        fixture.origin.isPaused.update { $0 = false }
+        try await group.waitForAll()
+      }
+      #expect(fixture.takeRequests().count { $0 == "read" } == 1)
+    }
+  }
+
+  @Test("A download that a delete overtakes leaves no copy")
+  func overtakenDownload() async throws {
+    try await withFixture { fixture in
+      try await fixture.origin.put("cas/a", "value")
+      fixture.origin.isPaused.update { $0 = true }
+      let cache = fixture.cache
+      async let read = cache.text("cas/a")
+      try await waitUntil("the download has begun") { fixture.origin.requests.current == ["read"] }
+      try await cache.remove("cas/a")
+      fixture.origin.isPaused.update { $0 = false }
+      #expect(try await read == "value")
+      #expect(try await cache.get("cas/a") == .missing)
+    }
+  }
+
+  @Test(
+    "A damaged copy is read from the origin, and then replaced", arguments: [20, 1000, 2_000_000])
+  func damagedCopy(offset: Int) async throws {
+    try await withFixture { fixture in
+      let key = try ObjectKey("cas/a")
+      let size = 3_000_000
+      _ = try await fixture.origin.write(
+        key, WriteRequest(length: size), from: PatternSource(size: size, seed: 1))
+      try await expectPattern(fixture.cache, key, size: size, seed: 1)
+      let file = open("\(fixture.directory)/values/cas/a=", O_WRONLY)
+      #expect(pwrite(file, "damage", 6, offset) == 6)
+      close(file)
+      for _ in 0..<3 { try await expectPattern(fixture.cache, key, size: size, seed: 1) }
+      #expect(fixture.events.current.count { $0 == .error } == 1)
+      #expect(fixture.events.current.last == .hit)
+    }
+  }
+
+  @Test("A value that is larger than the cache is passed through")
+  func largeValue() async throws {
+    try await withFixture { fixture in
+      let key = try ObjectKey("cas/a")
+      let size = 5 << 20
+      _ = try await fixture.origin.write(
+        key, WriteRequest(length: size), from: PatternSource(size: size, seed: 1))
+      try await expectPattern(fixture.cache, key, size: size, seed: 1)
+      #expect(fixture.takeRequests() == ["read"])
+    }
+  }
+
+  @Test("A directory that cannot be opened costs only speed, and is used once it can")
+  func unusableDirectory() async throws {
+    try await withTemporaryDirectory { parent in
+      close(creat("\(parent)/cache", 0o600))
+      let fixture = Fixture(in: "\(parent)/cache")
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask { [cache = fixture.cache] in try await cache.run() }
+        defer { group.cancelAll() }
+        try await fixture.cache.put("cas/a", "value")
+        #expect(try await fixture.cache.text("cas/a") == "value")
+        #expect(fixture.events.current.contains(.error))
+        #expect(unlink("\(parent)/cache") == 0)
+        try await waitUntil("the cache is used") {
+          fixture.clock.advance(by: .seconds(30))
+          let text = try await fixture.cache.text("cas/a")
+          #expect(text == "value")
+          return fixture.events.current.last == .hit
+        }
+      }
+    }
+  }
+}
+
+/// Records the reads of a store, and can hold their results back.
+private struct RecordingStore: ObjectStore {
+  let base: MemoryObjectStore
+  let requests = Observed<[String]>([])
+  let isPaused = Observed(false)
+
+  func read<Result: Sendable>(
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
+  ) async throws -> Result {
+    try await base.read(key, request) { result in
+      requests.update { $0.append("read") }
+      _ = try await isPaused.first { $0 ? nil : true }
+      return try await use(result)
+    }
+  }
+
+  func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult {
+    requests.update { $0.append("head") }
+    return try await base.head(key, request)
+  }
+
+  func write(
+    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
+  ) async throws(ObjectStoreError) -> ObjectInfo {
+    try await base.write(key, request, from: source)
+  }
+
+  func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError) {
+    try await base.delete(key, if: condition)
+  }
+
+  func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
+    try await base.list(request)
+  }
+
+  func check() async throws(ObjectStoreError) {}
+
+  func run() async throws { try await base.run() }
+}
