@@ -1,7 +1,9 @@
 /// The FNV-1a hash (RFC 9923), which unlike `Hasher` is the same in every process.
 ///
 /// It is not cryptographic. The functions are inlinable because a loop over a generic sequence is
-/// many times slower unless the caller specialises it.
+/// many times slower unless the caller specialises it. That has no effect unless their type is
+/// usable from inlinable code too.
+@usableFromInline
 package enum FNV1a {
   /// Returns the 32-bit hash of `bytes`.
   ///
