@@ -87,7 +87,8 @@ let hooks: [Target] = [
   tests("Hooks/StoreAPI", ["HookTestSupport"]),
   tests("Hooks/HookSidecar", ["HookTestSupport"]),
   tests("Hooks/HookStatus", ["HookTestSupport"]),
-  // These also test PodInjection through admission, and that a sidecar reads what the webhook wrote.
+  // These also test PodInjection through admission, and that a sidecar reads what the webhook
+  // wrote.
   tests("Hooks/HookWebhook", ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
   integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet", "LockHistories"]),
 ]

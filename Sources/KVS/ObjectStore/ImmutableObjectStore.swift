@@ -4,9 +4,11 @@ import ServiceLifecycle
 
 /// Wraps a storage backend, and keeps the content of some keys from changing.
 ///
-/// Such a key can be created, written again with the same bytes, and deleted. A repeated write keeps
-/// the stored metadata, except that it can postpone the expiry.
+/// Such a key can be created, written again with the same bytes, and deleted. A repeated write
+/// keeps the stored metadata, except that it can postpone the expiry.
 package struct ImmutableObjectStore: ObjectStore {
+  private static let maximumAttempts = 8
+
   private let base: any ObjectStore
   private let keys: KeyPrefixes
 
@@ -34,12 +36,17 @@ package struct ImmutableObjectStore: ObjectStore {
     }
     let digest = try await body.finish(limit: request.length ?? request.maximumLength)
     do {
-      let stored = try await verify(key, hasDigest: digest, request.condition)
-      guard let expires = stored.expires, (request.expires ?? .max) > expires else { return stored }
-      return try await postpone(key, stored, until: request.expires)
+      for _ in 0..<Self.maximumAttempts {
+        let stored = try await verify(key, hasDigest: digest, request.condition)
+        guard let expires = stored.expires, (request.expires ?? .max) > expires else {
+          return stored
+        }
+        if let info = try await postpone(key, stored, until: request.expires) { return info }
+      }
     } catch {
       throw error as? ObjectStoreError ?? .cancelled
     }
+    throw Self.changed
   }
 
   /// Returns the metadata of the stored value, if its content has the digest.
@@ -60,21 +67,20 @@ package struct ImmutableObjectStore: ObjectStore {
     }
   }
 
-  /// Rewrites a value with a new expiry.
+  /// Rewrites a value with a new expiry. Returns nil if another write came first.
   private func postpone(
     _ key: ObjectKey, _ stored: ObjectInfo, until expires: Int64?
-  ) async throws -> ObjectInfo {
+  ) async throws -> ObjectInfo? {
     var request = WriteRequest(copying: stored, if: .isVersion(stored))
     request.expires = expires
-    do {
-      return try await base.read(key, ReadRequest()) { result in
-        guard case .content(stored, _, let content) = result else { throw Self.changed }
+    return try await base.read(key, ReadRequest()) { result in
+      guard case .content(stored, _, let content) = result else { return nil }
+      do throws(ObjectStoreError) {
         return try await base.write(key, request, from: content.source)
+      } catch {
+        if error.kind == .conditionFailed { return nil }
+        throw error.kind == .sourceFailed ? error.cause ?? error : error
       }
-    } catch let error as ObjectStoreError
-      where [.conditionFailed, .sourceFailed].contains(error.kind)
-    {
-      throw Self.changed
     }
   }
 

@@ -82,7 +82,7 @@ package final class MemoryObjectStore: ObjectStore {
     }
     if Task.isCancelled { throw .cancelled }
     let now = clock.objectTime
-    let info = request.info(size: bytes.readableBytes, etag: .random(), modified: now)
+    let info = request.info(size: bytes.readableBytes, etag: .random(), at: now)
     let value = Value(info: info, bytes: bytes)
     isStored = state.withLock { state in
       guard request.condition.holds(for: state.info(key, at: now)) else { return false }

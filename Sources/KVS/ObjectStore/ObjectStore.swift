@@ -42,6 +42,24 @@ package protocol ObjectStore: Service {
   func check() async throws(ObjectStoreError)
 }
 
+extension ObjectStore {
+  /// Deletes a value if the condition holds, and otherwise does nothing.
+  package func delete(_ key: ObjectKey, onlyIf condition: WriteCondition)
+    async throws(ObjectStoreError)
+  {
+    do throws(ObjectStoreError) {
+      try await delete(key, if: condition)
+    } catch {
+      guard error.kind == .conditionFailed else { throw error }
+    }
+  }
+
+  /// Throws `unsupported` if the store cannot delete a key conditionally. Changes nothing.
+  package func checkConditionalDelete(of key: ObjectKey) async throws(ObjectStoreError) {
+    try await delete(key, onlyIf: .matches(.oneOf([])))
+  }
+}
+
 /// The streamed content of a value.
 package protocol ObjectContent: AnyObject {
   /// Returns the next non-empty chunk, or nil after the whole requested range.
@@ -51,7 +69,8 @@ package protocol ObjectContent: AnyObject {
 }
 
 extension ObjectContent {
-  /// The remaining bytes as the source of a write. An error of the read becomes that write's `cause`.
+  /// The remaining bytes as the source of a write. An error of the read becomes that write's
+  /// `cause`.
   package var source: any ObjectSource { ContentSource(self) }
 
   /// Returns the remaining bytes. The caller must know that they are few.

@@ -5,11 +5,12 @@ import hashlib
 import os
 import pathlib
 import shutil
+from concurrent.futures import ThreadPoolExecutor
 
 from local_process import Process
 from s3_server import ACCESS_KEY, SECRET_KEY, MinIO
 from servers import ServerTest
-from testbed import free_port
+from testbed import free_port, size
 
 
 def digest(algorithm, body):
@@ -72,6 +73,15 @@ class FullDisk(ServerTest):
         self.assertEqual(server.status("PUT", "/huge", bytes(9 << 20)), 507)
         self.assertEqual(server.keys(), ["kept"])
 
+    def test_a_body_of_unknown_length_cannot_evict_everything(self):
+        server = self.start_on_small_disk("--store", self.disk, "--max-store-bytes", "1GiB")
+        for number in range(20):
+            self.assertEqual(server.status("PUT", f"/{number}", bytes(300_000)), 200)
+        self.assertEqual(server.status("PUT", "/fits", iter([bytes(5 << 20)])), 200)
+        self.assertEqual(server.status("DELETE", "/fits"), 200)
+        self.assertEqual(server.status("PUT", "/huge", iter([bytes(8 << 20)])), 507)
+        self.assertIn("19", server.keys())
+
     def test_a_state_is_never_left_locked(self):
         server = self.start_on_small_disk("--store", self.disk)
         for key in "a", "b":
@@ -106,15 +116,23 @@ class FullDisk(ServerTest):
 
 
 class OnRclone(ServerTest):
-    def test_a_range_with_status_200_is_served_as_a_range(self):
+    def setUp(self):
         port, data = free_port(), self.folder()
         (data / "bucket").mkdir()
         store = Process("rclone", "serve", "s3", "--addr", f"127.0.0.1:{port}", "--auth-key",
                         f"{ACCESS_KEY},{SECRET_KEY}", data)
         self.addCleanup(store.stop)
-        server = self.start("--store", "s3://bucket", environment={
+        self.server = self.start("--store", "s3://bucket", environment={
             "S3_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": ACCESS_KEY,
             "AWS_SECRET_ACCESS_KEY": SECRET_KEY})
+
+    def test_concurrent_writes_of_different_keys_succeed(self):
+        with ThreadPoolExecutor(8) as pool:
+            statuses = pool.map(lambda number: self.server.status("PUT", f"/a/{number}", b"value"), range(size(100, 2000)))
+            self.assertEqual(set(statuses), {200})
+
+    def test_a_range_with_status_200_is_served_as_a_range(self):
+        server = self.server
         tag = server.request("PUT", "/key", b"hello").headers["ETag"]
         for headers, status, body in (({}, 206, b"el"), ({"If-Range": tag}, 206, b"el"), ({"If-Match": tag}, 206, b"el"),
                                       ({"If-Range": '"other"'}, 200, b"hello")):

@@ -140,7 +140,8 @@ class OnEveryServer:
         objects = {"empty": b"", "folder/": b"", "p/app-web/1": b"1", "p/app/1": b"2", "p/app/a b+%2F": b"3"}
         for key, body in objects.items():
             self.put_object(key, body)
-        for server in (self.replica(), self.replica(environment=self.store.read_only_environment())):
+        reader = self.replica(environment=self.store.read_only_environment())
+        for server in (self.replica(), reader):
             for limit in (1, 100):
                 self.assertEqual(pages(server, limit=limit), list(objects))
             self.assertEqual(pages(server, prefix="p/", delimiter="/", limit=1), ["p/app-web/", "p/app/"])
@@ -150,7 +151,9 @@ class OnEveryServer:
             for key in ("folder", "p", "p/app", "p/app/"):
                 for method in ("GET", "HEAD"):
                     self.assertEqual(server.status(method, path(key)), 404, key)
-            self.assertEqual(server.status("GET", "/p//app/1"), 400)
+            # Garage can store this key, which a replica finds out only if it may write.
+            is_valid = self.store_type is Garage and server is not reader
+            self.assertEqual(server.status("GET", "/p//app/1"), 404 if is_valid else 400)
 
     def test_read_only_credentials_cannot_write(self):
         server = self.replica(environment=self.store.read_only_environment())
@@ -193,6 +196,7 @@ class OnEveryServer:
             self.assertEqual([b.request("GET", "/ac/key").body for _ in range(2)], [value] * 2)
         self.assertEqual([a.status("PUT", "/cas/key", value) for value in (b"one", b"one", b"two")], [200, 200, 409])
         self.assertEqual([b.request("GET", "/cas/key").body for _ in range(2)], [b"one"] * 2)
+        self.assertEqual(a.metric("kvs_cache_reads_total"), 0)
         self.assertEqual([b.metric(f'kvs_cache_reads_total{{result="{result}"}}')
                           for result in ("hit", "revalidated", "miss")], [1, 2, 3])
 
@@ -236,6 +240,14 @@ class OnMinIO(OnServersWithDirectories, ServerTest):
         self.assertEqual(server.status("PUT", path("back\\slash"), b"value"), 200)
         self.assertEqual(server.keys(), ["back\\slash"])
 
+    def test_credentials_that_could_not_finish_a_lock_or_a_move_cannot_begin_one(self):
+        server = self.replica(environment=self.store.restricted_environment(["s3:GetObject", "s3:PutObject"]))
+        self.assertEqual(server.status("PUT", "/key", b"value"), 200)
+        self.assertEqual(server.status("LOCK", "/key", b'{"ID": "1"}'), 501)
+        self.assertEqual(server.status("MOVE", "/key", headers={"Destination": "/moved"}), 501)
+        self.assertEqual(server.keys(), ["key"])
+        self.assertEqual(server.status("PUT", "/key", b"not locked"), 200)
+
 
 class OnSeaweedFS(OnServersWithDirectories, ServerTest):
     store_type = SeaweedFS
@@ -258,3 +270,14 @@ class OnGarage(OnEveryServer, ServerTest):
     store_type = Garage
     race_rounds = 25
     nested_listing = ["users/1", "users/1/avatar"]
+
+    def test_a_bucket_at_its_quota_can_be_unlocked_and_emptied(self):
+        server = self.replica()
+        self.assertEqual(server.status("PUT", "/key", b"value"), 200)
+        self.assertEqual(server.status("LOCK", "/state", b'{"ID": "1"}'), 200)
+        bucket = next(bucket for bucket, name in self.store.buckets().items() if name == self.bucket)
+        self.store.administer("bucket", "set-quotas", "--max-objects", "1", bucket)
+        eventually(lambda: server.status("PUT", "/key", b"value") == 507, "the quota applies")
+        self.assertEqual(server.status("UNLOCK", "/state", b'{"ID": "1"}'), 200)
+        self.assertEqual(server.status("DELETE", "/key"), 200)
+        self.assertEqual(self.objects(), [])

@@ -3,10 +3,11 @@
 import os
 import re
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from s3_server import MinIO
 from servers import ServerTest, basic
-from testbed import TIMEOUT
+from testbed import TIMEOUT, size
 
 # These need a directory that exists although it is empty, or one that must be created before use.
 LITMUS_EXCEPTIONS = {"put_no_parent", "delete_fragment", "mkcol_again", "delete_coll", "mkcol_no_parent",
@@ -23,7 +24,7 @@ class OnEveryStore:
         self.variables = {
             "PATH": os.environ["PATH"], "HOME": str(self.folder()), "RCLONE_CONFIG": "/dev/null", "RCLONE_RETRIES": "1",
             "RCLONE_LOW_LEVEL_RETRIES": "1", "RCLONE_WEBDAV_PACER_MIN_SLEEP": "0s", "RCLONE_CONFIG_KVS_TYPE": "webdav",
-            "RCLONE_CONFIG_KVS_URL": self.server.url, "RCLONE_CONFIG_KVS_BEARER_TOKEN": "team"}
+            "RCLONE_CONFIG_KVS_VENDOR": "rclone", "RCLONE_CONFIG_KVS_URL": self.server.url, "RCLONE_CONFIG_KVS_BEARER_TOKEN": "team"}
 
     def rclone(self, *arguments, status=0):
         return self.run_client("rclone", *arguments, status=status, env=self.variables)
@@ -62,11 +63,28 @@ class OnEveryStore:
         self.rclone("purge", "kvs:team/moved")
         self.assertEqual(self.values(), {"team/copied": b"a", "team/site-2": b"other", "team/target": b"b"})
 
-    def test_a_transfer_keeps_the_metadata_and_replaces_a_directory(self):
-        self.put({"to/stale": b"stale", "to/a": b"old"})
+    def test_rclone_moves_a_changed_file_of_the_same_size(self):
+        local = self.folder()
+        for content, time in (b"old", 1_000_000_000), (b"new", 1_100_000_000):
+            (local / "a").write_bytes(content)
+            os.utime(local / "a", (time, time))
+            self.rclone("move", local, "kvs:team/files")
+        self.rclone("moveto", "kvs:team/files", "kvs:team/moved")
+        self.rclone("copy", "kvs:team/moved", local)
+        self.assertEqual((tree(local), (local / "a").stat().st_mtime), ({"a": b"new"}, 1_100_000_000))
+
+    def test_crossing_moves_keep_a_value(self):
+        with ThreadPoolExecutor(2) as pool:
+            for _ in range(size(5, 100)):
+                self.put({"x": b"same", "y": b"same"})
+                list(pool.map(self.transfer, ["MOVE"] * 2, ["/x", "/y"], ["/y", "/x"]))
+                self.assertIn(b"same", self.values().values())
+
+    def test_a_repeated_move_completes_a_directory_and_keeps_the_metadata(self):
+        self.put({"to/earlier": b"kept", "to/a": b"old"})
         self.server.request("PUT", "/from/a", b"new", basic("owner") | {"Content-Type": "text/css", "x-kvs-ttl": "999"})
         self.assertEqual(self.transfer("MOVE", "/from", "/to/"), 204)
-        self.assertEqual(self.values(), {"to/a": b"new"})
+        self.assertEqual(self.values(), {"to/a": b"new", "to/earlier": b"kept"})
         headers = self.server.request("HEAD", "/to/a", headers=basic("owner")).headers
         self.assertEqual(headers["Content-Type"], "text/css")
         self.assertGreater(int(headers["x-kvs-ttl"]), 0)
@@ -84,7 +102,7 @@ class OnEveryStore:
             (400, "COPY", "/other", "/.kvslocks/x", {}), (400, "MOVE", "/team/a/", "/" + "x/" * 512, {}),
             (400, "MOVE", "/team/a/", "/x/", {"Depth": "0"}), (502, "MOVE", "/other", "http://example.com/x", {}),
             (412, "MOVE", "/other", "/team/b", {"Overwrite": "F"}), (412, "MOVE", "/other", "/x", {"If-Match": '"0"'}),
-            (423, "MOVE", "/team/locked/", "/x/", {}), (423, "COPY", "/team/a/", "/team/locked/", {}),
+            (423, "MOVE", "/team/locked/", "/x/", {}), (400, "MOVE", "/other", "/healthz/", {}),
             (423, "COPY", "/other", "/team/locked/state", {}), (403, "COPY", "/other", "/team/x", {"token": "team"}),
             (403, "MOVE", "/team/b", "/other", {"token": "team"}), (403, "COPY", "/team/a/", "/x/", {"token": "team"}),
             (403, "MOVE", "/team/b", "/x", {"token": "reader"}),
@@ -111,6 +129,13 @@ class InFiles(OnEveryStore, ServerTest):
 
     def store_options(self):
         return "--store", self.folder()
+
+    def test_a_name_that_is_a_value_and_a_directory_is_not_deleted(self):
+        self.put({"a/": b"value", "a/b": b"child", "marked/": b"", "marked/b": b"child"})
+        self.assertEqual([self.server.status("DELETE", path, headers=basic("owner")) for path in ("/a/", "/marked/")],
+                         [409, 200])
+        self.assertEqual(self.server.status("DELETE", "/a/", headers=basic("owner") | {"If-Match": "*"}), 200)
+        self.assertEqual(self.values(), {"a/b": b"child"})
 
     def test_restic_backs_up_prunes_and_restores(self):
         local, restored = self.folder(), self.folder()

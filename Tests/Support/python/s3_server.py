@@ -9,7 +9,6 @@ import itertools
 import json
 import os
 import pathlib
-import re
 import socket
 import subprocess
 import sys
@@ -143,12 +142,19 @@ class Garage(S3Server):
     # Garage accepts only credentials of this form.
     access_key, secret_key = "GK" + "0" * 24, "0" * 64
 
+    def buckets(self):
+        """Returns the name of each bucket by its ID."""
+        return {bucket["id"]: bucket["localAliases"][0]["alias"]
+                for bucket in json.loads(self.administer("json-api", "ListBuckets"))}
+
     def read_only_environment(self):
         key = "GK" + "1" * 24
         if key not in self.administer("key", "list"):
             self.administer("key", "import", "--yes", key, self.secret_key)
-        for bucket in re.findall(r"^[0-9a-f]{16}", self.administer("bucket", "list"), re.MULTILINE):
+        # A bucket's name is local to the key that created it.
+        for bucket, name in self.buckets().items():
             self.administer("bucket", "allow", "--read", "--key", key, bucket)
+            self.administer("bucket", "alias", "--local", key, bucket, name)
         return self.environment | {"AWS_ACCESS_KEY_ID": key}
 
     def command(self):

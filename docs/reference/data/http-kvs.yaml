@@ -17,10 +17,10 @@ tables:
     columns: [Request, Meaning]
     rows:
       "GET /KEY": "Reads a value. `HEAD` returns only its headers. Supports one `Range`, and conditional headers."
-      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A missing or generic `Content-Type` is detected from the content."
+      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `X-OC-Mtime` (the modification time), `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A missing or generic `Content-Type` is detected from the content."
       "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key returns 404."
-      "DELETE /DIRECTORY/": "Deletes all keys with this prefix, up to 100,000, unless one is locked. It also needs the right `list`. If a non-empty value has exactly this name, only that is deleted. `DELETE /` is refused."
-      "COPY, MOVE": "Copies or moves a value, or a directory of up to 100,000 keys, to `Destination`. Supports `Overwrite`, and `If-Match` for a value. A directory also needs the right `list`. A value does not replace a directory."
+      "DELETE /DIRECTORY/": "Deletes all keys with this prefix, up to 100,000, unless one is locked. It also needs the right `list`. If a non-empty value has this name too, the request is refused, and `If-Match: *` deletes that value. `DELETE /` is refused."
+      "COPY, MOVE": "Copies or moves a value, or a directory of up to 100,000 keys, to `Destination`. Supports `Overwrite`, and `If-Match` for a value. A directory also needs the right `list`. A directory is merged into an existing one, and a value does not replace a directory."
       "GET /?prefix=&limit=&after=&delimiter=": "Lists keys as JSON. `limit` defaults to 100, up to 1000. `delimiter` groups keys into `prefixes`. Pass the response's `next` as `after`. On S3, each key costs one `HeadObject` request."
       "LOCK /KEY, UNLOCK /KEY": "Acquires or releases an OpenTofu lock. Changes to a locked key need `?ID=`. OpenTofu's lock requests with other methods are recognised, and are not stored as values."
       "PROPFIND, MKCOL": "WebDAV, for rclone and sccache. Empty directories are not stored, and listing one returns 404. `PROPPATCH` and WebDAV locks are not supported."
@@ -59,7 +59,7 @@ tables:
       Bazel: ["7.7.1", "`--remote_cache=http://ci:TOKEN@kvs:8080/bazel`"]
       Gradle: ["9.3.1", "`HttpBuildCache` with `url = 'http://kvs:8080/gradle/'`, `allowInsecureProtocol = true`, `push = true`, and the token as the password"]
       OpenTofu: ["1.11.5", "`backend \"http\"`"]
-      rclone: ["1.73.3", "`type = webdav`, `url = http://kvs:8080`, `bearer_token = TOKEN`. The token also needs `list`."]
+      rclone: ["1.73.3", "`type = webdav`, `vendor = rclone`, `url = http://kvs:8080`, `bearer_token = TOKEN`. The token also needs `list`."]
       litmus: ["0.13", "The suites `basic`, `copymove` and `http` pass, except for tests that need empty or missing directories: `put_no_parent`, `delete_fragment`, `mkcol_again`, `delete_coll`, `mkcol_no_parent`, `copy_nodestcoll`, `copy_coll` and `move_coll`."]
       restic: ["0.18.1", "`--repo rclone:kvs:backup`, with that rclone remote"]
       fsspec: ["2026.9.0", "The `http` file system, read-only. Listing needs `--directory-index`."]

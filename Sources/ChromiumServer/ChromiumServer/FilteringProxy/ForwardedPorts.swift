@@ -3,8 +3,8 @@ import Synchronization
 
 /// The local ports through which one session's browser contexts reach their own proxies.
 ///
-/// Contexts with the same proxy share a port. Ports stay open until the session's contexts are gone,
-/// so that no context can reach another listener that reuses one.
+/// Contexts with the same proxy share a port. Ports stay open until the session's contexts are
+/// gone, so that no context can reach another listener that reuses one.
 final class ForwardedPorts: Sendable {
   private static let maximumCount = 128
 

@@ -5,8 +5,8 @@ import Metrics
 import ServiceLifecycle
 
 /// Starts, finds and ends sessions. A session is one client's use of a browser: it holds a
-/// ``BrowserAllocation`` for a whole browser, or for a context (an incognito-like profile) in a shared
-/// one.
+/// ``BrowserAllocation`` for a whole browser, or for a context (an incognito-like profile) in a
+/// shared one.
 final class SessionManager: Service, CustomStringConvertible {
   /// Whether a session gets its own browser, or its own context in a shared browser.
   enum Isolation: String, CaseIterable, Sendable {

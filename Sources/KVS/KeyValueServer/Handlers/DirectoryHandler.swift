@@ -7,8 +7,8 @@ import ObjectStore
 /// Presents keys as files in directories: `PROPFIND` and `MKCOL` of WebDAV (RFC 4918), and an HTML
 /// index.
 ///
-/// Directories are not stored. One exists while it has keys, and a client can write anywhere without
-/// creating parents. Paths here have no leading slash; the root is empty.
+/// Directories are not stored. One exists while it has keys, and a client can write anywhere
+/// without creating parents. Paths here have no leading slash; the root is empty.
 struct DirectoryHandler {
   /// The maximum size of the body of a `PROPFIND`, in bytes.
   private static let maximumBodyBytes = 64 << 10

@@ -5,9 +5,12 @@ import ObjectStore
 
 /// Serves `COPY` and `MOVE` of WebDAV (RFC 4918, sections 9.8 and 9.9), for values and directories.
 ///
-/// Permissions and locks are checked for every key before the first change. Nothing is deleted until
-/// all copies have been stored, and a value that has changed since it was copied is kept. A directory
-/// is not transferred atomically: after an error, repeating the request completes it.
+/// Permissions and locks are checked for every key before the first change. Nothing is deleted
+/// until all copies have been stored, and a value that has changed since it was copied is kept.
+///
+/// A directory is not transferred atomically, and clients repeat a request that has failed. Unlike
+/// the RFC, this handler therefore merges a directory into an existing one: replacing that would
+/// delete what the first attempt has moved.
 struct TransferHandler {
   let store: any ObjectStore
   let access: AccessControl
@@ -26,20 +29,24 @@ struct TransferHandler {
     let destination = try await resource(transfer.destination, [.write], context)
     if !transfer.overwrites, !destination.isEmpty { throw ErrorResponse.preconditionFailed }
 
-    let plan = try plan(transfer, value: value, source, destination, context)
+    let copies = try copies(transfer, isDirectory: value == nil, source, destination, context)
+    // A directory replaces a value of its name.
+    let replaced = value == nil && !copies.isEmpty ? destination.value : nil
     try await locks.checkChanges(
-      of: plan.copies.map(\.to) + plan.replaced.map(\.key)
-        + (transfer.isMove ? plan.copies.map(\.from) : []))
-    var copied: [KeyVersion] = []
-    for (from, to) in plan.copies {
+      of: copies.map(\.to) + (transfer.isMove ? copies.map(\.from) : [])
+        + (replaced == nil ? [] : [transfer.destination]))
+    if transfer.isMove { try await store.checkConditionalDelete(of: transfer.source) }
+    var originals: [(key: ObjectKey, info: ObjectInfo)] = []
+    for (from, to) in copies {
       let condition: WriteCondition = transfer.overwrites ? .none : .isMissing
       if let info = try await copy(from, if: conditions, to: to, if: condition) {
-        copied.append(KeyVersion(key: from, etag: info.etag))
+        originals.append((from, info))
       }
     }
-    if copied.isEmpty, !plan.copies.isEmpty { throw ErrorResponse.notFound }
-    for version in plan.replaced + (transfer.isMove ? copied : []) {
-      try await store.deleteIfUnchanged(version)
+    if originals.isEmpty, !copies.isEmpty { throw ErrorResponse.notFound }
+    if let replaced { try await store.delete(transfer.destination, onlyIf: .isVersion(replaced)) }
+    if transfer.isMove {
+      for (key, info) in originals { try await store.delete(key, onlyIf: .isVersion(info)) }
     }
     let head = context.makeHead(destination.isEmpty ? .created : .noContent)
     try await context.exchange.respond(head)
@@ -49,7 +56,7 @@ struct TransferHandler {
   private struct Resource {
     var value: ObjectInfo?
     /// The keys in the directory of that name, at any depth.
-    var children: [KeyVersion] = []
+    var children: [ObjectKey] = []
 
     var isEmpty: Bool { value == nil && children.isEmpty }
   }
@@ -67,43 +74,29 @@ struct TransferHandler {
       for right in rights { try access.check(right, name.text, for: context) }
     }
     if rights.allSatisfy({ access.allows($0, name.text, for: context) }) {
-      resource.value = try await store.head(name, ReadRequest()).info
+      resource.value = try await store.head(name, .uncached).info
     }
     return resource
   }
 
-  private struct Plan {
-    var copies: [(from: ObjectKey, to: ObjectKey)] = []
-    /// The keys at the destination that no copy overwrites, and that must go.
-    var replaced: [KeyVersion] = []
-  }
-
-  /// - Parameter value: Nil if the source is a directory.
-  private func plan(
-    _ transfer: TransferRequest, value: ObjectInfo?, _ source: Resource, _ destination: Resource,
+  /// Returns the keys to copy, once it has checked that they may be written.
+  private func copies(
+    _ transfer: TransferRequest, isDirectory: Bool, _ source: Resource, _ destination: Resource,
     _ context: RequestContext
-  ) throws -> Plan {
-    guard value == nil else {
+  ) throws -> [(from: ObjectKey, to: ObjectKey)] {
+    guard isDirectory else {
       guard destination.children.isEmpty || destination.value != nil else {
         throw ErrorResponse(.conflict, "the destination is a directory: delete it first")
       }
       try access.check(.write, transfer.destination.text, for: context)
-      return Plan(copies: [(transfer.source, transfer.destination)])
+      return [(transfer.source, transfer.destination)]
     }
     try transfer.checkDirectories()
     for right in [Permission.write, .list] {
       try access.check(right, transfer.destination.text + "/", for: context)
     }
-    var plan = Plan()
-    if transfer.includesChildren {
-      plan.copies = try source.children.map { ($0.key, try transfer.destination(of: $0.key)) }
-    }
-    let written = Set(plan.copies.map(\.to))
-    plan.replaced = destination.children.filter { !written.contains($0.key) }
-    if let value = destination.value {
-      plan.replaced.append(KeyVersion(key: transfer.destination, etag: value.etag))
-    }
-    return plan
+    guard transfer.includesChildren else { return [] }
+    return try source.children.map { ($0, try transfer.destination(of: $0)) }
   }
 
   /// Copies a value with its metadata. Returns the metadata of the original, or nil if it is gone.
@@ -111,7 +104,7 @@ struct TransferHandler {
     _ source: ObjectKey, if sourceCondition: WriteCondition, to destination: ObjectKey,
     if condition: WriteCondition
   ) async throws -> ObjectInfo? {
-    try await store.read(source, ReadRequest()) { result in
+    try await store.read(source, .uncached) { result in
       guard case .content(let info, _, let content) = result else { return nil }
       guard sourceCondition.holds(for: info) else { throw ErrorResponse.preconditionFailed }
       do throws(ObjectStoreError) {

@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 import ObjectStore
 
-/// Serves `PUT`, `POST` and `DELETE` of a key or directory, respecting OpenTofu and Terraform state locks.
+/// Serves `PUT`, `POST` and `DELETE`, respecting OpenTofu and Terraform state locks.
 struct WriteHandler {
   let store: any ObjectStore
   let access: AccessControl
@@ -20,6 +20,7 @@ struct WriteHandler {
     var request = WriteRequest(length: nil, maximumLength: maximumValueBytes)
     request.condition = try headers.writeCondition()
     request.expires = try headers.expires(now: clock.objectTime)
+    request.modified = try headers.modificationTime()
     request.contentType = try headers.explicitContentType()
     request.length = try length(context)
     let lockID = try RequestTarget.lockID(in: context.exchange.request.uri)
@@ -55,14 +56,11 @@ struct WriteHandler {
     if try await lockHandler.respondIfLockRequest(key, RequestBody(context.exchange), &context) {
       return
     }
+    if key.isDirectory, condition == .none, try await deleteDirectory(key, context) {
+      return try await context.send(text: "OK")
+    }
     // A corrupt or unreadable value can still be deleted.
     let current = try? await store.head(key, ReadRequest())
-    // An empty value with a trailing slash is how other tools mark a directory.
-    if key.isDirectory, condition == .none, current == .missing || current?.info?.size == 0,
-      current == .missing || access.allows(.list, key.text, for: context)
-    {
-      return try await deleteDirectory(key, &context)
-    }
     try await lockHandler.locks.checkChange(
       of: key, id: RequestTarget.lockID(in: context.exchange.request.uri))
     try await store.delete(key, if: condition)
@@ -71,18 +69,28 @@ struct WriteHandler {
   }
 
   /// Deletes every key below a directory (RFC 4918, section 9.6.1), unless one of them is locked.
-  private func deleteDirectory(_ directory: ObjectKey, _ context: inout RequestContext) async throws
+  ///
+  /// - Returns: False if the path can only mean a value, in which case nothing was deleted.
+  private func deleteDirectory(_ directory: ObjectKey, _ context: RequestContext) async throws
+    -> Bool
   {
+    let value = try await store.head(directory, .uncached).info
+    if value != nil, !access.allows(.list, directory.text, for: context) { return false }
     try access.check(.list, directory.text, for: context)
+    let keys = try await listing.allKeys(below: directory.text)
+    if keys.allSatisfy({ $0 == directory }) { return false }
+    // An empty value with a trailing slash is how other tools mark a directory.
+    guard (value?.size ?? 0) == 0 else {
+      throw ErrorResponse(
+        .conflict, "both a value and a directory have this name: delete the value with If-Match: *")
+    }
     let depth = context.exchange.request.headers.first(name: "depth") ?? "infinity"
     guard "infinity".equalsIgnoringCase(depth) else {
       throw ErrorResponse.badRequest("to delete a directory, Depth must be infinity")
     }
-    let keys = try await listing.allKeys(below: directory.text).map(\.key)
-    if keys.isEmpty { throw ErrorResponse.notFound }
     try await lockHandler.locks.checkChanges(of: keys)
     for key in keys.reversed() { try await store.delete(key, if: .none) }
-    try await context.send(text: "OK")
+    return true
   }
 
   /// Returns the length of the request body in bytes, or nil if it is chunked.

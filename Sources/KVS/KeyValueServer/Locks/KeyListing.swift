@@ -16,9 +16,9 @@ struct KeyListing {
   /// Returns all keys below a directory, at any depth.
   ///
   /// - Throws: A 403 if there are too many for one request.
-  func allKeys(below directory: String) async throws -> [KeyVersion] {
+  func allKeys(below directory: String) async throws -> [ObjectKey] {
     var request = ListRequest(prefix: directory, limit: ListRequest.maximumLimit)
-    var keys: [KeyVersion] = []
+    var keys: [ObjectKey] = []
     var bytes = 0
     repeat {
       let page = try await page(request)
@@ -26,7 +26,7 @@ struct KeyListing {
         guard let key = try? ObjectKey(object.key) else {
           throw ErrorResponse(.conflict, "another tool stored a name here that is not a valid key")
         }
-        keys.append(KeyVersion(key: key, etag: object.etag))
+        keys.append(key)
         bytes += object.key.utf8.count
       }
       guard keys.count <= Self.maximumKeys, bytes <= Self.maximumKeyBytes else {

@@ -22,6 +22,9 @@ struct StateLocks: Sendable {
   private static let maximumAttempts = 8
 
   let store: any ObjectStore
+  private let isUnlockPossible = Observed(false)
+
+  init(store: any ObjectStore) { self.store = store }
 
   /// Returns whether a key or prefix is reserved for lock records.
   static func isReserved(_ name: String) -> Bool { name.utf8.starts(with: directory.utf8) }
@@ -30,6 +33,7 @@ struct StateLocks: Sendable {
   ///
   /// - Throws: An ``ErrorResponse`` (423) if another client holds the lock.
   func acquire(_ key: ObjectKey, for info: LockInfo) async throws {
+    try await checkUnlockIsPossible()
     try await changeRecord(of: key) { name, record in
       if let holder = record?.holder {
         guard holder.id == info.id else { throw ErrorResponse.locked(by: holder) }
@@ -46,6 +50,16 @@ struct StateLocks: Sendable {
       try? await release(key, id: info.id)
       throw error
     }
+  }
+
+  /// Throws unless the store's credentials can delete a record. A lock would otherwise last
+  /// forever.
+  private func checkUnlockIsPossible() async throws {
+    if isUnlockPossible.current { return }
+    let unused = try Self.record("check", "")
+    try await store.checkConditionalDelete(of: unused)
+    try await store.delete(unused, if: .none)
+    isUnlockPossible.update { $0 = true }
   }
 
   /// Unlocks a key. Succeeds if the key is not locked.
@@ -82,7 +96,8 @@ struct StateLocks: Sendable {
   /// Checks that a client may write or delete a key.
   ///
   /// - Parameter id: The ID of the lock that the client believes it holds, if any.
-  /// - Throws: An ``ErrorResponse``: 423 if another client holds the lock, 409 if `id` holds no lock.
+  /// - Throws: An ``ErrorResponse``: 423 if another client holds the lock, 409 if `id` holds no
+  ///   lock.
   func checkChange(of key: ObjectKey, id: String?) async throws {
     let current: LockInfo?
     do {
@@ -144,7 +159,7 @@ struct StateLocks: Sendable {
   }
 
   private func read(_ name: ObjectKey) async throws -> Record? {
-    try await store.read(name, ReadRequest()) { (result) async throws -> Record? in
+    try await store.read(name, .uncached) { (result) async throws -> Record? in
       guard case .content(let info, _, let content) = result else { return nil }
       guard info.size <= LockInfo.maximumBytes else {
         throw ObjectStoreError(.corrupt, "\(name) is too large for a lock record")

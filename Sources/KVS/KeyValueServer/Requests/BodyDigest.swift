@@ -20,7 +20,8 @@ struct BodyDigest {
   /// Parses `Content-MD5` (RFC 1864), `Content-Digest` and `Repr-Digest` (RFC 9530), and `Digest`
   /// (RFC 3230).
   ///
-  /// - Throws: A 400 for a digest that cannot be verified. Ignoring it could acknowledge wrong bytes.
+  /// - Throws: A 400 for a digest that cannot be verified. Ignoring it could acknowledge wrong
+  ///   bytes.
   static func all(in headers: RequestHeaders) throws(ErrorResponse) -> [BodyDigest] {
     if let trailer = headers.trailer?.lowercased(),
       trailer.split(separator: ",").contains(where: {

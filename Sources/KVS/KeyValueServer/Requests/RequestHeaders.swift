@@ -24,6 +24,7 @@ struct RequestHeaders: Hashable {
   var origin: String?
   var expect: String?
   var timeToLive: String?
+  var modified: String?
 
   init() {}
 
@@ -71,6 +72,7 @@ struct RequestHeaders: Hashable {
       Header(name: "origin", path: \.origin),
       Header(name: "expect", path: \.expect),
       Header(name: "x-kvs-ttl", path: \.timeToLive),
+      Header(name: "x-oc-mtime", path: \.modified),
     ]
     let longest = all.map(\.name.utf8.count).max() ?? 0
     return (0...longest).map { length in all.filter { $0.name.utf8.count == length } }
@@ -150,6 +152,16 @@ struct RequestHeaders: Hashable {
       throw .badRequest("x-kvs-ttl must be a number of seconds from 1 to \(Self.maximumTimeToLive)")
     }
     return now + Int64(seconds)
+  }
+
+  /// Returns the time in `X-OC-Mtime`, with which ownCloud's clients and rclone keep a file's
+  /// modification time, in seconds since 1970. Earlier and very late times are clamped.
+  func modificationTime() throws(ErrorResponse) -> Int64? {
+    guard let modified else { return nil }
+    guard let seconds = Int64(modified.prefix { $0 != "." }) else {
+      throw .badRequest("x-oc-mtime must be a number of seconds since 1970")
+    }
+    return Int64(UInt32(clamping: seconds))
   }
 
   /// Rejects partial and encoded bodies. A partial body would replace the whole value (RFC 9110,

@@ -32,7 +32,11 @@ enum RequestTarget: Hashable {
       self = .root(query: query.flatMap { $0.isEmpty ? nil : String($0) })
       return
     }
-    let key = try Self.key(path)
+    self = try RequestTarget(Self.key(path))
+  }
+
+  /// Returns what a decoded path stands for. Throws a 400 if it is reserved for internal objects.
+  init(_ key: ObjectKey) throws(ErrorResponse) {
     guard !StateLocks.isReserved(key.text) else {
       throw .badRequest("keys that begin with \(StateLocks.directory) are reserved for locks")
     }

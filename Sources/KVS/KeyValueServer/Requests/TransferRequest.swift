@@ -79,6 +79,7 @@ struct TransferRequest {
     guard let name = try? ObjectKey(Array(key.text.utf8.dropLast())) else {
       throw .badRequest("missing key")
     }
+    guard case .key = try RequestTarget(name) else { throw .badRequest("\(name) is reserved") }
     return name
   }
 }

@@ -4,20 +4,17 @@ import Synchronization
 
 /// The copies of a ``CachingObjectStore``, in a file store that may fail at any time.
 ///
-/// No method reports an error of the disk. After one, the directory takes no new copies until it has
-/// been opened again, which also repairs a directory that was removed.
+/// No method reports an error of the disk. After one, the directory takes no new copies until it
+/// has been opened again, which also repairs a directory that was removed.
 final class CacheDirectory: Sendable {
   private struct State {
-    /// Nil until the directory could be opened.
+    /// Nil while the directory is not open, or has an outdated copy. Changes pass it by meanwhile,
+    /// so it is emptied before its next use.
     var files: FileObjectStore?
     var hasFailed = false
-    /// Keys whose outdated copy could not be removed.
-    var outdated: Set<ObjectKey> = []
   }
 
   private static let repairInterval = Duration.seconds(30)
-  /// Beyond this many outdated copies, the directory is not read any more.
-  private static let maximumOutdated = 10_000
 
   private let configuration: FileObjectStore.Configuration
   private let clock: any TimeSource
@@ -36,20 +33,17 @@ final class CacheDirectory: Sendable {
     self.clock = clock
     self.logger = logger
     self.onError = onError
-    reopen()
+    reopen(isStarting: true)
   }
 
   /// The size of the largest value that can be cached, in bytes.
   var maximumBytes: Int { configuration.sizeLimit?.maximumValueBytes ?? .max }
 
-  var acceptsCopies: Bool { state.withLock { !$0.hasFailed } }
+  var acceptsCopies: Bool { state.withLock { $0.files != nil && !$0.hasFailed } }
 
   /// Returns a key's copy, or nil if it is missing, expired or unreadable.
   func open(_ key: ObjectKey) async -> ValueFile? {
-    let files = state.withLock { state in
-      state.outdated.count >= Self.maximumOutdated || state.outdated.contains(key)
-        ? nil : state.files
-    }
+    let files = state.withLock { $0.files }
     do throws(ObjectStoreError) {
       return try await files?.open(key)
     } catch {
@@ -68,7 +62,6 @@ final class CacheDirectory: Sendable {
     do throws(ObjectStoreError) {
       _ = try await files.write(
         key, WriteRequest(copying: info), from: content.source, version: info)
-      state.withLock { _ = $0.outdated.remove(key) }
     } catch {
       if error.kind == .sourceFailed { throw error.cause ?? error }
       report(error)
@@ -86,7 +79,7 @@ final class CacheDirectory: Sendable {
       do throws(ObjectStoreError) {
         try await files.delete(key, if: .none)
       } catch {
-        if (try? await files.open(key)) != nil { self.markOutdated(key) }
+        if (try? await files.open(key)) != nil { self.close() }
         throw error
       }
     }
@@ -103,7 +96,9 @@ final class CacheDirectory: Sendable {
   func run() async {
     var nextSweep = clock.now
     repeat {
-      if !acceptsCopies { await FileThreadPool.scans.runForResult { self.reopen() } }
+      if !acceptsCopies {
+        await FileThreadPool.scans.runForResult { self.reopen(isStarting: false) }
+      }
       if clock.now >= nextSweep {
         await state.withLock { $0.files }?.maintain()
         nextSweep = clock.now + configuration.sweepInterval
@@ -111,21 +106,21 @@ final class CacheDirectory: Sendable {
     } while (try? await clock.sleep(for: Self.repairInterval)) != nil
   }
 
-  private func reopen() {
+  private func reopen(isStarting: Bool) {
     do throws(ObjectStoreError) {
       let files = try FileObjectStore(configuration, clock: clock, logger: logger)
+      let wasOpen = state.withLock { $0.files != nil }
+      if !wasOpen, !isStarting { try files.evictAll() }
       state.withLock { state in
-        state.files = files
-        state.hasFailed = false
+        guard wasOpen == (state.files != nil) else { return }
+        state = State(files: files)
       }
     } catch {
       report(error)
     }
   }
 
-  private func markOutdated(_ key: ObjectKey) {
-    state.withLock { if $0.outdated.count < Self.maximumOutdated { $0.outdated.insert(key) } }
-  }
+  private func close() { state.withLock { $0.files = nil } }
 
   private func report(_ error: ObjectStoreError) {
     if error.kind == .cancelled { return }

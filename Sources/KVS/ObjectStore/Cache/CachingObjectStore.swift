@@ -7,7 +7,8 @@ import Synchronization
 ///
 /// A copy is served only after the origin has confirmed its metadata, so replicas stay consistent.
 /// The copy of an immutable key is served without asking. Only a read of a whole value fills the
-/// cache, and a missing key is never cached. Every failure of the directory falls back to the origin.
+/// cache, and a missing key is never cached. Every failure of the directory falls back to the
+/// origin.
 package final class CachingObjectStore: ObjectStore {
   /// What happened to a read, or to the directory.
   package enum Event: Sendable {
@@ -54,6 +55,7 @@ package final class CachingObjectStore: ObjectStore {
   package func read<Result: Sendable>(
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
+    if request.bypassesCache { return try await origin.read(key, request, use) }
     if let result = try await readCopy(key, request) { return try await use(result) }
     guard request == ReadRequest(), directory.acceptsCopies else {
       onEvent(.miss)
@@ -74,7 +76,7 @@ package final class CachingObjectStore: ObjectStore {
   package func head(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> HeadResult {
-    guard immutableKeys.contains(key), let copy = await openCopy(key) else {
+    guard !request.bypassesCache, immutableKeys.contains(key), let copy = await openCopy(key) else {
       return try await origin.head(key, request)
     }
     onEvent(.hit)

@@ -10,6 +10,8 @@ package struct ObjectInfo: Sendable, Hashable {
   package var contentEncoding: String?
   /// The time from which the value counts as missing, in seconds since 1970. Nil means never.
   package var expires: Int64?
+  /// Tells apart the writes of a store whose ETag depends only on the content.
+  var writeID: String?
 
   package init(
     size: Int, etag: ETag, modified: Int64, contentType: String? = nil,

@@ -51,6 +51,9 @@ package struct ObjectKey: Sendable, Hashable, Comparable, CustomStringConvertibl
 
   package var description: String { text }
 
+  /// Whether the key ends in a slash, as the path of a directory does.
+  package var isDirectory: Bool { text.utf8.last == UInt8(ascii: "/") }
+
   /// The parts between the slashes, including empty ones.
   var segments: [ArraySlice<UInt8>] {
     Array(text.utf8).split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)

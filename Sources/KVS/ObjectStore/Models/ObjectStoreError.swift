@@ -60,6 +60,7 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
       switch condition {
       case .isMissing: "the key already has a value"
       case .matches: "the key has no value with that ETag"
+      case .isVersion: "the value has changed"
       case .none: "the condition does not hold"
       }
     return ObjectStoreError(.conditionFailed, message)

@@ -5,6 +5,14 @@ package struct ReadRequest: Sendable, Hashable {
   /// `If-Range`: unless it matches, the range is ignored and the whole value is read.
   package var rangeValidator: RangeValidator?
   package var conditions: ReadConditions
+  private(set) var bypassesCache = false
+
+  /// Requests the whole value from the store itself, and never from a local cache.
+  package static var uncached: ReadRequest {
+    var request = ReadRequest()
+    request.bypassesCache = true
+    return request
+  }
 
   package init(
     range: ByteRangeRequest? = nil, rangeValidator: RangeValidator? = nil,

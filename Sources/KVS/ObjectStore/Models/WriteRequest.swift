@@ -8,6 +8,8 @@ package struct WriteRequest: Sendable, Hashable {
   package var contentEncoding: String?
   /// In seconds since 1970. Nil means never.
   package var expires: Int64?
+  /// The modification time to report, in seconds since 1970. Nil means the time of the write.
+  package var modified: Int64?
   package var condition: WriteCondition
 
   package init(
@@ -26,12 +28,13 @@ package struct WriteRequest: Sendable, Hashable {
     self.init(
       length: info.size, contentType: info.contentType, expires: info.expires, condition: condition)
     contentEncoding = info.contentEncoding
+    modified = info.modified
   }
 
   /// Returns the metadata of the written value.
-  func info(size: Int, etag: ETag, modified: Int64) -> ObjectInfo {
+  func info(size: Int, etag: ETag, at now: Int64) -> ObjectInfo {
     ObjectInfo(
-      size: size, etag: etag, modified: modified, contentType: contentType,
+      size: size, etag: etag, modified: modified ?? now, contentType: contentType,
       contentEncoding: contentEncoding, expires: expires)
   }
 }
@@ -44,15 +47,15 @@ package enum WriteCondition: Sendable, Hashable {
   case isMissing
   /// `If-Match`: the key has a value with a matching ETag.
   case matches(ETagCondition)
-
-  /// Requires the version that `info` describes.
-  package static func isVersion(_ info: ObjectInfo) -> Self { .matches(.oneOf([info.etag])) }
+  /// The value has not been written since this metadata was read, not even with the same content.
+  case isVersion(ObjectInfo)
 
   package func holds(for info: ObjectInfo?) -> Bool {
     switch self {
     case .none: true
     case .isMissing: info == nil
     case .matches(let condition): info.map { condition.matches($0.etag) } ?? false
+    case .isVersion(let version): info?.etag == version.etag && info?.writeID == version.writeID
     }
   }
 }

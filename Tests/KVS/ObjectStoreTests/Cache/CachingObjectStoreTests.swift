@@ -121,6 +121,21 @@ struct CachingObjectStoreTests {
     }
   }
 
+  @Test("Of concurrent writes of an immutable value, the longest lifetime wins")
+  func concurrentExpiries() async throws {
+    let clock = ManualTime()
+    try await withReplicas(2, of: .minio, isCached: true, clock: clock) { replicas in
+      for round in 0..<Soak.size(5, soaking: 50) {
+        let key = "cas/\(round)"
+        try await replicas[0].put(key, "value", expires: clock.objectTime + 100)
+        async let permanent = replicas[0].put(key, "value")
+        try await replicas[1].put(key, "value", expires: clock.objectTime + 200)
+        _ = try await permanent
+        #expect(try #require(try await replicas[0].get(key).value).info.expires == nil)
+      }
+    }
+  }
+
   @Test("Concurrent misses share one download", arguments: ["key", "cas/a"])
   func sharedDownload(key: String) async throws {
     try await withFixture { fixture in
@@ -191,6 +206,10 @@ struct CachingObjectStoreTests {
   @Test("A directory that cannot be opened costs only speed, and is used once it can")
   func unusableDirectory() async throws {
     try await withTemporaryDirectory { parent in
+      let earlier = Fixture(in: "\(parent)/cache")
+      try await earlier.cache.put("cas/deleted", "value")
+      #expect(try await earlier.cache.text("cas/deleted") == "value")
+      #expect(rename("\(parent)/cache", "\(parent)/aside") == 0)
       close(creat("\(parent)/cache", 0o600))
       let fixture = Fixture(in: "\(parent)/cache")
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -199,13 +218,16 @@ struct CachingObjectStoreTests {
         try await fixture.cache.put("cas/a", "value")
         #expect(try await fixture.cache.text("cas/a") == "value")
         #expect(fixture.events.current.contains(.error))
+        try await fixture.cache.remove("cas/deleted")
         #expect(unlink("\(parent)/cache") == 0)
+        #expect(rename("\(parent)/aside", "\(parent)/cache") == 0)
         try await waitUntil("the cache is used") {
           fixture.clock.advance(by: .seconds(30))
           let text = try await fixture.cache.text("cas/a")
           #expect(text == "value")
           return fixture.events.current.last == .hit
         }
+        #expect(try await fixture.cache.get("cas/deleted") == .missing)
       }
     }
   }

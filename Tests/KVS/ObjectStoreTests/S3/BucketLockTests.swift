@@ -129,6 +129,43 @@ struct BucketLockTests {
     }
   }
 
+  @Test(
+    "A lock outlasts a change whose first attempt may still arrive",
+    arguments: [HTTPMethod.PUT, .DELETE])
+  func unconfirmedAttempt(_ method: HTTPMethod) async throws {
+    let server = try await SharedS3Server.server()
+    let bucket = try await server.newBucket()
+    let capabilities = try await SharedS3Server.capabilities(.minio)
+    try await s3Store(server.endpoint, bucket: bucket).put("key", "old")
+    let hasDropped = Observed(false)
+    try await FaultProxy.with(server.port) { head, _ in
+      guard head.method == method, head.uri.hasSuffix("/key") else { return .none }
+      return hasDropped.update { exchange(&$0, with: true) } ? .none : .drop
+    } _: { proxy in
+      let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
+      if method == .PUT { try await store.put("key", "new") } else { try await store.remove("key") }
+      let request = ListRequest(prefix: S3Bucket.recordsDirectory)
+      #expect(try await store.bucket.listPage(request, nil, limit: 100).entries.count == 1)
+    }
+  }
+
+  @Test("A server that is too full for a lock refuses writes, and accepts deletes")
+  func fullServer() async throws {
+    let server = try await SharedS3Server.server()
+    let bucket = try await server.newBucket()
+    let capabilities = try await SharedS3Server.capabilities(.minio)
+    let info = try await s3Store(server.endpoint, bucket: bucket).put("key", "old")
+    try await FaultProxy.with(server.port) { head, _ in
+      head.method == .PUT && head.uri.contains("/locks/")
+        ? .refuse(507, "XMinioStorageFull") : .none
+    } _: { proxy in
+      let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
+      #expect(try await failure { try await store.put("other", "new", if: .isMissing) } == .full)
+      try await store.remove("key", if: .isVersion(info))
+      #expect(try await store.names() == [])
+    }
+  }
+
   @Test("A cancelled write leaves no lock behind")
   func cancelledWrite() async throws {
     let server = try await SharedS3Server.server()

@@ -1,6 +1,7 @@
 import Synchronization
 
-/// A real S3 server on 127.0.0.1 with empty storage, started by `Tests/Support/python/s3_server.py`.
+/// A real S3 server on 127.0.0.1 with empty storage, started by
+/// `Tests/Support/python/s3_server.py`.
 package final class S3Server: Sendable {
   /// The implementations that tests run against.
   package enum Kind: String, Sendable, CaseIterable {

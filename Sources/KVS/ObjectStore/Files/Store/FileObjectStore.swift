@@ -122,13 +122,14 @@ package final class FileObjectStore: ObjectStore {
 
   /// Stores a value.
   ///
-  /// - Parameter version: The original of a copy, whose ETag and modification time it keeps.
+  /// - Parameter version: The original of a copy, whose ETag and write ID it keeps.
   func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource, version: ObjectInfo?
   ) async throws(ObjectStoreError) -> ObjectInfo {
     if Task.isCancelled { throw .cancelled }
     var header = ValueHeader(
-      key: key, info: request.info(size: 0, etag: version?.etag ?? .random(), modified: 0))
+      key: key, info: request.info(size: 0, etag: version?.etag ?? .random(), at: 0))
+    header.info.writeID = version?.writeID
     guard header.length <= ValueHeader.maximumLength else {
       throw ObjectStoreError(
         .tooLarge, "a key and its metadata can have at most \(ValueHeader.maximumLength) bytes")
@@ -149,7 +150,7 @@ package final class FileObjectStore: ObjectStore {
     let write = FileWrite(in: files, headerLength: header.length, length: request.length)
     do throws(ObjectStoreError) {
       header.info.size = try await write.fill(from: LengthCheckedSource(source, request))
-      header.info.modified = version?.modified ?? clock.objectTime
+      header.info.modified = request.modified ?? clock.objectTime
       try await commit(write, header, if: request.condition)
     } catch {
       await FileThreadPool.io.runForResult { write.discard() }
@@ -212,6 +213,11 @@ package final class FileObjectStore: ObjectStore {
         await self.maintain()
       } while (try? await Task.sleep(for: self.configuration.sweepInterval)) != nil
     }
+  }
+
+  /// Evicts every value of a store with a size limit. Blocks.
+  func evictAll() throws(ObjectStoreError) {
+    while try files.evictor?.evictOldest() == true {}
   }
 
   /// Does the work of ``run()`` once.

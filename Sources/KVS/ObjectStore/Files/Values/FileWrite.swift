@@ -77,7 +77,9 @@ final class FileWrite: Sendable {
   /// Writes the current chunk. Blocks.
   private func flush(_ state: inout State) throws(ObjectStoreError) -> TemporaryFile {
     let offset = headerLength + state.size
-    let file = try files.makingRoom(for: (length ?? 0) - state.size) {
+    // A body of unknown length may never fit, so it must not evict more than three quarters.
+    let needed = length.map { $0 - state.size } ?? state.size / 3
+    let file = try files.makingRoom(for: needed) {
       () throws(ObjectStoreError) -> TemporaryFile in
       let file = if let file = state.file { file } else { try TemporaryFile(in: files.directory) }
       state.file = file

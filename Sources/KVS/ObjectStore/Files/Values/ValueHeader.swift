@@ -12,12 +12,12 @@ import NIOCore
 /// | 16 | 8 | size of the content |
 /// | 24 | 8 | modification time, in seconds since 1970 |
 /// | 32 | 8 | expiry; `Int64.max` means never |
-/// | 40 | 4 × 2 | length of each text, 65,535 if it is missing |
-/// | 48 | | the texts: key, ETag, content type and content encoding |
+/// | 40 | 5 × 2 | length of each text, 65,535 if it is missing |
+/// | 50 | | the texts: key, ETag, content type, content encoding and write ID |
 struct ValueHeader: Sendable {
   /// In bytes.
   static let maximumLength = 8 << 10
-  private static let fixedLength = 48
+  private static let fixedLength = 50
   private static let checkedStart = 16
   private static let magic: UInt64 = 0x2_7376_6b68
   private static let noText = UInt16.max
@@ -26,7 +26,7 @@ struct ValueHeader: Sendable {
   var info: ObjectInfo
 
   private var texts: [String?] {
-    [key.text, info.etag.text, info.contentType, info.contentEncoding]
+    [key.text, info.etag.text, info.contentType, info.contentEncoding, info.writeID]
   }
 
   /// The length of the encoded header, in bytes. It does not depend on the size of the content.
@@ -59,23 +59,25 @@ struct ValueHeader: Sendable {
     guard
       let (magic, checksum, size, modified, expires) = buffer.readMultipleIntegers(
         endianness: .little, as: (UInt64, UInt64, Int64, Int64, Int64).self),
-      let (keyLength, etagLength, typeLength, encodingLength) = buffer.readMultipleIntegers(
-        endianness: .little, as: (UInt16, UInt16, UInt16, UInt16).self)
+      let lengths = buffer.readMultipleIntegers(
+        endianness: .little, as: (UInt16, UInt16, UInt16, UInt16, UInt16).self)
     else { return .incomplete }
     guard magic == Self.magic, size >= 0 else { return .corrupt }
-    guard let storedKey = buffer.readSlice(length: Int(keyLength)),
-      let etag = buffer.readString(length: Int(etagLength)),
-      let type = buffer.readString(length: typeLength == noText ? 0 : Int(typeLength)),
-      let encoding = buffer.readString(length: encodingLength == noText ? 0 : Int(encodingLength))
+    /// Returns nil if the buffer is too short, and an inner nil for a missing text.
+    func text(_ length: UInt16) -> String?? {
+      length == noText ? .some(nil) : buffer.readString(length: Int(length)).map { $0 }
+    }
+    guard let storedKey = buffer.readSlice(length: Int(lengths.0)),
+      let etag = buffer.readString(length: Int(lengths.1)), let type = text(lengths.2),
+      let encoding = text(lengths.3), let writeID = text(lengths.4)
     else { return .incomplete }
     guard checksum == Self.checksum(of: whole, length: whole.readableBytes - buffer.readableBytes),
       storedKey.withUnsafeReadableBytes({ $0.elementsEqual(key.text.utf8) })
     else { return .corrupt }
-    let info = ObjectInfo(
-      size: Int(size), etag: ETag(validated: etag), modified: modified,
-      contentType: typeLength == noText ? nil : type,
-      contentEncoding: encodingLength == noText ? nil : encoding,
-      expires: expires == .max ? nil : expires)
+    var info = ObjectInfo(
+      size: Int(size), etag: ETag(validated: etag), modified: modified, contentType: type,
+      contentEncoding: encoding, expires: expires == .max ? nil : expires)
+    info.writeID = writeID
     return .header(ValueHeader(key: key, info: info))
   }
 

@@ -34,7 +34,7 @@ struct S3Probe {
     var capabilities = S3Capabilities.unverified
     let first = try put("value")
     let response = try await bucket.client.perform(first)
-    if response.status == 403 {
+    if response.status == 403, bucket.storeError(for: first, response).kind == .denied {
       capabilities.hasDirectories = response.header("server")?.hasPrefix("SeaweedFS") ?? false
       return capabilities
     }

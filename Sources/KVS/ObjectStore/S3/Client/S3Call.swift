@@ -23,6 +23,8 @@ struct S3Call: Sendable {
     self.key = key
   }
 
+  var isRead: Bool { method == .GET || method == .HEAD }
+
   /// Whether the HTTP client may silently resend the request after a stale connection. A
   /// conditional change may not be resent, because its caller needs to know that it may have run.
   var isIdempotent: Bool {

@@ -10,6 +10,10 @@ import Synchronization
 final class S3Client: Sendable {
   private typealias CachedSigner = (time: Int64, credentials: AWSCredentials, signer: SignatureV4)
 
+  /// Becomes true if an attempt at a change has an unknown outcome, and so may still reach the
+  /// server.
+  @TaskLocal static var hasUnconfirmedChange: Observed<Bool>?
+
   let endpoint: S3Endpoint
   private let region: String
   private let configuration: S3Configuration
@@ -33,7 +37,8 @@ final class S3Client: Sendable {
     do {
       proxies = try ProxyRules(environment: { environment[$0] })
     } catch {
-      // Plain HTTP never uses the proxy, and clusters often set one in every Pod for other programs.
+      // Plain HTTP never uses the proxy, and clusters often set one in every Pod for other
+      // programs.
       guard !endpoint.origin.usesTLS else { throw ObjectStoreError(.unavailable, "\(error)") }
       proxies = nil
     }
@@ -81,6 +86,7 @@ final class S3Client: Sendable {
         failure = error
       }
       mayHaveRun = mayHaveRun || failure.mayHaveRun
+      if failure.mayHaveRun, !call.isRead { Self.hasUnconfirmedChange?.update { $0 = true } }
       if failure.kind == .cancelled { throw cancelled(call, mayHaveRun) }
       var isLastAttempt =
         !failure.isTemporary || attempt + 1 >= attempts || NIODeadline.now() >= deadline
@@ -214,7 +220,8 @@ final class S3Client: Sendable {
     headers.append(("authorization", authorization))
     return HTTPUpstreamRequest(
       call.method, query.isEmpty ? path : "\(path)?\(query)", headers: HTTPHeaders(headers),
-      body: call.body.map { .bytes([$0.bytes]) } ?? .none, isIdempotent: call.isIdempotent,
+      body: call.body.map { .bytes([$0.bytes]) } ?? .none,
+      isIdempotent: call.isRead || (call.isIdempotent && Self.hasUnconfirmedChange == nil),
       // An upload has no overall deadline as long as it makes progress.
       deadline: call.body == nil ? deadline : nil, responseTimeout: call.responseTimeout)
   }

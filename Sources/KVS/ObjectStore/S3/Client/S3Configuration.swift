@@ -14,8 +14,8 @@ package struct S3Configuration: Sendable {
   /// Defaults to `CredentialChain`.
   package var credentials: (any AWSCredentialSource)?
   package var environment = AWSEnvironment.process
-  /// The server-side encryption to request for each object, such as `AES256` or `aws:kms`. Nil leaves
-  /// it to the bucket.
+  /// The server-side encryption to request for each object, such as `AES256` or `aws:kms`. Nil
+  /// leaves it to the bucket.
   package var encryption: String?
   /// The KMS key for ``encryption``. Nil means the default key.
   package var kmsKeyID: String?

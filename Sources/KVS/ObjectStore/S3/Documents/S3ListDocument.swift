@@ -84,7 +84,8 @@ struct S3ListDocument {
   private mutating func addObject() throws(XMLError) {
     guard let key = fields["Key"],
       let size = fields["Size"].flatMap({ Int($0) }), size >= 0,
-      let etag = fields["ETag"].flatMap({ ETag(header: $0) }),
+      // `rclone serve s3` lists an empty ETag for an object that is being deleted.
+      let etag = fields["ETag"].flatMap({ $0.isEmpty ? ETag("") : ETag(header: $0) }),
       let time = fields["LastModified"].flatMap(AWSTime.seconds(iso8601:))
     else { throw .malformed("an object lacks Key, Size, ETag or LastModified") }
     objects.append(

@@ -20,9 +20,13 @@ struct DirectoryCleanups: Sendable {
     if directories.isEmpty { return }
     // Rounding lets the deletes in one directory share a record.
     let cycle = SystemTime().objectTime / Self.secondsPerLevel + 2 + Int64(directories.count)
-    try await records.put(
-      .init(subject: S3RecordDirectory.subject(of: directories), time: cycle * Self.secondsPerLevel)
-    )
+    let subject = S3RecordDirectory.subject(of: directories)
+    do throws(ObjectStoreError) {
+      try await records.put(.init(subject: subject, time: cycle * Self.secondsPerLevel))
+    } catch {
+      // A full server must accept deletes.
+      guard error.kind == .full else { throw error.withoutEffect }
+    }
   }
 
   /// Returns whether the server may still delete a value with this key.

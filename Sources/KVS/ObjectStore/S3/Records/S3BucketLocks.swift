@@ -7,8 +7,9 @@ import Logging
 /// The protocol needs no conditional request, only listings that show every completed write. A
 /// replica writes a lock record and then lists the records. It holds the lock if it sees no other
 /// record for the key: of two replicas, the later writer always sees the earlier one. In a conflict
-/// the newer request withdraws its record and tries again, so none starves. This is the algorithm of
-/// Burns and Lynch ("Bounds on Shared Memory for Mutual Exclusion", 1993), with age as the priority.
+/// the newer request withdraws its record and tries again, so none starves. This is the algorithm
+/// of Burns and Lynch ("Bounds on Shared Memory for Mutual Exclusion", 1993), with age as the
+/// priority.
 ///
 /// A record expires, so that a crash blocks its key only for a while. The holder stops well before
 /// that, which allows for clock skew and for requests in flight.
@@ -37,10 +38,12 @@ struct S3BucketLocks: Sendable {
   ///
   /// Under a lock, `body` is not cancelled with the caller.
   ///
-  /// - Parameter isRequired: Whether to fail if the credentials do not permit locks.
+  /// - Parameters:
+  ///   - isDelete: Whether to go on if the server is too full for a lock record.
+  ///   - isRequired: Whether to fail if the credentials do not permit locks.
   /// - Throws: `busy` if the lock stays taken, `unsupported`, or the error of `body`.
   func withLock<Value: Sendable>(
-    _ key: ObjectKey, _ capabilities: S3Capabilities, isRequired: Bool,
+    _ key: ObjectKey, _ capabilities: S3Capabilities, isDelete: Bool, isRequired: Bool,
     _ body: @escaping @Sendable () async throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
     guard capabilities.needsLocks, capabilities.mayKeepRecords else {
@@ -52,7 +55,8 @@ struct S3BucketLocks: Sendable {
       capabilities.nestedKeys
       ? subject + "_" : S3RecordDirectory.subject(of: key.segments.prefix(1))
     let ticket = UInt64(SystemTime().unixMilliseconds).hexString
-    let limit = ContinuousClock.now + bucket.configuration.retries.timeout
+    let limit =
+      ContinuousClock.now + bucket.configuration.retries.timeout + .seconds(Self.lifetimeSeconds)
     var backoff = Self.backoff
     while ContinuousClock.now < limit, (try? await permits.acquire(until: limit)) != nil {
       let record = Record(
@@ -60,7 +64,7 @@ struct S3BucketLocks: Sendable {
         rest: ticket + ETag.random().text)
       // A cancelled attempt would leave its record behind and block the key.
       let outcome = await withoutCancellation { () async throws(ObjectStoreError) in
-        try await attempt(record, scope: scope, body)
+        try await attempt(record, scope: scope, isDelete: isDelete, body)
       }
       permits.release()
       if let value = try outcome.get() { return value }
@@ -76,33 +80,39 @@ struct S3BucketLocks: Sendable {
 
   /// Returns nil, without running `body`, if another request has the lock or is first in the queue.
   private func attempt<Value: Sendable>(
-    _ record: Record, scope: String,
+    _ record: Record, scope: String, isDelete: Bool,
     _ body: @escaping @Sendable () async throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value? {
     let start = ContinuousClock.now
     var version: String?
+    var isStored = true
+    var outcome = Result<Value?, ObjectStoreError>.success(nil)
+    let hasUnconfirmedChange = Observed(false)
     do throws(ObjectStoreError) {
-      version = try await records.put(record)
-    } catch {
-      // A full server accepts no write that could conflict, and must still accept deletes.
-      guard error.kind == .full else { throw error.withoutEffect }
-    }
-    var value: Value?
-    do throws(ObjectStoreError) {
-      if try await waitUntilAlone(record, scope: scope, until: start + Self.waitLimit) {
-        value = try await Self.run(body, until: start + Self.workLimit)
+      do throws(ObjectStoreError) {
+        version = try await records.put(record)
+      } catch {
+        // A full server must accept deletes, and refuses the records of the writes that would
+        // conflict.
+        guard error.kind == .full, isDelete else { throw error.withoutEffect }
+        isStored = false
+      }
+      if try await waitUntilAlone(
+        record, isStored: isStored, scope: scope, until: start + Self.waitLimit)
+      {
+        outcome = .success(
+          try await Self.run(body, until: start + Self.workLimit, hasUnconfirmedChange))
       }
     } catch {
-      // A request that may still reach the server must not overlap the next holder's.
-      if !error.mayHaveRun { await release(record, version: version) }
-      throw error
+      outcome = .failure(error)
     }
-    await release(record, version: version)
-    return value
+    // A request that may still reach the server must not overlap the next holder's.
+    if isStored, !hasUnconfirmedChange.current { await release(record, version: version) }
+    return try outcome.get()
   }
 
   private func waitUntilAlone(
-    _ record: Record, scope: String, until limit: ContinuousClock.Instant
+    _ record: Record, isStored: Bool, scope: String, until limit: ContinuousClock.Instant
   ) async throws(ObjectStoreError) -> Bool {
     var backoff = Self.backoff
     while true {
@@ -116,7 +126,10 @@ struct S3BucketLocks: Sendable {
         $0 != record
           && ($0.subject.hasPrefix(record.subject) || record.subject.hasPrefix($0.subject))
       }
-      if rivals.isEmpty { return all.count < ListRequest.maximumLimit }
+      // A listing that is cut off, or lacks this record, proves nothing.
+      if rivals.isEmpty {
+        return all.count < ListRequest.maximumLimit && all.contains(record) == isStored
+      }
       guard rivals.allSatisfy({ record.rest < $0.rest }), ContinuousClock.now < limit else {
         return false
       }
@@ -126,13 +139,17 @@ struct S3BucketLocks: Sendable {
 
   private static func run<Value: Sendable>(
     _ body: @escaping @Sendable () async throws(ObjectStoreError) -> Value,
-    until limit: ContinuousClock.Instant
+    until limit: ContinuousClock.Instant, _ hasUnconfirmedChange: Observed<Bool>
   ) async throws(ObjectStoreError) -> Value {
     guard ContinuousClock.now < limit else {
       throw ObjectStoreError(.unavailable, "the S3 server was too slow to lock the key")
     }
     do {
-      return try await withDeadline(limit) { try await body() }
+      return try await withDeadline(limit) {
+        try await S3Client.$hasUnconfirmedChange.withValue(hasUnconfirmedChange) {
+          try await body()
+        }
+      }
     } catch let error as ObjectStoreError {
       throw error
     } catch {
@@ -155,6 +172,6 @@ struct S3BucketLocks: Sendable {
     ObjectStoreError(
       .unsupported,
       "this S3 server cannot check the condition safely, unless http-kvs may write, list and "
-        + "delete below \(S3Bucket.recordsDirectory)")
+        + "delete names that begin with \(S3ObjectStore.reservedPrefix)")
   }
 }

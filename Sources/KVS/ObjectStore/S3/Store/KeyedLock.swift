@@ -1,10 +1,12 @@
 import Synchronization
 
-/// Coordinates this process's changes to each key. Across processes, S3's preconditions do that.
+/// Coordinates this process's changes to each key. Across processes, S3's preconditions or
+/// ``S3BucketLocks`` do that.
 ///
 /// Conditional writes of a key run one at a time, because all but the first of a race would only
-/// fail. Unconditional writes run concurrently. The sweep (the background removal of an expired
-/// value) excludes all writes of its key.
+/// fail. Callers also use that mode before they take a lock in the bucket. Other writes run
+/// concurrently. The sweep (the background removal of an expired value) excludes all writes of its
+/// key.
 final class KeyedLock: Sendable {
   enum Mode: Sendable {
     case write, conditionalWrite

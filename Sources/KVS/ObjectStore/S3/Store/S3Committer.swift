@@ -27,13 +27,16 @@ struct S3Committer: Sendable {
       switch condition {
       case .none: false
       case .isMissing: !capabilities.checksPreconditions(of: call)
-      case .matches: !capabilities.checksPreconditions(of: call) || !capabilities.conditionalDeletes
+      case .matches, .isVersion:
+        !capabilities.checksPreconditions(of: call) || !capabilities.conditionalDeletes
       }
     // Requests of this process queue here, which is cheaper than contending in the bucket.
     let isExclusive = condition != .none || capabilities.needsLocks
     return try await locks.withLock(write.key, isExclusive ? .conditionalWrite : .write) {
       () async throws(ObjectStoreError) in
-      try await bucketLocks.withLock(write.key, capabilities, isRequired: needsLock) {
+      try await bucketLocks.withLock(
+        write.key, capabilities, isDelete: false, isRequired: needsLock
+      ) {
         () async throws(ObjectStoreError) in
         try await commitLocked(write, by: call, capabilities)
       }
@@ -87,7 +90,7 @@ struct S3Committer: Sendable {
       // The key has changed, possibly through an attempt of this write whose response was lost.
       let lookup = try await metadata.lookUp(write.key)
       let found = lookup.record
-      if let found, found.writeID == write.id { return .found(found) }
+      if let found, found.info.writeID == write.id { return .found(found) }
       if response.mayHaveRunBefore, condition != .none {
         throw ObjectStoreError(
           .unavailable,
@@ -134,7 +137,7 @@ struct S3Committer: Sendable {
   private func preconditionAvoidingSameETag(
     _ precondition: S3Precondition, _ call: S3Call, _ write: S3Write
   ) async throws(ObjectStoreError) -> S3Precondition? {
-    if case .matches = write.request.condition { return precondition }
+    guard write.request.condition == .isMissing else { return precondition }
     guard case .version(let etag) = precondition, mayProduceSameETag(call, etag) else {
       return precondition
     }
@@ -170,7 +173,7 @@ struct S3Committer: Sendable {
     }
     // An earlier attempt, whose response was lost, may have written the marker.
     let found = try await metadata.find(key)
-    return found?.writeID == marker.id ? found.map { .version($0.info.etag) } : nil
+    return found?.info.writeID == marker.id ? found.map { .version($0.info.etag) } : nil
   }
 }
 

@@ -3,7 +3,8 @@ import NIOCore
 
 /// Streams an S3 object's content, and resumes with a range request if the connection breaks.
 ///
-/// If the whole object is read and has a checksum, its last bytes are returned only if that matches.
+/// If the whole object is read and has a checksum, its last bytes are returned only if that
+/// matches.
 final class S3Content: ObjectContent {
   private let key: ObjectKey
   private let etag: ETag

@@ -20,7 +20,8 @@ struct S3Deleter: Sendable {
     if condition == .none, !capabilities.needsLocks { return _ = try await remove(key, nil) }
     try await locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) in
       try await bucketLocks.withLock(
-        key, capabilities, isRequired: condition != .none && !capabilities.conditionalDeletes
+        key, capabilities, isDelete: true,
+        isRequired: condition != .none && !capabilities.conditionalDeletes
       ) { () async throws(ObjectStoreError) in
         try await deleteLocked(key, if: condition)
       }

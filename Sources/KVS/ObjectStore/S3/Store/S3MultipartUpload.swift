@@ -139,7 +139,7 @@ struct S3MultipartUpload {
       etag = (try? XMLFields(response.body))?["ETag"].flatMap { ETag(header: $0) }
       // Ceph's gateway returns an empty ETag.
       if etag == nil, let found = try await uploader.metadata.find(write.key),
-        found.writeID == write.id
+        found.info.writeID == write.id
       {
         return found.info
       }

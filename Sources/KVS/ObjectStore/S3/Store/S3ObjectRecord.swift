@@ -6,20 +6,22 @@ import NIOHTTP1
 ///
 /// - `x-amz-meta-kvs-expires`: the expiry, in seconds since 1970.
 /// - `x-amz-meta-kvs-write-id`: identifies the write, in case its response is lost.
-/// - `x-amz-meta-kvs-crc32`: the checksum of a value that was uploaded in one request, in hexadecimal.
+/// - `x-amz-meta-kvs-modified`: a modification time that replaces the object's own.
+/// - `x-amz-meta-kvs-crc32`: the checksum of a value that was uploaded in one request, in
+///   hexadecimal.
 struct S3ObjectRecord: Sendable {
   static let expiresHeader = "x-amz-meta-kvs-expires"
   static let writeIDHeader = "x-amz-meta-kvs-write-id"
+  static let modifiedHeader = "x-amz-meta-kvs-modified"
   static let checksumHeader = "x-amz-meta-kvs-crc32"
   /// The content type that S3 reports for an object that was stored without one.
   static let defaultContentType = "binary/octet-stream"
 
   var info: ObjectInfo
-  var writeID: String?
   var crc32: UInt32?
 
   /// False for the empty objects with which servers and other tools represent directories.
-  var isCertainlyValue: Bool { info.size > 0 || writeID != nil }
+  var isCertainlyValue: Bool { info.size > 0 || info.writeID != nil }
 
   /// Parses the response headers. Throws `corrupt` if the size, ETag or modification time is
   /// missing.
@@ -38,11 +40,13 @@ struct S3ObjectRecord: Sendable {
       $0 != "aws-chunked"
     }
     info = ObjectInfo(
-      size: size, etag: etag, modified: modified,
+      size: size, etag: etag,
+      modified: response.header(Self.modifiedHeader).flatMap { UInt32($0) }.map(Int64.init)
+        ?? modified,
       contentType: type == Self.defaultContentType ? nil : type,
       contentEncoding: encodings.isEmpty ? nil : encodings.joined(separator: ", "),
       expires: response.header(Self.expiresHeader).flatMap { Int64($0) })
-    writeID = response.header(Self.writeIDHeader)
+    info.writeID = response.header(Self.writeIDHeader)
     crc32 = response.header(Self.checksumHeader).flatMap { UInt32($0, radix: 16) }
   }
 }

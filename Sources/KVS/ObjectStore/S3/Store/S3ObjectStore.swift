@@ -14,11 +14,11 @@ import ServiceLifecycle
 /// value over an expired one. The store then forces a different ETag: it uses a multipart upload
 /// with one part, or, for a large value, first replaces the expired object with a marker.
 ///
-/// One race remains on servers that need no locks. If another process rewrites an expired value with the same content between
-/// this process's lookup and its delete or replace request, that write is lost. To make this
-/// unlikely, expired values are removed only after ``S3Configuration/sweepDelay``, and never while
-/// this process writes the key. A bucket lifecycle rule instead of that background removal avoids
-/// the race.
+/// One race remains on servers that need no locks. If another process rewrites an expired value
+/// with the same content between this process's lookup and its delete or replace request, that
+/// write is lost. To make this unlikely, expired values are removed only after
+/// ``S3Configuration/sweepDelay``, and never while this process writes the key. A bucket lifecycle
+/// rule instead of that background removal avoids the race.
 package final class S3ObjectStore: ObjectStore {
   /// Keys that begin with this are for the store's own objects. Callers must not use them.
   package static let reservedPrefix = ".http-kvs"

@@ -44,7 +44,7 @@ struct S3Sweeper: Sendable {
       do throws(ObjectStoreError) {
         let capabilities = try await bucket.deleteCapabilities()
         return try await deleter.bucketLocks.withLock(
-          key, capabilities, isRequired: !capabilities.conditionalDeletes
+          key, capabilities, isDelete: true, isRequired: !capabilities.conditionalDeletes
         ) { () async throws(ObjectStoreError) in
           guard let record = try await metadata.find(key, attempts: 1),
             metadata.isDueForRemoval(record)

@@ -83,6 +83,7 @@ struct S3Write: Sendable {
       headers.append((S3ObjectRecord.expiresHeader, String(expires)))
     }
     if let encoding = request.contentEncoding { headers.append(("content-encoding", encoding)) }
+    if let time = request.modified { headers.append((S3ObjectRecord.modifiedHeader, String(time))) }
     if let crc32 { headers.append((S3ObjectRecord.checksumHeader, crc32.hexString)) }
     return headers
   }
@@ -100,7 +101,9 @@ struct S3Write: Sendable {
           .corrupt, "S3 stored a value without returning its ETag", mayHaveRun: true)
       }
       let date = response.header("date").flatMap(AWSTime.seconds(httpDate:))
-      return request.info(size: size, etag: etag, modified: date ?? now)
+      var info = request.info(size: size, etag: etag, at: date ?? now)
+      info.writeID = id
+      return info
     }
   }
 }
