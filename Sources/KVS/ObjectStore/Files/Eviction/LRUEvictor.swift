@@ -1,4 +1,3 @@
-import Core
 import Glibc
 import Synchronization
 
@@ -15,25 +14,11 @@ final class LRUEvictor: Sendable {
   /// The remaining eviction candidates of the last scan, oldest first; nil before the first scan.
   /// Access times only increase, so every other file is newer than these.
   private let candidates = Mutex<ArraySlice<FileUsage>?>(nil)
-  /// The keys that were marked as used since the last change, within one ``markInterval``.
-  private let marked = Mutex<(interval: Int, keys: Set<ObjectKey>)>((0, []))
-  /// In milliseconds.
-  private static let markInterval = 100
 
   init(_ limit: SizeLimit, directory: StoreDirectory, timeout: Duration) throws(FileError) {
     self.limit = limit
     tree = ValueFileTree(root: directory.values)
     ledger = try UsageLedger(in: directory.root, timeout: timeout)
-  }
-
-  /// Marks a value as used now. That is a write to the file system, so quick repeats are skipped.
-  func markUsed(_ file: ValueFile) {
-    let interval = SystemTime().unixMilliseconds / Self.markInterval
-    let isFirst = marked.withLock { marked in
-      if marked.interval != interval { marked = (interval, []) }
-      return marked.keys.insert(file.key).inserted
-    }
-    if isFirst { file.reader.touch() }
   }
 
   /// Runs `change`, which places or removes the file at `path`, and records the difference.
@@ -47,7 +32,6 @@ final class LRUEvictor: Sendable {
       let old = FileUsage(path.text, in: tree.root)
       try change()
       _ = utimensat(tree.root.rawValue, path.text, FileUsage.currentTimes, 0)
-      marked.withLock { $0.keys = [] }
       totals.record(old: old?.size ?? 0, new: FileUsage(path.text, in: tree.root)?.size ?? 0)
     }
   }

@@ -8,6 +8,7 @@ final class BlockingFileStore: Sendable {
   let directory: StoreDirectory
   let locks: KeyFileLocks
   let tree: ValueFileTree
+  let openFiles: OpenFileCache
   let clock: any TimeSource
   /// Nil if the store has no size limit.
   let evictor: LRUEvictor?
@@ -27,6 +28,7 @@ final class BlockingFileStore: Sendable {
     self.clock = clock
     locks = try KeyFileLocks(directory.locks)
     tree = ValueFileTree(root: directory.values)
+    openFiles = OpenFileCache(root: directory.values)
     supportsNonblockingReads = try directory.supportsNonblockingReads()
     hasExpiringValues = Atomic(directory.hasExpiryMarker)
   }
@@ -114,6 +116,7 @@ final class BlockingFileStore: Sendable {
       do throws(ObjectStoreError) {
         return try operation()
       } catch {
+        openFiles.removeAll()
         guard let evictor, (error.cause as? FileError)?.isOutOfSpace == true, !error.mayHaveRun,
           bytes - evictor.evictableBytes <= linux_available_bytes(directory.path),
           try evictor.evictOldest()
@@ -126,6 +129,8 @@ final class BlockingFileStore: Sendable {
   private func changeFile(
     at path: ValuePath, _ operation: String, _ body: () throws(FileError) -> Void
   ) throws(ObjectStoreError) {
+    // The next read of each value must be recorded as later than this change.
+    defer { openFiles.removeAll() }
     guard let evictor else { return try withStoreError(operation, body) }
     try evictor.record(at: path) { () throws(ObjectStoreError) in
       try withStoreError(operation, body)

@@ -79,16 +79,21 @@ package final class FileObjectStore: ObjectStore {
   /// Opens a value and marks it as recently used. Returns nil if it is missing or has expired.
   func open(_ key: ObjectKey) async throws(ObjectStoreError) -> ValueFile? {
     if Task.isCancelled { throw .cancelled }
+    var file = files.openFiles.file(for: key)
+    if file == nil { file = try await openFile(key) }
+    return file?.info.isExpired(at: clock.objectTime) == false ? file : nil
+  }
+
+  private func openFile(_ key: ObjectKey) async throws(ObjectStoreError) -> ValueFile? {
     var result = try files.open(key, blocking: false)
     if case .wouldBlock = result {
       result = try await FileThreadPool.io.run { [files] () throws(ObjectStoreError) in
         try files.open(key, blocking: true)
       }
     }
-    guard case .value(let file) = result, !file.info.isExpired(at: clock.objectTime) else {
-      return nil
-    }
-    files.evictor?.markUsed(file)
+    guard case .value(let file) = result else { return nil }
+    if files.evictor != nil { file.reader.touch() }
+    files.openFiles.add(file)
     return file
   }
 
@@ -222,6 +227,7 @@ package final class FileObjectStore: ObjectStore {
 
   /// Does the work of ``run()`` once.
   func maintain() async {
+    files.openFiles.removeAll()
     await sweepAndLog()
     await enforceSizeLimit()
   }

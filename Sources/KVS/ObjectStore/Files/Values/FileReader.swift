@@ -12,6 +12,8 @@ final class FileReader: Sendable {
 
   func size() throws(FileError) -> Int { Int(try descriptor.status().st_size) }
 
+  func inode() throws(FileError) -> ino_t { try descriptor.status().st_ino }
+
   /// Tells the kernel to read ahead.
   func adviseSequentialAccess() {
     _ = posix_fadvise(descriptor.rawValue, 0, 0, POSIX_FADV_SEQUENTIAL)
