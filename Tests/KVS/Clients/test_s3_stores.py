@@ -199,6 +199,8 @@ class OnEveryServer:
         self.assertEqual(a.metric("kvs_cache_reads_total"), 0)
         self.assertEqual([b.metric(f'kvs_cache_reads_total{{result="{result}"}}')
                           for result in ("hit", "revalidated", "miss")], [1, 2, 3])
+        self.assertEqual(a.status("DELETE", "/cas/key"), 200)
+        self.assertEqual(b.status("PUT", "/cas/key", b"one", {"If-None-Match": "*", "Expect": "100-continue"}), 200)
 
     def test_the_content_encoding_of_another_tool_is_kept(self):
         body = gzip.compress(b"value")

@@ -73,6 +73,11 @@ class OnEveryStore:
         self.rclone("copy", "kvs:team/moved", local)
         self.assertEqual((tree(local), (local / "a").stat().st_mtime), ({"a": b"new"}, 1_100_000_000))
 
+    def test_the_time_of_a_file_is_not_a_validator(self):
+        self.server.request("PUT", "/key", b"new", basic("owner") | {"X-OC-Mtime": "1000000000"})
+        since = {"If-Modified-Since": "Wed, 01 Jan 2020 00:00:00 GMT"}
+        self.assertEqual(self.server.request("GET", "/key", headers=basic("owner") | since).body, b"new")
+
     def test_crossing_moves_keep_a_value(self):
         with ThreadPoolExecutor(2) as pool:
             for _ in range(size(5, 100)):

@@ -20,7 +20,7 @@ struct WriteHandler {
     var request = WriteRequest(length: nil, maximumLength: maximumValueBytes)
     request.condition = try headers.writeCondition()
     request.expires = try headers.expires(now: clock.objectTime)
-    request.modified = try headers.modificationTime()
+    request.fileTime = try headers.modificationTime()
     request.contentType = try headers.explicitContentType()
     request.length = try length(context)
     let lockID = try RequestTarget.lockID(in: context.exchange.request.uri)
@@ -110,7 +110,7 @@ struct WriteHandler {
   private func checkConditionBeforeBody(_ key: ObjectKey, _ condition: WriteCondition) async throws
   {
     if case .none = condition { return }
-    let info = try await store.head(key, ReadRequest()).info
+    let info = try await store.head(key, .uncached).info
     if !condition.holds(for: info) { throw ErrorResponse.preconditionFailed }
   }
 }

@@ -39,7 +39,7 @@ struct StateLocks: Sendable {
         guard holder.id == info.id else { throw ErrorResponse.locked(by: holder) }
         return
       }
-      try await write(info.json, to: name, if: record.map { .isVersion($0.info) } ?? .isMissing)
+      try await write(info.json, to: name, if: record.map(\.isUnchanged) ?? .isMissing)
     }
     do {
       // If one ID locks several keys, the record stays with the first.
@@ -58,6 +58,7 @@ struct StateLocks: Sendable {
     if isUnlockPossible.current { return }
     let unused = try Self.record("check", "")
     try await store.checkConditionalDelete(of: unused)
+    try await write([], to: unused, if: .none)
     try await store.delete(unused, if: .none)
     isUnlockPossible.update { $0 = true }
   }
@@ -69,7 +70,7 @@ struct StateLocks: Sendable {
     try await changeRecord(of: key) { name, record in
       guard let record, let holder = record.holder else { return }
       guard holder.id == id else { throw ErrorResponse.locked(by: holder) }
-      try await store.delete(name, if: .isVersion(record.info))
+      try await store.delete(name, if: record.isUnchanged)
     }
     try await deleteIDRecord(id: id)
   }
@@ -185,6 +186,7 @@ struct StateLocks: Sendable {
     let info: ObjectInfo
 
     var holder: LockInfo? { LockInfo(bytes) }
+    var isUnchanged: WriteCondition { .matches(.oneOf([info.etag])) }
   }
 }
 

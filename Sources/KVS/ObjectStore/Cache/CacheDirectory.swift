@@ -79,7 +79,7 @@ final class CacheDirectory: Sendable {
       do throws(ObjectStoreError) {
         try await files.delete(key, if: .none)
       } catch {
-        if (try? await files.open(key)) != nil { self.close() }
+        if await Self.mayHaveCopy(of: key, in: files) { self.close() }
         throw error
       }
     }
@@ -117,6 +117,14 @@ final class CacheDirectory: Sendable {
       }
     } catch {
       report(error)
+    }
+  }
+
+  private static func mayHaveCopy(of key: ObjectKey, in files: FileObjectStore) async -> Bool {
+    do throws(ObjectStoreError) {
+      return try await files.open(key) != nil
+    } catch {
+      return true
     }
   }
 

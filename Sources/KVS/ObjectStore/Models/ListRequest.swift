@@ -66,6 +66,7 @@ package struct ListedObject: Sendable, Hashable {
   }
 
   package init(_ key: ObjectKey, _ info: ObjectInfo) {
-    self.init(key: key.text, size: info.size, etag: info.etag, modified: info.modified)
+    self.init(
+      key: key.text, size: info.size, etag: info.etag, modified: info.fileTime ?? info.modified)
   }
 }

@@ -10,6 +10,9 @@ package struct ObjectInfo: Sendable, Hashable {
   package var contentEncoding: String?
   /// The time from which the value counts as missing, in seconds since 1970. Nil means never.
   package var expires: Int64?
+  /// The modification time of the client's file, in seconds since 1970. Listings report it. It can
+  /// go backward, so it is not used for preconditions.
+  var fileTime: Int64?
   /// Tells apart the writes of a store whose ETag depends only on the content.
   var writeID: String?
 

@@ -8,8 +8,11 @@ package struct WriteRequest: Sendable, Hashable {
   package var contentEncoding: String?
   /// In seconds since 1970. Nil means never.
   package var expires: Int64?
-  /// The modification time to report, in seconds since 1970. Nil means the time of the write.
-  package var modified: Int64?
+  /// The modification time for listings, in seconds since 1970. Nil means the time of the write.
+  package var fileTime: Int64?
+  /// Whether this copies a value that may be deleted afterwards, if
+  /// ``WriteCondition/isVersion(_:)``.
+  private(set) var isCopy = false
   package var condition: WriteCondition
 
   package init(
@@ -28,14 +31,17 @@ package struct WriteRequest: Sendable, Hashable {
     self.init(
       length: info.size, contentType: info.contentType, expires: info.expires, condition: condition)
     contentEncoding = info.contentEncoding
-    modified = info.modified
+    fileTime = info.fileTime
+    isCopy = true
   }
 
   /// Returns the metadata of the written value.
   func info(size: Int, etag: ETag, at now: Int64) -> ObjectInfo {
-    ObjectInfo(
-      size: size, etag: etag, modified: modified ?? now, contentType: contentType,
+    var info = ObjectInfo(
+      size: size, etag: etag, modified: now, contentType: contentType,
       contentEncoding: contentEncoding, expires: expires)
+    info.fileTime = fileTime
+    return info
   }
 }
 
@@ -48,7 +54,11 @@ package enum WriteCondition: Sendable, Hashable {
   /// `If-Match`: the key has a value with a matching ETag.
   case matches(ETagCondition)
   /// The value has not been written since this metadata was read, not even with the same content.
+  /// On Amazon S3, a concurrent write of the same content is noticed only if it is a copy.
   case isVersion(ObjectInfo)
+
+  /// Whether an ETag alone cannot decide the condition.
+  var comparesWriteID: Bool { if case .isVersion = self { true } else { false } }
 
   package func holds(for info: ObjectInfo?) -> Bool {
     switch self {

@@ -149,6 +149,40 @@ struct BucketLockTests {
     }
   }
 
+  @Test("A lock is released after an error that the server itself has reported")
+  func answeredAttempt() async throws {
+    let server = try await SharedS3Server.server()
+    let bucket = try await server.newBucket()
+    let capabilities = try await SharedS3Server.capabilities(.minio)
+    let hasFailed = Observed(false)
+    try await FaultProxy.with(server.port) { head, _ in
+      guard head.method == .PUT, head.uri.hasSuffix("/key") else { return .none }
+      return hasFailed.update { exchange(&$0, with: true) } ? .none : .refuse(500, "InternalError")
+    } _: { proxy in
+      let store = try s3Store(proxy.endpoint, bucket: bucket) { $0.capabilities = capabilities }
+      try await store.put("key", "value")
+      let objects = try await store.bucket.listPage(ListRequest(), nil, limit: 100).entries
+      #expect(objects.map(\.name) == ["key"])
+    }
+  }
+
+  @Test("On a server that checks preconditions, only copies and changes of one version take locks")
+  func standardServer() async throws {
+    try await withFaultyStore { _, _ in
+      .none
+    } _: { store, _, proxy in
+      func locks() -> Int { proxy.requests.count { $0.hasPrefix("PUT") && $0.contains("/locks/") } }
+      let info = try await store.put("key", "value")
+      #expect(locks() == 0)
+      _ = try await store.write(
+        try ObjectKey("key"), WriteRequest(copying: info), from: ChunkedSource("value"))
+      #expect(
+        try await failure { try await store.remove("key", if: .isVersion(info)) }
+          == .conditionFailed)
+      #expect(locks() == 2)
+    }
+  }
+
   @Test("A server that is too full for a lock refuses writes, and accepts deletes")
   func fullServer() async throws {
     let server = try await SharedS3Server.server()

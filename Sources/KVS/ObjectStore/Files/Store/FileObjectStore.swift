@@ -127,7 +127,7 @@ package final class FileObjectStore: ObjectStore {
 
   /// Stores a value.
   ///
-  /// - Parameter version: The original of a copy, whose ETag and write ID it keeps.
+  /// - Parameter version: The original of a copy, whose ETag, time and write ID it keeps.
   func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource, version: ObjectInfo?
   ) async throws(ObjectStoreError) -> ObjectInfo {
@@ -155,7 +155,7 @@ package final class FileObjectStore: ObjectStore {
     let write = FileWrite(in: files, headerLength: header.length, length: request.length)
     do throws(ObjectStoreError) {
       header.info.size = try await write.fill(from: LengthCheckedSource(source, request))
-      header.info.modified = request.modified ?? clock.objectTime
+      header.info.modified = version?.modified ?? clock.objectTime
       try await commit(write, header, if: request.condition)
     } catch {
       await FileThreadPool.io.runForResult { write.discard() }

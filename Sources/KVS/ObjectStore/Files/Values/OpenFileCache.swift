@@ -2,7 +2,8 @@ import Core
 import Glibc
 import Synchronization
 
-/// Keeps the files of small values open for a moment, so that a repeated read takes one system call.
+/// Keeps the files of recently read small values open, so that a repeated read takes one system
+/// call.
 ///
 /// A value's file never changes, and an open file keeps its inode number from being reused. If the
 /// key's path still leads to that inode, the value is therefore current, whichever process writes.
@@ -14,7 +15,7 @@ final class OpenFileCache: Sendable {
   }
 
   private static let capacity = 128
-  /// The cache is emptied this often, so that each value's use is recorded for eviction again.
+  /// A read empties the cache this often, so that each value's use is recorded for eviction again.
   private static let intervalMilliseconds = 100
 
   private let root: Descriptor
@@ -27,7 +28,10 @@ final class OpenFileCache: Sendable {
   func file(for key: ObjectKey) -> ValueFile? {
     let interval = SystemTime().unixMilliseconds / Self.intervalMilliseconds
     let entry = state.withLock { state in
-      if state.interval != interval { state = (interval, [:]) }
+      if state.interval != interval {
+        state.interval = interval
+        state.entries = [:]
+      }
       return state.entries[key]
     }
     guard let entry else { return nil }

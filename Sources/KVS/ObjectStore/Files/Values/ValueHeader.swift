@@ -12,12 +12,13 @@ import NIOCore
 /// | 16 | 8 | size of the content |
 /// | 24 | 8 | modification time, in seconds since 1970 |
 /// | 32 | 8 | expiry; `Int64.max` means never |
-/// | 40 | 5 × 2 | length of each text, 65,535 if it is missing |
-/// | 50 | | the texts: key, ETag, content type, content encoding and write ID |
+/// | 40 | 8 | modification time of the client's file; `Int64.max` if there is none |
+/// | 48 | 5 × 2 | length of each text, 65,535 if it is missing |
+/// | 58 | | the texts: key, ETag, content type, content encoding and write ID |
 struct ValueHeader: Sendable {
   /// In bytes.
   static let maximumLength = 8 << 10
-  private static let fixedLength = 50
+  private static let fixedLength = 58
   private static let checkedStart = 16
   private static let magic: UInt64 = 0x2_7376_6b68
   private static let noText = UInt16.max
@@ -37,6 +38,7 @@ struct ValueHeader: Sendable {
     var buffer = ByteBufferAllocator().buffer(capacity: length)
     buffer.writeMultipleIntegers(
       Self.magic, 0 as UInt64, UInt64(info.size), info.modified, info.expires ?? .max,
+      info.fileTime ?? .max,
       endianness: .little)
     for text in texts {
       buffer.writeInteger(text.map { UInt16($0.utf8.count) } ?? Self.noText, endianness: .little)
@@ -57,8 +59,8 @@ struct ValueHeader: Sendable {
   static func read(_ key: ObjectKey, from buffer: inout ByteBuffer) -> ParseResult {
     let whole = buffer
     guard
-      let (magic, checksum, size, modified, expires) = buffer.readMultipleIntegers(
-        endianness: .little, as: (UInt64, UInt64, Int64, Int64, Int64).self),
+      let (magic, checksum, size, modified, expires, fileTime) = buffer.readMultipleIntegers(
+        endianness: .little, as: (UInt64, UInt64, Int64, Int64, Int64, Int64).self),
       let lengths = buffer.readMultipleIntegers(
         endianness: .little, as: (UInt16, UInt16, UInt16, UInt16, UInt16).self)
     else { return .incomplete }
@@ -77,6 +79,7 @@ struct ValueHeader: Sendable {
     var info = ObjectInfo(
       size: Int(size), etag: ETag(validated: etag), modified: modified, contentType: type,
       contentEncoding: encoding, expires: expires == .max ? nil : expires)
+    info.fileTime = fileTime == .max ? nil : fileTime
     info.writeID = writeID
     return .header(ValueHeader(key: key, info: info))
   }

@@ -9,6 +9,8 @@ struct S3AttemptError: Error {
   var isTemporary = false
   /// Whether the server may have executed the request.
   var mayHaveRun = false
+  /// Whether the server itself has answered, so that the request cannot arrive later.
+  var isAnswered = false
   var needsNewCredentials = false
   var cause: (any Error)?
 
@@ -80,5 +82,6 @@ struct S3AttemptError: Error {
       self.init(.unavailable, "the bucket does not exist (\(text))")
     default: return nil
     }
+    isAnswered = !code.isEmpty
   }
 }

@@ -86,7 +86,9 @@ final class S3Client: Sendable {
         failure = error
       }
       mayHaveRun = mayHaveRun || failure.mayHaveRun
-      if failure.mayHaveRun, !call.isRead { Self.hasUnconfirmedChange?.update { $0 = true } }
+      if failure.mayHaveRun, !failure.isAnswered, !call.isRead {
+        Self.hasUnconfirmedChange?.update { $0 = true }
+      }
       if failure.kind == .cancelled { throw cancelled(call, mayHaveRun) }
       var isLastAttempt =
         !failure.isTemporary || attempt + 1 >= attempts || NIODeadline.now() >= deadline

@@ -39,14 +39,20 @@ struct S3BucketLocks: Sendable {
   /// Under a lock, `body` is not cancelled with the caller.
   ///
   /// - Parameters:
+  ///   - key: The key to lock.
+  ///   - capabilities: The server's capabilities.
   ///   - isDelete: Whether to go on if the server is too full for a lock record.
   ///   - isRequired: Whether to fail if the credentials do not permit locks.
+  ///   - onEveryServer: Whether to lock even if the server checks all preconditions. Those compare
+  ///     only ETags, which a write of the same content does not change.
+  ///   - body: The change.
   /// - Throws: `busy` if the lock stays taken, `unsupported`, or the error of `body`.
   func withLock<Value: Sendable>(
     _ key: ObjectKey, _ capabilities: S3Capabilities, isDelete: Bool, isRequired: Bool,
+    onEveryServer: Bool = false,
     _ body: @escaping @Sendable () async throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
-    guard capabilities.needsLocks, capabilities.mayKeepRecords else {
+    guard capabilities.needsLocks || onEveryServer, capabilities.mayKeepRecords else {
       if isRequired, !capabilities.isFull { throw Self.notPermitted }
       return try await body()
     }
@@ -107,7 +113,11 @@ struct S3BucketLocks: Sendable {
       outcome = .failure(error)
     }
     // A request that may still reach the server must not overlap the next holder's.
-    if isStored, !hasUnconfirmedChange.current { await release(record, version: version) }
+    if hasUnconfirmedChange.current {
+      bucket.logger.warning("a request to S3 got no response; its key stays locked for a minute")
+    } else if isStored {
+      await release(record, version: version)
+    }
     return try outcome.get()
   }
 

@@ -211,7 +211,7 @@ final class S3Bucket: Sendable {
       case (_, "EntityTooLarge"): .tooLarge
       case (_, "QuotaExceeded"), (_, "XMinioAdminBucketQuotaExceeded"), (507, _): .full
       // Garage reports a quota as a missing permission.
-      case (403, _) where response.error.message.contains("quota"): .full
+      case (403, _) where response.error.message.contains("quota is reached"): .full
       case (400, _), (403, _), (405, _): .denied
       default: .unavailable
       }

@@ -35,7 +35,8 @@ struct S3Committer: Sendable {
     return try await locks.withLock(write.key, isExclusive ? .conditionalWrite : .write) {
       () async throws(ObjectStoreError) in
       try await bucketLocks.withLock(
-        write.key, capabilities, isDelete: false, isRequired: needsLock
+        write.key, capabilities, isDelete: false, isRequired: needsLock,
+        onEveryServer: write.request.isCopy || condition.comparesWriteID
       ) {
         () async throws(ObjectStoreError) in
         try await commitLocked(write, by: call, capabilities)

@@ -21,7 +21,8 @@ struct S3Deleter: Sendable {
     try await locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) in
       try await bucketLocks.withLock(
         key, capabilities, isDelete: true,
-        isRequired: condition != .none && !capabilities.conditionalDeletes
+        isRequired: condition != .none && !capabilities.conditionalDeletes,
+        onEveryServer: condition.comparesWriteID
       ) { () async throws(ObjectStoreError) in
         try await deleteLocked(key, if: condition)
       }

@@ -6,13 +6,13 @@ import NIOHTTP1
 ///
 /// - `x-amz-meta-kvs-expires`: the expiry, in seconds since 1970.
 /// - `x-amz-meta-kvs-write-id`: identifies the write, in case its response is lost.
-/// - `x-amz-meta-kvs-modified`: a modification time that replaces the object's own.
+/// - `x-amz-meta-kvs-file-time`: the modification time of the client's file.
 /// - `x-amz-meta-kvs-crc32`: the checksum of a value that was uploaded in one request, in
 ///   hexadecimal.
 struct S3ObjectRecord: Sendable {
   static let expiresHeader = "x-amz-meta-kvs-expires"
   static let writeIDHeader = "x-amz-meta-kvs-write-id"
-  static let modifiedHeader = "x-amz-meta-kvs-modified"
+  static let fileTimeHeader = "x-amz-meta-kvs-file-time"
   static let checksumHeader = "x-amz-meta-kvs-crc32"
   /// The content type that S3 reports for an object that was stored without one.
   static let defaultContentType = "binary/octet-stream"
@@ -41,11 +41,11 @@ struct S3ObjectRecord: Sendable {
     }
     info = ObjectInfo(
       size: size, etag: etag,
-      modified: response.header(Self.modifiedHeader).flatMap { UInt32($0) }.map(Int64.init)
-        ?? modified,
+      modified: modified,
       contentType: type == Self.defaultContentType ? nil : type,
       contentEncoding: encodings.isEmpty ? nil : encodings.joined(separator: ", "),
       expires: response.header(Self.expiresHeader).flatMap { Int64($0) })
+    info.fileTime = response.header(Self.fileTimeHeader).flatMap { UInt32($0) }.map(Int64.init)
     info.writeID = response.header(Self.writeIDHeader)
     crc32 = response.header(Self.checksumHeader).flatMap { UInt32($0, radix: 16) }
   }

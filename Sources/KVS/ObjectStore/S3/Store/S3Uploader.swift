@@ -83,7 +83,7 @@ struct S3Write: Sendable {
       headers.append((S3ObjectRecord.expiresHeader, String(expires)))
     }
     if let encoding = request.contentEncoding { headers.append(("content-encoding", encoding)) }
-    if let time = request.modified { headers.append((S3ObjectRecord.modifiedHeader, String(time))) }
+    if let time = request.fileTime { headers.append((S3ObjectRecord.fileTimeHeader, String(time))) }
     if let crc32 { headers.append((S3ObjectRecord.checksumHeader, crc32.hexString)) }
     return headers
   }
