@@ -273,6 +273,16 @@ class OnGarage(OnEveryServer, ServerTest):
     race_rounds = 25
     nested_listing = ["users/1", "users/1/avatar"]
 
+    def test_a_right_to_write_that_arrives_after_the_probe_takes_effect_at_once(self):
+        tag = self.replica().request("PUT", "/key", b"value").headers["etag"]
+        bucket = next(bucket for bucket, name in self.store.buckets().items() if name == self.bucket)
+        self.store.administer("bucket", "deny", "--write", "--key", self.store.access_key, bucket)
+        server = self.replica()
+        self.assertNotEqual(server.status("PUT", "/other", b"value"), 200)
+        self.assertIn("may not write probe objects", server.output)
+        self.store.administer("bucket", "allow", "--write", "--key", self.store.access_key, bucket)
+        self.assertEqual(server.status("DELETE", "/key", headers={"If-Match": tag}), 200)
+
     def test_a_bucket_at_its_quota_can_be_unlocked_and_emptied(self):
         server = self.replica()
         self.assertEqual(server.status("PUT", "/key", b"value"), 200)

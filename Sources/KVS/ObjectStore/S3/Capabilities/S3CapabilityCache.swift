@@ -5,11 +5,25 @@ import Synchronization
 /// Holds an S3 server's capabilities: the S3 features that it implements. Until they are known, it
 /// runs one probe at a time, which writes test objects. If it may not write, the result is
 /// "unverified": a set of safe assumptions.
+///
+/// Rights can arrive at any time, as when a bucket is created first and its policy second. So each
+/// write repeats a denied probe, until one is denied although values can be stored.
 final class S3CapabilityCache: Sendable {
   private struct State {
     var capabilities: S3Capabilities?
+    /// When the probe began that found `capabilities`.
+    var probedAt: ContinuousClock.Instant?
+    /// When a value was first stored without verified capabilities.
+    var storedAt: ContinuousClock.Instant?
     /// The error of the last probe, and when it ended.
     var failure: (error: ObjectStoreError, time: ContinuousClock.Instant)?
+
+    /// The capabilities, unless a probe that begins after `instant` may find others.
+    func capabilities(asOf instant: ContinuousClock.Instant?) -> S3Capabilities? {
+      guard capabilities?.isVerified == false else { return capabilities }
+      guard let instant, let probedAt, probedAt > instant else { return nil }
+      return capabilities
+    }
   }
 
   private let state: Mutex<State>
@@ -28,41 +42,44 @@ final class S3CapabilityCache: Sendable {
     let (capabilities, hasFailed) = state.withLock { ($0.capabilities, $0.failure != nil) }
     if let capabilities { return capabilities }
     if hasFailed { return .unverified }
-    return (try? await probe(bucket, repeatsUnverified: false)) ?? .unverified
+    return (try? await probe(bucket)) ?? .unverified
   }
 
-  /// Returns the capabilities, and probes the server if no probe has ended yet.
+  /// Returns the capabilities, and probes the server unless they are settled.
   ///
   /// - Throws: The error of the probe.
   func forWriting(_ bucket: S3Bucket) async throws(ObjectStoreError) -> S3Capabilities {
-    if let capabilities = state.withLock({ $0.capabilities }) { return capabilities }
-    return try await probe(bucket, repeatsUnverified: false)
+    if let settled = state.withLock({ $0.capabilities(asOf: $0.storedAt) }) { return settled }
+    return try await probe(bucket)
   }
+
+  /// Notes that a value was stored with unverified capabilities.
+  func didStoreUnverified() { state.withLock { $0.storedAt = $0.storedAt ?? .now } }
 
   /// Probes with exponential backoff until the capabilities are verified or the task is cancelled.
   func verify(_ bucket: S3Bucket) async {
     var backoff = Backoff(.seconds(1) ... .seconds(300))
-    while (try? await probe(bucket, repeatsUnverified: true))?.isVerified != true {
+    while (try? await probe(bucket))?.isVerified != true {
       guard (try? await Task.sleep(for: backoff.next())) != nil else { return }
     }
   }
 
-  private func probe(
-    _ bucket: S3Bucket, repeatsUnverified: Bool
-  ) async throws(ObjectStoreError) -> S3Capabilities {
+  private func probe(_ bucket: S3Bucket) async throws(ObjectStoreError) -> S3Capabilities {
     guard let key = try? ObjectKey("probe") else { throw .cancelled }
     let start = ContinuousClock.now
     return try await lock.withLock(key, .conditionalWrite) {
       () async throws(ObjectStoreError) -> S3Capabilities in
       let before = state.withLock { $0 }
-      if let capabilities = before.capabilities, capabilities.isVerified || !repeatsUnverified {
-        return capabilities
-      }
+      if let capabilities = before.capabilities(asOf: start) { return capabilities }
       // Requests that waited for a probe share its error.
       if let failure = before.failure, failure.time > start { throw failure.error }
       do throws(ObjectStoreError) {
+        let probedAt = ContinuousClock.now
         let capabilities = try await S3Probe(bucket).run()
-        state.withLock { $0.capabilities = capabilities }
+        state.withLock {
+          $0.capabilities = capabilities
+          $0.probedAt = probedAt
+        }
         if capabilities.isVerified || before.capabilities == nil {
           log(capabilities, to: bucket.logger)
         }

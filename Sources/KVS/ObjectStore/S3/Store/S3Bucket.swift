@@ -69,6 +69,9 @@ final class S3Bucket: Sendable {
     }
   }
 
+  /// Notes that a value was stored although the probe was denied.
+  func didStoreUnverified() { capabilityCache.didStoreUnverified() }
+
   /// Probes the server until its capabilities are verified or the task is cancelled.
   func verifyCapabilities() async { await capabilityCache.verify(self) }
 

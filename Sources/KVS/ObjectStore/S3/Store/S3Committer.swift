@@ -32,7 +32,7 @@ struct S3Committer: Sendable {
       }
     // Requests of this process queue here, which is cheaper than contending in the bucket.
     let isExclusive = condition != .none || capabilities.needsLocks
-    return try await locks.withLock(write.key, isExclusive ? .conditionalWrite : .write) {
+    let result = try await locks.withLock(write.key, isExclusive ? .conditionalWrite : .write) {
       () async throws(ObjectStoreError) in
       try await bucketLocks.withLock(
         write.key, capabilities, isDelete: false, isRequired: needsLock,
@@ -42,6 +42,8 @@ struct S3Committer: Sendable {
         try await commitLocked(write, by: call, capabilities)
       }
     }
+    if !capabilities.isVerified { bucket.didStoreUnverified() }
+    return result
   }
 
   private func commitLocked(
