@@ -1,3 +1,4 @@
+import Core
 package import Logging
 package import NIOCore
 import ServiceLifecycle
@@ -19,13 +20,23 @@ package final class EtcdClient: Service, Sendable {
   private let logger: Logger
 
   /// Creates a client that connects when ``run()`` is called. Earlier calls wait for that.
-  package init(
+  package convenience init(
     configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
+  ) {
+    self.init(configuration, eventLoopGroup: eventLoopGroup, time: SystemTime(), logger: logger) {
+      GRPCConnection($0, configuration, on: $1, logger: logger)
+    }
+  }
+
+  init(
+    _ configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, time: any TimeSource,
+    logger: Logger, connect: (EtcdAddress, any EventLoop) -> any EtcdConnection
   ) {
     self.logger = logger
     addresses = configuration.addresses
     cluster = EtcdCluster(
-      configuration: configuration, eventLoopGroup: eventLoopGroup, logger: logger)
+      configuration: configuration, eventLoopGroup: eventLoopGroup, time: time, logger: logger,
+      connect: connect)
   }
 
   /// Maintains the connections until cancellation or graceful shutdown. Call it once.

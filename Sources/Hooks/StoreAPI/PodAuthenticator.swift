@@ -103,12 +103,13 @@ final class PodAuthenticator: Sendable {
       knownSource = source
       let task = startReview(token, digest, source)
       if let entry, now < entry.usableUntil {
-        guard case .success(let pod) = await task?.value(within: limits.staleWait) else {
+        guard case .success(let pod) = await task?.value(within: limits.staleWait, time: time)
+        else {
           return .success(entry.pod)
         }
         return .success(pod)
       }
-      if let verdict = await task?.value(within: deadline - now) { return verdict }
+      if let verdict = await task?.value(within: deadline - now, time: time) { return verdict }
       // No slot was free. Cancellation ends the loop.
       if task == nil { try? await time.sleep(for: Duration.milliseconds(50).jittered) }
     } while time.now < deadline && !Task.isCancelled
@@ -136,7 +137,7 @@ final class PodAuthenticator: Sendable {
     defer { state.withLock { $0.reviews[digest] = nil } }
     do {
       let pod = remember(try await review(token), for: digest)
-      if pod == nil { try? await Task.sleep(for: limits.rejectionDelay) }
+      if pod == nil { try? await time.sleep(for: limits.rejectionDelay) }
       return .success(pod)
     } catch {
       return .failure(StoreAPIError(.unavailable, "the token could not be reviewed: \(error)"))

@@ -98,7 +98,7 @@ package struct RemoteLockStore: LockHolderStore {
     }
     let start = client.time.now
     do {
-      let (fencingToken, ttl) = try await withDeadline(.now + (deadline - start)) {
+      let (fencingToken, ttl) = try await client.time.withDeadline(deadline) {
         try await next.lease.renew(token, at: next.time, credential: next.token, client: apiServer)
       }
       directRenewals.increment()

@@ -169,7 +169,7 @@ package final class SidecarTokens: TokenAuthority {
       return nil
     }
     if let recent { return recent }
-    let token = try? await withDeadline(.now + (deadline - now)) {
+    let token = try? await time.withDeadline(deadline) {
       try await self.issue(for: pod, apiAudiences: apiAudiences)
     }
     if let token { recentTokens.withLock { $0[pod.uid] = (token, now) } }

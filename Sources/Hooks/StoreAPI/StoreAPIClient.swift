@@ -49,7 +49,7 @@ package final class StoreAPIClient: Sendable {
   package static let attemptTimeout = Duration.seconds(3)
 
   private struct State {
-    var upstream: HTTPUpstream?
+    var upstream: (any HTTPTransport)?
     /// Transport failures since the last response.
     var failures = 0
     /// When `upstream` was created.
@@ -64,7 +64,7 @@ package final class StoreAPIClient: Sendable {
   let time: any TimeSource
   let credentials: CredentialCache
   private let settings: Settings
-  private let eventLoopGroup: any EventLoopGroup
+  private let makeTransport: HTTPTransport.Factory
   private let state = Mutex(State())
   private let errors = Counter(label: "lock_store_errors_total", dimensions: [("node", "webhook")])
   private let durations = Timer(
@@ -73,9 +73,15 @@ package final class StoreAPIClient: Sendable {
     of: (StoreOperation, StoreRequest).self, bufferingPolicy: .bufferingNewest(16))
 
   /// Connects on first use.
-  package init(_ settings: Settings, eventLoopGroup: any EventLoopGroup, time: any TimeSource) {
+  package convenience init(
+    _ settings: Settings, eventLoopGroup: any EventLoopGroup, time: any TimeSource
+  ) {
+    self.init(settings, time: time, makeTransport: HTTPUpstream.factory(on: eventLoopGroup))
+  }
+
+  init(_ settings: Settings, time: any TimeSource, makeTransport: @escaping HTTPTransport.Factory) {
     self.settings = settings
-    self.eventLoopGroup = eventLoopGroup
+    self.makeTransport = makeTransport
     self.time = time
     credentials = CredentialCache(path: settings.stateFile, time: time)
   }
@@ -165,19 +171,21 @@ package final class StoreAPIClient: Sendable {
 
   private func exchange<Value: Sendable>(
     _ operation: StoreOperation, _ request: StoreRequest, timeout: Duration,
-    read: @escaping @Sendable (HTTPUpstreamResponse) async throws -> Value
+    read: @escaping @Sendable (any HTTPTransportResponse) async throws -> Value
   ) async throws(StoreError) -> Value {
     let headers: HTTPHeaders = [
       "Authorization": "Bearer \(try token(request.key))", "Content-Type": "application/json",
     ]
-    var used: HTTPUpstream?
+    var used: (any HTTPTransport)?
     do {
       let message = HTTPUpstreamRequest(
         .POST, operation.path, headers: headers,
         body: .bytes([ByteBuffer(bytes: try request.encoded())]), isIdempotent: operation != .pop)
       let upstream = try currentUpstream(allowsDNS: timeout > Self.attemptTimeout * 0.8)
       used = upstream
-      let value = try await withDeadline(.now + timeout) { try await read(upstream.send(message)) }
+      let value = try await time.withDeadline(time.now + timeout) {
+        try await read(upstream.response(to: message))
+      }
       state.withLock { $0.failures = 0 }
       return value
     } catch {
@@ -199,7 +207,7 @@ package final class StoreAPIClient: Sendable {
   }
 
   /// - Parameter allowsDNS: False for a short attempt, which may be the last before the lock is lost.
-  private func currentUpstream(allowsDNS: Bool) throws -> HTTPUpstream {
+  private func currentUpstream(allowsDNS: Bool) throws -> any HTTPTransport {
     try state.withLock { state in
       if let upstream = state.upstream { return upstream }
       var configuration = HTTPUpstreamConfiguration(
@@ -211,7 +219,7 @@ package final class StoreAPIClient: Sendable {
       // Longer than the time between two renewals or heartbeats, and shorter than the server's.
       configuration.idleTimeout = .seconds(90)
       configuration.bodyIdleTimeout = StoreRequest.watchDuration * 2
-      let upstream = try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup)
+      let upstream = try makeTransport(configuration)
       state.upstream = upstream
       state.connectedAt = time.now
       return upstream
@@ -231,7 +239,7 @@ package final class StoreAPIClient: Sendable {
     upstream?.shutDown()
   }
 
-  private func discard(_ upstream: HTTPUpstream) {
+  private func discard(_ upstream: any HTTPTransport) {
     state.withLock { state in
       guard state.upstream === upstream else { return }
       state.upstream = nil

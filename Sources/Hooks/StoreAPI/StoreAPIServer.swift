@@ -1,4 +1,3 @@
-import Coordination
 package import Core
 import CoreMetrics
 package import HTTPServer
@@ -7,7 +6,6 @@ package import Logging
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import PodContract
 package import ServiceKit
 import ServiceLifecycle
 
@@ -23,13 +21,8 @@ package struct StoreAPIServer: Service {
 
   private let socket: ListenSocket
   private let tls: HTTPServer.TLSHandlerFactory
-  private let tokens: any TokenAuthority
-  private let authenticator: PodAuthenticator
-  private let endpoint: StoreEndpoint
-  private let time: any TimeSource
+  private let handler: StoreAPIHandler
   private let logger: Logger
-  private let rateLimit: PodRateLimit
-  private let share: FairShare
 
   /// - Parameters:
   ///   - tokens: Its reviews are cached.
@@ -40,14 +33,8 @@ package struct StoreAPIServer: Service {
   ) {
     self.socket = socket
     self.tls = tls
-    self.endpoint = endpoint
-    self.time = time
     self.logger = logger
-    self.tokens = tokens
-    self.share = share
-    rateLimit = PodRateLimit(time: time)
-    authenticator = PodAuthenticator(
-      time: time, namespace: { tokens.namespace(of: $0) }, review: { try await tokens.review($0) })
+    handler = StoreAPIHandler(endpoint: endpoint, tokens: tokens, share: share, time: time)
   }
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
@@ -80,21 +67,16 @@ package struct StoreAPIServer: Service {
       try await perform(operation, exchange)
     } catch let error as StoreAPIError {
       try await refuse(operation, error, exchange)
-    } catch let error as StoreError {
-      try await refuse(operation, StoreAPIError(error), exchange)
-    } catch let error as FairShare.Throttled {
-      try await refuse(operation, StoreAPIError(.throttled, error.description), exchange)
     }
   }
 
   private func perform(_ operation: StoreOperation, _ exchange: HTTPExchange) async throws {
-    let start = time.now
+    let start = handler.time.now
     let header = exchange.request.headers.first(name: "authorization") ?? ""
     let token = header.hasPrefix("Bearer ") ? String(header.dropFirst("Bearer ".count)) : ""
     // The body of an unknown client is never read.
-    let pod = try await authenticator.authenticate(
-      token, from: exchange.channel.remoteAddress?.ipAddress ?? "",
-      deadline: start + StoreAPIClient.attemptTimeout * 0.9
+    let pod = try await handler.authenticate(
+      token, from: exchange.channel.remoteAddress?.ipAddress ?? ""
     ) { namespace in
       // A flood from the same address must not evict the connection during the review.
       try? exchange.authenticate(client: token, tenant: namespace)
@@ -108,53 +90,15 @@ package struct StoreAPIServer: Service {
       }
       body += chunk.readableBytesView
     }
-    try rateLimit.countRequest(of: pod.reference.uid)
-    let request = try StoreRequest(validating: body)
-    // A slow body must not use up the store's time.
-    let deadline = max(start + request.timeLimit, time.now + StoreRequest.minimumTimeout)
-    var credentials = SidecarCredentials()
-    let reply = try await share.run(
-      for: pod.key.namespace, isUrgent: operation.isRenewal, deadline: deadline
-    ) {
-      if !operation.isWatch {
-        let now = time.now
-        credentials = await tokens.credentials(for: pod, deadline: now + (deadline - now) / 3)
-      }
-      return try await endpoint.respond(
-        to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,
-        deadline: deadline)
-    }
+    let reply = try await handler.respond(to: operation, body, from: pod, start: start)
     Self.count(operation, outcome: "ok")
     switch reply {
-    case .body(var response):
-      response.credentials = credentials
-      try await Self.send(.ok, response, exchange)
-    case .wakeups(let watch): try await stream(watch, exchange)
+    case .body(let response): try await Self.send(.ok, response, exchange)
+    case .wakeups(let watch):
+      try exchange.begin(HTTPServerResponseHead(.ok), length: nil)
+      try await handler.follow(watch) { try await exchange.write(ByteBuffer(string: "\n")) }
+      try await exchange.finish()
     }
-  }
-
-  /// Responds with one newline per wakeup, until the watch times out or the server shuts down. The
-  /// first is sent at once, and makes up for wakeups since the client's previous watch.
-  private func stream(
-    _ watch: @escaping @Sendable (@escaping @Sendable () -> Void) async -> Void,
-    _ exchange: HTTPExchange
-  ) async throws {
-    let (wakeups, signal) = AsyncStream.makeStream(
-      of: Void.self, bufferingPolicy: .bufferingNewest(1))
-    try exchange.begin(HTTPServerResponseHead(.ok), length: nil)
-    try await withThrowingTaskGroup(of: Void.self) { group in
-      defer { group.cancelAll() }
-      group.addTask { await watch { signal.yield() } }
-      group.addTask {
-        signal.yield()
-        await cancelWhenGracefulShutdown {
-          _ = try? await time.sleep(for: StoreRequest.watchDuration)
-        }
-        signal.finish()
-      }
-      for await _ in wakeups { try await exchange.write(ByteBuffer(string: "\n")) }
-    }
-    try await exchange.finish()
   }
 
   private func refuse(

@@ -12,10 +12,12 @@ package enum StoreEndpoint: Sendable {
   case locks(any LockHolderStore)
   case permits(any PermitHolderStore)
 
+  /// Calls its argument whenever the waiter should poll again, until the task is cancelled.
+  typealias Watch = @Sendable (_ onWakeup: @escaping @Sendable () -> Void) async -> Void
+
   enum Reply: Sendable {
     case body(StoreResponse)
-    /// Calls its argument whenever the waiter should poll again, until the task is cancelled.
-    case wakeups(@Sendable (_ onWakeup: @escaping @Sendable () -> Void) async -> Void)
+    case wakeups(Watch)
   }
 
   /// - Parameter credentialIDs: The tokens with which the Pod may renew a lock that it gets.

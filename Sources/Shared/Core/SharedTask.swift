@@ -25,8 +25,9 @@ package final class SharedTask<Value: Sendable>: Sendable {
   }
 
   /// Returns the result, or nil if the timeout passes or the calling task is cancelled first.
-  package func value(within timeout: Duration) async -> Value? {
-    try? await withDeadline(.now + timeout) { await self.value() }
+  package func value(within timeout: Duration, time: any TimeSource = SystemTime()) async -> Value?
+  {
+    try? await time.withDeadline(time.now + timeout) { await self.value() }
   }
 
   private func value() async -> Value? {

@@ -95,7 +95,8 @@ final class EtcdLeasePool: Sendable {
       switch next {
       case .use(let lease): return lease
       case .wait(let request, let isInitiator):
-        guard deadline > now, let result = await request.value(within: deadline - now) else {
+        guard deadline > now, let result = await request.value(within: deadline - now, time: time)
+        else {
           throw Task.isCancelled
             ? .cancelled
             : EtcdError(.unavailable, "no lease was granted in time")

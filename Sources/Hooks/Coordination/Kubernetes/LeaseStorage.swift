@@ -129,7 +129,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
           if error.kind != .tooManyRequests, error.kind != .forbidden { onUnknownOutcome(result) }
           throw error
         } catch {
-          if isCurrent { try await Task.sleep(for: backoff.next()) }
+          if isCurrent { try await time.sleep(for: backoff.next()) }
         }
       } else if let created = try await createEmpty(key) {
         entry = created
@@ -190,7 +190,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
 
   private func context(_ entry: Entry?) -> ChangeContext {
     ChangeContext(
-      now: time.now, version: entry?.lease.version ?? 0,
+      now: time.now, unixMilliseconds: time.unixMilliseconds, version: entry?.lease.version ?? 0,
       waiterLifetime: configuration.waiterLifetime,
       rollCallTimeout: configuration.rollCallTimeout,
       maximumWaiters: LeaseStoreConfiguration.maximumWaiters,
@@ -243,7 +243,7 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
   private func displayedState(_ entry: Entry) throws(KubernetesError) -> State {
     guard configuration.isOneShot else { return entry.state }
     let now = time.now
-    let unixNow = SystemTime().unixMilliseconds
+    let unixNow = time.unixMilliseconds
     let observer = TimestampObserver {
       now - .milliseconds(max(0, unixNow - Timestamp.unixMilliseconds(of: $0)))
     }
@@ -283,11 +283,10 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
     _ key: NamespacedKey?, deadline: Duration, _ body: @escaping @Sendable () async throws -> Value
   ) async throws(StoreError) -> Value {
     let start = time.now
-    let limit = ContinuousClock.now + (deadline - start)
     var backoff = Backoff(.milliseconds(100) ... .seconds(1), jitter: 0.5...1)
     while true {
       do {
-        let value = try await withDeadline(limit, body)
+        let value = try await time.withDeadline(deadline, body)
         durations.record(duration: time.now - start)
         return value
       } catch {
@@ -300,9 +299,9 @@ package final class LeaseStorage<State: LeaseState>: StateStorage {
           outages.withLock { $0.recordFailure(startedAt: start) }
         }
         let delay = backoff.next()
-        if (error as? KubernetesError)?.kind == .tooManyRequests, .now + delay < limit {
+        if (error as? KubernetesError)?.kind == .tooManyRequests, time.now + delay < deadline {
           // Cancellation is reported by the next attempt.
-          try? await Task.sleep(for: delay)
+          try? await time.sleep(for: delay)
           continue
         }
         let reason = error is DeadlineExceededError ? "no response before the deadline" : "\(error)"

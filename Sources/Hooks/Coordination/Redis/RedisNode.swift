@@ -5,12 +5,12 @@ import Redis
 /// A client of one Redis server that stores locks or semaphores. It records latency and error
 /// metrics.
 struct RedisNode: Sendable {
-  let client: RedisClient
+  let client: any RedisConnection
   let address: String
   private let errors: Counter
   private let duration: Metrics.Timer
 
-  init(client: RedisClient) {
+  init(client: any RedisConnection) {
     self.client = client
     address = client.address.description
     let dimensions = [("node", address)]

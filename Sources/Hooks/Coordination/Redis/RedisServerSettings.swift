@@ -15,7 +15,7 @@ struct RedisServerSettings {
 
   /// - Parameter timeout: The limit for each request.
   /// - Throws: If the server does not respond. A refused command is not an error.
-  init(readFrom client: RedisClient, timeout: Duration) async throws(RedisError) {
+  init(readFrom client: any RedisConnection, timeout: Duration) async throws(RedisError) {
     var info: [String: String] = [:]
     let text = try await client.replyIfAllowed(RESPCommand("INFO"), timeout)?.string ?? ""
     for line in text.split(whereSeparator: \.isNewline) {
@@ -62,7 +62,7 @@ struct RedisServerSettings {
   }
 }
 
-extension RedisClient {
+extension RedisConnection {
   /// Returns nil if the server refuses the command.
   fileprivate func replyIfAllowed(
     _ command: RESPCommand, _ timeout: Duration

@@ -95,7 +95,9 @@ struct RedisStoreCheck: Sendable {
       // The store needs both EVAL and EVALSHA.
       _ = try await node.client.send(
         script.evalCommand(keys: keys, arguments: []), timeout: timeout)
-      let denied = try await node.client.evaluate(script, keys: keys, timeout: timeout).string ?? ""
+      let denied =
+        try await node.client.evaluate(script, keys: keys, arguments: [], timeout: timeout).string
+        ?? ""
       if !denied.isEmpty {
         warnings.append(
           "some commands that the hook uses are denied or renamed: grant the ACL user \(denied)")

@@ -9,25 +9,29 @@ import Synchronization
 /// Routes gRPC calls to the members (servers) of an etcd cluster, with failover and authentication.
 final class EtcdCluster: Sendable {
   /// How long a watch is retried while no member responds.
-  private static let watchRetryTimeout = TimeAmount.seconds(30)
+  private static let watchRetryTimeout = Duration.seconds(30)
   private static let authenticationTimeout = Duration.seconds(5)
 
   private let configuration: EtcdConfiguration
   /// One set of connections for each event loop, so that calls need no thread hop.
   private let connections: PerEventLoop<[EtcdEndpoint]>
+  private let time: any TimeSource
   private let tokenCache = EtcdTokenCache()
   /// The index of the member that calls try first.
   private let preferred: Atomic<Int>
 
   init(
-    configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
+    configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, time: any TimeSource,
+    logger: Logger, connect: (EtcdAddress, any EventLoop) -> any EtcdConnection
   ) {
     precondition(!configuration.addresses.isEmpty, "at least one address is required")
     self.configuration = configuration
+    self.time = time
     connections = PerEventLoop(
       eventLoopGroup.makeIterator().map { eventLoop in
         let endpoints = configuration.addresses.map {
-          EtcdEndpoint($0, configuration, on: eventLoop, logger: logger)
+          EtcdEndpoint(
+            $0, configuration, connection: connect($0, eventLoop), time: time, logger: logger)
         }
         return (eventLoop, endpoints)
       })
@@ -84,7 +88,7 @@ final class EtcdCluster: Sendable {
     let number: Int
     let member: Int
     let token: String?
-    let start: ContinuousClock.Instant
+    let start: Duration
   }
 
   private enum Event<Response: Message> {
@@ -108,7 +112,7 @@ final class EtcdCluster: Sendable {
         result = .success(
           try await firstResponse(
             to: method, request, isAuthenticated: isAuthenticated, from: endpoints,
-            deadline: .now + timeout, &group, &log))
+            deadline: time.now + timeout, &group, &log))
       } catch {
         result = .failure(error)
       }
@@ -128,23 +132,23 @@ final class EtcdCluster: Sendable {
   /// Adds an attempt to `group` whenever the last one has failed or is overdue.
   private func firstResponse<Request: Message, Response: Message>(
     to method: MethodDescriptor, _ request: Request, isAuthenticated: Bool,
-    from endpoints: [EtcdEndpoint], deadline: ContinuousClock.Instant,
+    from endpoints: [EtcdEndpoint], deadline: Duration,
     _ group: inout TaskGroup<Event<Response>>, _ log: inout AttemptLog
   ) async throws(EtcdError) -> Response {
     var number = 0
     while true {
       for member in order(of: endpoints) {
-        guard .now < deadline else { throw EtcdError(.unavailable, "") }
-        let token = isAuthenticated ? try await authToken(within: deadline - .now) : nil
-        let attempt = Attempt(number: number, member: member, token: token, start: .now)
+        guard time.now < deadline else { throw EtcdError(.unavailable, "") }
+        let token = isAuthenticated ? try await authToken(within: deadline - time.now) : nil
+        let attempt = Attempt(number: number, member: member, token: token, start: time.now)
         number += 1
         let endpoint = endpoints[member]
         let due = endpoints.count == 1 ? deadline : attempt.start + configuration.attemptTimeout
-        group.addTask(executorPreference: endpoint.executor) {
-          .finished(attempt, await endpoint.unaryCall(method, request, token: token))
+        group.addTask(executorPreference: endpoint.connection.executor) {
+          .finished(attempt, await endpoint.connection.unaryCall(method, request, token: token))
         }
-        group.addTask {
-          try? await Task.sleep(until: min(due, deadline), clock: .continuous)
+        group.addTask { [time] in
+          try? await time.sleep(until: min(due, deadline))
           return .overdue(attempt)
         }
         if let response = try await wait(for: attempt, of: method, endpoints, &group, &log) {
@@ -152,7 +156,7 @@ final class EtcdCluster: Sendable {
         }
       }
       // Every member failed, because of an election or an outage.
-      guard (try? await Task.sleep(for: configuration.retryInterval)) != nil else {
+      guard (try? await time.sleep(for: configuration.retryInterval)) != nil else {
         throw .cancelled
       }
     }
@@ -193,7 +197,7 @@ final class EtcdCluster: Sendable {
         guard attempt == latest else { continue }
         report(attempt, isFailure: true)
         // An attempt that the call's deadline shortened says nothing about the member.
-        if .now - attempt.start >= configuration.attemptTimeout {
+        if time.now - attempt.start >= configuration.attemptTimeout {
           endpoints[attempt.member].recordFailure("no response in time")
         }
         return nil
@@ -205,7 +209,7 @@ final class EtcdCluster: Sendable {
   private func report(_ attempt: Attempt, isFailure: Bool) {
     configuration.observer?(
       EtcdAttempt(
-        member: configuration.addresses[attempt.member], duration: .now - attempt.start,
+        member: configuration.addresses[attempt.member], duration: time.now - attempt.start,
         isFailure: isFailure))
   }
 
@@ -217,7 +221,7 @@ final class EtcdCluster: Sendable {
     onStart: @escaping @Sendable () -> Void,
     handle: @escaping @Sendable ([EtcdEvent]) async -> Bool
   ) async throws {
-    let progress = WatchProgress(next: revision)
+    let progress = WatchProgress(next: revision, time: time)
     let endpoints = endpoints
     var log = AttemptLog(members: endpoints.map(\.name))
     while true {
@@ -234,11 +238,11 @@ final class EtcdCluster: Sendable {
         case .tokenRejected: break
         case .transient, .timedOut: endpoints[index].recordFailure(failure.reason)
         }
-        guard .now() - progress.lastResponse < Self.watchRetryTimeout else {
+        guard time.now - progress.lastResponse < Self.watchRetryTimeout else {
           throw log.completing(EtcdError(.unavailable, ""))
         }
       }
-      try await Task.sleep(for: configuration.retryInterval)
+      try await time.sleep(for: configuration.retryInterval)
     }
   }
 
@@ -260,7 +264,7 @@ final class EtcdCluster: Sendable {
     create.fragment = true
     var request = Etcdserverpb_WatchRequest()
     request.createRequest = create
-    let failure = try await endpoint.stream(
+    let failure = try await endpoint.connection.stream(
       Etcdserverpb_Watch.Method.Watch.descriptor, request, token: token,
       as: Etcdserverpb_WatchResponse.self
     ) { response in

@@ -1,4 +1,4 @@
-import NIOCore
+import Core
 import Synchronization
 
 /// Tracks an etcd watch's revision across reconnects, and reassembles fragmented responses.
@@ -16,14 +16,18 @@ final class WatchProgress: Sendable {
     var next: Int64?
     var pending: [EtcdEvent] = []
     var end: AttemptFailure?
-    var lastResponse = NIODeadline.now()
+    var lastResponse: Duration
   }
 
+  private let time: any TimeSource
   private let state: Mutex<State>
 
-  init(next: Int64?) { state = Mutex(State(next: next)) }
+  init(next: Int64?, time: any TimeSource) {
+    self.time = time
+    state = Mutex(State(next: next, lastResponse: time.now))
+  }
 
-  var lastResponse: NIODeadline { state.withLock { $0.lastResponse } }
+  var lastResponse: Duration { state.withLock { $0.lastResponse } }
   /// Why the server ended the last stream.
   var end: AttemptFailure? { state.withLock { $0.end } }
 
@@ -38,7 +42,7 @@ final class WatchProgress: Sendable {
 
   func process(_ response: Etcdserverpb_WatchResponse) -> Step {
     state.withLock { state in
-      state.lastResponse = .now()
+      state.lastResponse = time.now
       if response.canceled || response.compactRevision != 0 {
         state.end = Self.cancellationReason(response)
         return .ended

@@ -18,18 +18,29 @@ package final class KubernetesClient: Sendable {
 
   private let configuration: KubernetesConfiguration
   private let connections: KubernetesConnectionPool
+  private let time: any TimeSource
 
   /// Creates a client. It calls `readFile` for each request, to pick up rotated credentials.
   ///
   /// The default of `maximumConnections` is enough for one watch and a few concurrent requests.
-  package init(
+  package convenience init(
     _ configuration: KubernetesConfiguration, eventLoopGroup: any EventLoopGroup,
     maximumConnections: Int = 8, readFile: @escaping FileReader
   ) {
+    self.init(
+      configuration, maximumConnections: maximumConnections, time: SystemTime(), readFile: readFile,
+      makeTransport: HTTPUpstream.factory(on: eventLoopGroup))
+  }
+
+  init(
+    _ configuration: KubernetesConfiguration, maximumConnections: Int, time: any TimeSource,
+    readFile: @escaping FileReader, makeTransport: @escaping HTTPTransport.Factory
+  ) {
     self.configuration = configuration
+    self.time = time
     connections = KubernetesConnectionPool(
-      configuration, eventLoopGroup: eventLoopGroup, maximumConnections: maximumConnections,
-      readFile: readFile)
+      configuration, maximumConnections: maximumConnections, readFile: readFile,
+      makeTransport: makeTransport)
   }
 
   // MARK: Pods
@@ -193,7 +204,7 @@ package final class KubernetesClient: Sendable {
   /// Sends a request and returns the body of a 2xx response.
   func perform(_ request: Request) async throws(KubernetesError) -> [UInt8] {
     do {
-      return try await withDeadline(.now + request.timeout) {
+      return try await time.withDeadline(time.now + request.timeout) {
         let response = try await self.open(request)
         return try await Self.collect(response, upTo: request.maximumResponseBytes)
       }
@@ -219,7 +230,7 @@ package final class KubernetesClient: Sendable {
   }
 
   /// Sends a request and returns a 2xx response whose body has not been read.
-  func open(_ request: Request) async throws(KubernetesError) -> HTTPUpstreamResponse {
+  func open(_ request: Request) async throws(KubernetesError) -> any HTTPTransportResponse {
     var headers = try connections.headers()
     if let token = request.token {
       headers.replaceOrAdd(name: "Authorization", value: "Bearer \(token)")
@@ -227,10 +238,10 @@ package final class KubernetesClient: Sendable {
     headers.add(name: "Accept", value: request.accept)
     if request.body != nil { headers.add(name: "Content-Type", value: request.contentType) }
     let upstream = try connections.upstream()
-    let response: HTTPUpstreamResponse
+    let response: any HTTPTransportResponse
     do throws(HTTPUpstreamError) {
-      response = try await upstream.send(
-        HTTPUpstreamRequest(
+      response = try await upstream.response(
+        to: HTTPUpstreamRequest(
           request.method, configuration.path + request.target, headers: headers,
           body: request.body.map { .bytes([ByteBuffer(bytes: $0)]) } ?? .none))
     } catch {
@@ -241,7 +252,7 @@ package final class KubernetesClient: Sendable {
   }
 
   /// Converts an error response, whose body is a Kubernetes `Status`, to an error.
-  private func statusError(_ response: HTTPUpstreamResponse) async -> KubernetesError {
+  private func statusError(_ response: any HTTPTransportResponse) async -> KubernetesError {
     let body = try? await Self.collect(response, upTo: 64 << 10)
     let document = body.flatMap { try? JSONDocument(parsing: $0) }
     let message = try? document?.root.field("message")?.string
@@ -272,10 +283,10 @@ package final class KubernetesClient: Sendable {
   }
 
   private static func collect(
-    _ response: HTTPUpstreamResponse, upTo limit: Int
+    _ response: any HTTPTransportResponse, upTo limit: Int
   ) async throws(KubernetesError) -> [UInt8] {
     var bytes: [UInt8] = []
-    if let length = response.header("content-length").flatMap({ Int($0) }) {
+    if let length = response.headers.first(name: "content-length").flatMap({ Int($0) }) {
       bytes.reserveCapacity(min(max(length, 0), limit))
     }
     while let chunk = try await next(of: response) {
@@ -289,7 +300,7 @@ package final class KubernetesClient: Sendable {
   }
 
   static func next(
-    of response: HTTPUpstreamResponse
+    of response: any HTTPTransportResponse
   ) async throws(KubernetesError) -> ByteBuffer? {
     do throws(HTTPUpstreamError) {
       return try await response.next()

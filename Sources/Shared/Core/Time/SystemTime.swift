@@ -7,7 +7,9 @@ package struct SystemTime: TimeSource {
 
   package init() {}
 
-  package var now: Duration { Self.origin.duration(to: .now) }
+  static func instant(_ instant: ContinuousClock.Instant) -> Duration { instant - origin }
+
+  package var now: Duration { Self.instant(.now) }
 
   package var unixMilliseconds: Int {
     var time = timespec()

@@ -187,7 +187,7 @@ extension LeaseTests {
           state.reconcile(length: 3, ChangeContext(now: .seconds(1)))
           _ = state.pop(
             with: lifetime == ttl ? token : .uuid(), length: 3, ahead: 0, as: holder,
-            lifetime: lifetime, now: .zero)
+            lifetime: lifetime, context)
         }
         _ = state.waitQueue.join(Waiter(id: "w\(state.waitQueue.ids.count)"), holder, context)
       }

@@ -2,6 +2,8 @@
 package struct ChangeContext: Sendable {
   /// The time on the store's `TimeSource`.
   let now: Duration
+  /// The time of day.
+  var unixMilliseconds = 0
   /// The storage's version of the state that is being changed, or 0 if it has no versions.
   var version: UInt64 = 0
   /// How long an entry of the wait queue lives without a renewal.

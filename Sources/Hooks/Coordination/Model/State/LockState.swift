@@ -57,18 +57,19 @@ package struct LockState: KeyState {
       if let waiter { waitQueue.leave(waiter) }
       // The version keeps tokens increasing if the state is deleted and created again.
       fencingToken = max(min(fencingToken, .max - 1) + 1, context.version)
-      owner = Owner(token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl))
+      owner = Owner(token: token, holder: holder, renewal: Renewal(ttl: ttl, context))
     }
     return .granted(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
   }
 
   mutating func extend(
-    _ token: Token, as holder: Holder, ttl: Duration, validUntil: Duration, now: Duration
+    _ token: Token, as holder: Holder, ttl: Duration, validUntil: Duration, _ context: ChangeContext
   ) -> LockExtension {
+    let now = context.now
     removeExpired(now: now)
     guard isOwned(by: token, podUID: holder.podUID) else { return .notHeld(ownership(now: now)) }
     owner = Owner(
-      token: token, holder: holder, renewal: Renewal(now: now, ttl: ttl),
+      token: token, holder: holder, renewal: Renewal(ttl: ttl, context),
       earlierIDs: owner?.credentialIDs)
     return .extended(LockGrant(token: token, fencingToken: fencingToken, validUntil: validUntil))
   }

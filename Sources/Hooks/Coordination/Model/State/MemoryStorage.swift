@@ -64,7 +64,7 @@ package final class MemoryStorage<State: KeyState>: StateStorage {
   private func apply<Result: Sendable>(
     _ change: StateChange<State, Result>, to key: NamespacedKey
   ) -> Result {
-    let context = ChangeContext(now: time.now)
+    let context = ChangeContext(now: time.now, unixMilliseconds: time.unixMilliseconds)
     let (result, old, new) = states.withLock { states in
       let old = states[key] ?? State()
       var new = old

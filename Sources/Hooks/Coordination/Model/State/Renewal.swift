@@ -4,8 +4,8 @@ struct Renewal: Sendable, Equatable, Codable {
   let ttlMilliseconds: Int
 
   /// - Parameter ttl: Rounded up to whole milliseconds.
-  init(now: Duration, ttl: Duration) {
-    at = Timestamp(now: now)
+  init(ttl: Duration, _ context: ChangeContext) {
+    at = Timestamp(context)
     ttlMilliseconds = Int(clamping: (ttl.attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000)
   }
 

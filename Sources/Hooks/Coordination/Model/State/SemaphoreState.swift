@@ -63,7 +63,7 @@ package struct SemaphoreState: KeyState {
     let stale = inFlight.filter(isDead).sorted { $0.renewal.expiresAt < $1.renewal.expiresAt }
     if stale.isEmpty { return }
     inFlight.removeAll(where: isDead)
-    tombstones += stale.map { Tombstone(token: $0.token, reclaimedAt: Timestamp(now: now)) }
+    tombstones += stale.map { Tombstone(token: $0.token, reclaimedAt: Timestamp(context)) }
     reclaimed &+= UInt32(clamping: stale.count)
     tombstones.removeAll {
       ($0.retakenAt ?? $0.reclaimedAt).observedAt + Self.tombstoneLifetime <= now
@@ -78,34 +78,36 @@ package struct SemaphoreState: KeyState {
   /// result.
   mutating func pop(
     with token: Token, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
-    now: Duration
+    _ context: ChangeContext
   ) -> Bool {
     if index(of: token) != nil { return true }
     let free = min(length - inFlight.count, Int(available))
-    guard free > ahead ?? waitQueue.waitingPods(now: now).count, free > 0 else { return false }
+    guard free > ahead ?? waitQueue.waitingPods(now: context.now).count, free > 0 else {
+      return false
+    }
     available -= 1
     inFlight.append(
-      InFlightPermit(token: token, holder: holder, renewal: Renewal(now: now, ttl: lifetime)))
+      InFlightPermit(token: token, holder: holder, renewal: Renewal(ttl: lifetime, context)))
     if inFlight.count + tombstones.count(where: { $0.retakenAt == nil }) > length,
       let oldest = tombstones.firstIndex(where: { $0.retakenAt == nil })
     {
-      tombstones[oldest].retakenAt = Timestamp(now: now)
+      tombstones[oldest].retakenAt = Timestamp(context)
     }
     return true
   }
 
   mutating func heartbeat(
-    _ token: Token, as holder: Holder, staleAfter: Duration, now: Duration
+    _ token: Token, as holder: Holder, staleAfter: Duration, _ context: ChangeContext
   ) -> HeartbeatResult {
     guard let index = index(of: token) else {
-      return .lost(overLength: recordLoss(token, now: now))
+      return .lost(overLength: recordLoss(token, now: context.now))
     }
     guard inFlight[index].holder.isAvailable(to: holder.podUID) else {
       return .lost(overLength: .zero)
     }
     inFlight.remove(at: index)
     inFlight.append(
-      InFlightPermit(token: token, holder: holder, renewal: Renewal(now: now, ttl: staleAfter)))
+      InFlightPermit(token: token, holder: holder, renewal: Renewal(ttl: staleAfter, context)))
     return .alive
   }
 

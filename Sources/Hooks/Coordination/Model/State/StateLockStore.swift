@@ -41,7 +41,7 @@ package struct StateLockStore<Storage: StateStorage<LockState>>: LockStore {
   ) async throws(StoreError) -> LockExtension {
     let validUntil = validUntil(ttl)
     return try await storage.update(key, deadline: deadline) {
-      $0.extend(grant.token, as: holder, ttl: ttl, validUntil: validUntil, now: $1.now)
+      $0.extend(grant.token, as: holder, ttl: ttl, validUntil: validUntil, $1)
     }
   }
 

@@ -24,7 +24,7 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     let token = Token.uuid()
     let lifetime = min(lifetime, staleAfter)
     let isTaken = try await storage.update(key, allowsCached: false, deadline: deadline) {
-      $0.pop(with: token, length: length, ahead: ahead, as: holder, lifetime: lifetime, now: $1.now)
+      $0.pop(with: token, length: length, ahead: ahead, as: holder, lifetime: lifetime, $1)
     } undo: { _ in
       Self.release(token, podUID: holder.podUID)
     }
@@ -62,7 +62,7 @@ package struct StateSemaphoreStore<Storage: StateStorage<SemaphoreState>>: Semap
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> HeartbeatResult {
     try await storage.update(key, deadline: deadline) {
-      $0.heartbeat(token, as: holder, staleAfter: staleAfter, now: $1.now)
+      $0.heartbeat(token, as: holder, staleAfter: staleAfter, $1)
     }
   }
 

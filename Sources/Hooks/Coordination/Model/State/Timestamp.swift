@@ -1,5 +1,3 @@
-import Core
-
 /// An event in a stored state, such as a renewal, whose age each process measures on its own
 /// monotonic clock.
 ///
@@ -12,9 +10,9 @@ struct Timestamp: Sendable, Equatable, Codable {
   let observedAt: Duration
 
   /// Creates a new event.
-  init(now: Duration) {
-    id = "\(SystemTime().unixMilliseconds)-\(String(UInt64.random(in: 0 ... .max), radix: 36))"
-    observedAt = now
+  init(_ context: ChangeContext) {
+    id = "\(context.unixMilliseconds)-\(String(UInt64.random(in: 0 ... .max), radix: 36))"
+    observedAt = context.now
   }
 
   /// The event that `earlier` became when its time of day was moved forward.

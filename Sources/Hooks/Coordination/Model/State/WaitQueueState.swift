@@ -29,7 +29,7 @@ struct WaitQueueState: Sendable, Equatable, Codable {
   /// ranks behind all others and is not stored.
   mutating func join(_ waiter: Waiter, _ pod: Holder, _ context: ChangeContext) -> QueuePosition {
     removeExpired(now: context.now)
-    let renewal = Renewal(now: context.now, ttl: context.waiterLifetime)
+    let renewal = Renewal(ttl: context.waiterLifetime, context)
     if let index = entries.firstIndex(where: { $0.id == waiter.id }) {
       let lifetime = rollCall?.ttl ?? context.waiterLifetime
       let isDue = expiry(of: entries[index]) - context.now <= lifetime * 2 / 3
@@ -56,7 +56,7 @@ struct WaitQueueState: Sendable, Equatable, Codable {
     guard isFree, !entries.isEmpty, let timeout = context.rollCallTimeout else {
       return rollCall = nil
     }
-    if rollCall == nil { rollCall = Renewal(now: context.now, ttl: timeout) }
+    if rollCall == nil { rollCall = Renewal(ttl: timeout, context) }
   }
 
   private func expiry(of entry: Entry) -> Duration {

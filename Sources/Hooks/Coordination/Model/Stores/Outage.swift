@@ -1,5 +1,5 @@
 /// A period in which a store could not be reached, so that no heartbeat could arrive.
-struct Outage: Sendable {
+package struct Outage: Sendable {
   let duration: Duration
   /// Zero if the outage has not ended.
   let endedAgo: Duration

@@ -21,7 +21,7 @@ struct RedlockNode: Sendable {
   let server: RedisNode
   private let acquireScript: RedisScript
 
-  init(client: RedisClient) {
+  init(client: any RedisConnection) {
     server = RedisNode(client: client)
     acquireScript =
       client.requirement == .primary ? RedlockScripts.acquire : RedlockScripts.acquireUnlessPromoted

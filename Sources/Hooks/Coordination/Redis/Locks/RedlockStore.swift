@@ -2,7 +2,7 @@ package import Core
 package import Logging
 package import NIOCore
 package import PodContract
-package import Redis
+import Redis
 import Synchronization
 
 /// Keeps the Pods' distributed locks on independent Redis servers (nodes), using the Redlock
@@ -54,7 +54,7 @@ package final class RedlockStore: LockStore {
   ///   - time: The clock that deadlines and grants refer to.
   ///   - logger: Receives the results of repairs on single servers.
   package init(
-    clients perEventLoop: [(eventLoop: any EventLoop, clients: [RedisClient])],
+    clients perEventLoop: [(eventLoop: any EventLoop, clients: [some RedisConnection])],
     configuration: Configuration = Configuration(),
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
@@ -62,7 +62,7 @@ package final class RedlockStore: LockStore {
     self.time = time
     self.logger = logger
     self.connections = PerEventLoop(
-      perEventLoop.map { ($0.eventLoop, $0.clients.map(RedlockNode.init)) })
+      perEventLoop.map { ($0.eventLoop, $0.clients.map { RedlockNode(client: $0) }) })
   }
 
   package func run() async throws {

@@ -2,7 +2,7 @@ package import Core
 package import Logging
 package import NIOCore
 package import PodContract
-package import Redis
+import Redis
 
 /// Keeps the semaphores that limit how many Pods run at once on one Redis server.
 /// `RedisSemaphoreKeys` describes the layout, which other implementations share.
@@ -43,7 +43,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   ///   - time: The clock that deadlines refer to.
   ///   - logger: Receives the results of background releases.
   package init(
-    clients perEventLoop: [(eventLoop: any EventLoop, client: RedisClient)],
+    clients perEventLoop: [(eventLoop: any EventLoop, client: some RedisConnection)],
     configuration: Configuration = Configuration(),
     time: any TimeSource = SystemTime(), logger: Logger
   ) {
@@ -76,12 +76,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   /// suspended until they have had time to reconnect.
   private var reclaimAfter: Duration {
     guard configuration.isReclaiming else { return Self.never }
-    let now = ContinuousClock.now
-    let hasJustRecovered = connections.all.contains { node in
-      node.client.lastOutage.map {
-        Outage(duration: $0.duration, endedAgo: $0.end.duration(to: now))
-          .explainsMissedHeartbeats(staleAfter: staleAfter)
-      } ?? false
+    let hasJustRecovered = connections.all.contains {
+      $0.client.recentOutage?.explainsMissedHeartbeats(staleAfter: staleAfter) ?? false
     }
     return hasJustRecovered ? Self.never : staleAfter
   }

@@ -1,5 +1,4 @@
 import HTTPClient
-import NIOCore
 import NIOHTTP1
 import Synchronization
 
@@ -14,24 +13,24 @@ final class KubernetesConnectionPool: Sendable {
   }
 
   private let configuration: KubernetesConfiguration
-  private let eventLoopGroup: any EventLoopGroup
+  private let makeTransport: HTTPTransport.Factory
   private let maximumConnections: Int
   private let readFile: FileReader
-  private let current = Mutex<(material: TLSMaterial, upstream: HTTPUpstream)?>(nil)
+  private let current = Mutex<(material: TLSMaterial, upstream: any HTTPTransport)?>(nil)
 
   init(
-    _ configuration: KubernetesConfiguration, eventLoopGroup: any EventLoopGroup,
-    maximumConnections: Int, readFile: @escaping FileReader
+    _ configuration: KubernetesConfiguration, maximumConnections: Int,
+    readFile: @escaping FileReader, makeTransport: @escaping HTTPTransport.Factory
   ) {
     self.configuration = configuration
-    self.eventLoopGroup = eventLoopGroup
+    self.makeTransport = makeTransport
     self.maximumConnections = maximumConnections
     self.readFile = readFile
   }
 
   deinit { current.withLock { $0 }?.upstream.shutDown() }
 
-  func upstream() throws(KubernetesError) -> HTTPUpstream {
+  func upstream() throws(KubernetesError) -> any HTTPTransport {
     var identity: HTTPClientIdentity?
     if let (chain, key) = configuration.certificate {
       identity = HTTPClientIdentity(
@@ -44,7 +43,7 @@ final class KubernetesConnectionPool: Sendable {
     // Create it under the lock. Otherwise one of two concurrent pools would be closed while in use.
     let (upstream, last) = try current.withLock { current throws(KubernetesError) in
       if let current, current.material == material {
-        return (current.upstream, nil as HTTPUpstream?)
+        return (current.upstream, nil as (any HTTPTransport)?)
       }
       let upstream = try make(material)
       defer { current = (material, upstream) }
@@ -54,7 +53,7 @@ final class KubernetesConnectionPool: Sendable {
     return upstream
   }
 
-  private func make(_ material: TLSMaterial) throws(KubernetesError) -> HTTPUpstream {
+  private func make(_ material: TLSMaterial) throws(KubernetesError) -> any HTTPTransport {
     var settings = HTTPUpstreamConfiguration(origin: configuration.server)
     settings.address = configuration.address
     settings.caCertificates = material.authorities
@@ -62,7 +61,7 @@ final class KubernetesConnectionPool: Sendable {
     settings.maximumConnections = maximumConnections
     settings.bodyIdleTimeout = KubernetesClient.idleTimeout
     do throws(HTTPUpstreamError) {
-      return try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
+      return try makeTransport(settings)
     } catch {
       throw KubernetesError(.configuration, "\(error)")
     }

@@ -1,16 +1,15 @@
-import GrantFile
-
 /// Decides from the grant and the time what happens to a running application.
-struct FenceState {
+package struct FenceState {
   /// Why an application was stopped. The raw value is part of the termination message.
-  enum Reason: String {
+  package enum Reason: String, Sendable {
     case expired = "the Pod's lock or permit was lost or not renewed in time"
     case revoked = "the Pod's grant was revoked or is unreadable"
     case superseded = "the Pod's lock or permit was lost and then acquired again"
     case watchdogEnded = "the supervisor or its watchdog process was suspended or killed"
   }
 
-  enum Action {
+  /// What the supervisor does next.
+  package enum Action {
     /// Decide again at the given instant at the latest.
     case wait(until: Duration)
     /// Send the stop signal and decide again. This is returned at most once.
@@ -26,12 +25,13 @@ struct FenceState {
   /// Set with the stop signal. A renewal cannot undo that signal, so this never moves later.
   private var killDeadline: Duration?
 
-  init(term: UInt64) { self.term = term }
+  package init(term: UInt64) { self.term = term }
 
   /// Whether the stop signal was due. The application's exit status then no longer counts.
-  var isStopping: Bool { killDeadline != nil }
+  package var isStopping: Bool { killDeadline != nil }
 
-  mutating func nextAction(grant: LocalGrant?, now: Duration) -> Action {
+  /// Decides from the current grant, or `nil` if there is none, at the instant `now`.
+  package mutating func nextAction(grant: LocalGrant?, now: Duration) -> Action {
     guard let grant else { return .kill(isStopping ? .expired : .revoked) }
     guard grant.term == term else { return .kill(.superseded) }
     let nextPoll = now + Self.pollInterval

@@ -1,0 +1,87 @@
+import Coordination
+import Core
+import Kubernetes
+import PodContract
+import ServiceLifecycle
+
+/// The steps of a store API request between its head and its response: authentication, limits,
+/// credentials and the operation itself.
+struct StoreAPIHandler: Sendable {
+  let time: any TimeSource
+  private let endpoint: StoreEndpoint
+  private let tokens: any TokenAuthority
+  private let share: FairShare
+  private let authenticator: PodAuthenticator
+  private let rateLimit: PodRateLimit
+
+  init(endpoint: StoreEndpoint, tokens: any TokenAuthority, share: FairShare, time: any TimeSource)
+  {
+    self.endpoint = endpoint
+    self.tokens = tokens
+    self.share = share
+    self.time = time
+    rateLimit = PodRateLimit(time: time)
+    authenticator = PodAuthenticator(
+      time: time, namespace: { tokens.namespace(of: $0) }, review: { try await tokens.review($0) })
+  }
+
+  /// Returns the Pod of a bearer token. `PodAuthenticator` describes the parameters.
+  func authenticate(
+    _ token: String, from address: String, beforeReview: (_ namespace: String) -> Void
+  ) async throws(StoreAPIError) -> AdmittedPod {
+    try await authenticator.authenticate(
+      token, from: address, deadline: time.now + StoreAPIClient.attemptTimeout * 0.9,
+      beforeReview: beforeReview)
+  }
+
+  /// - Parameter start: When the request's head arrived.
+  func respond(
+    to operation: StoreOperation, _ body: [UInt8], from pod: AdmittedPod, start: Duration
+  ) async throws -> StoreEndpoint.Reply {
+    try rateLimit.countRequest(of: pod.reference.uid)
+    let request = try StoreRequest(validating: body)
+    // A slow body must not use up the store's time.
+    let deadline = max(start + request.timeLimit, time.now + StoreRequest.minimumTimeout)
+    do {
+      return try await share.run(
+        for: pod.key.namespace, isUrgent: operation.isRenewal, deadline: deadline
+      ) {
+        var credentials = SidecarCredentials()
+        if !operation.isWatch {
+          let now = time.now
+          credentials = await tokens.credentials(for: pod, deadline: now + (deadline - now) / 3)
+        }
+        let reply = try await endpoint.respond(
+          to: operation, request, from: pod, credentialIDs: credentials.credentialIDs,
+          deadline: deadline)
+        guard case .body(var response) = reply else { return reply }
+        response.credentials = credentials
+        return .body(response)
+      }
+    } catch let error as StoreError {
+      throw StoreAPIError(error)
+    } catch let error as FairShare.Throttled {
+      throw StoreAPIError(.throttled, error.description)
+    }
+  }
+
+  /// Calls `notify` for each wakeup, until the watch times out or the server shuts down. The first
+  /// call comes at once, and makes up for wakeups since the client's previous watch.
+  func follow(_ watch: @escaping StoreEndpoint.Watch, notify: () async throws -> Void) async throws
+  {
+    let (wakeups, signal) = AsyncStream.makeStream(
+      of: Void.self, bufferingPolicy: .bufferingNewest(1))
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      group.addTask { await watch { signal.yield() } }
+      group.addTask {
+        signal.yield()
+        await cancelWhenGracefulShutdown {
+          _ = try? await time.sleep(for: StoreRequest.watchDuration)
+        }
+        signal.finish()
+      }
+      for await _ in wakeups { try await notify() }
+    }
+  }
+}
