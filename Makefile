@@ -27,6 +27,7 @@ TESTS := hippocampusPackageTests
 STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker --no-export-dynamic \
   -Xswiftc -use-ld=lld -Xlinker -zpack-relative-relocs
 SOAK_BUILD := -c release -Xswiftc -enable-testing --scratch-path .build/soak
+SIMULATOR := .build/soak/release/simulator
 DIST := .build/dist
 
 .PHONY: help
@@ -71,11 +72,12 @@ soak: build-tests ## Run the tests at full size, optimised, with their timing ch
 	@scripts/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)
 	@SOAK=1 PROGRAMS=.build/soak/release scripts/run-tests --jobs 1 $(ONLY) --filter '$(FILTER)'
 
-.PHONY: faults
-faults: build-tests ## Inject faults into locks and semaphores at full length; FAULT_SEED=… repeats a run
-	@SOAK=1 scripts/run-tests \
-	  Hooks/HookIntegrationTests/{{,FiveRedis,Etcd,Lease}LockFaultTests,SemaphoreChaosTests} \
-	  Hooks/CoordinationTests/LeaseTests
+.PHONY: simulate
+simulate: ## Simulate the hooks under faults for DURATION=60 seconds; ONLY=lock/redis selects, SEED=… traces one
+	@scripts/install c-libraries
+	@WITH_SIMULATOR=1 scripts/with-progress build-simulator swift build $(SOAK_BUILD) --product simulator
+	@$(if $(SEED),$(SIMULATOR) --trace --seed '$(SEED)', \
+	  scripts/simulate $(SIMULATOR) '$(or $(DURATION),60)' --only '$(ONLY)')
 
 .PHONY: build-tests
 build-tests: dependencies

@@ -83,7 +83,7 @@ let hooks: [Target] = [
   tests("Hooks/GrantFile"),
   tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
-  tests("Hooks/Coordination", ["LockHistories"]),
+  tests("Hooks/Coordination", ["LockHistories", "RedisModel"]),
   tests("Hooks/StoreAPI", ["HookTestSupport"]),
   tests("Hooks/HookSidecar", ["HookTestSupport"]),
   tests("Hooks/HookStatus", ["HookTestSupport"]),
@@ -92,6 +92,21 @@ let hooks: [Target] = [
   tests("Hooks/HookWebhook", ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
   integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet", "LockHistories"]),
 ]
+
+/// The simulator uses internal types, which only a build with `-enable-testing` allows. The scripts
+/// that make such builds set this variable, so that `swift build -c release` works without them.
+let simulator: [Target] =
+  Context.environment["WITH_SIMULATOR"] == nil
+  ? []
+  : [
+    .target(name: "CSimulator", path: "Tests/Hooks/CSimulator"),
+    tool(
+      "Tests/Hooks/simulator",
+      [
+        "CSimulator", "HookSidecar", "HookWebhook", "JSONPatchSupport", "RedisModel", .heap,
+        .nioEmbedded,
+      ]),
+  ]
 
 let cortex: [Target] = [
   library("Cortex/LLMProtocols", ["Core", "JSON"]),
@@ -164,6 +179,8 @@ let support: [Target] = [
   supportLibrary(
     "LocalKubelet", ["JSONPatchSupport", "Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
   supportLibrary("LockHistories", []),
+  .systemLibrary(name: "CLua", path: "Tests/Support/CLua"),
+  supportLibrary("RedisModel", resources: [.embedInCode("commands.lua")], ["CLua", "Redis"]),
   supportLibrary(
     "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .crypto, .nioEmbedded]),
   tool(
@@ -208,8 +225,10 @@ let package = Package(
     github("swiftlang/swift-subprocess", "1.0.2", traits: []),
   ],
   targets: addingIndirectDependencies(
-    to: [shared, hooks, cortex, kvs, redisProxy, exporterMerger, chromiumServer, support]
-      .flatMap { $0 }),
+    to: [
+      shared, hooks, simulator, cortex, kvs, redisProxy, exporterMerger, chromiumServer, support,
+    ]
+    .flatMap { $0 }),
   swiftLanguageModes: [.v6]
 )
 
@@ -331,10 +350,12 @@ func tool(_ path: String, _ dependencies: [Target.Dependency]) -> Target {
     name: name(path), dependencies: dependencies, path: path, swiftSettings: settings())
 }
 
-func supportLibrary(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
+func supportLibrary(
+  _ name: String, resources: [Resource] = [], _ dependencies: [Target.Dependency]
+) -> Target {
   .target(
-    name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: settings()
-  )
+    name: name, dependencies: dependencies, path: "Tests/Support/\(name)", resources: resources,
+    swiftSettings: settings())
 }
 
 /// The tests of the library in `folder`. They depend on that library and on `TestSupport`.

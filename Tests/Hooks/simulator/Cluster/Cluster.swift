@@ -1,0 +1,145 @@
+import FoundationEssentials
+import JSON
+import PodContract
+
+/// A Kubernetes cluster with one hook, its store, and one guarded Deployment on three nodes.
+// Confined to the scheduler's thread.
+final class Cluster: @unchecked Sendable {
+  let world: World
+  let scenario: Scenario
+  let api: APIServer
+  let stores: Stores
+  let webhooks: Webhooks
+  let nodes: [Machine]
+  let invariants: Invariants
+  /// For the Pods' real files.
+  let directory: URL
+  private(set) var pods: [Pod] = []
+  var replicas: Int
+  /// Until then, kubelets and applications are sometimes slow, and some admitted Pods are not created.
+  var troubledUntil = Duration.zero
+  /// Whether a later admission step refuses the next Pod that the webhook admits.
+  var refusesNextPod = false
+  private let hasSlowComponents = Bool.random(probability: 0.7)
+  private var lastPod = 0
+  /// The seconds for which each node has not reported.
+  private var silence: [Int]
+
+  init(_ scenario: Scenario, directory: URL, in world: World) {
+    self.scenario = scenario
+    self.directory = directory
+    self.world = world
+    replicas = scenario.replicas
+    api = APIServer(in: world)
+    stores = Stores(scenario, api: api, in: world)
+    webhooks = Webhooks(scenario, stores: stores, api: api, in: world)
+    nodes = (0..<3).map { Machine("node-\($0)", world.scheduler) }
+    silence = nodes.map { _ in 0 }
+    invariants = Invariants(scenario, in: world)
+    api.onPodChange = { [unowned self] name in pods.first { $0.name == name }?.sync() }
+    for node in nodes { api.nodes.put(["metadata": ["name": .string(node.name)]], as: node.name) }
+    monitorNodes()
+  }
+
+  var activePods: [Pod] { pods.filter(\.isActive) }
+
+  /// How long a step takes: a number of seconds in `range`, or in troubled times up to a minute.
+  func delay(_ range: ClosedRange<Double>, probabilityOfLong: Double = 0.03) -> Duration {
+    let usual = Duration.random(seconds: range)
+    guard world.now < troubledUntil, hasSlowComponents, .random(probability: probabilityOfLong)
+    else { return usual }
+    return max(usual, min(.random(seconds: 0.1...60), troubledUntil - world.now))
+  }
+
+  // MARK: Nodes
+
+  func canReachAPIServer(_ node: Machine) -> Bool {
+    let network = world.network
+    return node.hasPower && api.host.isResponsive
+      && network.partitionTime(from: node, to: api.host.machine) == nil
+      && network.partitionTime(from: api.host.machine, to: node) == nil
+  }
+
+  func setPower(of node: Machine, _ hasPower: Bool) {
+    guard exchange(&node.hasPower, with: hasPower) != hasPower else { return }
+    for pod in pods where pod.node === node {
+      if hasPower { pod.boot() } else { pod.kill() }
+    }
+  }
+
+  /// Taints the nodes that have not reported for 10 seconds, which is sooner than Kubernetes does.
+  private func monitorNodes() {
+    world.after(.seconds(1)) { self.monitorNodes() }
+    guard api.host.isResponsive else { return }
+    for (index, node) in nodes.enumerated() {
+      let wasTainted = silence[index] >= 10
+      silence[index] = canReachAPIServer(node) ? 0 : silence[index] + 1
+      guard wasTainted != (silence[index] >= 10) else { continue }
+      let taint: JSONValue = ["key": "node.kubernetes.io/unreachable", "effect": "NoExecute"]
+      api.nodes.update(node.name) { $0[path: "spec", "taints"] = wasTainted ? [] : [taint] }
+    }
+  }
+
+  // MARK: The Deployment
+
+  /// Creates the missing Pods, several at once, until the task is cancelled.
+  func runController() async {
+    repeat {
+      pods.removeAll(where: \.isGone)
+      guard activePods.count < replicas, api.host.isResponsive else { continue }
+      await withTaskGroup { group in
+        for _ in activePods.count..<replicas { group.addTask { await self.createPod() } }
+      }
+    } while (try? await world.scheduler.sleep(for: .random(seconds: 0.3...1.5))) != nil
+  }
+
+  private func createPod() async {
+    lastPod += 1
+    let name = "pod-\(lastPod)"
+    var admitted = await webhooks.admit(manifest(name))
+    // The API server calls a webhook again if a later one has changed the Pod.
+    if let pod = admitted, .random(probability: 0.2) { admitted = await webhooks.admit(pod) }
+    guard var object = admitted else { return }
+    if exchange(&refusesNextPod, with: false) {
+      return world.timeline.record(name, "is refused by a later admission step")
+    }
+    guard (try? await world.scheduler.sleep(for: delay(0.001...0.02))) != nil else { return }
+    object[path: "metadata", "uid"] = .string(api.newUID())
+    api.pods.put(object, as: name)
+    let pod = Pod(object, in: self)
+    pods.append(pod)
+    invariants.pods = pods
+    schedule(pod)
+  }
+
+  private func schedule(_ pod: Pod) {
+    world.after(delay(0.01...0.2)) { [self] in
+      guard let node = nodes.filter(canReachAPIServer).randomElement() else { return schedule(pod) }
+      world.timeline.record(pod.name, "is created, and scheduled to \(node.name)")
+      pod.bind(to: node)
+    }
+  }
+
+  private func manifest(_ name: String) -> JSONValue {
+    let identity = scenario.identity
+    var annotations: JSONValue = [
+      identity.guardAnnotation: "true", identity.keyAnnotation: .string(scenario.key.key),
+      identity.policyAnnotation: .string(scenario.policy),
+      identity.expirationAnnotation: .string(String(scenario.expiration.components.seconds)),
+    ]
+    if scenario.kind.hook == .semaphore {
+      annotations[identity.lengthAnnotation] = .string(String(scenario.limit))
+    }
+    return [
+      "metadata": [
+        "name": .string(name), "namespace": .string(scenario.key.namespace),
+        "annotations": annotations,
+        "ownerReferences": [["kind": "ReplicaSet", "name": "app", "controller": true]],
+      ],
+      "spec": [
+        "terminationGracePeriodSeconds": .number(String(scenario.gracePeriodSeconds)),
+        "containers": [["name": "app", "image": "app", "command": ["app"]]],
+      ],
+    ]
+  }
+}

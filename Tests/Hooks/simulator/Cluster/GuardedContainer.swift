@@ -1,0 +1,87 @@
+import GrantFile
+
+/// One run of a container: a supervisor, and the application that it starts.
+///
+/// `FenceState` makes the decisions. The steps around them are those of `pod-supervisor`, with
+/// pauses where it could be preempted.
+// Confined to the scheduler's thread.
+final class GuardedContainer: @unchecked Sendable {
+  private enum Phase {
+    case waiting, starting, running, exited
+  }
+
+  private unowned let pod: Pod
+  private let volume: SharedVolume
+  private let machine: Machine
+  private let cluster: Cluster
+  private var phase = Phase.waiting
+  private var timers: [Scheduler.Timer?] = [nil, nil]
+
+  init(of pod: Pod, volume: SharedVolume, on machine: Machine, in cluster: Cluster) {
+    self.pod = pod
+    self.volume = volume
+    self.machine = machine
+    self.cluster = cluster
+    lookForGrant()
+  }
+
+  private var validGrant: LocalGrant? {
+    volume.grant.flatMap { $0.isValid(at: machine.now) ? $0 : nil }
+  }
+
+  /// Call this when a grant is published. It stands for the polling of a waiting supervisor.
+  func lookForGrant() {
+    guard phase == .waiting, let term = validGrant?.term else { return }
+    phase = .starting
+    next(after: cluster.delay(0.001...0.025)) { [self] in
+      volume.hasRunningReport = true
+      next(after: cluster.delay(0.0001...0.002)) { [self] in start(term: term) }
+    }
+  }
+
+  private func start(term: UInt64) {
+    guard let grant = validGrant, grant.term == term else {
+      return exit("was fenced before its start")
+    }
+    phase = .running
+    cluster.invariants.didStart(pod, under: grant)
+    supervise(FenceState(term: term))
+  }
+
+  private func supervise(_ fence: FenceState) {
+    var fence = fence
+    switch fence.nextAction(grant: volume.grant, now: machine.now) {
+    case .wait(let instant):
+      let delay = machine.schedulerMicroseconds(at: instant) - cluster.world.scheduler.microseconds
+      next(after: .microseconds(delay)) { [self, fence] in supervise(fence) }
+    case .stop:
+      cluster.invariants.didFence(pod)
+      terminate()
+      supervise(fence)
+    case .kill(let reason):
+      if !fence.isStopping { cluster.invariants.didFence(pod) }
+      exit("is killed: \(reason.rawValue)")
+    }
+  }
+
+  private func next(after delay: Duration, _ step: @escaping () -> Void) {
+    timers[0] = cluster.world.after(delay, step)
+  }
+
+  /// Sends the stop signal, which the application may take long to obey.
+  func terminate() {
+    guard phase != .waiting else { return exit("stops waiting") }
+    guard timers[1] == nil else { return }
+    let delay = cluster.delay(0.001...0.1, probabilityOfLong: 0.5)
+    timers[1] = cluster.world.after(delay) { [self] in exit("exits") }
+  }
+
+  func exit(_ how: String) {
+    let last = exchange(&phase, with: .exited)
+    guard last != .exited else { return }
+    for timer in timers { timer?.cancel() }
+    volume.hasRunningReport = false
+    if last == .running { cluster.invariants.didStop(pod, how) }
+    pod.containerDidExit()
+  }
+}

@@ -1,0 +1,180 @@
+import GrantFile
+import JSON
+import PodContract
+
+/// One guarded Pod, as its kubelet runs it.
+///
+/// The application's container starts without waiting for the sidecar's startup probe, as it does
+/// after every restart. So only the supervisor keeps the application back.
+// Confined to the scheduler's thread.
+final class Pod: @unchecked Sendable {
+  let name: String
+  let uid: String
+  private(set) var node: Machine?
+  private(set) var sidecar: SimulatedProcess?
+  private(set) var container: GuardedContainer?
+  private(set) var volume = SharedVolume()
+  /// How often its node has started it with empty volumes.
+  private(set) var boots = 0
+  /// Whether the kubelet is stopping it, so that no container starts again.
+  private(set) var isTerminating = false
+  /// The label with which the reaper says that the application cannot run, as the kubelet last saw it.
+  private(set) var conditionLabel = ""
+  /// Whether the application's container cannot start, as with a missing image.
+  var cannotRun = false
+  private let settings: SidecarSettings
+  private let cluster: Cluster
+  private var isSyncPending = false
+
+  /// - Parameter object: The admitted Pod.
+  init(_ object: JSONValue, in cluster: Cluster) {
+    let containers = ["initContainers", "containers"].flatMap {
+      object[path: "spec", $0]?.array ?? []
+    }
+    let sidecar = containers.first { $0["name"]?.string == cluster.scenario.identity.containerName }
+    guard let name = object[path: "metadata", "name"]?.string,
+      let uid = object[path: "metadata", "uid"]?.string,
+      let arguments = sidecar?["args"]?.array?.compactMap(\.string),
+      let settings = SidecarSettings(containerArguments: arguments)
+    else { preconditionFailure("the Pod has no sidecar: \(object)") }
+    self.name = name
+    self.uid = uid
+    self.settings = settings
+    self.cluster = cluster
+  }
+
+  private var world: World { cluster.world }
+  private var object: JSONValue? { cluster.api.pods[name]?.object }
+  private var mayStart: Bool { !isTerminating && node?.hasPower == true }
+  private var hasStopped: Bool { isTerminating && sidecar == nil && container == nil }
+
+  /// Whether its controller counts it as a replica.
+  var isActive: Bool { object.map { $0[path: "metadata", "deletionTimestamp"] == nil } ?? false }
+  var isGone: Bool { object == nil && (node == nil || hasStopped) }
+  /// Whether its supervisor would start the application now.
+  var hasValidGrant: Bool { mayStart && volume.grant?.isValid(at: node?.now ?? .zero) == true }
+
+  // MARK: Starting
+
+  func bind(to node: Machine) {
+    guard isActive else { return }
+    self.node = node
+    cluster.api.pods.update(name) { $0[path: "spec", "nodeName"] = .string(node.name) }
+    boot()
+  }
+
+  /// Starts the containers with empty volumes, at first and after the node has been off.
+  func boot() {
+    boots += 1
+    volume = SharedVolume()
+    volume.onPublish = { [unowned self] in
+      cluster.invariants.didPublishGrant(self)
+      container?.lookForGrant()
+    }
+    world.after(cluster.delay(0.05...0.5)) { self.startSidecar() }
+    world.after(cluster.delay(0.05...0.5)) { self.startContainer() }
+    sync()
+  }
+
+  private func startSidecar() {
+    guard mayStart, sidecar == nil, let node else { return }
+    let process = SimulatedProcess("\(name)/sidecar", .sidecar, on: node, in: world)
+    sidecar = process
+    volume.isTerminating = false
+    process.onExit { [self] in
+      sidecar = nil
+      world.timeline.record(process.name, "has exited")
+      world.after(cluster.delay(0.01...0.5, probabilityOfLong: 0.2)) { self.startSidecar() }
+      sync()
+    }
+    SidecarProgram(pod: self, settings: settings, cluster: cluster).run(in: process, volume: volume)
+    sync()
+  }
+
+  private func startContainer() {
+    guard mayStart, container == nil, !cannotRun, let node else { return }
+    container = GuardedContainer(of: self, volume: volume, on: node, in: cluster)
+    sync()
+  }
+
+  // MARK: Stopping
+
+  func containerDidExit() {
+    container = nil
+    if isTerminating { sidecar?.terminate() }
+    world.after(cluster.delay(0.01...0.5, probabilityOfLong: 0.2)) { self.startContainer() }
+    sync()
+  }
+
+  /// Stops only the sidecar, as the kubelet does for a new image. It then starts again.
+  func restartSidecar() {
+    guard let sidecar else { return }
+    volume.isTerminating = true
+    sidecar.terminate()
+    world.after(.seconds(settings.gracePeriodSeconds)) { sidecar.kill() }
+  }
+
+  /// Kills both containers at once.
+  func kill() {
+    sidecar?.kill()
+    container?.exit("is killed with its Pod")
+  }
+
+  /// Stops the Pod for good. A native sidecar gets its signal after the application has exited.
+  func terminate() {
+    guard !exchange(&isTerminating, with: true) else { return }
+    world.timeline.record(name, "terminates")
+    volume.isTerminating = true
+    if !cluster.scenario.usesNativeSidecar || container == nil { sidecar?.terminate() }
+    container?.terminate()
+    world.after(.seconds(settings.gracePeriodSeconds)) { [self] in
+      container?.exit("is killed after its grace period")
+      world.after(.seconds(2)) { self.sidecar?.kill() }
+    }
+    sync()
+  }
+
+  // MARK: The API server
+
+  /// Has the kubelet read the Pod and report its status, as soon as it can reach the API server.
+  func sync() {
+    guard let node, !exchange(&isSyncPending, with: true) else { return }
+    world.after(cluster.delay(0.005...0.2)) { [self] in
+      isSyncPending = false
+      guard node.hasPower else { return }
+      guard cluster.canReachAPIServer(node) else {
+        return _ = world.after(.seconds(1)) { self.sync() }
+      }
+      let label = object?[path: "metadata", "labels", cluster.scenario.identity.conditionLabel]
+      conditionLabel = label?.string ?? ""
+      if !isActive { terminate() }
+      cluster.api.pods.update(name) { $0["status"] = status }
+      if hasStopped { cluster.api.pods.remove(name) }
+    }
+  }
+
+  private var status: JSONValue {
+    func status(_ name: String, isRunning: Bool, waitingFor reason: String) -> JSONValue {
+      let state: JSONValue =
+        isRunning
+        ? ["running": [:]]
+        : isTerminating ? ["terminated": ["exitCode": 0]] : ["waiting": ["reason": .string(reason)]]
+      return ["name": .string(name), "state": state, "ready": .bool(isRunning && hasValidGrant)]
+    }
+    let sidecarStatus = status(
+      cluster.scenario.identity.containerName, isRunning: sidecar != nil,
+      waitingFor: "CrashLoopBackOff")
+    let applicationStatus = status(
+      "app", isRunning: container != nil,
+      waitingFor: cannotRun ? "ImagePullBackOff" : "ContainerCreating")
+    let readiness = hasStopped ? "PodCompleted" : "ContainersNotReady"
+    return [
+      "phase": hasStopped ? "Succeeded" : "Running",
+      "conditions": [
+        ["type": "Initialized", "status": "True"],
+        ["type": "ContainersReady", "reason": .string(readiness)],
+      ],
+      "containerStatuses": [sidecarStatus, applicationStatus],
+    ]
+  }
+}

@@ -1,0 +1,44 @@
+import Coordination
+import GrantFile
+@testable import HookSidecar
+
+/// The files that a Pod's sidecar shares with its supervisor. They are in memory, so a reboot erases
+/// them.
+// Confined to the scheduler's thread.
+final class SharedVolume: @unchecked Sendable {
+  /// A sidecar's view, which takes the place of `SupervisorFiles`.
+  struct Link: SupervisorLink {
+    let volume: SharedVolume
+    let sidecar: SimulatedProcess
+
+    var grant: LocalGrant? { volume.grant }
+    var history: GrantHistory { volume.history }
+    var hasRunningApplication: Bool { volume.hasRunningReport }
+    var isTerminating: Bool { volume.isTerminating }
+    var hasPrerequisites: Bool { true }
+    private var canWrite: Bool { sidecar.isAlive && !volume.isFull }
+
+    func remember(_ record: LockRecord) { if canWrite { volume.history = .acquired(record) } }
+
+    func publish(_ grant: LocalGrant) {
+      guard canWrite else { return }
+      volume.grant = grant
+      volume.onPublish()
+    }
+
+    func revoke() -> Bool {
+      if sidecar.isAlive { volume.grant = nil }
+      if canWrite { volume.history = .revoked }
+      return canWrite
+    }
+  }
+
+  private(set) var grant: LocalGrant?
+  private var history = GrantHistory.initial
+  var hasRunningReport = false
+  /// Set by the sidecar's preStop hook.
+  var isTerminating = false
+  /// Whether files can only be removed.
+  var isFull = false
+  var onPublish: () -> Void = {}
+}

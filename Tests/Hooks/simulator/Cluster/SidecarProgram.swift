@@ -1,0 +1,97 @@
+import Coordination
+import Core
+import FoundationEssentials
+@testable import HookSidecar
+import NIOSSL
+import PodContract
+import ServiceLifecycle
+@testable import StoreAPI
+
+/// Starts the sidecars of one Pod, from the arguments that the webhook wrote. This takes the place of
+/// `LockSidecarOptions`, `PermitSidecarOptions` and `SidecarProcess`.
+struct SidecarProgram {
+  /// The client's settings need one, but the simulated network has no TLS. Creating it draws random
+  /// numbers, so it must exist before the first simulation.
+  static let tls: NIOSSLContext = {
+    var configuration = TLSConfiguration.makeClientConfiguration()
+    configuration.trustRoots = .certificates([])
+    guard let context = try? NIOSSLContext(configuration: configuration) else {
+      preconditionFailure("no TLS context")
+    }
+    return context
+  }()
+
+  let pod: Pod
+  let settings: SidecarSettings
+  let cluster: Cluster
+
+  private var scenario: Scenario { cluster.scenario }
+  private var usesLeases: Bool { scenario.kind.store == .leases }
+
+  func run(in process: SimulatedProcess, volume: SharedVolume) {
+    let configuration = SidecarConfiguration(
+      key: settings.key, token: settings.token, gracePeriod: .seconds(settings.gracePeriodSeconds),
+      sharedDirectory: settings.sharedDirectory,
+      holder: Holder(
+        pod: pod.name, podUID: pod.uid, node: process.machine.name, since: process.unixSeconds))
+    let effects = SidecarEffects(
+      supervisors: SharedVolume.Link(volume: volume, sidecar: process),
+      readPodInfo: { [pod] in $0 == .guarded ? "true" : pod.conditionLabel })
+    switch settings.terms {
+    case .lock(let terms):
+      let store: any LockHolderStore =
+        usesLeases
+        ? RemoteLockStore(
+          client: storeAPIClient(process), apiServer: cluster.api.makeClient(for: process))
+        : cluster.stores.makeLockStore(for: process)
+      let timing = LockTiming(
+        expiration: .seconds(terms.expirationSeconds), fenceMargin: scenario.fenceMargin,
+        outlastsOutages: usesLeases)
+      let sidecar = LockSidecar(
+        configuration: configuration, timing: timing, store: store, time: process, effects: effects,
+        logger: process.logger)
+      process.run([store, sidecar])
+    case .permit(let terms):
+      let semaphore = makeSemaphore(terms, for: process)
+      let permitSettings = PermitSettings(
+        length: terms.length, lockTTL: .seconds(terms.lockSeconds),
+        heartbeatInterval: .seconds(terms.heartbeatIntervalSeconds))
+      let sidecar = PermitSidecar(
+        configuration: configuration, settings: permitSettings, semaphore: semaphore, time: process,
+        effects: effects, logger: process.logger)
+      process.run([semaphore, sidecar])
+    }
+  }
+
+  private func makeSemaphore(_ terms: PermitTerms, for process: SimulatedProcess) -> Semaphore {
+    let permits: any PermitHolderStore =
+      usesLeases
+      ? RemoteSemaphoreStore(
+        client: storeAPIClient(process), staleAfter: .seconds(terms.staleThresholdSeconds))
+      : cluster.stores.makePermitStore(for: process)
+    let observed = ObservedPermitStore(base: permits, scheduler: cluster.world.scheduler) {
+      [pod, cluster] in
+      if process.isAlive { cluster.invariants.didConfirmPermit(of: pod, sentAt: $0) }
+    }
+    let locks = scenario.kind.store == .redis ? cluster.stores.makeLockStore(for: process) : nil
+    return Semaphore(store: observed, locks: locks, name: "sidecar", time: process)
+  }
+
+  /// The client reads and writes real files.
+  private func storeAPIClient(_ process: SimulatedProcess) -> StoreAPIClient {
+    let serverName = Webhooks.tokenSettings(scenario.identity).serverName
+    let tokenFile = cluster.directory.appending(path: "\(pod.name).token")
+    let token = cluster.api.token(ofPod: pod.name, in: settings.key.namespace, audience: serverName)
+    guard (try? Data(token.utf8).write(to: tokenFile)) != nil else {
+      preconditionFailure("\(tokenFile.path()) cannot be written")
+    }
+    let stateFile = cluster.directory.appending(path: "\(pod.name).\(pod.boots).credentials")
+    return StoreAPIClient(
+      .init(
+        host: "webhook", port: 9444, serverName: serverName, tls: Self.tls,
+        tokenFile: tokenFile.path(), stateFile: stateFile.path()), time: process
+    ) { [cluster] in
+      SimulatedHTTPTransport($0, from: process, to: cluster.webhooks, on: cluster.world.network)
+    }
+  }
+}

@@ -1,0 +1,87 @@
+import Coordination
+import Core
+import HookStatus
+@testable import HookWebhook
+import Kubernetes
+import PodContract
+import PodInjection
+import ServiceKit
+import ServiceLifecycle
+@testable import StoreAPI
+
+/// One run of the webhook: the parts that `WebhookProcess` assembles, without its HTTP servers.
+struct WebhookReplica: Sendable {
+  let admission: PodAdmission
+  /// Nil unless the store is Leases.
+  let storeAPI: StoreAPIHandler?
+
+  /// Whether its Service sends it requests.
+  var isReady: Bool { admission.storeRoutes.map { (try? $0.route()) != nil } ?? true }
+
+  /// Starts the stores, the reaper and, with Leases, the startup checks.
+  init(running process: SimulatedProcess, _ scenario: Scenario, stores: Stores, api: APIServer) {
+    let identity = scenario.identity
+    let logger = process.logger
+    let (claims, store) = Self.makeClaims(process, scenario, stores)
+    let share = FairShare("store requests", slots: 64, waitingPerKey: 4096, time: process)
+    let client = api.makeClient(for: process)
+    let metrics = ReaperMetrics()
+    let reaper = PodReaper(
+      client: client, identity: identity, store: store, storePorts: [], replica: process.name,
+      metrics: metrics, time: process, logger: logger)
+    let collector = OrphanedClaimCollector(
+      claims, issuer: identity.serviceName,
+      findPods: {
+        try await client.podLabels(identity.lockIDLabel, among: $1, in: $0, timeout: $2)
+      }, metrics: metrics, time: process, logger: logger)
+    var template = SidecarTemplate(image: "sidecar", probePort: identity.probePort)
+    template.usesNativeSidecar = scenario.usesNativeSidecar
+    var admission = PodAdmission(
+      identity: identity, template: template, claims: FairClaimProvider(base: claims, share: share),
+      claimCollector: collector, time: process)
+    var services: [any Service] = claims.stores + [reaper]
+    if scenario.kind.store == .leases {
+      let settings = Webhooks.tokenSettings(identity)
+      let tokens = SidecarTokens(
+        settings, client: client, locks: store.lockLeases, time: process, logger: logger)
+      let endpoint: StoreEndpoint =
+        switch store {
+        case .locks(let locks): .locks(locks)
+        case .semaphores(let permits, _, _): .permits(permits)
+        }
+      storeAPI = StoreAPIHandler(endpoint: endpoint, tokens: tokens, share: share, time: process)
+      let monitor = StoreRouteMonitor(
+        serverName: settings.serverName,
+        check: { try await store.lockStore.check(deadline: process.now + .seconds(5)) },
+        probeTokens: { await tokens.probe() }, findAddress: { .tcp(host: "webhook", port: 9444) },
+        trustBundle: { "CA" }, time: process, logger: logger)
+      admission.storeRoutes = monitor
+      services.append(monitor)
+    } else {
+      storeAPI = nil
+    }
+    self.admission = admission
+    process.run(services)
+  }
+
+  private static func makeClaims(
+    _ process: SimulatedProcess, _ scenario: Scenario, _ stores: Stores
+  ) -> (any ClaimProvider, HookStore) {
+    let locks = stores.makeLockStore(for: process)
+    let usesLeases = scenario.kind.store == .leases
+    if scenario.kind.hook == .lock {
+      let claims = LockClaimProvider(
+        store: locks, claimTTL: scenario.claimTTL, usesLeases: usesLeases, time: process)
+      return (claims, .locks(locks))
+    }
+    let permits = stores.makePermitStore(for: process)
+    let gauges = SemaphoreGauges(store: permits, time: process, logger: process.logger)
+    let semaphore = Semaphore(
+      store: permits, locks: scenario.kind.store == .redis ? locks : nil, name: "webhook",
+      time: process)
+    let claims = PermitClaimProvider(
+      semaphore: semaphore, stores: [locks, permits], claimTTL: scenario.claimTTL,
+      heartbeatInterval: scenario.lifetime / 4, gauges: gauges, usesLeases: usesLeases)
+    return (claims, .semaphores(permits, locks: locks, history: gauges.history))
+  }
+}

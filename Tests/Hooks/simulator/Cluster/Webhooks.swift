@@ -1,0 +1,129 @@
+import Core
+import HTTPClient
+@testable import HookWebhook
+import JSON
+import JSONPatchSupport
+import Kubernetes
+import NIOHTTP1
+import PodContract
+@testable import StoreAPI
+
+/// The two replicas of the webhook, behind their Service.
+// Confined to the scheduler's thread.
+final class Webhooks: HTTPService, @unchecked Sendable {
+  static let namespace = "hooks"
+  private static let admissionTimeout = Duration.seconds(10)
+
+  let hosts: [Host]
+  private let api: APIServer
+  private let world: World
+  private var replicasByName: [String: WebhookReplica] = [:]
+
+  init(_ scenario: Scenario, stores: Stores, api: APIServer, in world: World) {
+    self.api = api
+    self.world = world
+    hosts = (0..<2).map { Host("webhook-\($0)", .webhook, in: world) }
+    for host in hosts {
+      host.program = { [unowned self] process in
+        replicasByName[process.name] = WebhookReplica(
+          running: process, scenario, stores: stores, api: api)
+      }
+      host.program(host.process)
+    }
+  }
+
+  /// Tokens have the shortest lifetime, so that they are replaced within one simulation.
+  static func tokenSettings(_ identity: HookIdentity) -> SidecarTokens.Settings {
+    .init(
+      identity: identity, namespace: namespace, service: identity.serviceName,
+      lifetime: .seconds(600))
+  }
+
+  /// A replica whose machine has lost power stays an endpoint.
+  func chooseHost() -> Host {
+    hosts.filter {
+      !$0.machine.hasPower || $0.process.isAlive && replicasByName[$0.name]?.isReady == true
+    }.randomElement() ?? hosts[0]
+  }
+
+  // MARK: Admission
+
+  /// Calls the webhook as the API server does. Returns the patched Pod, or nil if it is refused.
+  func admit(_ pod: JSONValue) async -> JSONValue? {
+    let review: JSONValue = [
+      "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
+      "request": [
+        "uid": "review", "kind": ["version": "v1", "kind": "Pod"], "operation": "CREATE",
+        "namespace": pod[path: "metadata", "namespace"] ?? "", "object": pod,
+      ],
+    ]
+    let call = Call<AdmissionResponse>(
+      "admission", from: api.host.process, to: chooseHost(), on: world.network
+    ) { [self] responder in
+      handle(responder.connection) { replica, process in
+        guard let request = try? AdmissionRequest(parsing: review.encoded) else {
+          preconditionFailure("the review is not valid")
+        }
+        let deadline = process.now + WebhookEndpoint.timeLimit(query: nil)
+        let verdict = await replica.admission.review(request, deadline: deadline)
+        self.world.timeline.record(
+          process.name, "admission of \(verdict.pod): \(verdict.outcome)", .messages)
+        responder.send(verdict.response)
+        if Task.isCancelled, let key = verdict.key, let claim = verdict.claim {
+          replica.admission.claims.releaseInBackground(key, token: claim)
+        }
+      }
+    }
+    guard let response = try? await call.next(timeout: Self.admissionTimeout),
+      response.denial == nil
+    else { return nil }
+    guard let patch = response.patch else { return pod }
+    guard let patched = try? JSONPatch.apply(JSONValue(parsing: patch), to: pod) else {
+      preconditionFailure("the patch does not apply")
+    }
+    return patched
+  }
+
+  // MARK: Store API
+
+  func operation(of request: HTTPUpstreamRequest) -> String { request.target }
+
+  func serve(_ request: HTTPUpstreamRequest, _ responder: SimulatedHTTPTransport.Responder) {
+    let address = responder.connection.client.name
+    handle(responder.connection) { replica, process in
+      guard let handler = replica.storeAPI, let operation = StoreOperation(path: request.target)
+      else { preconditionFailure("\(request.target) is not served") }
+      let start = process.now
+      do {
+        let pod = try await handler.authenticate(request.bearerToken, from: address) { _ in }
+        switch try await handler.respond(to: operation, request.bodyBytes, from: pod, start: start)
+        {
+        case .body(let response): responder.send(.init(body: try response.encoded()))
+        case .wakeups(let watch):
+          try await handler.follow(watch) {
+            responder.send(.init(body: Array("\n".utf8), isLast: false))
+          }
+          responder.send(.init())
+        }
+      } catch {
+        let error = error as? StoreAPIError ?? StoreAPIError(.unavailable, "\(error)")
+        let body = try? StoreResponse(message: error.message).encoded()
+        responder.send(.init(status: Int(error.status.code), body: body ?? []))
+      }
+    }
+  }
+
+  /// Handles a request in a task that is cancelled when the client is known to have gone.
+  private func handle(
+    _ connection: Connection,
+    _ body: @escaping @Sendable (WebhookReplica, SimulatedProcess) async -> Void
+  ) {
+    let process = connection.server
+    guard let replica = replicasByName[process.name] else { return }
+    let task = process.spawn {
+      await body(replica, process)
+      connection.onClose = nil
+    }
+    connection.onClose = { task.cancel() }
+  }
+}

@@ -1,0 +1,221 @@
+import Core
+import JSON
+
+/// Injects faults into a cluster.
+///
+/// Each period uses only some kinds of faults, because one kind can hide another (Groce et al.,
+/// "Swarm Testing", 2012).
+// Confined to the scheduler's thread.
+final class Nemesis: @unchecked Sendable {
+  private enum Fault: CaseIterable {
+    case lateMessage, repeatedMessage, lostMessage, unreliableServer, partition
+    case pauseServer, crashServer, terminateServer, powerOffServer
+    case pauseSidecar, crashSidecar, restartSidecar, crashApplication, restartContainers
+    case deletePod, forceDeletePod, collectPod, rejectPod, refusePod, breakApplication, fillVolume
+    case powerOffNode, moveClock, moveEtcdLeader, deleteLeases
+
+    /// Faults that are aimed at one message most often reach the narrow cases.
+    var weight: Int { self == .lateMessage ? 6 : self == .deletePod ? 2 : 1 }
+  }
+
+  private let cluster: Cluster
+  private let statistics: Statistics
+  private let messages: MessageFaults
+
+  init(_ cluster: Cluster, _ statistics: Statistics) {
+    self.cluster = cluster
+    self.statistics = statistics
+    messages = MessageFaults(statistics, in: cluster.world)
+    cluster.world.network.injector = messages
+    for host in cluster.webhooks.hosts { restartAfterExit(host) }
+  }
+
+  private var world: World { cluster.world }
+
+  /// Injects faults until the end of `scope`, when all of them are over.
+  func run(_ scope: FaultScope) async throws {
+    let chosen = Fault.allCases.filter { _ in .random(probability: 0.4) } + [.lateMessage]
+    let faults = chosen.flatMap { repeatElement($0, count: $0.weight) }
+    let interval = oneOf(0.3, 0.5, 1, 3)
+    messages.scope = scope
+    while world.now < scope.end {
+      if let fault = faults.randomElement() { inject(fault, scope) }
+      let pause = Duration.microseconds(Int(.random(in: 0...2e6) * interval))
+      try await world.scheduler.sleep(for: scope.limit(pause))
+    }
+    messages.scope = nil
+  }
+
+  private func inject(_ fault: Fault, _ scope: FaultScope) {
+    let duration = scope.limit(.random(seconds: 0.05...oneOf(5, 5, 150)))
+    switch fault {
+    case .lateMessage: messages.setTrap(.late)
+    case .repeatedMessage: messages.setTrap(.repeated)
+    case .lostMessage: messages.setTrap(oneOf(.lost, .reset))
+    case .partition: partition(for: duration, scope)
+    case .unreliableServer, .pauseServer, .crashServer, .terminateServer, .powerOffServer:
+      if let host = scope.hosts.randomElement() { inject(fault, into: host, for: duration) }
+    case .powerOffNode, .moveClock, .moveEtcdLeader, .deleteLeases:
+      if scope.spared.isEmpty { injectIntoCluster(fault, for: duration) }
+    case .refusePod:
+      record("the next Pod will be refused after the webhook")
+      cluster.refusesNextPod = true
+    default:
+      // Holders are few, but most of the protocol concerns them.
+      let candidates = (cluster.pods + cluster.invariants.running).filter(scope.includes)
+      if let pod = candidates.randomElement() { inject(fault, into: pod, for: duration) }
+    }
+  }
+
+  private func record(_ text: @autoclosure () -> String, for duration: Duration? = nil) {
+    statistics.faults += 1
+    world.timeline.record("fault", text() + (duration.map { " for \($0.inSeconds) s" } ?? ""))
+  }
+
+  // MARK: Servers
+
+  func pause(_ process: SimulatedProcess, for duration: Duration) {
+    record("\(process.name) is paused", for: duration)
+    process.pause()
+    world.after(duration) { process.resume() }
+  }
+
+  func crash(_ host: Host, for duration: Duration, losesPower: Bool = false) {
+    let process = host.process
+    guard process.isAlive else { return }
+    record("\(host.name) \(losesPower ? "has no power" : "is down")", for: duration)
+    downUntil[host.name] = world.now + duration
+    host.machine.hasPower = !losesPower
+    process.kill()
+    if process.role == .server { world.after(duration) { host.restart() } }
+  }
+
+  /// The earliest time at which each webhook starts again, by name.
+  private var downUntil: [String: Duration] = [:]
+
+  /// A webhook can also exit by itself, or be killed in the middle of a request.
+  private func restartAfterExit(_ host: Host) {
+    host.process.onExit { [self] in
+      let delay = (downUntil[host.name] ?? .zero) - world.now
+      world.after(max(delay, .milliseconds(100))) { [self] in
+        host.restart()
+        restartAfterExit(host)
+      }
+    }
+  }
+
+  private func inject(_ fault: Fault, into host: Host, for duration: Duration) {
+    switch fault {
+    case .unreliableServer:
+      record("the network of \(host.name) is unreliable", for: duration)
+      messages.makeUnreliable(host, for: duration)
+    case .pauseServer: pause(host.process, for: duration)
+    case .terminateServer where host.process.role == .webhook:
+      record("\(host.name) gets SIGTERM")
+      host.process.terminate()
+    default: crash(host, for: duration, losesPower: fault == .powerOffServer)
+    }
+  }
+
+  func isolate(_ machine: Machine, for duration: Duration) {
+    record("\(machine.name) is cut off", for: duration)
+    world.network.cut(from: machine, to: nil, for: duration)
+    world.network.cut(from: nil, to: machine, for: duration)
+  }
+
+  private func partition(for duration: Duration, _ scope: FaultScope) {
+    guard let server = scope.hosts.randomElement()?.machine else { return }
+    let clients = cluster.nodes + cluster.webhooks.hosts.map(\.machine)
+    guard let client = clients.randomElement(), client !== server else { return }
+    guard .random(probability: 0.6) else {
+      return isolate(scope.spared.isEmpty ? oneOf(client, server) : server, for: duration)
+    }
+    for (source, destination) in oneOf(
+      [(client, server)], [(server, client)], [(client, server), (server, client)])
+    {
+      world.timeline.record("network", "\(source.name) cannot reach \(destination.name)")
+      world.network.cut(from: source, to: destination, for: duration)
+    }
+    record("\(client.name) and \(server.name) are partitioned", for: duration)
+  }
+
+  // MARK: Pods
+
+  private func inject(_ fault: Fault, into pod: Pod, for duration: Duration) {
+    switch fault {
+    case .pauseSidecar: if let sidecar = pod.sidecar { pause(sidecar, for: duration) }
+    case .crashSidecar: crashSidecar(of: pod)
+    case .restartSidecar where pod.sidecar != nil:
+      record("\(pod.name)/sidecar gets SIGTERM")
+      pod.restartSidecar()
+    case .crashApplication where pod.container != nil:
+      record("\(pod.name)/app crashes")
+      pod.container?.exit("has crashed")
+    case .restartContainers where pod.sidecar != nil:
+      record("\(pod.name)/app crashes, and its sidecar gets SIGTERM")
+      pod.container?.exit("has crashed")
+      pod.restartSidecar()
+    case .breakApplication where pod.isActive && !pod.cannotRun:
+      record("\(pod.name)/app cannot run, and the Pod is deleted", for: duration)
+      pod.cannotRun = true
+      pod.container?.exit("has crashed")
+      world.after(duration) { self.cluster.api.delete(pod: pod.name, isForced: false) }
+    case .fillVolume where pod.sidecar != nil:
+      record("the volume of \(pod.name) is full", for: duration)
+      let volume = pod.volume
+      volume.isFull = true
+      world.after(duration) { volume.isFull = false }
+    case .deletePod, .forceDeletePod, .collectPod, .rejectPod:
+      if pod.isActive { delete(pod, fault) }
+    default: break
+    }
+  }
+
+  func crashSidecar(of pod: Pod) {
+    guard let sidecar = pod.sidecar else { return }
+    record("\(sidecar.name) crashes")
+    sidecar.kill()
+  }
+
+  /// Two of these statuses suggest that the Pod has stopped, although it may still run.
+  private func delete(_ pod: Pod, _ fault: Fault) {
+    switch fault {
+    case .collectPod:
+      record("\(pod.name) is marked as failed and deleted by the garbage collector")
+      cluster.api.pods.update(pod.name) { $0[path: "status", "phase"] = "Failed" }
+    case .rejectPod:
+      record("\(pod.name) is rejected by its kubelet, and deleted")
+      cluster.api.pods.update(pod.name) {
+        $0["status"] = ["phase": "Failed", "reason": "OutOfcpu"]
+      }
+    default: record("\(pod.name) is deleted\(fault == .forceDeletePod ? " by force" : "")")
+    }
+    cluster.api.delete(pod: pod.name, isForced: fault == .forceDeletePod || fault == .collectPod)
+  }
+
+  // MARK: The cluster
+
+  private func injectIntoCluster(_ fault: Fault, for duration: Duration) {
+    switch fault {
+    case .powerOffNode:
+      guard let node = cluster.nodes.filter(\.hasPower).randomElement() else { return }
+      record("\(node.name) has no power", for: duration)
+      cluster.setPower(of: node, false)
+      world.after(duration) { self.cluster.setPower(of: node, true) }
+    case .moveClock:
+      let machines = cluster.nodes + cluster.webhooks.hosts.map(\.machine)
+      guard let machine = machines.randomElement() else { return }
+      let jump = Duration.random(seconds: 1...3600) * oneOf(-1, 1)
+      record("the time of day of \(machine.name) is off by \(jump.inSeconds) s", for: duration)
+      machine.skew += jump
+      world.after(duration) { machine.skew -= jump }
+    case .moveEtcdLeader where cluster.scenario.kind.store == .etcd:
+      record("etcd holds an election")
+      cluster.stores.etcd?.elect()
+    case .deleteLeases where cluster.scenario.kind.store == .leases:
+      record("all Leases are deleted")
+      cluster.api.deleteAllLeases()
+    default: break
+    }
+  }
+}

@@ -1,0 +1,280 @@
+import Core
+import FoundationEssentials
+import HTTPClient
+import JSON
+@testable import Kubernetes
+import NIOHTTP1
+
+/// A model of the Kubernetes API server: Leases, Pods and Nodes, service account tokens, and the
+/// chart's admission policy for direct renewals. Its data survives a restart.
+// Confined to the scheduler's thread.
+final class APIServer: HTTPService, @unchecked Sendable {
+  private typealias Response = SimulatedHTTPTransport.Part
+
+  private struct Account {
+    let namespace: String
+    let name: String
+    let audiences: [String]
+    /// The name of the Pod that the token is bound to.
+    var pod: String?
+  }
+
+  private static let audience = "https://kubernetes.default.svc"
+
+  let host: Host
+  let pods: ObjectCollection
+  let nodes: ObjectCollection
+  /// Tells the kubelets that a Pod was changed or deleted, by its name.
+  var onPodChange: (String) -> Void = { _ in }
+  private let leases: ObjectCollection
+  private let world: World
+  private var accountsByToken: [String: Account] = [:]
+  private var lastID = 0
+
+  init(in world: World) {
+    self.world = world
+    host = Host("api-server", .server, in: world)
+    leases = ObjectCollection(in: world)
+    pods = ObjectCollection(in: world)
+    nodes = ObjectCollection(in: world)
+  }
+
+  func makeClient(for process: SimulatedProcess) -> KubernetesClient {
+    let origin = HTTPOrigin(usesTLS: false, host: host.name, port: 443)
+    return KubernetesClient(
+      KubernetesConfiguration(server: origin), maximumConnections: 8, time: process,
+      readFile: { _ in [] }
+    ) { SimulatedHTTPTransport($0, from: process, to: self, on: self.world.network) }
+  }
+
+  // MARK: Requests
+
+  func chooseHost() -> Host { host }
+
+  func operation(of request: HTTPUpstreamRequest) -> String {
+    let target = Target(request.target)
+    return "\(target.query["watch"] == nil ? request.method.rawValue : "WATCH") \(target.resource)"
+  }
+
+  func serve(_ request: HTTPUpstreamRequest, _ responder: SimulatedHTTPTransport.Responder) {
+    let target = Target(request.target)
+    let body = request.method == .GET ? [:] : (try? JSONValue(parsing: request.bodyBytes)) ?? [:]
+    let collection = target.resource == "leases" ? leases : target.resource == "pods" ? pods : nodes
+    let selector = LabelSelector(target.query["labelSelector"] ?? "")
+    if let version = target.query["resourceVersion"].flatMap(Int.init) {
+      let seconds = target.query["timeoutSeconds"].flatMap(Int.init) ?? 60
+      return collection.watch(selector, after: version, for: .seconds(seconds), responder)
+    }
+    let response: Response =
+      switch (request.method, target.resource, target.name) {
+      case (.GET, "jwks", _): Self.ok(["keys": []])
+      case (.GET, _, nil): Response(body: collection.list(selector))
+      case (.GET, _, let name?):
+        collection[name].map { Response(body: $0.encoded) } ?? Self.notFound
+      case (.POST, "leases", _): createLease(body)
+      case (.PUT, "leases", let name?): target.isDryRun ? Self.ok(body) : updateLease(name, body)
+      case (.PATCH, "leases", let name?): renewLease(name, body, token: request.bearerToken)
+      case (.DELETE, "leases", let name?): deleteLease(name, body)
+      case (.PATCH, "pods", let name?): labelPod(name, body)
+      case (.DELETE, "pods", let name?): deletePod(name, isForced: body["gracePeriodSeconds"] == 0)
+      case (.POST, "tokenreviews", _): review(body)
+      case (.POST, "serviceaccounts", let name?): issueToken(of: name, in: target.namespace, body)
+      case (_, "events", _): Self.ok(body)
+      default: preconditionFailure("the model lacks \(request.method) \(request.target)")
+      }
+    responder.send(response)
+  }
+
+  private static let notFound = failure(404, "not found")
+  private static let conflict = failure(409, "the object has been modified")
+
+  private static func ok(_ body: JSONValue) -> Response { Response(body: body.encoded) }
+
+  private static func failure(_ status: Int, _ message: String) -> Response {
+    Response(status: status, body: (["message": .string(message)] as JSONValue).encoded)
+  }
+
+  func newUID() -> String {
+    lastID += 1
+    return "uid-\(lastID)"
+  }
+
+  // MARK: Leases
+
+  private func createLease(_ lease: JSONValue) -> Response {
+    guard let name = lease[path: "metadata", "name"]?.string, leases[name] == nil else {
+      return Self.conflict
+    }
+    var lease = lease
+    lease[path: "metadata", "uid"] = .string(newUID())
+    return Response(body: leases.put(lease, as: name).encoded)
+  }
+
+  /// Whether an object has the UID and the resource version in `preconditions`, if it names them.
+  private func satisfies(_ object: JSONValue, _ preconditions: JSONValue?) -> Bool {
+    ["uid", "resourceVersion"].allSatisfy { field in
+      preconditions?[field].map { $0 == object[path: "metadata", field] } ?? true
+    }
+  }
+
+  private func updateLease(_ name: String, _ lease: JSONValue) -> Response {
+    guard let stored = leases[name]?.object, satisfies(stored, lease["metadata"]) else {
+      return Self.conflict
+    }
+    var lease = lease
+    lease[path: "metadata", "managedFields"] = nil
+    for field in ["uid", "resourceVersion", "deletionTimestamp"] {
+      lease[path: "metadata", field] = stored[path: "metadata", field]
+    }
+    guard lease[path: "metadata", "deletionTimestamp"] == nil || hasFinalizers(lease) else {
+      leases.remove(name)
+      return Self.ok(lease)
+    }
+    return Response(body: leases.put(lease, as: name).encoded)
+  }
+
+  /// A sidecar's patch, under the admission policy.
+  private func renewLease(_ name: String, _ patch: JSONValue, token text: String) -> Response {
+    guard let token = ServiceAccountToken(text), isValid(token, for: Self.audience) else {
+      return Self.failure(401, "Unauthorized")
+    }
+    guard var lease = leases[name]?.object else { return Self.notFound }
+    let renewers = lease[path: "metadata", "annotations", "hippocampus.kaidotio.github.io/renewers"]
+    guard renewers?.string?.split(separator: ",").contains("JTI=\(token.id ?? "")") == true else {
+      return Self.failure(403, "only the lock's holder may renew this Lease")
+    }
+    guard let old = lease[path: "spec", "renewTime"]?.string,
+      let new = patch[path: "spec", "renewTime"]?.string, new > old
+    else { return Self.failure(403, "a sidecar may only move renewTime forward") }
+    lease[path: "spec", "renewTime"] = .string(new)
+    return Response(body: leases.put(lease, as: name).encoded)
+  }
+
+  private func deleteLease(_ name: String, _ options: JSONValue) -> Response {
+    guard let lease = leases[name]?.object else { return Self.notFound }
+    guard satisfies(lease, options["preconditions"]) else { return Self.conflict }
+    if hasFinalizers(lease) {
+      leases.update(name) { $0[path: "metadata", "deletionTimestamp"] = "2027-01-15T08:00:00Z" }
+    } else {
+      leases.remove(name)
+    }
+    return Self.ok([:])
+  }
+
+  private func hasFinalizers(_ object: JSONValue) -> Bool {
+    object[path: "metadata", "finalizers"]?.array?.isEmpty == false
+  }
+
+  /// As `kubectl delete leases --all` does.
+  func deleteAllLeases() { for name in leases.names { _ = deleteLease(name, [:]) } }
+
+  // MARK: Pods
+
+  /// Names are never reused, so preconditions on the UID always hold.
+  private func labelPod(_ name: String, _ patch: JSONValue) -> Response {
+    guard pods[name] != nil else { return Self.notFound }
+    for (label, value) in patch[path: "metadata", "labels"]?.object?.members ?? [] {
+      pods.update(name) { $0[path: "metadata", "labels", label] = value == .null ? nil : value }
+    }
+    onPodChange(name)
+    return Self.ok([:])
+  }
+
+  private func deletePod(_ name: String, isForced: Bool) -> Response {
+    guard pods[name] != nil else { return Self.notFound }
+    world.timeline.record(name, "is evicted by the reaper")
+    delete(pod: name, isForced: isForced)
+    return Self.ok([:])
+  }
+
+  /// A Pod on a node stays until its kubelet has confirmed the deletion, unless that is forced.
+  func delete(pod name: String, isForced: Bool) {
+    pods.update(name) { $0[path: "metadata", "deletionTimestamp"] = "2027-01-15T08:00:00Z" }
+    if isForced || pods[name]?.object[path: "spec", "nodeName"] == nil { pods.remove(name) }
+    onPodChange(name)
+  }
+
+  // MARK: Tokens
+
+  /// The token that the kubelet projects into a Pod, and keeps valid.
+  func token(ofPod name: String, in namespace: String, audience: String) -> String {
+    issue(
+      Account(namespace: namespace, name: "default", audiences: [audience], pod: name),
+      seconds: 86_400)
+  }
+
+  private func issueToken(of name: String, in namespace: String, _ request: JSONValue) -> Response {
+    let requested = request[path: "spec", "audiences"]?.array?.compactMap(\.string) ?? []
+    let account = Account(
+      namespace: namespace, name: name, audiences: requested.isEmpty ? [Self.audience] : requested)
+    let token = issue(account, seconds: request[path: "spec", "expirationSeconds"]?.integer ?? 3600)
+    return Self.ok(["status": ["token": .string(token)]])
+  }
+
+  private func issue(_ account: Account, seconds: Int) -> String {
+    let now = host.process.unixSeconds
+    let claims: JSONValue = [
+      "aud": .array(account.audiences.map(JSONValue.string)), "jti": .string(newUID()),
+      "iat": .number(String(now)), "exp": .number(String(now + seconds)),
+    ]
+    let payload = Data(claims.encoded).base64EncodedString()
+      .replacing("+", with: "-").replacing("/", with: "_").replacing("=", with: "")
+    let token = "e30.\(payload).unsigned"
+    accountsByToken[token] = account
+    return token
+  }
+
+  private func isValid(_ token: ServiceAccountToken, for audience: String) -> Bool {
+    guard let account = accountsByToken[token.text] else { return false }
+    return account.audiences.contains(audience) && account.pod.map { pods[$0] != nil } ?? true
+      && host.process.unixSeconds <= token.validity.upperBound
+  }
+
+  private func review(_ review: JSONValue) -> Response {
+    guard let token = review[path: "spec", "token"]?.string.flatMap(ServiceAccountToken.init),
+      let audience = review[path: "spec", "audiences"]?.array?.first?.string,
+      isValid(token, for: audience), let account = accountsByToken[token.text]
+    else { return Self.ok(["status": ["authenticated": false]]) }
+    var user: JSONValue = [
+      "username": .string("system:serviceaccount:\(account.namespace):\(account.name)")
+    ]
+    if let name = account.pod, let uid = pods[name]?.object[path: "metadata", "uid"] {
+      user["extra"] = [
+        "authentication.kubernetes.io/pod-name": [.string(name)],
+        "authentication.kubernetes.io/pod-uid": [uid],
+      ]
+    }
+    return Self.ok([
+      "status": ["authenticated": true, "audiences": [.string(audience)], "user": user]
+    ])
+  }
+}
+
+/// The parts of a request's path and query.
+private struct Target {
+  private(set) var namespace = ""
+  let resource: String
+  let name: String?
+  private(set) var query: [String: String] = [:]
+
+  var isDryRun: Bool { query["dryRun"] != nil }
+
+  init(_ text: String) {
+    func split(_ text: String, at separator: Unicode.Scalar) -> [String] {
+      text.utf8.split(separator: UInt8(ascii: separator)).map { String(Substring($0)) }
+    }
+    let parts = split(text, at: "?")
+    // The path is /api/v1/… or /apis/GROUP/v1/…
+    var segments = split(parts[0], at: "/").drop { $0 != "v1" }.dropFirst()
+    if segments.first == "namespaces" {
+      namespace = segments.dropFirst().first ?? ""
+      segments = segments.dropFirst(2)
+    }
+    resource = segments.first ?? ""
+    name = segments.dropFirst().first
+    for parameter in parts.dropFirst().flatMap({ split($0, at: "&") }) {
+      let pair = split(parameter, at: "=")
+      query[pair[0]] = pair.dropFirst().first.flatMap { PercentEncoding.decodeText($0.utf8) }
+    }
+  }
+}

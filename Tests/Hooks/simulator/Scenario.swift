@@ -1,0 +1,61 @@
+import PodContract
+
+/// The installation and the workload of one simulation. The seed decides all of it.
+struct Scenario: CustomStringConvertible {
+  enum Hook: String, CaseIterable {
+    case lock, semaphore
+  }
+
+  enum Store: String, CaseIterable {
+    case leases, redis, etcd
+  }
+
+  /// Consecutive seeds take turns with the hooks and stores.
+  struct Kind: Hashable, CustomStringConvertible {
+    static let all = Hook.allCases.flatMap { hook in
+      Store.allCases.map { Kind(hook: hook, store: $0) }
+    }
+
+    let hook: Hook
+    let store: Store
+
+    var description: String { "\(hook)/\(store)" }
+
+    static func of(seed: UInt64) -> Kind { all[Int(seed % UInt64(all.count))] }
+  }
+
+  let kind: Kind
+  let identity: HookIdentity
+  let key = NamespacedKey(namespace: "demo", key: "work")
+  /// How many applications may run.
+  let limit: Int
+  let replicas: Int
+  /// How long a lock or permit lasts without a renewal.
+  let lifetime: Duration
+  let claimTTL = Duration.seconds(oneOf(10, 30, 120))
+  /// Without a margin, nothing hides an error in the allowance for clock drift.
+  let fenceMargin = Duration.seconds(oneOf(3, 3, 0))
+  let gracePeriodSeconds = oneOf(2, 10, 30)
+  let policy = oneOf("wait", "wait", "wait", "deny")
+  let usesNativeSidecar = Bool.random()
+  let redisServers = oneOf(1, 3, 3, 3, 5)
+
+  init(_ kind: Kind) {
+    self.kind = kind
+    let isLock = kind.hook == .lock
+    identity = isLock ? .exactlyOne(variant: nil) : .atLeastSemaphore(variant: nil)
+    limit = isLock ? 1 : .random(in: 1...3)
+    replicas = limit + .random(in: 1...2)
+    lifetime = .seconds(isLock ? oneOf(15, 15, 30, 60) : oneOf(20, 20, 40, 120))
+  }
+
+  /// The annotation. For a semaphore, it is the TTL of the lock that guards its queue in Redis.
+  var expiration: Duration { kind.hook == .lock ? lifetime : .seconds(5) }
+
+  var description: String {
+    let servers = kind.store == .redis ? " (\(redisServers) servers)" : ""
+    return
+      "\(kind)\(servers), \(limit) of \(replicas) Pods, lifetime \(lifetime.components.seconds) s,"
+      + " claims \(claimTTL.components.seconds) s, policy \(policy)"
+  }
+}

@@ -1,0 +1,205 @@
+import Core
+import FoundationEssentials
+
+/// The course of one seed, with its checks of liveness:
+///
+/// 1. Handovers in a healthy cluster.
+/// 2. Faults of any kind, in which only safety must hold, and the recovery from them.
+/// 3. Faults that must not stop a holder.
+/// 4. A replacement of all Pods, which shows that nothing has leaked.
+// Confined to the scheduler's thread.
+final class Simulation: @unchecked Sendable {
+  struct Outcome {
+    let scenario: Scenario
+    /// The invariant that was broken.
+    let violation: String?
+    let timeline: [String]
+  }
+
+  /// From a Pod's deletion until the next application runs, in a healthy cluster.
+  private static let handoverTime = Duration.seconds(6)
+  /// What a recovery may take after everything that the faults left in the store has expired.
+  private static let recoveryTime = Duration.seconds(30)
+
+  private let cluster: Cluster
+  private let nemesis: Nemesis
+  private var isFinished = false
+
+  private var world: World { cluster.world }
+  private var scenario: Scenario { cluster.scenario }
+  private var invariants: Invariants { cluster.invariants }
+
+  /// - Parameter directory: An empty directory for the Pods' files.
+  static func run(
+    seed: UInt64, detail: Timeline.Detail, directory: URL, _ statistics: Statistics
+  ) -> Outcome {
+    let world = World(seed: seed, detail: detail)
+    let cluster = Cluster(Scenario(.of(seed: seed)), directory: directory, in: world)
+    let simulation = Simulation(cluster, statistics)
+    let tasks = [
+      world.scheduler.spawn { await cluster.runController() },
+      world.scheduler.spawn { try? await simulation.runPhases() },
+    ]
+    world.scheduler.run { simulation.isFinished || world.violation != nil }
+    statistics.seeds += 1
+    statistics.simulatedTime += world.now
+    statistics.applicationStarts += cluster.invariants.starts
+    for task in tasks { task.cancel() }
+    world.end()
+    return Outcome(
+      scenario: cluster.scenario, violation: world.violation, timeline: world.timeline.lines)
+  }
+
+  private init(_ cluster: Cluster, _ statistics: Statistics) {
+    self.cluster = cluster
+    nemesis = Nemesis(cluster, statistics)
+  }
+
+  private func runPhases() async throws {
+    cluster.refusesNextPod = .random(probability: 0.3)
+    try await expectHolders(within: Self.handoverTime * 2, after: "the start")
+    try await handOver()
+    try await injectAnyFaults()
+    try await injectToleratedFaults()
+    try await replaceAllPods()
+    isFinished = true
+  }
+
+  private func sleep(_ duration: Duration) async throws {
+    try await world.scheduler.sleep(for: duration)
+  }
+
+  /// Whether as many applications run as may, and all belong to Pods that stay.
+  private var isFull: Bool {
+    invariants.running.count == scenario.limit && invariants.running.allSatisfy(\.isActive)
+  }
+
+  private func expectHolders(within limit: Duration, after event: String) async throws {
+    let deadline = world.now + limit
+    while !isFull, world.now < deadline { try await sleep(.milliseconds(250)) }
+    if !isFull { failLiveness(limit, after: event) }
+  }
+
+  private func failLiveness(_ limit: Duration, after event: String) {
+    world.fail(
+      "\(scenario.limit) applications must run steadily \(limit.inSeconds) s after \(event), and"
+        + " \(invariants.running.count) run now")
+  }
+
+  // MARK: Phases
+
+  /// Deletes a holder. If its sidecar dies, the reaper must release in its place.
+  private func handOver() async throws {
+    try await sleep(.seconds(3))
+    guard let holder = invariants.running.randomElement() else { return }
+    cluster.api.delete(pod: holder.name, isForced: false)
+    if .random() {
+      holder.terminate()
+      nemesis.crashSidecar(of: holder)
+    }
+    try await expectHolders(within: Self.handoverTime, after: "the deletion of \(holder.name)")
+  }
+
+  private func injectAnyFaults() async throws {
+    world.timeline.record("simulator", "faults of any kind begin")
+    let isAPIServerTheStore = scenario.kind.store == .leases
+    let scope = FaultScope(
+      end: world.now + .seconds(Int.random(in: 100...600)),
+      hosts: cluster.stores.hosts + cluster.webhooks.hosts
+        + (isAPIServerTheStore ? [] : [cluster.api.host]), world: world)
+    invariants.protectsHolders = false
+    cluster.troubledUntil = scope.end
+    try await nemesis.run(scope)
+    world.timeline.record("simulator", "all faults are over")
+    try await recover()
+    invariants.protectsHolders = true
+  }
+
+  /// Waits until the same applications have run for longer than a lifetime, so that each has renewed.
+  private func recover() async throws {
+    let limit = max(scenario.lifetime, scenario.claimTTL) + Self.recoveryTime
+    let deadline = world.now + limit
+    var steadySince = world.now
+    var starts = invariants.starts
+    while world.now - steadySince < scenario.lifetime + .seconds(5) {
+      try await sleep(.milliseconds(500))
+      if isFull, starts == invariants.starts { continue }
+      starts = invariants.starts
+      steadySince = world.now
+      if world.now > deadline { failLiveness(limit, after: "the last fault") }
+    }
+  }
+
+  private func injectToleratedFaults() async throws {
+    let holders = invariants.running
+    switch Int.random(in: 0..<4) {
+    case 0: try await interruptStore()
+    case 1: try await restartServersInTurn()
+    default:
+      world.timeline.record("simulator", "faults begin that must not stop a holder")
+      let scope = FaultScope(
+        end: world.now + scenario.lifetime + .seconds(Int.random(in: 20...100)),
+        hosts: dispensableHosts, spared: holders, world: world)
+      if let holder = holders.first, .random(), scenario.kind != .init(hook: .lock, store: .leases)
+      {
+        world.after(scope.limit(.random(seconds: 1...100))) {
+          self.nemesis.crashSidecar(of: holder)
+        }
+      }
+      try await nemesis.run(scope)
+    }
+    world.timeline.record("simulator", "all faults are over")
+    try await sleep(scenario.lifetime)
+  }
+
+  /// Servers without which a holder can renew.
+  private var dispensableHosts: [Host] {
+    let stores = cluster.stores.hosts
+    let webhooks = cluster.webhooks.hosts
+    switch (scenario.kind.hook, scenario.kind.store) {
+    case (.lock, .leases): return webhooks
+    case (.semaphore, .leases): return []
+    case (.semaphore, .redis): return stores.dropFirst() + webhooks + [cluster.api.host]
+    case (_, .redis), (_, .etcd):
+      return stores.shuffled().prefix(stores.count / 2) + webhooks + [cluster.api.host]
+    }
+  }
+
+  /// One outage of the whole store, which for locks is no longer than the guarantees allow.
+  private func interruptStore() async throws {
+    let longest =
+      scenario.kind.hook == .semaphore
+      ? scenario.lifetime * 2
+      : scenario.lifetime - min(scenario.lifetime / 3, .seconds(10)) - .seconds(5)
+    let duration = longest * oneOf(1, .random(in: 0...1))
+    let isCrash = Bool.random()
+    for host in cluster.stores.hosts {
+      if isCrash {
+        nemesis.crash(host, for: duration)
+      } else {
+        nemesis.pause(host.process, for: duration)
+      }
+    }
+    try await sleep(duration)
+  }
+
+  /// Redis servers come back empty, unless they have the only copy.
+  private func restartServersInTurn() async throws {
+    for (index, host) in (cluster.stores.hosts + cluster.webhooks.hosts).enumerated() {
+      nemesis.crash(host, for: .random(seconds: 0.1...3))
+      let redis = cluster.stores.redis
+      if redis.count > 1, index < redis.count, index > 0 || scenario.kind.hook == .lock {
+        world.timeline.record(host.name, "has lost its data")
+        redis[index].erase()
+      }
+      try await sleep(.seconds(30))
+    }
+  }
+
+  private func replaceAllPods() async throws {
+    world.timeline.record("simulator", "all Pods are replaced")
+    // Waiters go first, so that the handover does not depend on Pods that are about to end.
+    for pod in cluster.activePods.reversed() { cluster.api.delete(pod: pod.name, isForced: false) }
+    try await expectHolders(within: Self.handoverTime * 3, after: "the deletion of all Pods")
+  }
+}

@@ -1,0 +1,18 @@
+/// What a number of simulations have exercised.
+// Confined to the scheduler's thread.
+final class Statistics: CustomStringConvertible, @unchecked Sendable {
+  var seeds = 0
+  /// The faults that the nemesis chose and that took effect.
+  var faults = 0
+  /// The messages that some of these faults delayed, repeated or dropped.
+  var affectedMessages = 0
+  var applicationStarts = 0
+  var simulatedTime = Duration.zero
+  var realTime = Duration.zero
+
+  var description: String {
+    "\(seeds) seeds, \(faults) faults, \(affectedMessages) affected messages,"
+      + " \(applicationStarts) application starts, \(simulatedTime.components.seconds) s simulated"
+      + " at \(Int(simulatedTime / realTime)) times real time"
+  }
+}
