@@ -27,6 +27,7 @@ TESTS := hippocampusPackageTests
 STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker --no-export-dynamic \
   -Xswiftc -use-ld=lld -Xlinker -zpack-relative-relocs
 SOAK_BUILD := -c release -Xswiftc -enable-testing --scratch-path .build/soak
+BUILD_SIMULATOR := scripts/with-progress build-soak swift build $(SOAK_BUILD) --product simulator
 SIMULATOR := .build/soak/release/simulator
 DIST := .build/dist
 
@@ -66,22 +67,26 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 	@$(DEMO_CORTEX) </dev/null
 	@MODELS=real scripts/run-tests --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}
 
+soak simulate: export WITH_SIMULATOR = 1
+
 .PHONY: soak
 soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours
 	@scripts/install prometheus-3
 	@scripts/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)
+	@$(BUILD_SIMULATOR)
 	@SOAK=1 PROGRAMS=.build/soak/release scripts/run-tests --jobs 1 $(ONLY) --filter '$(FILTER)'
 
 .PHONY: simulate
 simulate: ## Simulate the hooks under faults for DURATION=60 seconds; ONLY=lock/redis selects, SEED=… traces one
 	@scripts/install c-libraries
-	@WITH_SIMULATOR=1 scripts/with-progress build-simulator swift build $(SOAK_BUILD) --product simulator
+	@$(BUILD_SIMULATOR)
 	@$(if $(SEED),$(SIMULATOR) --trace --seed '$(SEED)', \
 	  scripts/simulate $(SIMULATOR) '$(or $(DURATION),60)' --only '$(ONLY)')
 
 .PHONY: build-tests
 build-tests: dependencies
 	@scripts/build $(TESTS)
+	@scripts/build simulator
 
 .PHONY: $(PRODUCTS) pod-supervisor
 $(PRODUCTS) pod-supervisor: # One program, built as for the demo and the tests.

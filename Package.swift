@@ -83,14 +83,14 @@ let hooks: [Target] = [
   tests("Hooks/GrantFile"),
   tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
-  tests("Hooks/Coordination", ["LockHistories", "RedisModel"]),
+  tests("Hooks/Coordination", ["RedisModel"]),
   tests("Hooks/StoreAPI", ["HookTestSupport"]),
   tests("Hooks/HookSidecar", ["HookTestSupport"]),
   tests("Hooks/HookStatus", ["HookTestSupport"]),
   // These also test PodInjection through admission, and that a sidecar reads what the webhook
   // wrote.
   tests("Hooks/HookWebhook", ["HookSidecar", "HookTestSupport", "JSONPatchSupport"]),
-  integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet", "LockHistories"]),
+  integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet"]),
 ]
 
 /// The simulator uses internal types, which only a build with `-enable-testing` allows. The scripts
@@ -178,7 +178,6 @@ let support: [Target] = [
   supportLibrary("JSONPatchSupport", ["JSON"]),
   supportLibrary(
     "LocalKubelet", ["JSONPatchSupport", "Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
-  supportLibrary("LockHistories", []),
   .systemLibrary(name: "CLua", path: "Tests/Support/CLua"),
   supportLibrary("RedisModel", resources: [.embedInCode("commands.lua")], ["CLua", "Redis"]),
   supportLibrary(

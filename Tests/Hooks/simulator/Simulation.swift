@@ -172,7 +172,8 @@ final class Simulation: @unchecked Sendable {
       ? scenario.lifetime * 2
       : scenario.lifetime - min(scenario.lifetime / 3, .seconds(10)) - .seconds(5)
     let duration = longest * oneOf(1, .random(in: 0...1))
-    let isCrash = Bool.random()
+    // An etcd cluster that freezes as a whole keeps its leader, which then expires the leases.
+    let isCrash = .random() || duration > scenario.lifetime / 2 && scenario.kind == .init(hook: .semaphore, store: .etcd)
     for host in cluster.stores.hosts {
       if isCrash {
         nemesis.crash(host, for: duration)

@@ -6,6 +6,7 @@ package import Redis
 /// `commands.lua` has the commands. Time passes only when the caller says so.
 package final class RedisModel {
   private let state = luaL_newstate()
+  private var loadedDigests: Set<String> = []
 
   package init() {
     luaL_openlibs(state)
@@ -26,7 +27,7 @@ package final class RedisModel {
   package func evaluate(
     _ script: RedisScript, keys: [String], arguments: [String], at unixMicroseconds: Int
   ) -> RESPValue {
-    if call("hasScript", [script.digest]).isNull {
+    if loadedDigests.insert(script.digest).inserted {
       let result = call("loadScript", [script.digest, script.source])
       if result.error != nil { return result }
     }

@@ -1,6 +1,9 @@
 -- The Redis commands that the hooks' scripts use, with the replies that a script sees in RESP2.
 -- RedisModelTests compares them with a real server. Keys of the wrong type are not detected.
 
+-- The data is small, so the collector would otherwise run all the time.
+collectgarbage('setpause', 400)
+
 local values, expiries = {}, {}
 -- The server's time of day.
 local microseconds = 0
@@ -35,7 +38,9 @@ local function integer(text)
   return tonumber(text)
 end
 
-local function format(value) return string.format('%.17g', value) end
+local function format(value)
+  return string.format(value % 1 == 0 and '%d' or '%.17g', value)
+end
 
 local function count(collection)
   local total = 0
@@ -258,13 +263,16 @@ end
 
 redis = {}
 
+local function strings(...)
+  if select('#', ...) == 0 then return end
+  local first = ...
+  if type(first) == 'number' then first = format(first) end
+  assert(type(first) == 'string', 'ERR arguments must be strings or integers')
+  return first, strings(select(2, ...))
+end
+
 function redis.call(name, ...)
-  local arguments = {...}
-  for index = 1, select('#', ...) do
-    if type(arguments[index]) == 'number' then arguments[index] = format(arguments[index]) end
-    assert(type(arguments[index]) == 'string', 'ERR arguments must be strings or integers')
-  end
-  return (commands[name] or error('ERR the model lacks the command ' .. name))(unpack(arguments))
+  return (commands[name] or error('ERR the model lacks the command ' .. name))(strings(...))
 end
 
 function redis.error_reply(message) return {err = message} end
@@ -277,13 +285,10 @@ end
 
 local scripts = {}
 
-function hasScript(digest) return scripts[digest] ~= nil end
-
 function loadScript(digest, source) scripts[digest] = assert(loadstring(source)) end
 
 function runScript(digest, now, keyCount, ...)
   microseconds = tonumber(now)
-  local strings = {...}
-  KEYS, ARGV = {unpack(strings, 1, keyCount + 0)}, {unpack(strings, keyCount + 1)}
+  KEYS, ARGV = {unpack({...}, 1, keyCount + 0)}, {select(keyCount + 1, ...)}
   return scripts[digest]()
 end

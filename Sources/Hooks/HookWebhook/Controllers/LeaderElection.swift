@@ -12,7 +12,7 @@ struct LeaderElection: Sendable {
   private static let ttl = Duration.seconds(15)
   /// How often the leader renews.
   private static let interval = Duration.seconds(3)
-  /// How often the other candidates try to acquire. Holder labels are not updated between leaders.
+  /// How often the other candidates look for a leader. Holder labels are not updated between leaders.
   private static let candidateInterval = Duration.milliseconds(500)
   private static let storeTimeout = Duration.seconds(2)
 
@@ -68,8 +68,10 @@ struct LeaderElection: Sendable {
 
   private func acquire() async -> LockGrant? {
     do throws(StoreError) {
-      let result = try await store.acquire(
-        key, as: holder, ttl: Self.ttl, deadline: time.now + Self.storeTimeout)
+      let deadline = time.now + Self.storeTimeout
+      // A failed attempt costs etcd and Redis writes. With Leases, this read costs no request.
+      guard try await store.recentHolder(key, deadline: deadline) == nil else { return nil }
+      let result = try await store.acquire(key, as: holder, ttl: Self.ttl, deadline: deadline)
       if case .granted(let grant) = result { return grant }
     } catch {
       logger.debug("no leader could be elected", metadata: ["reason": "\(error)"])

@@ -3,7 +3,6 @@ import Core
 import JSON
 import Kubernetes
 import LocalServers
-import LockHistories
 import NIOHTTP1
 import PodContract
 import TestSupport
@@ -186,113 +185,6 @@ extension LeaseTests {
         }
         #expect(try #require(try await other.contend().grant).fencingToken > grant.fencingToken)
       }
-    }
-
-    /// Holders use three replicas at random, and each fault hits one replica or the API server.
-    @Test(arguments: [UInt64.random(in: 0 ... .max)])
-    func locksNeverOverlapAndNoExtraPermitIsGrantedUnderRandomFaults(seed: UInt64) async throws {
-      try await LeaseCluster.with { cluster in
-        var replicas: [LeaseReplica] = []
-        for _ in 0..<3 {
-          replicas.append(
-            try await cluster.addReplica(clockOffset: .zero) { $0.idleTimeout = .zero })
-        }
-        let stores: [any LockStore] = replicas.map(\.locks)
-        let holdLog = Observed(RandomHolders.HoldLog())
-        let register = FencedRegister()
-        let enough = Soak.size(8, soaking: 200)
-        try await withThrowingTaskGroup(of: Void.self) { group in
-          defer { group.cancelAll() }
-          for (number, store) in stores.enumerated() {
-            group.addTask {
-              var random = SeededRandom(seed: seed &+ UInt64(number) &+ 1)
-              while !Task.isCancelled {
-                await RandomHolders.runRound(
-                  as: "pod-\(number)", on: stores, holdLog, using: &random)
-              }
-            }
-            group.addTask {
-              var random = SeededRandom(seed: seed &- UInt64(number) &- 1)
-              let worker = FlawedStoreTests.Worker(
-                name: "pod-\(number)", store: FlawedStore(store: store, flaw: nil),
-                register: register)
-              while !Task.isCancelled { try? await worker.runRound(using: &random) }
-            }
-          }
-          let running = Observed(0)
-          for (number, replica) in replicas.enumerated() {
-            group.addTask {
-              while !Task.isCancelled {
-                try? await usePermit(of: replica.permits, as: "u\(number)", running)
-                try await Task.sleep(for: .milliseconds(100))
-              }
-            }
-          }
-          var random = SeededRandom(seed: seed)
-          var progress: Int { min(holdLog.current.intervals.count, register.history.runs.count) }
-          // On a slow machine, continue until enough events have happened.
-          for turn in 0..<enough * 30 where turn < enough || progress < enough {
-            let proxy = replicas[Int.random(in: 0..<3, using: &random)].proxy
-            let duration = Duration.milliseconds(Int.random(in: 1...700, using: &random))
-            try await injectFault(turn, into: cluster, proxy, for: duration)
-          }
-          #expect(progress >= enough)
-        }
-        holdLog.current.expectNoOverlapAndIncreasingTokens()
-        #expect(register.history.violations.isEmpty)
-      }
-    }
-
-    /// Takes one of two permits, counts itself in `running` for a moment, and releases the permit.
-    private func usePermit(
-      of store: LeaseSemaphoreStore, as uid: String, _ running: Observed<Int>
-    ) async throws {
-      let holder = Holder.pod(uid, uid: uid)
-      _ = try await store.reconcile(key, 2)
-      guard let token = try await store.pop(key, 2, as: holder, lifetime: .seconds(1)) else {
-        return
-      }
-      if (try? await store.heartbeat(key, token, as: holder)) == .alive {
-        running.update { $0 += 1 }
-        #expect(running.current <= 2)
-        try? await Task.sleep(for: .milliseconds(300))
-        let result = try? await store.heartbeat(key, token, as: holder)
-        #expect(result?.isLost != true)
-        running.update { $0 -= 1 }
-      }
-      while (try? await store.release(key, token, uid)) == nil {
-        try await Task.sleep(for: .milliseconds(100))
-      }
-    }
-
-    private func injectFault(
-      _ turn: Int, into cluster: LeaseCluster, _ proxy: APIServerProxy, for duration: Duration
-    ) async throws {
-      switch turn % 7 {
-      case 0: proxy.setRule { $0.isWrite ? .dropResponse : .forward }
-      case 1: proxy.setRule { $0.isWrite ? .timeOut : .forward }
-      case 2: proxy.setRule { _ in .reject(429) }
-      case 3:
-        proxy.setRule {
-          if $0.isWrite { try await Task.sleep(for: duration * 3) }
-          return .forward
-        }
-      case 4: proxy.holdEvents()
-      case 5:
-        // Without a precondition, the API server can miss a finalizer that is added during the deletion.
-        for lease in try await cluster.leases() {
-          let version = lease["metadata"]?["resourceVersion"] ?? .null
-          let options: JSONValue = ["preconditions": ["resourceVersion": version]]
-          let target = "\(cluster.leasesPath)/\(lease["metadata"]?["name"]?.string ?? "")"
-          _ = try await cluster.server.open(
-            .init(method: .DELETE, target: target, body: options.encoded))
-        }
-      default: try await cluster.server.process.pause()
-      }
-      try await Task.sleep(for: duration)
-      try await cluster.server.process.resume()
-      proxy.setRule { _ in .forward }
-      if turn % 7 == 4 { proxy.expireWatches() }
     }
   }
 }
