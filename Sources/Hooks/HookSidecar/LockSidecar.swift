@@ -98,7 +98,7 @@ final class LockSidecar: PodSidecar {
         metrics.renewed.increment()
         metrics.timeLeft.record(duration: grant.validUntil - now)
         grant = renewed
-        publish(grant)
+        publish(grant, as: holder)
         next = timing.nextRenewal(of: grant, after: now, jitter: .random(in: -1...1))
       } catch {
         try Task.checkCancellation()
@@ -112,15 +112,17 @@ final class LockSidecar: PodSidecar {
   private func didAcquire(
     _ grant: LockGrant, as holder: Holder, _ message: Logger.Message
   ) -> LockGrant {
-    supervisors.remember(LockRecord(token: grant.token, holder: holder))
     runtime.recordAcquisition()
     logger.notice(message, metadata: ["fencingToken": "\(grant.fencingToken)"])
-    publish(grant)
+    publish(grant, as: holder)
     return grant
   }
 
   /// Makes a new or renewed grant visible to the supervisors, the probes and a restarted sidecar.
-  private func publish(_ grant: LockGrant) {
+  private func publish(_ grant: LockGrant, as holder: Holder) {
+    // Each renewal makes up for an earlier write that failed, as on a full volume.
+    let record = LockRecord(token: grant.token, holder: holder)
+    if supervisors.history != .acquired(record) { supervisors.remember(record) }
     let giveUpAt = timing.giveUpTime(grant)
     status.hold(
       grant.token,

@@ -170,6 +170,8 @@ final class PermitSidecar: PodSidecar {
         if case .lost(let overLength) = result { return overLength }
         metrics.heartbeats.increment()
         status.hold(token, .init(validUntil: now + store.staleAfter))
+        // The first attempt may have failed, as on a full volume.
+        if supervisors.grant != Self.localGrant { supervisors.publish(Self.localGrant) }
         next = settings.nextHeartbeat(after: now, jitter: .random(in: -1...1))
       } catch {
         try Task.checkCancellation()
@@ -190,6 +192,8 @@ final class PermitSidecar: PodSidecar {
     var ending = Self.localGrant
     ending.deadlines = .init(stop: time.now, kill: time.now + Self.stopTimeout)
     supervisors.publish(ending)
+    // A grant without deadlines must not stay. Removing it works even on a full volume.
+    if supervisors.grant == Self.localGrant { supervisors.revoke() }
   }
 
   // MARK: - Acquiring

@@ -1,4 +1,5 @@
 import GrantFile
+import PodContract
 
 /// Checks the safety of the applications' starts and stops. `Simulation` checks liveness.
 // Confined to the scheduler's thread.
@@ -13,8 +14,8 @@ final class Invariants: @unchecked Sendable {
   private let scenario: Scenario
   private let world: World
   private var lastHolder: (pod: Pod, grant: LocalGrant)?
-  /// When each Pod made its last request that the store confirmed, by name.
-  private var confirmedAt: [String: Duration] = [:]
+  /// Each Pod's last confirmed permit, and until when the store must keep it, by the Pod's name.
+  private var permits: [String: (token: Token, validUntil: Duration)] = [:]
 
   init(_ scenario: Scenario, in world: World) {
     self.scenario = scenario
@@ -26,7 +27,7 @@ final class Invariants: @unchecked Sendable {
     world.timeline.record("\(pod.name)/app", "starts\(token)")
     running.append(pod)
     starts += 1
-    world.network.injector?.didHappen(.init(operation: "an application's start"), at: nil)
+    world.network.injector?.didHappen(.applicationStart, at: nil)
     guard scenario.kind.hook == .lock else { return checkPermits() }
     checkLock()
     defer { lastHolder = (pod, grant) }
@@ -40,7 +41,6 @@ final class Invariants: @unchecked Sendable {
   func didStop(_ pod: Pod, _ how: String) {
     world.timeline.record("\(pod.name)/app", how)
     running.removeAll { $0 === pod }
-    world.network.injector?.didHappen(.init(operation: "an application's exit"), at: nil)
   }
 
   /// A supervisor has begun to stop its application, because the grant is gone.
@@ -51,9 +51,24 @@ final class Invariants: @unchecked Sendable {
 
   func didPublishGrant(_ pod: Pod) { if scenario.kind.hook == .lock { checkLock() } }
 
-  func didConfirmPermit(of pod: Pod, sentAt: Duration) {
-    confirmedAt[pod.name] = sentAt
-    checkPermits()
+  func didDenyLock(_ token: Token, to pod: Pod) {
+    guard pod.validGrant?.term == UInt64(token.publicID, radix: 16) else { return }
+    world.fail("the store denies \(pod.name) its lock, whose grant is still valid")
+  }
+
+  func didObserve(_ observation: ObservedPermitStore.Observation, of pod: Pod) {
+    switch observation {
+    case .confirmed(let token, let sentAt):
+      permits[pod.name] = (token, sentAt + scenario.lifetime * 0.99)
+      checkPermits()
+    case .lost(let token):
+      guard let permit = permits[pod.name], permit.token == token, world.now < permit.validUntil,
+        pod.validGrant != nil
+      else { return }
+      world.fail("the store denies \(pod.name) its permit, which has not expired")
+    case .queued:
+      if pod.validGrant != nil { world.fail("\(pod.name) may run, but waits for a permit") }
+    }
   }
 
   /// A valid grant counts like a running application, because one could start at any moment.
@@ -65,9 +80,8 @@ final class Invariants: @unchecked Sendable {
 
   /// A holder whose heartbeats have not been confirmed for a lifetime is allowed to be one too many.
   private func checkPermits() {
-    let staleBefore = world.now - scenario.lifetime * 0.99
-    let holders = running.filter {
-      protectsHolders || confirmedAt[$0.name] ?? world.now > staleBefore
+    let holders = running.filter { pod in
+      protectsHolders || permits[pod.name].map { world.now < $0.validUntil } ?? true
     }
     if holders.count > scenario.limit {
       world.fail("\(Self.names(holders)) run, but the limit is \(scenario.limit)")

@@ -25,13 +25,9 @@ final class GuardedContainer: @unchecked Sendable {
     lookForGrant()
   }
 
-  private var validGrant: LocalGrant? {
-    volume.grant.flatMap { $0.isValid(at: machine.now) ? $0 : nil }
-  }
-
   /// Call this when a grant is published. It stands for the polling of a waiting supervisor.
   func lookForGrant() {
-    guard phase == .waiting, let term = validGrant?.term else { return }
+    guard phase == .waiting, let term = pod.validGrant?.term else { return }
     phase = .starting
     next(after: cluster.delay(0.001...0.025)) { [self] in
       volume.hasRunningReport = true
@@ -40,7 +36,7 @@ final class GuardedContainer: @unchecked Sendable {
   }
 
   private func start(term: UInt64) {
-    guard let grant = validGrant, grant.term == term else {
+    guard let grant = pod.validGrant, grant.term == term else {
       return exit("was fenced before its start")
     }
     phase = .running

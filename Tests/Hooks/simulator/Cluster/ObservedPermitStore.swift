@@ -1,12 +1,18 @@
 import Coordination
 import PodContract
 
-/// Passes a sidecar's calls on to its store, and reports each response that confirms its permit.
+/// Passes a sidecar's calls on to its store, and reports what the responses say about its permit.
 struct ObservedPermitStore: PermitHolderStore {
+  enum Observation {
+    /// With the scheduler's time at which the request was made.
+    case confirmed(Token, sentAt: Duration)
+    case lost(Token)
+    case queued
+  }
+
   let base: any PermitHolderStore
   let scheduler: Scheduler
-  /// Gets the scheduler's time at which the request was made.
-  let onConfirmation: @Sendable (_ sentAt: Duration) -> Void
+  let report: @Sendable (Observation) -> Void
 
   var staleAfter: Duration { base.staleAfter }
 
@@ -17,7 +23,7 @@ struct ObservedPermitStore: PermitHolderStore {
     let start = scheduler.now
     let token = try await base.pop(
       key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
-    if token != nil { onConfirmation(start) }
+    if let token { report(.confirmed(token, sentAt: start)) }
     return token
   }
 
@@ -26,7 +32,7 @@ struct ObservedPermitStore: PermitHolderStore {
   ) async throws(StoreError) -> HeartbeatResult {
     let start = scheduler.now
     let result = try await base.heartbeat(key, token: token, as: holder, deadline: deadline)
-    if result == .alive { onConfirmation(start) }
+    report(result == .alive ? .confirmed(token, sentAt: start) : .lost(token))
     return result
   }
 
@@ -39,7 +45,9 @@ struct ObservedPermitStore: PermitHolderStore {
   func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
-    try await base.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
+    let result = try await base.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
+    report(.queued)
+    return result
   }
 
   func leaveWaitQueue(

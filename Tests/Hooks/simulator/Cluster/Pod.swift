@@ -51,8 +51,9 @@ final class Pod: @unchecked Sendable {
   /// Whether its controller counts it as a replica.
   var isActive: Bool { object.map { $0[path: "metadata", "deletionTimestamp"] == nil } ?? false }
   var isGone: Bool { object == nil && (node == nil || hasStopped) }
+  var validGrant: LocalGrant? { volume.grant.flatMap { $0.isValid(at: node?.now ?? .zero) ? $0 : nil } }
   /// Whether its supervisor would start the application now.
-  var hasValidGrant: Bool { mayStart && volume.grant?.isValid(at: node?.now ?? .zero) == true }
+  var hasValidGrant: Bool { mayStart && validGrant != nil }
 
   // MARK: Starting
 

@@ -44,11 +44,14 @@ struct SidecarProgram {
         ? RemoteLockStore(
           client: storeAPIClient(process), apiServer: cluster.api.makeClient(for: process))
         : cluster.stores.makeLockStore(for: process)
+      let observed = ObservedLockStore(base: store) { [pod, cluster] in
+        if process.isAlive { cluster.invariants.didDenyLock($0, to: pod) }
+      }
       let timing = LockTiming(
         expiration: .seconds(terms.expirationSeconds), fenceMargin: scenario.fenceMargin,
         outlastsOutages: usesLeases)
       let sidecar = LockSidecar(
-        configuration: configuration, timing: timing, store: store, time: process, effects: effects,
+        configuration: configuration, timing: timing, store: observed, time: process, effects: effects,
         logger: process.logger)
       process.run([store, sidecar])
     case .permit(let terms):
@@ -71,7 +74,7 @@ struct SidecarProgram {
       : cluster.stores.makePermitStore(for: process)
     let observed = ObservedPermitStore(base: permits, scheduler: cluster.world.scheduler) {
       [pod, cluster] in
-      if process.isAlive { cluster.invariants.didConfirmPermit(of: pod, sentAt: $0) }
+      if process.isAlive { cluster.invariants.didObserve($0, of: pod) }
     }
     let locks = scenario.kind.store == .redis ? cluster.stores.makeLockStore(for: process) : nil
     return Semaphore(store: observed, locks: locks, name: "sidecar", time: process)

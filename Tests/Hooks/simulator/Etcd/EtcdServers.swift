@@ -101,7 +101,9 @@ final class EtcdServers: @unchecked Sendable {
       return responder.send(.success(response))
     }
     if hasQuorum(leader), hasQuorum(member) {
-      responder.send(perform(request, responder))
+      let reply = perform(request, responder)
+      let succeeded = (try? reply.get() as? Etcdserverpb_TxnResponse)?.succeeded
+      responder.send(reply, outcome: succeeded.map { "\($0)" } ?? "ok")
       notifyWatches()
     } else if world.now - leaderSeenAt < Self.electionTimeout || .random(probability: 0.1) {
       waiting.append { [self] in if member.isAlive { serve(request, responder) } }

@@ -4,8 +4,7 @@ import SwiftProtobuf
 
 /// Carries the calls of the real `EtcdClient` to one member, on the simulated network.
 struct SimulatedEtcdConnection: EtcdConnection {
-  /// How long keepalive pings take to end a stream whose connection is dead. Here they also end an
-  /// idle one, which the client resumes.
+  /// How long keepalive pings take to end a call whose connection is dead.
   private static let idleTimeout = Duration.seconds(15)
 
   let client: SimulatedProcess
@@ -69,6 +68,7 @@ struct SimulatedEtcdConnection: EtcdConnection {
         return response
       }
     } catch {
+      if error == .timedOut, call.isAlive { return await next(of: call) }
       if error == .cancelled { return .failure(.timedOut(wasSent: true)) }
       return .failure(AttemptFailure(.transient, "\(error)", mayHaveRun: error != .refused))
     }

@@ -1,46 +1,71 @@
 /// Delays, repeats and drops messages.
 ///
 /// Most messages are polls, so faults at random would seldom meet a release. A *trap* therefore waits
-/// for the next message of one kind, and every kind that has been seen is equally likely. In the same
-/// way, a late message often arrives just after a chosen kind of event.
+/// for the next message of one kind, and a rare kind is as likely to be chosen as a common one. In the
+/// same way, a late message often arrives just after a chosen kind of event.
 // Confined to the scheduler's thread.
 final class MessageFaults: @unchecked Sendable {
-  enum Effect: CaseIterable {
+  private enum Effect {
     case late, repeated, lost, reset
+    /// The message is on time, but its client is paused and the client's other requests are late.
+    case stalled
   }
 
-  private struct Trigger {
+  /// What happens to the client while it waits.
+  private enum Strike {
+    case none, pause, crash
+  }
+
+  private struct Trap {
     let kind: Network.MessageKind
-    let host: Host
-    let hold: Network.Hold
+    var effect = oneOf(Effect.late, .late, .late, .stalled, .repeated, oneOf(.lost, .reset))
+    let strike = oneOf(Strike.none, .pause, .crash)
+    /// The probability that it also affects each copy of a request that goes to several servers.
+    let spread = oneOf(0, 0.5, 1)
+    var isSet = false
   }
 
-  private static let maximumTraps = 6
-
-  /// Nil between periods of faults.
-  var scope: FaultScope? {
-    didSet { traps = [] }
+  /// When a late message goes on: after an event, or at the latest at an instant.
+  private struct Arrival {
+    let event: Network.MessageKind?
+    let deadline: Duration
   }
+
+  /// Makes a holder leave, so that a late message need not wait long for its event.
+  var provokeHandover: () -> Void = {}
+  private var scope: FaultScope?
+  private let lifetime: Duration
   private let world: World
   private let statistics: Statistics
-  private var messageKinds: [Network.MessageKind] = []
-  private var eventKinds: [Network.MessageKind] = []
+  private var kinds: [Network.MessageKind] = []
   private var seen: Set<Network.MessageKind> = []
-  private var traps: [(kind: Network.MessageKind, effect: Effect)] = []
-  /// The last trap that was sprung. It also affects what its victim sends to other servers at once.
-  private var burst: (kind: Network.MessageKind, client: SimulatedProcess, at: Int, effect: Effect)?
-  private var triggers: [Trigger] = []
+  private var traps: [Trap] = []
+  private var lastSprung: (trap: Trap, client: SimulatedProcess, at: Duration, arrival: Arrival)?
+  private var triggers: [(event: Network.MessageKind, host: Host?, hold: Network.Hold)] = []
   private var unreliable: [(host: Host, probability: Double, end: Duration)] = []
 
-  init(_ statistics: Statistics, in world: World) {
+  /// - Parameter lifetime: How long a lock or permit lasts. Delays of about that length matter most.
+  init(lifetime: Duration, _ statistics: Statistics, in world: World) {
+    self.lifetime = lifetime
     self.statistics = statistics
     self.world = world
   }
 
-  func setTrap(_ effect: Effect) {
-    guard let kind = messageKinds.randomElement() else { return }
-    if traps.count == Self.maximumTraps { traps.removeFirst() }
-    traps.append((kind, effect))
+  /// Chooses a few new traps, most of them for sidecars. None is set yet.
+  func chooseTraps(in scope: FaultScope) {
+    self.scope = scope
+    let ofSidecars = kinds.filter { $0.client == .sidecar }
+    traps = (0..<oneOf(1, 2, 3, 8)).compactMap { _ in
+      oneOf(ofSidecars, ofSidecars, kinds).randomElement().map { Trap(kind: $0) }
+    }
+    // The best known hazard of a lock is a pause just after it was granted.
+    guard scope.spared.isEmpty, .random(probability: 0.4) else { return }
+    traps.append(Trap(kind: .grant, effect: .stalled, isSet: true))
+    provokeHandover()
+  }
+
+  func setTrap() {
+    if let index = traps.indices.randomElement() { traps[index].isSet = true }
   }
 
   /// Affects a share of all messages to and from a server.
@@ -49,85 +74,124 @@ final class MessageFaults: @unchecked Sendable {
     unreliable.append((host, oneOf(0.05, 0.2, 0.5), world.now + duration))
   }
 
+  // MARK: Messages
+
+  /// Call this when a message is sent.
   func fate(of kind: Network.MessageKind, on connection: Connection) -> Network.Fate {
-    if seen.insert(kind).inserted {
-      messageKinds.append(kind)
-      if !kind.isReply { eventKinds.append(kind) }
-    }
+    if seen.insert(kind).inserted { kinds.append(kind) }
+    didHappen(kind, at: connection.host)
     guard let scope, world.now < scope.end, scope.includes(connection) else { return .delivered }
-    let instant = world.scheduler.microseconds
-    if let burst, burst.at == instant, burst.kind == kind, burst.client === connection.client {
-      return .random() ? apply(burst.effect, to: kind, on: connection, scope) : .delivered
+    if let (trap, client, instant, arrival) = lastSprung, client === connection.client,
+      instant == world.now, trap.kind == kind, .random(probability: trap.spread)
+    {
+      return apply(trap.effect, to: kind, on: connection, arrival)
     }
-    if let index = traps.firstIndex(where: { $0.kind == kind }), .random() {
-      let effect = traps.remove(at: index).effect
-      burst = (kind, connection.client, instant, effect)
-      statistics.faults += 1
-      let fate = apply(effect, to: kind, on: connection, scope)
-      strikeClient(of: connection, after: fate, scope)
-      return fate
+    if let index = traps.firstIndex(where: { $0.isSet && kind.matches($0.kind) }), .random() {
+      traps[index].isSet = false
+      return spring(traps[index], on: connection, scope)
     }
     for (host, probability, end) in unreliable where host === connection.host && world.now < end {
       guard .random(probability: probability) else { continue }
-      return apply(oneOf(.late, .late, .repeated, .lost, .reset), to: kind, on: connection, scope)
+      let arrival = Arrival(
+        event: nil, deadline: world.now + scope.limit(.random(seconds: 0.01...60)))
+      return apply(oneOf(.late, .late, .repeated, .lost, .reset), to: kind, on: connection, arrival)
     }
     return .delivered
   }
 
+  /// Call this when a request is about to arrive. Returns its hold if its client has just stalled.
+  func stall(_ kind: Network.MessageKind, on connection: Connection) -> Network.Hold? {
+    guard let (trap, client, instant, arrival) = lastSprung, trap.effect == .stalled,
+      client === connection.client, client.isPaused, world.now - instant < .milliseconds(50),
+      case .late(let hold) = apply(.late, to: kind, on: connection, arrival)
+    else { return nil }
+    return hold
+  }
+
   /// - Parameter host: The server of a message, or nil for an event that concerns all.
-  func didHappen(_ kind: Network.MessageKind, at host: Host?) {
-    if host == nil, seen.insert(kind).inserted { eventKinds.append(kind) }
+  func didHappen(_ event: Network.MessageKind, at host: Host?) {
     if triggers.isEmpty { return }
-    for trigger in triggers where trigger.kind == kind && (host ?? trigger.host) === trigger.host {
-      world.after(.random(seconds: 0.000_001...0.05)) { trigger.hold.release() }
-    }
     triggers.removeAll { $0.hold.isReleased }
+    for trigger in triggers where event.matches(trigger.event) {
+      guard host == nil || trigger.host == nil || host === trigger.host else { continue }
+      world.after(.random(seconds: 0.000_001...oneOf(0.001, 1))) { trigger.hold.release() }
+    }
+  }
+
+  private func spring(_ trap: Trap, on connection: Connection, _ scope: FaultScope) -> Network.Fate {
+    let anyEvent = oneOf(nil, nil, .applicationStart, .release, kinds.randomElement())
+    let event = trap.kind == .grant ? oneOf(.release, anyEvent) : anyEvent
+    let delay = event == nil ? oneOf(.random(seconds: 0.01...60), lifetime * .random(in: 0...1.5)) : lifetime * 1.5
+    let arrival = Arrival(event: event, deadline: world.now + scope.limit(delay))
+    if event == .release, scope.spared.isEmpty, trap.kind == .grant || .random(probability: 0.3) {
+      let delay = lifetime * .random(in: 0...1)
+      if world.now + delay < scope.end { world.after(delay, provokeHandover) }
+    }
+    let client = connection.client
+    lastSprung = (trap, client, world.now, arrival)
+    if trap.effect != .stalled { statistics.faults += 1 }
+    if client.role != .server, scope.includes(client) {
+      strike(client, trap.effect == .stalled ? .pause : trap.strike, until: arrival, scope)
+    }
+    return apply(trap.effect, to: trap.kind, on: connection, arrival)
   }
 
   private func apply(
-    _ effect: Effect, to kind: Network.MessageKind, on connection: Connection, _ scope: FaultScope
+    _ effect: Effect, to kind: Network.MessageKind, on connection: Connection, _ arrival: Arrival
   ) -> Network.Fate {
+    if effect == .stalled { return .delivered }
     statistics.affectedMessages += 1
     let route = [connection.client.name, connection.host.name]
-    let subject =
-      "\(kind) from \((kind.isReply ? route.reversed() : route).joined(separator: " to "))"
+    let subject = "\(kind) from \((kind.isReply ? route.reversed() : route).joined(separator: " to "))"
     world.timeline.record("fault", "\(subject) is \(effect)")
-    switch effect {
-    case .lost: return .lost
-    case .reset: return .reset
-    case .late, .repeated:
-      let hold = Network.Hold()
-      var delay = Duration.random(seconds: 0.01...60)
-      if .random(), let trigger = eventKinds.randomElement() {
-        triggers.append(Trigger(kind: trigger, host: connection.host, hold: hold))
-        delay = .random(seconds: 5...120)
-      }
-      world.after(scope.limit(delay)) { hold.release() }
-      hold.onRelease { [world] in world.timeline.record("network", "\(subject) goes on") }
-      return effect == .late ? .late(hold) : .repeated(hold)
-    }
+    if effect == .lost { return .lost }
+    if effect == .reset { return .reset }
+    let hold = hold(until: arrival, at: connection.host)
+    hold.onRelease { [world] in world.timeline.record("network", "\(subject) goes on") }
+    return effect == .late ? .late(hold) : .repeated(hold)
   }
 
-  /// Sometimes pauses or kills the client while its request is open.
-  private func strikeClient(
-    of connection: Connection, after fate: Network.Fate, _ scope: FaultScope
+  private func hold(until arrival: Arrival, at host: Host?) -> Network.Hold {
+    let hold = Network.Hold()
+    if let event = arrival.event { triggers.append((event, host, hold)) }
+    world.after(arrival.deadline - world.now) { hold.release() }
+    return hold
+  }
+
+  /// Acts a moment later, when the client has sent the other requests of its step.
+  private func strike(
+    _ client: SimulatedProcess, _ strike: Strike, until arrival: Arrival, _ scope: FaultScope
   ) {
-    let client = connection.client
-    guard client.role != .server, scope.includes(client), .random() else { return }
+    guard strike != .none else { return }
     statistics.faults += 1
-    world.after(.microseconds(1)) { [world] in
-      guard case .late(let hold) = fate, .random(probability: 0.7) else {
-        world.timeline.record("fault", "\(client.name) crashes")
-        return client.kill()
-      }
-      world.timeline.record("fault", "\(client.name) is paused")
+    world.after(.microseconds(1)) { [self] in
+      world.timeline.record("fault", "\(client.name) \(strike == .crash ? "crashes" : "is paused")")
+      if strike == .crash { return client.kill() }
       client.pause()
-      hold.onRelease {
-        world.after(scope.limit(.random(seconds: 0.005...10))) {
+      hold(until: arrival, at: nil).onRelease { [world] in
+        world.after(scope.limit(.random(seconds: 0.005...3))) {
           world.timeline.record(client.name, "resumes")
           client.resume()
         }
       }
     }
+  }
+}
+
+extension Network.MessageKind {
+  static let applicationStart = Self(operation: "an application's start")
+  /// Stands for the replies with which the stores confirm that they have given out a lock or permit.
+  fileprivate static let grant = Self(operation: "a grant")
+  /// Stands for the replies with which they confirm that they have freed one.
+  fileprivate static let release = Self(operation: "a release")
+
+  fileprivate func matches(_ other: Self) -> Bool {
+    guard other == .grant || other == .release else { return self == other }
+    guard outcome == "1" || outcome == "true" || outcome == "200" else { return false }
+    let operations =
+      other == .grant
+      ? ["acquire", "pop", "Txn(if: put, delete)", "Txn(if: delete, put)", "/v1/permits/pop"]
+      : ["release", "Txn(if: delete)", "Txn(if: delete, put)", "/v1/locks/release", "/v1/permits/release"]
+    return operations.contains(operation)
   }
 }

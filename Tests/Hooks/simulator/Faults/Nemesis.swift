@@ -3,19 +3,16 @@ import JSON
 
 /// Injects faults into a cluster.
 ///
-/// Each period uses only some kinds of faults, because one kind can hide another (Groce et al.,
+/// It uses only a few kinds of faults at a time, because one kind can hide another (Groce et al.,
 /// "Swarm Testing", 2012).
 // Confined to the scheduler's thread.
 final class Nemesis: @unchecked Sendable {
   private enum Fault: CaseIterable {
-    case lateMessage, repeatedMessage, lostMessage, unreliableServer, partition
+    case unreliableServer, partition, staleWatch
     case pauseServer, crashServer, terminateServer, powerOffServer
     case pauseSidecar, crashSidecar, restartSidecar, crashApplication, restartContainers
     case deletePod, forceDeletePod, collectPod, rejectPod, refusePod, breakApplication, fillVolume
-    case powerOffNode, moveClock, moveEtcdLeader, deleteLeases
-
-    /// Faults that are aimed at one message most often reach the narrow cases.
-    var weight: Int { self == .lateMessage ? 6 : self == .deletePod ? 2 : 1 }
+    case replacePods, powerOffNode, moveClock, moveEtcdLeader, deleteLeases
   }
 
   private let cluster: Cluster
@@ -25,8 +22,11 @@ final class Nemesis: @unchecked Sendable {
   init(_ cluster: Cluster, _ statistics: Statistics) {
     self.cluster = cluster
     self.statistics = statistics
-    messages = MessageFaults(statistics, in: cluster.world)
+    messages = MessageFaults(lifetime: cluster.scenario.lifetime, statistics, in: cluster.world)
     cluster.world.network.injector = messages
+    messages.provokeHandover = { [unowned self] in
+      if let holder = cluster.invariants.running.first(where: \.isActive) { delete(holder, .deletePod) }
+    }
     for host in cluster.webhooks.hosts { restartAfterExit(host) }
   }
 
@@ -34,28 +34,31 @@ final class Nemesis: @unchecked Sendable {
 
   /// Injects faults until the end of `scope`, when all of them are over.
   func run(_ scope: FaultScope) async throws {
-    let chosen = Fault.allCases.filter { _ in .random(probability: 0.4) } + [.lateMessage]
-    let faults = chosen.flatMap { repeatElement($0, count: $0.weight) }
-    let interval = oneOf(0.3, 0.5, 1, 3)
-    messages.scope = scope
     while world.now < scope.end {
-      if let fault = faults.randomElement() { inject(fault, scope) }
-      let pause = Duration.microseconds(Int(.random(in: 0...2e6) * interval))
-      try await world.scheduler.sleep(for: scope.limit(pause))
+      let faults = Fault.allCases.shuffled().prefix(oneOf(1, 2, 2, 3, 5, 12))
+      let seconds = oneOf(0.5, 1, 2, 4)
+      let end = world.now + scope.limit(.seconds(Int.random(in: 20...80)))
+      messages.chooseTraps(in: scope)
+      while world.now < end {
+        messages.setTrap()
+        if let fault = faults.randomElement() { inject(fault, scope) }
+        let pause = Duration.microseconds(Int(.random(in: 0...2e6) * seconds))
+        try await world.scheduler.sleep(for: scope.limit(pause))
+      }
     }
-    messages.scope = nil
   }
 
   private func inject(_ fault: Fault, _ scope: FaultScope) {
-    let duration = scope.limit(.random(seconds: 0.05...oneOf(5, 5, 150)))
+    let duration = scope.limit(.random(seconds: 0.05...oneOf(5, 30, 150)))
     switch fault {
-    case .lateMessage: messages.setTrap(.late)
-    case .repeatedMessage: messages.setTrap(.repeated)
-    case .lostMessage: messages.setTrap(oneOf(.lost, .reset))
     case .partition: partition(for: duration, scope)
     case .unreliableServer, .pauseServer, .crashServer, .terminateServer, .powerOffServer:
       if let host = scope.hosts.randomElement() { inject(fault, into: host, for: duration) }
-    case .powerOffNode, .moveClock, .moveEtcdLeader, .deleteLeases:
+    case .staleWatch:
+      guard let webhook = cluster.webhooks.hosts.randomElement()?.process, scope.includes(webhook) else { return }
+      record("the watches of \(webhook.name) are stale", for: duration)
+      cluster.api.stallWatches(of: webhook, for: duration)
+    case .replacePods, .powerOffNode, .moveClock, .moveEtcdLeader, .deleteLeases:
       if scope.spared.isEmpty { injectIntoCluster(fault, for: duration) }
     case .refusePod:
       record("the next Pod will be refused after the webhook")
@@ -197,6 +200,9 @@ final class Nemesis: @unchecked Sendable {
 
   private func injectIntoCluster(_ fault: Fault, for duration: Duration) {
     switch fault {
+    case .replacePods where !cluster.invariants.running.isEmpty:
+      record("all holders are deleted")
+      for pod in cluster.invariants.running { cluster.api.delete(pod: pod.name, isForced: false) }
     case .powerOffNode:
       guard let node = cluster.nodes.filter(\.hasPower).randomElement() else { return }
       record("\(node.name) has no power", for: duration)

@@ -37,6 +37,9 @@ final class APIServer: HTTPService, @unchecked Sendable {
     leases = ObjectCollection(in: world)
     pods = ObjectCollection(in: world)
     nodes = ObjectCollection(in: world)
+    host.program = { [leases, pods, nodes] _ in
+      for collection in [leases, pods, nodes] { collection.forgetHistory() }
+    }
   }
 
   func makeClient(for process: SimulatedProcess) -> KubernetesClient {
@@ -45,6 +48,10 @@ final class APIServer: HTTPService, @unchecked Sendable {
       KubernetesConfiguration(server: origin), maximumConnections: 8, time: process,
       readFile: { _ in [] }
     ) { SimulatedHTTPTransport($0, from: process, to: self, on: self.world.network) }
+  }
+
+  func stallWatches(of client: SimulatedProcess, for duration: Duration) {
+    for collection in [leases, pods, nodes] { collection.stallWatches(of: client, for: duration) }
   }
 
   // MARK: Requests

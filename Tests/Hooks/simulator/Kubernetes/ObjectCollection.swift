@@ -55,6 +55,19 @@ final class ObjectCollection: @unchecked Sendable {
     if let last = versions.removeValue(forKey: name) { _ = record("DELETED", last.object) }
   }
 
+  /// Keeps watches from resuming at an earlier version.
+  func forgetHistory() { history = [] }
+
+  /// Lets a client's watches fall silent, and then ends them.
+  func stallWatches(of client: SimulatedProcess, for duration: Duration) {
+    let stalled = watches.filter { $0.responder.connection.client === client }
+    watches.removeAll { $0.responder.connection.client === client }
+    world.after(duration) { [self] in
+      if .random() { forgetHistory() }
+      for watch in stalled { watch.responder.send(.init()) }
+    }
+  }
+
   func list(_ selector: LabelSelector) -> [UInt8] {
     let items = versions.filter { selector.matches($0.value.object) }.sorted { $0.key < $1.key }
     return Array(#"{"metadata":{"resourceVersion":"\#(revision)"},"items":["#.utf8)
@@ -65,7 +78,7 @@ final class ObjectCollection: @unchecked Sendable {
     _ selector: LabelSelector, after start: Int, for duration: Duration,
     _ responder: SimulatedHTTPTransport.Responder
   ) {
-    guard start + 1 >= history.first?.revision ?? 0 else {
+    guard start >= (history.first.map { $0.revision - 1 } ?? revision) else {
       let expired: JSONValue = ["type": "ERROR", "object": ["code": 410, "message": "too old"]]
       return responder.send(.init(body: expired.encoded + "\n".utf8))
     }

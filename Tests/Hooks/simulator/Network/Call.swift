@@ -18,7 +18,10 @@ final class Call<Reply: Sendable>: @unchecked Sendable {
     /// Whether replies can still reach the client.
     var isOpen: Bool { connection.isOpen && connection.server.isAlive && connection.client.isAlive }
 
-    func send(_ reply: Reply) { connection.reply(to: operation) { replies.put(.success(reply)) } }
+    /// - Parameter outcome: Tells different kinds of replies apart.
+    func send(_ reply: Reply, outcome: String = "ok") {
+      connection.reply(to: operation, outcome: outcome) { replies.put(.success(reply)) }
+    }
   }
 
   private let connection: Connection
@@ -41,6 +44,9 @@ final class Call<Reply: Sendable>: @unchecked Sendable {
   }
 
   deinit { connection.close() }
+
+  /// Whether the server would respond to a ping.
+  var isAlive: Bool { !connection.isBroken && connection.server.isAlive && !connection.server.isPaused }
 
   func next(timeout: Duration) async throws(Failure) -> Reply {
     let timer = scheduler.after(timeout) { [replies] in replies.put(.failure(.timedOut)) }

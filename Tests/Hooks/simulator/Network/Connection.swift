@@ -21,11 +21,12 @@ final class Connection: @unchecked Sendable {
   let server: SimulatedProcess
   /// Whether the client still listens.
   private(set) var isOpen = true
+  /// Whether it carries nothing more.
+  private(set) var isBroken = false
   /// Tells the server that the client has gone. Like a real server, it does not always learn that.
   var onClose: (() -> Void)?
   private let network: Network
   private var onReset: (() -> Void)?
-  private var isBroken = false
   private var requests: [Packet] = []
   private var replies: [Packet] = []
   private var exitHandler = 0
@@ -60,9 +61,9 @@ final class Connection: @unchecked Sendable {
   }
 
   /// - Parameter receive: Runs in the client.
-  func reply(to operation: String, receive: @escaping () -> Void) {
+  func reply(to operation: String, outcome: String, receive: @escaping () -> Void) {
     guard isOpen, server.isAlive else { return }
-    let kind = Network.MessageKind(operation: operation, client: client.role, isReply: true)
+    let kind = Network.MessageKind(operation: operation, client: client.role, outcome: outcome)
     send(Packet(kind, deliver: receive), network.injector?.fate(of: kind, on: self) ?? .delivered)
   }
 
@@ -100,10 +101,12 @@ final class Connection: @unchecked Sendable {
     if isReply { replies.append(packet) } else { requests.append(packet) }
     let arrive = { [self] in
       packet.hasArrived = true
-      network.scheduler.submit(to: destination) { self.deliverArrived(isReply: isReply) }
+      destination.receive { self.deliverArrived(isReply: isReply) }
     }
-    network.scheduler.after(network.latency + (partition ?? .zero)) {
-      if case .late(let hold) = fate { hold.onRelease(arrive) } else { arrive() }
+    network.scheduler.after(network.latency + (partition ?? .zero)) { [self] in
+      if case .late(let hold) = fate { return hold.onRelease(arrive) }
+      let stall = isReply ? nil : network.injector?.stall(packet.kind, on: self)
+      if let stall { stall.onRelease(arrive) } else { arrive() }
     }
   }
 
@@ -115,7 +118,6 @@ final class Connection: @unchecked Sendable {
       network.timeline.record(
         destination.name, "gets \(packet.kind) from \(source.name)", .messages)
       packet.deliver()
-      network.injector?.didHappen(packet.kind, at: host)
     }
   }
 }

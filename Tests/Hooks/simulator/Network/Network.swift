@@ -5,9 +5,11 @@ final class Network: @unchecked Sendable {
   struct MessageKind: Hashable, CustomStringConvertible {
     let operation: String
     var client = SimulatedProcess.Role.server
-    var isReply = false
+    /// What a reply says, such as an HTTP status. Nil for a request.
+    var outcome: String?
 
-    var description: String { isReply ? "the reply to \(operation)" : operation }
+    var isReply: Bool { outcome != nil }
+    var description: String { outcome.map { "the reply (\($0)) to \(operation)" } ?? operation }
   }
 
   /// What happens to a message.

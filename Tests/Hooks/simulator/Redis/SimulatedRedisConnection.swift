@@ -75,7 +75,7 @@ final class SimulatedRedisConnection: RedisConnection, @unchecked Sendable {
       isHealthy.put(false)
     }
     defer { connection.close() }
-    connection.request("HELLO") { $0.reply(to: "HELLO") { isHealthy.put(true) } }
+    connection.request("HELLO") { $0.reply(to: "HELLO", outcome: "ok") { isHealthy.put(true) } }
     var timer = world.after(configuration.connectTimeout) { isHealthy.put(false) }
     defer { timer.cancel() }
     guard await isHealthy.take() == true else { return false }
@@ -147,7 +147,9 @@ final class SimulatedRedisConnection: RedisConnection, @unchecked Sendable {
     inFlight.append(command)
     connection.request(command.name) { [self] connection in
       let reply = command.run()
-      connection.reply(to: command.name) { [self] in
+      // The first number of a reply is the script's verdict, unless it is a count.
+      let verdict = (reply.array?.first ?? reply).integer.map { $0 > 2 ? "ok" : String($0) }
+      connection.reply(to: command.name, outcome: verdict ?? reply.error ?? "ok") { [self] in
         inFlight.removeAll { $0 === command }
         command.result.put(.success(reply))
       }

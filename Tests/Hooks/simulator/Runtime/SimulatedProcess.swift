@@ -20,6 +20,7 @@ final class SimulatedProcess: TimeSource, @unchecked Sendable {
   private unowned let world: World
   private var pauses = 0
   private var backlog: [() -> Void] = []
+  private var unreadInput: [() -> Void] = []
   private var services: ServiceGroup?
   private var exitHandlers: [Int: () -> Void] = [:]
   private var lastHandler = 0
@@ -103,11 +104,18 @@ final class SimulatedProcess: TimeSource, @unchecked Sendable {
   /// SIGSTOP. Each call needs its own ``resume()``.
   func pause() { if isAlive { pauses += 1 } }
 
-  /// The process then sees the timers and messages that are due in any order.
+  /// The process then sees what has arrived either before its timers, or in any order with them.
   func resume() {
     pauses = max(pauses - 1, 0)
     if isPaused { return }
+    let readsFirst = Bool.random()
+    for read in exchange(&unreadInput, with: []) { if readsFirst { read() } else { backlog.append(read) } }
     for work in exchange(&backlog, with: []) { world.scheduler.submit(to: self, work) }
+  }
+
+  /// Runs `read` as soon as the process can read from its sockets.
+  func receive(_ read: @escaping () -> Void) {
+    if isPaused { unreadInput.append(read) } else { world.scheduler.submit(to: self, read) }
   }
 
   /// Keeps `work` for later if the process is paused, and returns whether it did.
