@@ -34,7 +34,6 @@ final class LockSidecar: PodSidecar {
   var status: SidecarStatus { runtime.status }
   private var configuration: SidecarConfiguration { runtime.configuration }
   private var key: NamespacedKey { configuration.key }
-  private var podUID: String { configuration.podUID }
   private var supervisors: any SupervisorLink { runtime.effects.supervisors }
   private var time: any TimeSource { runtime.time }
   private var logger: Logger { runtime.logger }
@@ -197,7 +196,7 @@ final class LockSidecar: PodSidecar {
   private func isOwn(_ record: LockRecord) -> Bool {
     guard let holder = record.holder else { return false }
     if holder.podUID == nil { return record.token == configuration.token }
-    return holder.podUID == podUID && holder.claimID == configuration.token.publicID
+    return holder.podUID == configuration.podUID && holder.claimID == configuration.token.publicID
   }
 
   private func poll(
@@ -213,7 +212,7 @@ final class LockSidecar: PodSidecar {
       // A response was lost, so a release of this token may be in flight. Start over with a new one.
       if !owner.isWaiting, isOwn(owner.record), await runtime.supervision.revokeAndConfirm() {
         _ = try await runtime.retrier.retry("lock could not be released") {
-          try await release(owner.record.token, deadline: $0)
+          try await release(owner.record, deadline: $0)
         }
         return .queued(retryAfter: Self.minimumInterval, isNearFront: false)
       }
@@ -241,16 +240,19 @@ final class LockSidecar: PodSidecar {
   /// Releases the last known lock, or the webhook's claim if there was none. Failing that, looks for
   /// a lock that an earlier sidecar or an interrupted request acquired.
   private func release(deadline: Duration) async throws(StoreError) -> Bool {
-    if try await release(status.lastToken ?? configuration.token, deadline: deadline) {
-      return true
-    }
+    let last = status.lastToken.map { LockRecord(token: $0, holder: configuration.holder) }
+    let claim = LockRecord(token: configuration.token, holder: nil)
+    if try await release(last ?? claim, deadline: deadline) { return true }
     let owner = try await store.inspect(key, deadline: deadline).owner
     guard let record = owner?.record, isOwn(record) else { return false }
-    return try await release(record.token, deadline: deadline)
+    return try await release(record, deadline: deadline)
   }
 
-  private func release(_ token: Token, deadline: Duration) async throws(StoreError) -> Bool {
-    try await store.release(key, token: token, podUID: podUID, deadline: deadline)
+  /// A claim is released without the Pod's UID. A request that arrives late then cannot free the lock
+  /// of a later sidecar, which takes the claim over if a reboot has erased the history.
+  private func release(_ record: LockRecord, deadline: Duration) async throws(StoreError) -> Bool {
+    try await store.release(
+      key, token: record.token, podUID: record.holder?.podUID, deadline: deadline)
   }
 }
 

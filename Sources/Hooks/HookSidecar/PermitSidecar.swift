@@ -128,7 +128,8 @@ final class PermitSidecar: PodSidecar {
       await runtime.supervision.revokeAndConfirm()
     {
       _ = try await runtime.retrier.retry("permit could not be released") {
-        try await store.release(key, token: unused.token, podUID: holder.podUID, deadline: $0)
+        try await store.release(
+          key, token: unused.token, podUID: unused.holder?.podUID, deadline: $0)
       }
     }
     return nil
@@ -285,7 +286,9 @@ final class PermitSidecar: PodSidecar {
   private func release(deadline: Duration) async throws(StoreError) -> Bool {
     let token = status.lastToken ?? configuration.token
     let podUID = configuration.podUID
-    if try await store.release(key, token: token, podUID: podUID, deadline: deadline) {
+    // As for a lock, a claim is released without the Pod's UID, in case the request arrives late.
+    let boundTo = status.lastToken == nil ? nil : podUID
+    if try await store.release(key, token: token, podUID: boundTo, deadline: deadline) {
       return true
     }
     let permits = try await store.permits(key, deadline: deadline)

@@ -11,7 +11,7 @@ import Testing
 
 /// A sidecar's release gets no response, and reaches the store after the next sidecar has started.
 @Suite(.timeLimit(.minutes(2))) struct LateReleaseTests {
-  @Test(arguments: [(true, false), (true, true), (false, false)])
+  @Test(arguments: [true, false], [true, false])
   func itFreesNoLockThatIsInUse(wasTakenOver: Bool, reboots: Bool) async throws {
     let first = try await LockSidecarFixture.claimed(grace: .seconds(10))
     let token = first.configuration.token
@@ -25,16 +25,19 @@ import Testing
       first.time.advance(by: .seconds(10))
     }
     #expect(try await first.owner()?.record.token == token)
+    let late = try #require(first.store.releases.current.first)
     first.store.recover()
     if reboots { first.supervisors.reboot() }
 
     let second = LockSidecarFixture(token: token, beside: first)
     try await second.run { group async throws in
-      await second.time.step()
+      // Only after a reboot is a claim taken over whose release was requested.
+      let takesOver = reboots && !wasTakenOver
+      if !takesOver { await second.time.step() }
       try await second.sidecar.status.waitForGate()
       let isReleased = try await second.store.memory.release(
-        LockSidecarFixture.key, token: token, podUID: LockSidecarFixture.uid, deadline: .zero)
-      #expect(!isReleased && second.supervisors.grant?.fencingToken == 2)
+        LockSidecarFixture.key, token: late.token, podUID: late.podUID, deadline: .zero)
+      #expect(!isReleased && second.supervisors.grant?.fencingToken == (takesOver ? 1 : 2))
       #expect(try await second.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
       await group.triggerGracefulShutdown()
     }

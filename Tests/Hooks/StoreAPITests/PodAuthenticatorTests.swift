@@ -117,7 +117,7 @@ import Testing
     async let third = refusal("good-3@loud")
     _ = try await reviewer.first { $0.reviews == 5 ? true : nil }
     async let oneTooMany = refusal("good-4@loud", timeout: .milliseconds(10))
-    await time.settle()
+    await time.settle(6)
     async let quiet = refusal("good@quiet")
     _ = try await reviewer.first { $0.reviews == 6 ? true : nil }
     time.advance(by: .milliseconds(100))
@@ -142,12 +142,13 @@ import Testing
     async let same = refusal("good")
     async let second = refusal("bad")
     _ = try await reviewer.first { $0.reviews == 2 ? true : nil }
+    // Each request waits on the clock, for its review or for a slot.
     async let sameAddress = refusal("bad-2", timeout: .milliseconds(10))
-    await time.settle()
+    await time.settle(4)
     async let otherAddress = refusal("good-2", from: "b")
     _ = try await reviewer.first { $0.reviews == 3 ? true : nil }
     async let oneTooMany = refusal("good-3", from: "c", timeout: .milliseconds(10))
-    await time.settle(2)
+    await time.settle(6)
     time.advance(by: .milliseconds(100))
     #expect(await [sameAddress, oneTooMany] == [.unavailable, .unavailable])
     reviewer.update { $0.isBlocked = false }

@@ -33,11 +33,8 @@ import Testing
   private struct Tokens: TokenAuthority {
     let valid = Observed<Set<String>>(["good"])
     let next = Observed<String?>(nil)
-    /// Runs after the server has read a request's head, and before it reads the body.
-    let onReview = Observed<(@Sendable () -> Void)?>(nil)
 
     func review(_ token: String) -> AdmittedPod? {
-      onReview.current?()
       guard valid.current.contains(token) else { return nil }
       return AdmittedPod(PodReference(namespace: "demo", name: "app-0", uid: "uid-0"), key: key)
     }
@@ -52,7 +49,7 @@ import Testing
   }
 
   init() {
-    time = ManualTime()
+    time = ManualTime(mode: .stopped)
     locks = ScriptedStore(time: time)
     permits = ScriptedQueue(staleAfter: .seconds(120), time: time)
     share = FairShare("store requests", slots: 2, waitingPerKey: 1, time: time)
@@ -169,11 +166,12 @@ import Testing
       timeLeft.update { $0 = deadline - time.now }
       return true
     }
-    tokens.onReview.update { [time] in $0 = { time.advance(by: .seconds(delay)) } }
-    try await withServer(for: .locks(store)) { client, _ async throws in
-      let request = StoreRequest(key: Self.key, token: Token("t"), holder: Self.holder, ttl: 9000)
-      try await client.call(.extend, request, deadline: deadline)
-    }
+    let handler = StoreAPIHandler(endpoint: .locks(store), tokens: tokens, share: share, time: time)
+    let request = StoreRequest(
+      key: Self.key, token: Token("t"), holder: Self.holder, ttl: 9000, timeout: 10_000)
+    _ = try await handler.respond(
+      to: .extend, request.encoded(), from: #require(tokens.review("good")),
+      start: time.now - .seconds(delay))
     #expect(timeLeft.current == .seconds(expected))
   }
 
@@ -195,10 +193,12 @@ import Testing
       let store = RemoteLockStore(client: client)
       let key = Self.key
       let reference = LockGrant.Reference(token: Token("t"))
+      // Has the token reviewed. Each later request then waits on the clock in client and server.
+      _ = try? await store.inspect(.init(namespace: "other", key: "k"), deadline: deadline)
       try await withThrowingDiscardingTaskGroup { group in
         try await share.run(for: key.namespace, deadline: deadline) {
           group.addTask { _ = try await store.inspect(key, deadline: deadline) }
-          await time.settle(1)
+          await time.settle(2)
           let error = await #expect(throws: StoreError.self) {
             try await store.inspect(key, deadline: deadline)
           }
@@ -207,7 +207,7 @@ import Testing
             _ = try await store.extend(
               key, reference, as: Self.holder, ttl: .seconds(60), deadline: deadline)
           }
-          await time.settle(2)
+          await time.settle(4)
         }
       }
       #expect(locks.calls == [.extend, .inspect])

@@ -10,6 +10,8 @@ final class ScriptedStore: LockStore, Scripted {
   }
 
   let memory: MemoryLockStore
+  /// The releases that were requested, including those that failed.
+  let releases = Observed<[(token: Token, podUID: String?)]>([])
   let script = CallScript<Operation>()
 
   /// Simulates a remote store: decides whether an extension arrives before its deadline.
@@ -64,6 +66,7 @@ final class ScriptedStore: LockStore, Scripted {
   func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool {
+    releases.update { $0.append((token, podUID)) }
     try script.enter(.release)
     return try await memory.release(key, token: token, podUID: podUID, deadline: deadline)
   }

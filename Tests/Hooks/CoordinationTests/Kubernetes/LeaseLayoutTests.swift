@@ -130,7 +130,7 @@ extension LeaseTests {
         let positions = try await store.storage.update(key, deadline: later) { state, context in
           for _ in 0...most {
             _ = state.pop(
-              with: .uuid(), length: most + 1, ahead: 0, as: pod, lifetime: ttl, now: context.now)
+              with: .uuid(), length: most + 1, ahead: 0, as: pod, lifetime: ttl, context)
           }
           return (0..<queued + 2).map {
             state.waitQueue.join(Waiter(id: "w\($0)"), pod, context).ahead

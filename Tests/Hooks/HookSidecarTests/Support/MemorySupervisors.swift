@@ -14,6 +14,7 @@ final class MemorySupervisors: SupervisorLink {
     var isRunning = false
     var isTerminating = false
     var hasPrerequisites = true
+    var isFull = false
     var startsAtRevocation = false
     var beforePublishing: @Sendable () -> Void = {}
   }
@@ -37,14 +38,22 @@ final class MemorySupervisors: SupervisorLink {
     get { state.current.hasPrerequisites }
     set { state.update { $0.hasPrerequisites = newValue } }
   }
+  /// Whether the volume is full, so that nothing is remembered or published.
+  var isFull: Bool {
+    get { state.current.isFull }
+    set { state.update { $0.isFull = newValue } }
+  }
 
-  func remember(_ record: LockRecord) { state.update { $0.history = .acquired(record) } }
+  func remember(_ record: LockRecord) {
+    if !isFull { state.update { $0.history = .acquired(record) } }
+  }
 
   /// Forgets everything, as the Pod's memory volumes do when its node reboots.
   func reboot() { state.update { $0 = State() } }
 
   func publish(_ grant: LocalGrant) {
     state.current.beforePublishing()
+    if isFull { return }
     state.update {
       $0.grant = grant
       $0.published.append(grant)
