@@ -100,12 +100,13 @@ let simulator: [Target] =
   ? []
   : [
     .target(name: "CSimulator", path: "Tests/Hooks/CSimulator"),
-    tool(
-      "Tests/Hooks/simulator",
-      [
-        "CSimulator", "HookSidecar", "HookWebhook", "JSONPatchSupport", "RedisModel", .heap,
-        .nioEmbedded,
-      ]),
+    withStaticRuntime(
+      tool(
+        "Tests/Hooks/simulator",
+        [
+          "CSimulator", "HookSidecar", "HookWebhook", "JSONPatchSupport", "RedisModel", .heap,
+          .nioEmbedded,
+        ])),
   ]
 
 let cortex: [Target] = [
@@ -333,6 +334,13 @@ func staticExecutable(_ folder: String, _ dependencies: [Target.Dependency]) -> 
       "-static-executable", "-use-ld=lld", "-Xlinker", "--gc-sections", "-Xlinker", "--strip-all",
     ])
   ]
+  return target
+}
+
+/// Links the Swift runtime statically, which makes calls into it cheaper.
+func withStaticRuntime(_ target: Target) -> Target {
+  let foundation = ["-l_FoundationCShims", "-l_FoundationCollections"]
+  target.linkerSettings = [.unsafeFlags(["-static-stdlib", "-use-ld=lld"] + foundation)]
   return target
 }
 

@@ -68,6 +68,7 @@ nav:
       - docs/concepts/rollouts.md
       - docs/concepts/other-injectors.md
       - docs/concepts/security.md
+      - docs/concepts/simulation.md
       - docs/concepts/architecture.md
   - docs/troubleshooting.md
   - Reference:

@@ -209,7 +209,8 @@ final class LockSidecar: PodSidecar {
     switch result {
     case .granted(let grant): return .acquired(didAcquire(grant, as: holder, "lock acquired"))
     case .taken(let owner):
-      // A response was lost, so a release of this token may be in flight. Start over with a new one.
+      // A response was lost, so a release of this token may be in flight. Start over with a new
+      // one.
       if !owner.isWaiting, isOwn(owner.record), await runtime.supervision.revokeAndConfirm() {
         _ = try await runtime.retrier.retry("lock could not be released") {
           try await release(owner.record, deadline: $0)
@@ -237,8 +238,8 @@ final class LockSidecar: PodSidecar {
 
   // MARK: - Releasing
 
-  /// Releases the last known lock, or the webhook's claim if there was none. Failing that, looks for
-  /// a lock that an earlier sidecar or an interrupted request acquired.
+  /// Releases the last known lock, or the webhook's claim if there was none. Failing that, looks
+  /// for a lock that an earlier sidecar or an interrupted request acquired.
   private func release(deadline: Duration) async throws(StoreError) -> Bool {
     let last = status.lastToken.map { LockRecord(token: $0, holder: configuration.holder) }
     let claim = LockRecord(token: configuration.token, holder: nil)
@@ -248,8 +249,8 @@ final class LockSidecar: PodSidecar {
     return try await release(record, deadline: deadline)
   }
 
-  /// A claim is released without the Pod's UID. A request that arrives late then cannot free the lock
-  /// of a later sidecar, which takes the claim over if a reboot has erased the history.
+  /// A claim is released without the Pod's UID. A request that arrives late then cannot free the
+  /// lock of a later sidecar, which takes the claim over if a reboot has erased the history.
   private func release(_ record: LockRecord, deadline: Duration) async throws(StoreError) -> Bool {
     try await store.release(
       key, token: record.token, podUID: record.holder?.podUID, deadline: deadline)

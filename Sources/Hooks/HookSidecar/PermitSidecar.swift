@@ -102,8 +102,8 @@ final class PermitSidecar: PodSidecar {
     }
   }
 
-  /// Takes over the webhook's claim, or the permit under which the application is running. Any other
-  /// permit of this Pod is released, because an earlier release of it may be in flight.
+  /// Takes over the webhook's claim, or the permit under which the application is running. Any
+  /// other permit of this Pod is released, because an earlier release of it may be in flight.
   ///
   /// - Returns: `nil` if the Pod has no permit now.
   private func resume(isApplicationRunning: Bool, _ holder: inout Holder) async throws -> Token? {

@@ -28,8 +28,8 @@ final class PodAuthenticator: Sendable {
   private static let lifetime = Duration.seconds(270)
   /// How long a valid token is accepted while it cannot be reviewed again.
   private static let staleLifetime = Duration.seconds(3600)
-  /// How long a valid token is accepted after its first rejection. The API server also rejects a token
-  /// if it fails to read the token's Pod or service account.
+  /// How long a valid token is accepted after its first rejection. The API server also rejects a
+  /// token if it fails to read the token's Pod or service account.
   private static let revocationDelay = Duration.seconds(30)
   private static let rejectionLifetime = Duration.seconds(1)
 

@@ -10,9 +10,9 @@ import Synchronization
 /// Authenticates sidecars with service account tokens.
 ///
 /// A sidecar starts with a token of its Pod's service account, which fails if that account is
-/// deleted. So it gets one of a *sidecar account* of the webhook, whose audience names the Pod. With
-/// locks, the API server accepts that token too, for `LockLease` renewals. Only an admission policy
-/// keeps it from changing every Lease, so each such token is tried against the policy first.
+/// deleted. So it gets one of a *sidecar account* of the webhook, whose audience names the Pod.
+/// With locks, the API server accepts that token too, for `LockLease` renewals. Only an admission
+/// policy keeps it from changing every Lease, so each such token is tried against the policy first.
 package final class SidecarTokens: TokenAuthority {
   /// Who the webhook is, and how long its tokens last.
   package struct Settings: Sendable {
@@ -189,8 +189,8 @@ package final class SidecarTokens: TokenAuthority {
     return nil
   }
 
-  /// The sidecar account of a tenant's namespace. API Priority and Fairness can tell direct renewals
-  /// apart only by their user, so namespaces are spread over several accounts.
+  /// The sidecar account of a tenant's namespace. API Priority and Fairness can tell direct
+  /// renewals apart only by their user, so namespaces are spread over several accounts.
   private func account(for namespace: String) -> String {
     guard locks != nil else { return settings.account }
     return "\(settings.account)-\(FNV1a.hash32(namespace.utf8) % Self.lockAccounts)"
@@ -204,8 +204,8 @@ package final class SidecarTokens: TokenAuthority {
       lifetime: settings.lifetime)
   }
 
-  /// Reads the API server's keys, finds out which tokens can be issued, and logs a change. An outage
-  /// changes nothing.
+  /// Reads the API server's keys, finds out which tokens can be issued, and logs a change. An
+  /// outage changes nothing.
   package func probe() async {
     do throws(KubernetesError) {
       let found = TokenKeys(try await client.tokenKeys())

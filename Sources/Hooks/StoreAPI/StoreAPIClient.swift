@@ -14,8 +14,9 @@ import Synchronization
 /// A sidecar's connection to the webhook's store API.
 ///
 /// After a transport failure it drops all its connections, so that a webhook Pod that has vanished
-/// costs one attempt. It also reconnects if the webhook reports failures, because another replica may
-/// still reach the API server. If the address keeps failing, it sometimes tries the Service's DNS name.
+/// costs one attempt. It also reconnects if the webhook reports failures, because another replica
+/// may still reach the API server. If the address keeps failing, it sometimes tries the Service's
+/// DNS name.
 package final class StoreAPIClient: Sendable {
   /// Where the store API is, and how each side proves who it is.
   package struct Settings: Sendable {
@@ -58,7 +59,8 @@ package final class StoreAPIClient: Sendable {
 
   /// After one in this many consecutive failures, the DNS name replaces the address.
   private static let dnsPeriod = 4
-  /// Limits the TLS handshakes with which all sidecars load the webhooks while the API server is down.
+  /// Limits the TLS handshakes with which all sidecars load the webhooks while the API server is
+  /// down.
   private static let reconnectInterval = Duration.seconds(2)
 
   let time: any TimeSource
@@ -206,7 +208,8 @@ package final class StoreAPIClient: Sendable {
     }
   }
 
-  /// - Parameter allowsDNS: False for a short attempt, which may be the last before the lock is lost.
+  /// - Parameter allowsDNS: False for a short attempt, which may be the last before the lock is
+  ///   lost.
   private func currentUpstream(allowsDNS: Bool) throws -> any HTTPTransport {
     try state.withLock { state in
       if let upstream = state.upstream { return upstream }

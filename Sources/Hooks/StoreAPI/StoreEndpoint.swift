@@ -6,8 +6,8 @@ import PodContract
 /// Authorizes store API requests of authenticated Pods and runs them on a hook's store. This is the
 /// API's logic without HTTP.
 ///
-/// A Pod can use only the key that it was admitted with, and can act only under its own UID. Its lock
-/// lasts no longer than the expiration that it was admitted with.
+/// A Pod can use only the key that it was admitted with, and can act only under its own UID. Its
+/// lock lasts no longer than the expiration that it was admitted with.
 package enum StoreEndpoint: Sendable {
   case locks(any LockHolderStore)
   case permits(any PermitHolderStore)

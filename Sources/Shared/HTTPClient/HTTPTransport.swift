@@ -1,8 +1,8 @@
 package import NIOCore
 package import NIOHTTP1
 
-/// Carries requests to one HTTP server. Programs use ``HTTPUpstream``, and the simulator a network of
-/// its own.
+/// Carries requests to one HTTP server. Programs use ``HTTPUpstream``, and the simulator a network
+/// of its own.
 package protocol HTTPTransport: AnyObject, Sendable {
   /// Creates the transport for a server.
   typealias Factory =

@@ -23,7 +23,8 @@ import Testing
         }
         generator.revision = model.revision
         let transaction = generator.transaction()
-        guard let response = model.transact(transaction.message, hasLease: { !revoked.contains($0) })
+        guard
+          let response = model.transact(transaction.message, hasLease: { !revoked.contains($0) })
         else {
           let error = await #expect(throws: EtcdError.self) {
             try await client.transaction(transaction, timeout: testTimeout)
@@ -65,12 +66,16 @@ private struct TransactionGenerator {
   }
 
   private mutating func range() -> EtcdKeyRange {
-    pick([.key(pick(Self.keys)), .prefix("a/"), .prefix("a/", after: Array("a/1".utf8)), .prefix("")])
+    pick([
+      .key(pick(Self.keys)), .prefix("a/"), .prefix("a/", after: Array("a/1".utf8)), .prefix(""),
+    ])
   }
 
   private mutating func condition() -> EtcdCompare {
     let recent = pick([0, revision, revision - 1, revision - 3])
-    let targets: [EtcdCompare.Target] = [.createRevision(recent), .modRevision(recent), .value([2])]
+    let targets: [EtcdCompare.Target] = [
+      .createRevision(recent), .modRevision(recent), .value([2]),
+    ]
     return EtcdCompare(range(), pick([.equal, .less, .greater]), pick(targets))
   }
 

@@ -58,8 +58,8 @@ private struct Partition {
         $0.hookArguments = hookArguments
       } _: { cluster in
         var (admitted, _) = try await cluster.kubelet.admit(holder)
-        // The largest margin for this expiration. The order below survives a stall of 8 s, or of a third
-        // of that if the application ignores SIGTERM.
+        // The largest margin for this expiration. The order below survives a stall of 8 s, or of a
+        // third of that if the application ignores SIGTERM.
         try admitted.appendSidecarArguments("--fence-margin-seconds", "8")
         let ports = cluster.redis.map(\.port) + cluster.etcd.map(\.port)
         let holder = try cluster.kubelet.start(

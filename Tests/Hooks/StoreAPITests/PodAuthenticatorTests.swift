@@ -7,7 +7,8 @@ import Testing
 @testable import StoreAPI
 
 @Suite(.timeLimit(.minutes(2))) struct PodAuthenticatorTests {
-  /// The API server. Tokens that start with `good` are valid, and `…@NAME` is signed for a namespace.
+  /// The API server. Tokens that start with `good` are valid, and `…@NAME` is signed for a
+  /// namespace.
   private struct Reviewer: Sendable {
     var reviews = 0
     var isDown = false

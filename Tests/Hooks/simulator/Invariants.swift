@@ -78,7 +78,8 @@ final class Invariants: @unchecked Sendable {
     if holders.count > 1 { world.fail("\(Self.names(holders)) both hold the lock") }
   }
 
-  /// A holder whose heartbeats have not been confirmed for a lifetime is allowed to be one too many.
+  /// A holder whose heartbeats have not been confirmed for a lifetime is allowed to be one too
+  /// many.
   private func checkPermits() {
     let holders = running.filter { pod in
       protectsHolders || permits[pod.name].map { world.now < $0.validUntil } ?? true

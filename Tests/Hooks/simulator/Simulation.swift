@@ -115,7 +115,8 @@ final class Simulation: @unchecked Sendable {
     invariants.protectsHolders = true
   }
 
-  /// Waits until the same applications have run for longer than a lifetime, so that each has renewed.
+  /// Waits until the same applications have run for longer than a lifetime, so that each has
+  /// renewed.
   private func recover() async throws {
     let limit = max(scenario.lifetime, scenario.claimTTL) + Self.recoveryTime
     let deadline = world.now + limit
@@ -173,7 +174,9 @@ final class Simulation: @unchecked Sendable {
       : scenario.lifetime - min(scenario.lifetime / 3, .seconds(10)) - .seconds(5)
     let duration = longest * oneOf(1, .random(in: 0...1))
     // An etcd cluster that freezes as a whole keeps its leader, which then expires the leases.
-    let isCrash = .random() || duration > scenario.lifetime / 2 && scenario.kind == .init(hook: .semaphore, store: .etcd)
+    let isCrash =
+      .random()
+      || duration > scenario.lifetime / 2 && scenario.kind == .init(hook: .semaphore, store: .etcd)
     for host in cluster.stores.hosts {
       if isCrash {
         nemesis.crash(host, for: duration)

@@ -97,7 +97,8 @@ struct SimulatorCommand: ParsableCommand {
   }
 
   private static func prepareProcess() {
-    // Otherwise the order of a dictionary depends on its address. The runtime reads this at its start.
+    // Otherwise the order of a dictionary depends on its address. The runtime reads this at its
+    // start.
     if getenv("SWIFT_DETERMINISTIC_HASHING") == nil {
       setenv("SWIFT_DETERMINISTIC_HASHING", "1", 1)
       setenv("SWIFT_BACKTRACE", "enable=no", 0)

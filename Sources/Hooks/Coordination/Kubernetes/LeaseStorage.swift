@@ -12,7 +12,8 @@ import Synchronization
 /// cached Lease, so a renewal usually costs one request. A result that changes nothing is confirmed
 /// by a consistent read. Expiry is measured by observation, on this process's monotonic clock.
 ///
-/// A namespace whose Leases have reached their limit can renew, hand over and release, but add nothing.
+/// A namespace whose Leases have reached their limit can renew, hand over and release, but add
+/// nothing.
 ///
 /// ``run()`` watches the Leases, releases in the background, and deletes unused Leases.
 package final class LeaseStorage<State: LeaseState>: StateStorage {

@@ -3,7 +3,8 @@ package import Redis
 /// The connection to one Redis server, as the stores use it. Programs use `RedisClient`, which
 /// describes the members, and the simulator a network of its own.
 ///
-/// Commands run in the order in which they were sent, unless the connection was replaced in between.
+/// Commands run in the order in which they were sent, unless the connection was replaced in
+/// between.
 package protocol RedisConnection: Sendable {
   var address: RedisAddress { get }
   var requirement: ServerRequirement { get }

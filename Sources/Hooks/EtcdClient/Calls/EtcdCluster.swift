@@ -98,8 +98,8 @@ final class EtcdCluster: Sendable {
 
   /// Tries the members in turn until one succeeds or the timeout passes.
   ///
-  /// An overdue attempt keeps running beside the next ones (a hedged request). Its member may be slow
-  /// because the whole cluster is, and then no attempt that starts over would ever succeed.
+  /// An overdue attempt keeps running beside the next ones (a hedged request). Its member may be
+  /// slow because the whole cluster is, and then no attempt that starts over would ever succeed.
   func call<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, timeout: Duration,
     isAuthenticated: Bool = true

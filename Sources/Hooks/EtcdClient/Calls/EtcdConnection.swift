@@ -1,8 +1,8 @@
 import GRPCCore
 import SwiftProtobuf
 
-/// Carries calls to one member (server) of an etcd cluster. Programs use ``GRPCConnection``, and the
-/// simulator a network of its own.
+/// Carries calls to one member (server) of an etcd cluster. Programs use ``GRPCConnection``, and
+/// the simulator a network of its own.
 protocol EtcdConnection: Sendable {
   /// Where tasks that use the connection should run, to avoid thread hops.
   var executor: (any TaskExecutor)? { get }
@@ -13,7 +13,8 @@ protocol EtcdConnection: Sendable {
   /// Reads the member's addresses and the TLS files again. It is called while the member fails.
   func refresh()
 
-  /// Sends one request and waits for its response. The caller enforces its deadline by cancellation.
+  /// Sends one request and waits for its response. The caller enforces its deadline by
+  /// cancellation.
   func unaryCall<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, token: String?
   ) async -> Result<Response, AttemptFailure>

@@ -12,7 +12,8 @@ struct LeaderElection: Sendable {
   private static let ttl = Duration.seconds(15)
   /// How often the leader renews.
   private static let interval = Duration.seconds(3)
-  /// How often the other candidates look for a leader. Holder labels are not updated between leaders.
+  /// How often the other candidates look for a leader. Holder labels are not updated between
+  /// leaders.
   private static let candidateInterval = Duration.milliseconds(500)
   private static let storeTimeout = Duration.seconds(2)
 

@@ -193,7 +193,8 @@ extension LeaseTests {
       }
     }
 
-    /// Fills a state with `use`, damages its JSON, and calls `use` on whatever can still be decoded.
+    /// Fills a state with `use`, damages its JSON, and calls `use` on whatever can still be
+    /// decoded.
     private func mutate<State: LeaseState>(
       _ empty: State, seed: UInt64, use: (inout State) -> Void
     ) throws {

@@ -32,7 +32,8 @@ import Testing
     "bound": ["-inf", "+inf", "0", "(0", "2", "(2", "-1.5", "(1800000000.25"],
   ]
 
-  /// Passes numbers as numbers. Redis defines neither the order of fields nor the time that has passed.
+  /// Passes numbers as numbers. Redis defines neither the order of fields nor the time that has
+  /// passed.
   private static let script = RedisScript(
     name: "command",
     source: """

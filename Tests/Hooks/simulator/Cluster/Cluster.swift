@@ -16,7 +16,8 @@ final class Cluster: @unchecked Sendable {
   let directory: URL
   private(set) var pods: [Pod] = []
   var replicas: Int
-  /// Until then, kubelets and applications are sometimes slow, and some admitted Pods are not created.
+  /// Until then, kubelets and applications are sometimes slow, and some admitted Pods are not
+  /// created.
   var troubledUntil = Duration.zero
   /// Whether a later admission step refuses the next Pod that the webhook admits.
   var refusesNextPod = false

@@ -18,10 +18,13 @@ final class Pod: @unchecked Sendable {
   private(set) var boots = 0
   /// Whether the kubelet is stopping it, so that no container starts again.
   private(set) var isTerminating = false
-  /// The label with which the reaper says that the application cannot run, as the kubelet last saw it.
+  /// The label with which the reaper says that the application cannot run, as the kubelet last saw
+  /// it.
   private(set) var conditionLabel = ""
   /// Whether the application's container cannot start, as with a missing image.
   var cannotRun = false
+  /// Until then, the kubelet neither reads the Pod nor reports its status.
+  var unattendedUntil = Duration.zero
   private let settings: SidecarSettings
   private let cluster: Cluster
   private var isSyncPending = false
@@ -51,7 +54,9 @@ final class Pod: @unchecked Sendable {
   /// Whether its controller counts it as a replica.
   var isActive: Bool { object.map { $0[path: "metadata", "deletionTimestamp"] == nil } ?? false }
   var isGone: Bool { object == nil && (node == nil || hasStopped) }
-  var validGrant: LocalGrant? { volume.grant.flatMap { $0.isValid(at: node?.now ?? .zero) ? $0 : nil } }
+  var validGrant: LocalGrant? {
+    volume.grant.flatMap { $0.isValid(at: node?.now ?? .zero) ? $0 : nil }
+  }
   /// Whether its supervisor would start the application now.
   var hasValidGrant: Bool { mayStart && validGrant != nil }
 
@@ -143,7 +148,7 @@ final class Pod: @unchecked Sendable {
     world.after(cluster.delay(0.005...0.2)) { [self] in
       isSyncPending = false
       guard node.hasPower else { return }
-      guard cluster.canReachAPIServer(node) else {
+      guard cluster.canReachAPIServer(node), world.now >= unattendedUntil else {
         return _ = world.after(.seconds(1)) { self.sync() }
       }
       let label = object?[path: "metadata", "labels", cluster.scenario.identity.conditionLabel]

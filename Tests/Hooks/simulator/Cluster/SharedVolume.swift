@@ -2,8 +2,8 @@ import Coordination
 import GrantFile
 @testable import HookSidecar
 
-/// The files that a Pod's sidecar shares with its supervisor. They are in memory, so a reboot erases
-/// them.
+/// The files that a Pod's sidecar shares with its supervisor. They are in memory, so a reboot
+/// erases them.
 // Confined to the scheduler's thread.
 final class SharedVolume: @unchecked Sendable {
   /// A sidecar's view, which takes the place of `SupervisorFiles`.

@@ -7,8 +7,8 @@ import PodContract
 import ServiceLifecycle
 @testable import StoreAPI
 
-/// Starts the sidecars of one Pod, from the arguments that the webhook wrote. This takes the place of
-/// `LockSidecarOptions`, `PermitSidecarOptions` and `SidecarProcess`.
+/// Starts the sidecars of one Pod, from the arguments that the webhook wrote. This takes the place
+/// of `LockSidecarOptions`, `PermitSidecarOptions` and `SidecarProcess`.
 struct SidecarProgram {
   /// The client's settings need one, but the simulated network has no TLS. Creating it draws random
   /// numbers, so it must exist before the first simulation.
@@ -51,7 +51,8 @@ struct SidecarProgram {
         expiration: .seconds(terms.expirationSeconds), fenceMargin: scenario.fenceMargin,
         outlastsOutages: usesLeases)
       let sidecar = LockSidecar(
-        configuration: configuration, timing: timing, store: observed, time: process, effects: effects,
+        configuration: configuration, timing: timing, store: observed, time: process,
+        effects: effects,
         logger: process.logger)
       process.run([store, sidecar])
     case .permit(let terms):

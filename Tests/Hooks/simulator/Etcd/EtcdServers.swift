@@ -2,10 +2,12 @@
 import GRPCCore
 import SwiftProtobuf
 
-/// A model of an etcd cluster of three members. Raft is assumed to work, so they share one key space.
+/// A model of an etcd cluster of three members. Raft is assumed to work, so they share one key
+/// space.
 ///
-/// Without a leader, requests fail or wait. A new leader restarts the TTL of every lease. A leader that
-/// was paused renews leases for a moment after it resumes, although that has no effect any more.
+/// Without a leader, requests fail or wait. A new leader restarts the TTL of every lease. A leader
+/// that was paused renews leases for a moment after it resumes, although that has no effect any
+/// more.
 // Confined to the scheduler's thread.
 final class EtcdServers: @unchecked Sendable {
   typealias Reply = Result<any Message, AttemptFailure>

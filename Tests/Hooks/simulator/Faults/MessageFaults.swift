@@ -1,8 +1,8 @@
 /// Delays, repeats and drops messages.
 ///
-/// Most messages are polls, so faults at random would seldom meet a release. A *trap* therefore waits
-/// for the next message of one kind, and a rare kind is as likely to be chosen as a common one. In the
-/// same way, a late message often arrives just after a chosen kind of event.
+/// Most messages are polls, so faults at random would seldom meet a release. A *trap* therefore
+/// waits for the next message of one kind, and a rare kind is as likely to be chosen as a common
+/// one. In the same way, a late message often arrives just after a chosen kind of event.
 // Confined to the scheduler's thread.
 final class MessageFaults: @unchecked Sendable {
   private enum Effect {
@@ -22,6 +22,8 @@ final class MessageFaults: @unchecked Sendable {
     let strike = oneOf(Strike.none, .pause, .crash)
     /// The probability that it also affects each copy of a request that goes to several servers.
     let spread = oneOf(0, 0.5, 1)
+    /// The probability that a message of its kind springs it.
+    let eagerness = oneOf(0.25, 0.7)
     var isSet = false
   }
 
@@ -41,10 +43,12 @@ final class MessageFaults: @unchecked Sendable {
   private var seen: Set<Network.MessageKind> = []
   private var traps: [Trap] = []
   private var lastSprung: (trap: Trap, client: SimulatedProcess, at: Duration, arrival: Arrival)?
+  private var pausedClients = 0
   private var triggers: [(event: Network.MessageKind, host: Host?, hold: Network.Hold)] = []
   private var unreliable: [(host: Host, probability: Double, end: Duration)] = []
 
-  /// - Parameter lifetime: How long a lock or permit lasts. Delays of about that length matter most.
+  /// - Parameter lifetime: How long a lock or permit lasts. Delays of about that length matter
+  ///   most.
   init(lifetime: Duration, _ statistics: Statistics, in world: World) {
     self.lifetime = lifetime
     self.statistics = statistics
@@ -86,7 +90,11 @@ final class MessageFaults: @unchecked Sendable {
     {
       return apply(trap.effect, to: kind, on: connection, arrival)
     }
-    if let index = traps.firstIndex(where: { $0.isSet && kind.matches($0.kind) }), .random() {
+    // While a client is paused, the others must get on, so that it resumes in a changed world.
+    if pausedClients == 0,
+      let index = traps.firstIndex(where: { $0.isSet && kind.matches($0.kind) }),
+      .random(probability: traps[index].eagerness)
+    {
       traps[index].isSet = false
       return spring(traps[index], on: connection, scope)
     }
@@ -118,13 +126,16 @@ final class MessageFaults: @unchecked Sendable {
     }
   }
 
-  private func spring(_ trap: Trap, on connection: Connection, _ scope: FaultScope) -> Network.Fate {
+  private func spring(_ trap: Trap, on connection: Connection, _ scope: FaultScope) -> Network.Fate
+  {
     let anyEvent = oneOf(nil, nil, .applicationStart, .release, kinds.randomElement())
     let event = trap.kind == .grant ? oneOf(.release, anyEvent) : anyEvent
-    let delay = event == nil ? oneOf(.random(seconds: 0.01...60), lifetime * .random(in: 0...1.5)) : lifetime * 1.5
+    let delay =
+      event == nil
+      ? oneOf(.random(seconds: 0.01...60), lifetime * .random(in: 0...1.5)) : lifetime * 1.5
     let arrival = Arrival(event: event, deadline: world.now + scope.limit(delay))
     if event == .release, scope.spared.isEmpty, trap.kind == .grant || .random(probability: 0.3) {
-      let delay = lifetime * .random(in: 0...1)
+      let delay = lifetime * .random(in: 0.2...1)
       if world.now + delay < scope.end { world.after(delay, provokeHandover) }
     }
     let client = connection.client
@@ -142,7 +153,8 @@ final class MessageFaults: @unchecked Sendable {
     if effect == .stalled { return .delivered }
     statistics.affectedMessages += 1
     let route = [connection.client.name, connection.host.name]
-    let subject = "\(kind) from \((kind.isReply ? route.reversed() : route).joined(separator: " to "))"
+    let subject =
+      "\(kind) from \((kind.isReply ? route.reversed() : route).joined(separator: " to "))"
     world.timeline.record("fault", "\(subject) is \(effect)")
     if effect == .lost { return .lost }
     if effect == .reset { return .reset }
@@ -168,8 +180,10 @@ final class MessageFaults: @unchecked Sendable {
       world.timeline.record("fault", "\(client.name) \(strike == .crash ? "crashes" : "is paused")")
       if strike == .crash { return client.kill() }
       client.pause()
-      hold(until: arrival, at: nil).onRelease { [world] in
-        world.after(scope.limit(.random(seconds: 0.005...3))) {
+      pausedClients += 1
+      hold(until: arrival, at: nil).onRelease { [self] in
+        world.after(scope.limit(.random(seconds: 0.005...3))) { [self] in
+          pausedClients -= 1
           world.timeline.record(client.name, "resumes")
           client.resume()
         }
@@ -180,7 +194,8 @@ final class MessageFaults: @unchecked Sendable {
 
 extension Network.MessageKind {
   static let applicationStart = Self(operation: "an application's start")
-  /// Stands for the replies with which the stores confirm that they have given out a lock or permit.
+  /// Stands for the replies with which the stores confirm that they have given out a lock or
+  /// permit.
   fileprivate static let grant = Self(operation: "a grant")
   /// Stands for the replies with which they confirm that they have freed one.
   fileprivate static let release = Self(operation: "a release")
@@ -191,7 +206,10 @@ extension Network.MessageKind {
     let operations =
       other == .grant
       ? ["acquire", "pop", "Txn(if: put, delete)", "Txn(if: delete, put)", "/v1/permits/pop"]
-      : ["release", "Txn(if: delete)", "Txn(if: delete, put)", "/v1/locks/release", "/v1/permits/release"]
+      : [
+        "release", "Txn(if: delete)", "Txn(if: delete, put)", "/v1/locks/release",
+        "/v1/permits/release",
+      ]
     return operations.contains(operation)
   }
 }

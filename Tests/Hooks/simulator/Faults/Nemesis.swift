@@ -25,7 +25,9 @@ final class Nemesis: @unchecked Sendable {
     messages = MessageFaults(lifetime: cluster.scenario.lifetime, statistics, in: cluster.world)
     cluster.world.network.injector = messages
     messages.provokeHandover = { [unowned self] in
-      if let holder = cluster.invariants.running.first(where: \.isActive) { delete(holder, .deletePod) }
+      if let holder = cluster.invariants.running.first(where: \.isActive) {
+        delete(holder, .deletePod)
+      }
     }
     for host in cluster.webhooks.hosts { restartAfterExit(host) }
   }
@@ -55,7 +57,8 @@ final class Nemesis: @unchecked Sendable {
     case .unreliableServer, .pauseServer, .crashServer, .terminateServer, .powerOffServer:
       if let host = scope.hosts.randomElement() { inject(fault, into: host, for: duration) }
     case .staleWatch:
-      guard let webhook = cluster.webhooks.hosts.randomElement()?.process, scope.includes(webhook) else { return }
+      guard let webhook = cluster.webhooks.hosts.randomElement()?.process, scope.includes(webhook)
+      else { return }
       record("the watches of \(webhook.name) are stale", for: duration)
       cluster.api.stallWatches(of: webhook, for: duration)
     case .replacePods, .powerOffNode, .moveClock, .moveEtcdLeader, .deleteLeases:
@@ -169,7 +172,12 @@ final class Nemesis: @unchecked Sendable {
       volume.isFull = true
       world.after(duration) { volume.isFull = false }
     case .deletePod, .forceDeletePod, .collectPod, .rejectPod:
-      if pod.isActive { delete(pod, fault) }
+      guard pod.isActive else { return }
+      if fault != .deletePod, .random() {
+        record("the kubelet of \(pod.name) hangs", for: duration)
+        pod.unattendedUntil = world.now + duration
+      }
+      delete(pod, fault)
     default: break
     }
   }

@@ -46,7 +46,9 @@ final class Call<Reply: Sendable>: @unchecked Sendable {
   deinit { connection.close() }
 
   /// Whether the server would respond to a ping.
-  var isAlive: Bool { !connection.isBroken && connection.server.isAlive && !connection.server.isPaused }
+  var isAlive: Bool {
+    !connection.isBroken && connection.server.isAlive && !connection.server.isPaused
+  }
 
   func next(timeout: Duration) async throws(Failure) -> Reply {
     let timer = scheduler.after(timeout) { [replies] in replies.put(.failure(.timedOut)) }

@@ -49,14 +49,16 @@ final class Network: @unchecked Sendable {
   let timeline: Timeline
   var injector: MessageFaults?
   private var cuts: [Cut] = []
-  private let maximumLatency = oneOf(300, 2000, 20_000)
+  /// In seconds.
+  private let maximumLatency = oneOf(0.002, 0.03, 0.03)
 
   init(_ scheduler: Scheduler, _ timeline: Timeline) {
     self.scheduler = scheduler
     self.timeline = timeline
   }
 
-  var latency: Duration { .microseconds(Int.random(in: 50...maximumLatency)) }
+  /// It varies widely, so that one message often loses a race against a chain of others.
+  var latency: Duration { .random(seconds: 0.000_05...maximumLatency) }
 
   func cut(from source: Machine?, to destination: Machine?, for duration: Duration) {
     cuts.append(Cut(source: source, destination: destination, end: scheduler.now + duration))

@@ -2,8 +2,8 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// An HTTP client on the simulated network. Like a pool of persistent connections, it mostly stays with
-/// one server until a request fails.
+/// An HTTP client on the simulated network. Like a pool of persistent connections, it mostly stays
+/// with one server until a request fails.
 // Confined to the scheduler's thread.
 final class SimulatedHTTPTransport: HTTPTransport, @unchecked Sendable {
   /// A part of a response. All but the last have only a piece of the body.
@@ -69,7 +69,9 @@ final class SimulatedHTTPTransport: HTTPTransport, @unchecked Sendable {
     to request: HTTPUpstreamRequest
   ) async throws(HTTPUpstreamError) -> any HTTPTransportResponse {
     if Task.isCancelled { throw error(.cancelled) }
-    let host = host.flatMap { $0.process.isAlive && .random(probability: 0.9) ? $0 : nil } ?? service.chooseHost()
+    let host =
+      host.flatMap { $0.process.isAlive && .random(probability: 0.9) ? $0 : nil }
+      ?? service.chooseHost()
     self.host = host
     let call = Call<Part>(service.operation(of: request), from: client, to: host, on: network) {
       [service] in service.serve(request, $0)

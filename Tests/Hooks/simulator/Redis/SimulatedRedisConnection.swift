@@ -4,7 +4,8 @@ import NIOCore
 @testable import Redis
 
 /// Stands in for `RedisClient` on the simulated network, with that client's timeouts: commands wait
-/// while it connects, fail at once after a failed attempt, and share one connection until that stalls.
+/// while it connects, fail at once after a failed attempt, and share one connection until that
+/// stalls.
 // Confined to the scheduler's thread.
 final class SimulatedRedisConnection: RedisConnection, @unchecked Sendable {
   // Confined to the scheduler's thread.

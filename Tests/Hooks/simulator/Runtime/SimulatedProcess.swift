@@ -42,8 +42,8 @@ final class SimulatedProcess: TimeSource, @unchecked Sendable {
     try await world.scheduler.sleep(untilMicroseconds: machine.schedulerMicroseconds(at: instant))
   }
 
-  /// Runs `services` as the programs do: they stop in reverse order, and so does the process when the
-  /// last one ends.
+  /// Runs `services` as the programs do: they stop in reverse order, and so does the process when
+  /// the last one ends.
   func run(_ services: [any Service]) {
     let group = ServiceGroup(
       configuration: .init(
@@ -109,7 +109,9 @@ final class SimulatedProcess: TimeSource, @unchecked Sendable {
     pauses = max(pauses - 1, 0)
     if isPaused { return }
     let readsFirst = Bool.random()
-    for read in exchange(&unreadInput, with: []) { if readsFirst { read() } else { backlog.append(read) } }
+    for read in exchange(&unreadInput, with: []) {
+      if readsFirst { read() } else { backlog.append(read) }
+    }
     for work in exchange(&backlog, with: []) { world.scheduler.submit(to: self, work) }
   }
 

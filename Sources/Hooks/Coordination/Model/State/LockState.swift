@@ -9,8 +9,8 @@ package struct LockState: KeyState {
     /// The IDs of the service account tokens that may renew the lock directly, the newest last.
     var credentialIDs: [String]?
 
-    /// - Parameter earlierIDs: A few are kept. The sidecar may have missed the response that brought
-    ///   its next token, and a request with its previous one may arrive late.
+    /// - Parameter earlierIDs: A few are kept. The sidecar may have missed the response that
+    ///   brought its next token, and a request with its previous one may arrive late.
     init(token: Token, holder: Holder, renewal: Renewal, earlierIDs: [String]? = nil) {
       self.token = token
       self.holder = holder

@@ -146,7 +146,8 @@ package struct SemaphoreState: KeyState {
       lost: Int(lost), overLength: .milliseconds(overLengthMilliseconds))
   }
 
-  /// As in Redis, a permit with a shorter lifetime looks older, so that it is stale at `staleAfter`.
+  /// As in Redis, a permit with a shorter lifetime looks older, so that it is stale at
+  /// `staleAfter`.
   func permits(staleAfter: Duration, now: Duration) -> [Permit] {
     inFlight.sorted { $0.renewal.expiresAt < $1.renewal.expiresAt }.map {
       Permit(

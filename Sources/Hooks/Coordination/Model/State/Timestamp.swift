@@ -1,8 +1,8 @@
 /// An event in a stored state, such as a renewal, whose age each process measures on its own
 /// monotonic clock.
 ///
-/// Only the ID is stored. A process counts from when it first saw that ID, which is never before the
-/// event. So an entry can expire late but never early, and no two clocks are ever compared.
+/// Only the ID is stored. A process counts from when it first saw that ID, which is never before
+/// the event. So an entry can expire late but never early, and no two clocks are ever compared.
 struct Timestamp: Sendable, Equatable, Codable {
   /// `<Unix milliseconds>-<random>`. The time of day is only for display.
   let id: String

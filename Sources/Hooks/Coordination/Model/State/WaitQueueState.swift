@@ -25,8 +25,8 @@ struct WaitQueueState: Sendable, Equatable, Codable {
     entries.filter { expiry(of: $0) > now }.map(\.pod)
   }
 
-  /// Adds the waiter or renews its entry, and returns its position. If the queue is full, the waiter
-  /// ranks behind all others and is not stored.
+  /// Adds the waiter or renews its entry, and returns its position. If the queue is full, the
+  /// waiter ranks behind all others and is not stored.
   mutating func join(_ waiter: Waiter, _ pod: Holder, _ context: ChangeContext) -> QueuePosition {
     removeExpired(now: context.now)
     let renewal = Renewal(ttl: context.waiterLifetime, context)

@@ -35,7 +35,9 @@ import Testing
       let token = try await store.permit(key, of: 1, as: .pod("a", uid: "a"))
       try await makeStale(token, queue)
       try await queue.server.kill()
-      try await waitUntil("the store notices") { (store.connections[0].client as? RedisClient)?.isConnected == false }
+      try await waitUntil("the store notices") {
+        (store.connections[0].client as? RedisClient)?.isConnected == false
+      }
       // An outage counts from a quarter of `staleAfter`.
       try await Task.sleep(for: configuration.staleAfter / 2)
       try await queue.server.restart()
