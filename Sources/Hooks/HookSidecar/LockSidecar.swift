@@ -103,7 +103,7 @@ final class LockSidecar: PodSidecar {
         try Task.checkCancellation()
         metrics.failedRenewals.increment()
         logger.warning("lock could not be renewed", metadata: ["reason": "\(error)"])
-        next = timing.nextAttempt(for: grant, start: now, failedAt: time.now)
+        next = timing.nextAttempt(for: grant, start: now)
       }
     }
   }
@@ -243,7 +243,15 @@ final class LockSidecar: PodSidecar {
   private func release(deadline: Duration) async throws(StoreError) -> Bool {
     let last = status.lastToken.map { LockRecord(token: $0, holder: configuration.holder) }
     let claim = LockRecord(token: configuration.token, holder: nil)
-    if try await release(last ?? claim, deadline: deadline) { return true }
+    guard try await release(last ?? claim, deadline: deadline) else {
+      return try await releaseOwnLock(deadline: deadline)
+    }
+    // A claim that was being taken over can be bound on some Redis servers and not on others.
+    if last == nil { _ = try? await releaseOwnLock(deadline: deadline) }
+    return true
+  }
+
+  private func releaseOwnLock(deadline: Duration) async throws(StoreError) -> Bool {
     let owner = try await store.inspect(key, deadline: deadline).owner
     guard let record = owner?.record, isOwn(record) else { return false }
     return try await release(record, deadline: deadline)

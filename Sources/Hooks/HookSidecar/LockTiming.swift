@@ -4,39 +4,35 @@ import GrantFile
 import PodContract
 
 /// Computes when a lock is renewed and when it counts as lost.
+///
+/// A lock is meant to survive every outage of the store that is shorter than
+/// `expiration - interval - fenceMargin`. So renewals come a fifth of the interval early. That
+/// fifth is left after the longest such outage, and a last attempt starts within it.
 struct LockTiming: Sendable, Hashable {
   /// The time from the last renewal until the lock expires.
   var expiration: Duration
   /// How long before expiry the sidecar gives up, leaving time to stop the application.
   var fenceMargin: Duration
 
-  /// Whether the lock must survive every outage of the store that is shorter than
-  /// `expiration - interval - fenceMargin`. This is for Kubernetes Leases, whose API server is down
-  /// during many upgrades.
-  ///
-  /// The TTL then makes up for clock drift, and renewals come a fifth of the interval early. That
-  /// fifth is left after the longest such outage, and a last attempt starts within it.
-  var outlastsOutages = false
+  /// Whether the TTL makes up for clock drift. This is for Kubernetes Leases, whose API server is
+  /// down during many upgrades.
+  var compensatesForDrift = false
 
   /// The lock's TTL in the store. Stores deduct 1 % of it for clock drift.
   var ttl: Duration {
-    let drift = outlastsOutages ? Duration.milliseconds(expiration.inMilliseconds / 99) : .zero
+    let drift = compensatesForDrift ? Duration.milliseconds(expiration.inMilliseconds / 99) : .zero
     return expiration + drift
   }
 
-  /// The renewal interval before jitter.
+  /// The longest time between two renewals.
   var interval: Duration { min(expiration / 3, .seconds(10)) }
 
-  /// - Parameter jitter: From -1 to 1, for up to 10 % of the interval. It spreads the renewals of
+  /// When to renew a grant that was obtained at `now`.
+  ///
+  /// - Parameter jitter: From -1 to 1, for up to 3 % of the time. It spreads the renewals of
   ///   sidecars that started together.
-  func nextRenewal(after now: Duration, jitter: Double) -> Duration {
-    now + interval + interval * (jitter / 10)
-  }
-
-  /// When to renew a grant that was obtained at `now`. With `outlastsOutages`, the jitter is 3 %.
   func nextRenewal(of grant: LockGrant, after now: Duration, jitter: Double) -> Duration {
-    guard outlastsOutages else { return nextRenewal(after: now, jitter: jitter) }
-    let requestedAt = min(now, grant.validUntil - expiration)
+    let requestedAt = min(now, grant.validUntil - ttl.minusClockDrift)
     return requestedAt + interval * (0.8 * (1 + 0.03 * jitter))
   }
 
@@ -45,16 +41,16 @@ struct LockTiming: Sendable, Hashable {
     min(start + StoreRetrier.attemptTimeout, cutoff(for: grant, after: start))
   }
 
-  /// When to retry a renewal that started at `start` and failed at `now`.
-  func nextAttempt(for grant: LockGrant, start: Duration, failedAt now: Duration) -> Duration {
-    min((outlastsOutages ? start : now) + interval / 10, cutoff(for: grant, after: start))
+  /// When to retry a renewal that started at `start` and failed.
+  func nextAttempt(for grant: LockGrant, start: Duration) -> Duration {
+    min(start + interval / 10, cutoff(for: grant, after: start))
   }
 
   /// The next instant that neither an attempt nor the pause after it may pass. A request that was
   /// lost during an outage must not use up the time that is left after it.
   private func cutoff(for grant: LockGrant, after start: Duration) -> Duration {
     let lastChance = giveUpTime(grant) - interval * 0.12
-    return outlastsOutages && start < lastChance ? lastChance : giveUpTime(grant)
+    return start < lastChance ? lastChance : giveUpTime(grant)
   }
 
   /// When the lock counts as lost, even though the store may still have it.
@@ -62,8 +58,8 @@ struct LockTiming: Sendable, Hashable {
     grant.validUntil - fenceMargin
   }
 
-  /// The grant for the supervisors. Applications have two thirds of the margin to stop, and the rest
-  /// is reserved for killing them.
+  /// The grant for the supervisors. Applications have two thirds of the margin to stop, and the
+  /// rest is reserved for killing them.
   func localGrant(_ grant: LockGrant) -> LocalGrant {
     let kill = grant.validUntil - max(fenceMargin / 3, .milliseconds(100))
     return LocalGrant(

@@ -25,7 +25,7 @@ import Testing
     guard case .granted(let grant) = claim else { throw UnexpectedStoreResult() }
     let fixture = LockSidecarFixture(
       token: grant.token, expiration: .seconds(expiration), margin: .seconds(3),
-      outlastsOutages: true, time: time, store: store)
+      compensatesForDrift: true, time: time, store: store)
     let outage = Duration.seconds(expiration - min(expiration / 3, 10) - 3)
     try await fixture.run { group async throws in
       await time.settle()

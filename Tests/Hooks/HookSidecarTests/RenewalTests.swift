@@ -10,7 +10,7 @@ import Testing
 @testable import HookTestSupport
 
 @Suite(.timeLimit(.minutes(2))) struct RenewalTests {
-  @Test(arguments: [(60, 9000, 11000), (9, 2700, 3300), (1, 300, 367), (86400, 9000, 11000)])
+  @Test(arguments: [(60, 7760, 8240), (9, 2328, 2472), (1, 258, 275), (86400, 7760, 8240)])
   func renewsInTimeWithJitter(
     expiration: Int, least: Int, most: Int
   ) async throws {
@@ -46,7 +46,7 @@ import Testing
       #expect(fixture.isReady)
       #expect(try await fixture.owner()?.timeLeft == .seconds(60))
       let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
-      #expect(pause >= .seconds(9))
+      #expect(pause >= .milliseconds(7760))
       await group.triggerGracefulShutdown()
     }
   }
@@ -96,16 +96,16 @@ import Testing
     #expect(schedule(expiration).interval == interval)
   }
 
-  @Test(arguments: [(-1.0, 109), (0.0, 110), (1.0, 111)])
-  func jitterIsATenth(jitter: Double, seconds: Int) {
-    #expect(
-      schedule(.seconds(60)).nextRenewal(after: .seconds(100), jitter: jitter)
-        == .seconds(seconds))
+  @Test(arguments: [(-1.0, 107.76), (0.0, 108), (1.0, 108.24)])
+  func aRenewalComesAFifthEarlyWithALittleJitter(jitter: Double, seconds: Double) {
+    let grant = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(160))
+    let next = schedule(.seconds(60)).nextRenewal(of: grant, after: .seconds(100), jitter: jitter)
+    #expect(next.inSeconds == seconds)
   }
 
   @Test func aRetryComesAfterATenthOfTheInterval() {
     let grant = LockGrant(token: Token("t"), fencingToken: 1, validUntil: .seconds(60))
-    let retry = schedule(.seconds(60)).nextAttempt(for: grant, start: .zero, failedAt: .seconds(5))
+    let retry = schedule(.seconds(60)).nextAttempt(for: grant, start: .seconds(5))
     #expect(retry == .seconds(6))
   }
 

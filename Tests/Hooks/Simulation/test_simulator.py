@@ -26,7 +26,7 @@ class Simulator(unittest.TestCase):
             self.assertGreater(int(starts), 3, kind)
 
     def test_a_seed_has_the_same_trace_alone_and_after_others(self):
-        seeds = range(6, 6 + size(3, 60))
+        seeds = range(6, 6 + size(6, 60))
         with concurrent.futures.ThreadPoolExecutor() as pool:
             together = pool.submit(simulate, "--trace", "--seed", seeds[0], "--count", len(seeds))
             alone = list(pool.map(lambda seed: simulate("--trace", "--seed", seed), seeds))

@@ -20,6 +20,10 @@ final class Simulation: @unchecked Sendable {
   private static let handoverTime = Duration.seconds(6)
   /// What a recovery may take after everything that the faults left in the store has expired.
   private static let recoveryTime = Duration.seconds(30)
+  /// By a lock's expiration, as in docs/concepts/guarantees.md.
+  private static let toleratedOutages: [Duration: Duration] = [
+    .seconds(15): .seconds(6), .seconds(30): .seconds(15), .seconds(60): .seconds(45),
+  ]
 
   private let cluster: Cluster
   private let nemesis: Nemesis
@@ -141,8 +145,7 @@ final class Simulation: @unchecked Sendable {
       let scope = FaultScope(
         end: world.now + scenario.lifetime + .seconds(Int.random(in: 20...100)),
         hosts: dispensableHosts, spared: holders, world: world)
-      if let holder = holders.first, .random(), scenario.kind != .init(hook: .lock, store: .leases)
-      {
+      if let holder = holders.first, .random() {
         world.after(scope.limit(.random(seconds: 1...100))) {
           self.nemesis.crashSidecar(of: holder)
         }
@@ -171,12 +174,13 @@ final class Simulation: @unchecked Sendable {
     let longest =
       scenario.kind.hook == .semaphore
       ? scenario.lifetime * 2
-      : scenario.lifetime - min(scenario.lifetime / 3, .seconds(10)) - .seconds(5)
+      : Self.toleratedOutages[scenario.lifetime, default: .zero]
     let duration = longest * oneOf(1, .random(in: 0...1))
     // An etcd cluster that freezes as a whole keeps its leader, which then expires the leases.
     let isCrash =
       .random()
-      || duration > scenario.lifetime / 2 && scenario.kind == .init(hook: .semaphore, store: .etcd)
+      || duration > scenario.lifetime * 0.7
+        && scenario.kind == .init(hook: .semaphore, store: .etcd)
     for host in cluster.stores.hosts {
       if isCrash {
         nemesis.crash(host, for: duration)

@@ -2,7 +2,7 @@
 // Confined to the scheduler's thread.
 final class Statistics: CustomStringConvertible, @unchecked Sendable {
   var seeds = 0
-  /// The faults that the nemesis chose and that took effect.
+  /// The faults that were injected. A trap that no message sprang does not count.
   var faults = 0
   /// The messages that some of these faults delayed, repeated or dropped.
   var affectedMessages = 0

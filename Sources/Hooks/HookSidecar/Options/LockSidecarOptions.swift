@@ -30,7 +30,7 @@ package struct LockSidecarOptions: ParsableArguments, Sendable {
     LockTiming(
       expiration: .seconds(expirationSeconds),
       fenceMargin: .seconds(min(fenceMarginSeconds, expirationSeconds / 3)),
-      outlastsOutages: store.usesLeases)
+      compensatesForDrift: store.usesLeases)
   }
 
   /// Holds the Pod's lock until SIGTERM and the exit of its applications, and then releases it.

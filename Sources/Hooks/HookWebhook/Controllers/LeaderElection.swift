@@ -69,10 +69,11 @@ struct LeaderElection: Sendable {
 
   private func acquire() async -> LockGrant? {
     do throws(StoreError) {
-      let deadline = time.now + Self.storeTimeout
       // A failed attempt costs etcd and Redis writes. With Leases, this read costs no request.
-      guard try await store.recentHolder(key, deadline: deadline) == nil else { return nil }
-      let result = try await store.acquire(key, as: holder, ttl: Self.ttl, deadline: deadline)
+      let leader = try await store.recentHolder(key, deadline: time.now + Self.storeTimeout)
+      guard leader == nil else { return nil }
+      let result = try await store.acquire(
+        key, as: holder, ttl: Self.ttl, deadline: time.now + Self.storeTimeout)
       if case .granted(let grant) = result { return grant }
     } catch {
       logger.debug("no leader could be elected", metadata: ["reason": "\(error)"])

@@ -13,7 +13,7 @@ package struct RedisConfiguration: Sendable {
   package var connectTimeout: Duration = .seconds(1)
   /// The first and the longest delay between connection attempts. Jitter shortens each by up to
   /// half.
-  package var reconnectDelays: ClosedRange<Duration> = .milliseconds(50) ... .seconds(2)
+  package var reconnectDelays: ClosedRange<Duration> = .milliseconds(50) ... .seconds(1)
   /// The connection is replaced when its oldest command has waited this long for a reply.
   package var stallTimeout: Duration = .seconds(10)
   /// New commands fail immediately while the oldest command has waited this long for a reply. This
@@ -41,6 +41,5 @@ package struct RedisConfiguration: Sendable {
   package mutating func followFailovers(commandTimeout: Duration = .zero) {
     requirement = .primary
     stallTimeout = max(.seconds(2), commandTimeout)
-    reconnectDelays = .milliseconds(50) ... .seconds(1)
   }
 }

@@ -147,19 +147,6 @@ extension RunningPod {
   /// How often an event has occurred.
   func count(_ event: PodEvent) -> Int { events.count { $0.event == event } }
 
-  /// Each interval in which the application ran. The end is `nil` while it is running.
-  var appRuns: [(from: ContinuousClock.Instant, until: ContinuousClock.Instant?)] {
-    var runs: [(from: ContinuousClock.Instant, until: ContinuousClock.Instant?)] = []
-    for event in events {
-      switch event.event {
-      case .appRunning: runs.append((event.at, nil))
-      case .appStopped where !runs.isEmpty: runs[runs.endIndex - 1].until = event.at
-      default: break
-      }
-    }
-    return runs
-  }
-
   /// Waits until a sidecar of this Pod has logged `text`.
   func log(_ text: String) async throws {
     try await waitUntil("\(name) logs “\(text)”") {

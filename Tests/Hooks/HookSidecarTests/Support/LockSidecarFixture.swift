@@ -30,7 +30,7 @@ struct LockSidecarFixture {
     token: Token? = nil, expiration: Duration = .seconds(60),
     margin: Duration = .seconds(5),
     grace: Duration = .seconds(10), uid: String = Self.uid,
-    prerequisites: [String] = [], outlastsOutages: Bool = false,
+    prerequisites: [String] = [], compensatesForDrift: Bool = false,
     podInfo: Observed<[PodInfoFile: String]> = Observed([:]),
     beside other: LockSidecarFixture? = nil,
     time: ManualTime = ManualTime(unixSeconds: LockSidecarFixture.today),
@@ -50,7 +50,7 @@ struct LockSidecarFixture {
       configuration: configuration,
       timing: LockTiming(
         expiration: expiration, fenceMargin: margin,
-        outlastsOutages: outlastsOutages),
+        compensatesForDrift: compensatesForDrift),
       store: self.store, time: self.time, effects: effects,
       logger: Logger(label: "test") { _ in capture.handler })
   }

@@ -18,7 +18,7 @@ import Testing
       configuration.holder == Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 5))
     let timing = options.timing
     #expect(timing.expiration == .seconds(60) && timing.fenceMargin == .seconds(3))
-    #expect(!timing.outlastsOutages)
+    #expect(!timing.compensatesForDrift)
     #expect(
       options.sidecar.probeAddress(for: .exactlyOne(variant: nil)) == .tcp(host: "", port: 65531))
   }
@@ -79,7 +79,7 @@ import Testing
 
   @Test func leasesNeedTheStoreAPI() throws {
     let options = try LockSidecarOptions.read(["demo/k", "token", "--lock-mode", "kubernetes"])
-    #expect(options.timing.outlastsOutages)
+    #expect(options.timing.compensatesForDrift)
     let usage = #expect(throws: UsageError.self) {
       try options.sidecar.remote.makeClient(on: MultiThreadedEventLoopGroup.singleton)
     }

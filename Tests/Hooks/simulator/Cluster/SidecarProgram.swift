@@ -49,7 +49,7 @@ struct SidecarProgram {
       }
       let timing = LockTiming(
         expiration: .seconds(terms.expirationSeconds), fenceMargin: scenario.fenceMargin,
-        outlastsOutages: usesLeases)
+        compensatesForDrift: usesLeases)
       let sidecar = LockSidecar(
         configuration: configuration, timing: timing, store: observed, time: process,
         effects: effects,

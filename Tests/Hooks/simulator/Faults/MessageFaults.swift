@@ -23,7 +23,9 @@ final class MessageFaults: @unchecked Sendable {
     /// The probability that it also affects each copy of a request that goes to several servers.
     let spread = oneOf(0, 0.5, 1)
     /// The probability that a message of its kind springs it.
-    let eagerness = oneOf(0.25, 0.7)
+    var eagerness = oneOf(0.25, 0.7)
+    /// Whether it springs only while an application runs, when a grant is at best a minority's.
+    var needsHolder = false
     var isSet = false
   }
 
@@ -35,6 +37,8 @@ final class MessageFaults: @unchecked Sendable {
 
   /// Makes a holder leave, so that a late message need not wait long for its event.
   var provokeHandover: () -> Void = {}
+  var hasHolder: () -> Bool = { false }
+  private(set) var pausedClients = 0
   private var scope: FaultScope?
   private let lifetime: Duration
   private let world: World
@@ -43,7 +47,6 @@ final class MessageFaults: @unchecked Sendable {
   private var seen: Set<Network.MessageKind> = []
   private var traps: [Trap] = []
   private var lastSprung: (trap: Trap, client: SimulatedProcess, at: Duration, arrival: Arrival)?
-  private var pausedClients = 0
   private var triggers: [(event: Network.MessageKind, host: Host?, hold: Network.Hold)] = []
   private var unreliable: [(host: Host, probability: Double, end: Duration)] = []
 
@@ -62,10 +65,15 @@ final class MessageFaults: @unchecked Sendable {
     traps = (0..<oneOf(1, 2, 3, 8)).compactMap { _ in
       oneOf(ofSidecars, ofSidecars, kinds).randomElement().map { Trap(kind: $0) }
     }
-    // The best known hazard of a lock is a pause just after it was granted.
-    guard scope.spared.isEmpty, .random(probability: 0.4) else { return }
-    traps.append(Trap(kind: .grant, effect: .stalled, isSet: true))
-    provokeHandover()
+  }
+
+  /// Chooses one trap, which pauses a client just after a server has granted it something. That is
+  /// the best known hazard of a lock.
+  func aimAtGrants(in scope: FaultScope) {
+    self.scope = scope
+    traps = [
+      Trap(kind: .grant, effect: .stalled, eagerness: 0.4, needsHolder: .random(probability: 0.7))
+    ]
   }
 
   func setTrap() {
@@ -93,7 +101,7 @@ final class MessageFaults: @unchecked Sendable {
     // While a client is paused, the others must get on, so that it resumes in a changed world.
     if pausedClients == 0,
       let index = traps.firstIndex(where: { $0.isSet && kind.matches($0.kind) }),
-      .random(probability: traps[index].eagerness)
+      !traps[index].needsHolder || hasHolder(), .random(probability: traps[index].eagerness)
     {
       traps[index].isSet = false
       return spring(traps[index], on: connection, scope)
@@ -135,7 +143,7 @@ final class MessageFaults: @unchecked Sendable {
       ? oneOf(.random(seconds: 0.01...60), lifetime * .random(in: 0...1.5)) : lifetime * 1.5
     let arrival = Arrival(event: event, deadline: world.now + scope.limit(delay))
     if event == .release, scope.spared.isEmpty, trap.kind == .grant || .random(probability: 0.3) {
-      let delay = lifetime * .random(in: 0.2...1)
+      let delay = lifetime * .random(in: 0.3...1)
       if world.now + delay < scope.end { world.after(delay, provokeHandover) }
     }
     let client = connection.client

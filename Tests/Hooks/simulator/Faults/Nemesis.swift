@@ -8,7 +8,7 @@ import JSON
 // Confined to the scheduler's thread.
 final class Nemesis: @unchecked Sendable {
   private enum Fault: CaseIterable {
-    case unreliableServer, partition, staleWatch
+    case unreliableServer, partition, staleWatch, overloadAPIServer
     case pauseServer, crashServer, terminateServer, powerOffServer
     case pauseSidecar, crashSidecar, restartSidecar, crashApplication, restartContainers
     case deletePod, forceDeletePod, collectPod, rejectPod, refusePod, breakApplication, fillVolume
@@ -18,17 +18,20 @@ final class Nemesis: @unchecked Sendable {
   private let cluster: Cluster
   private let statistics: Statistics
   private let messages: MessageFaults
+  /// The share of the time in which only grants are stalled. Only Redlock has partial grants.
+  private let grantShare: Double
+  /// The earliest time at which each webhook starts again, by name.
+  private var downUntil: [String: Duration] = [:]
 
   init(_ cluster: Cluster, _ statistics: Statistics) {
     self.cluster = cluster
     self.statistics = statistics
+    let hasVotes = cluster.scenario.kind.hook == .lock && cluster.stores.redis.count > 1
+    grantShare = hasVotes ? 0.4 : 0.1
     messages = MessageFaults(lifetime: cluster.scenario.lifetime, statistics, in: cluster.world)
     cluster.world.network.injector = messages
-    messages.provokeHandover = { [unowned self] in
-      if let holder = cluster.invariants.running.first(where: \.isActive) {
-        delete(holder, .deletePod)
-      }
-    }
+    messages.provokeHandover = { [unowned self] in deleteHolder() }
+    messages.hasHolder = { [invariants = cluster.invariants] in !invariants.running.isEmpty }
     for host in cluster.webhooks.hosts { restartAfterExit(host) }
   }
 
@@ -37,16 +40,40 @@ final class Nemesis: @unchecked Sendable {
   /// Injects faults until the end of `scope`, when all of them are over.
   func run(_ scope: FaultScope) async throws {
     while world.now < scope.end {
-      let faults = Fault.allCases.shuffled().prefix(oneOf(1, 2, 2, 3, 5, 12))
-      let seconds = oneOf(0.5, 1, 2, 4)
       let end = world.now + scope.limit(.seconds(Int.random(in: 20...80)))
-      messages.chooseTraps(in: scope)
-      while world.now < end {
-        messages.setTrap()
-        if let fault = faults.randomElement() { inject(fault, scope) }
-        let pause = Duration.microseconds(Int(.random(in: 0...2e6) * seconds))
-        try await world.scheduler.sleep(for: scope.limit(pause))
+      if scope.spared.isEmpty, .random(probability: grantShare) {
+        try await stallGrants(until: end, scope)
+      } else {
+        try await mixFaults(until: end, scope)
       }
+    }
+  }
+
+  private func mixFaults(until end: Duration, _ scope: FaultScope) async throws {
+    let faults = Fault.allCases.shuffled().prefix(oneOf(1, 2, 2, 3, 5, 12))
+    let seconds = oneOf(0.5, 0.5, 1, 2, 4)
+    messages.chooseTraps(in: scope)
+    while world.now < end {
+      messages.setTrap()
+      if let fault = faults.randomElement() { inject(fault, scope) }
+      let pause = Duration.microseconds(Int(.random(in: 0...2e6) * seconds))
+      try await world.scheduler.sleep(for: scope.limit(pause))
+    }
+  }
+
+  /// Causes one handover after another, and lets each stall run its course undisturbed.
+  private func stallGrants(until end: Duration, _ scope: FaultScope) async throws {
+    messages.aimAtGrants(in: scope)
+    while world.now < end || messages.pausedClients > 0 && world.now < scope.end {
+      messages.setTrap()
+      if messages.pausedClients == 0 { deleteHolder() }
+      try await world.scheduler.sleep(for: scope.limit(.seconds(Int.random(in: 5...12))))
+    }
+  }
+
+  private func deleteHolder() {
+    if let holder = cluster.invariants.running.first(where: \.isActive) {
+      delete(holder, .deletePod)
     }
   }
 
@@ -57,15 +84,20 @@ final class Nemesis: @unchecked Sendable {
     case .unreliableServer, .pauseServer, .crashServer, .terminateServer, .powerOffServer:
       if let host = scope.hosts.randomElement() { inject(fault, into: host, for: duration) }
     case .staleWatch:
-      guard let webhook = cluster.webhooks.hosts.randomElement()?.process, scope.includes(webhook)
+      guard let webhook = cluster.webhooks.hosts.randomElement()?.process, scope.includes(webhook),
+        cluster.api.stallWatches(of: webhook, for: duration)
       else { return }
       record("the watches of \(webhook.name) are stale", for: duration)
-      cluster.api.stallWatches(of: webhook, for: duration)
+    case .overloadAPIServer:
+      guard scope.includes(cluster.api.host.process), world.now >= cluster.api.overloadedUntil
+      else { return }
+      record("the API server is overloaded", for: duration)
+      cluster.api.overloadedUntil = world.now + duration
     case .replacePods, .powerOffNode, .moveClock, .moveEtcdLeader, .deleteLeases:
       if scope.spared.isEmpty { injectIntoCluster(fault, for: duration) }
     case .refusePod:
+      if exchange(&cluster.refusesNextPod, with: true) { return }
       record("the next Pod will be refused after the webhook")
-      cluster.refusesNextPod = true
     default:
       // Holders are few, but most of the protocol concerns them.
       let candidates = (cluster.pods + cluster.invariants.running).filter(scope.includes)
@@ -81,6 +113,7 @@ final class Nemesis: @unchecked Sendable {
   // MARK: Servers
 
   func pause(_ process: SimulatedProcess, for duration: Duration) {
+    guard process.isAlive, !process.isPaused else { return }
     record("\(process.name) is paused", for: duration)
     process.pause()
     world.after(duration) { process.resume() }
@@ -95,9 +128,6 @@ final class Nemesis: @unchecked Sendable {
     process.kill()
     if process.role == .server { world.after(duration) { host.restart() } }
   }
-
-  /// The earliest time at which each webhook starts again, by name.
-  private var downUntil: [String: Duration] = [:]
 
   /// A webhook can also exit by itself, or be killed in the middle of a request.
   private func restartAfterExit(_ host: Host) {
@@ -116,7 +146,7 @@ final class Nemesis: @unchecked Sendable {
       record("the network of \(host.name) is unreliable", for: duration)
       messages.makeUnreliable(host, for: duration)
     case .pauseServer: pause(host.process, for: duration)
-    case .terminateServer where host.process.role == .webhook:
+    case .terminateServer where host.process.role == .webhook && host.process.isAlive:
       record("\(host.name) gets SIGTERM")
       host.process.terminate()
     default: crash(host, for: duration, losesPower: fault == .powerOffServer)
@@ -166,7 +196,7 @@ final class Nemesis: @unchecked Sendable {
       pod.cannotRun = true
       pod.container?.exit("has crashed")
       world.after(duration) { self.cluster.api.delete(pod: pod.name, isForced: false) }
-    case .fillVolume where pod.sidecar != nil:
+    case .fillVolume where pod.sidecar != nil && !pod.volume.isFull:
       record("the volume of \(pod.name) is full", for: duration)
       let volume = pod.volume
       volume.isFull = true
@@ -208,7 +238,7 @@ final class Nemesis: @unchecked Sendable {
 
   private func injectIntoCluster(_ fault: Fault, for duration: Duration) {
     switch fault {
-    case .replacePods where !cluster.invariants.running.isEmpty:
+    case .replacePods where cluster.invariants.running.contains(where: \.isActive):
       record("all holders are deleted")
       for pod in cluster.invariants.running { cluster.api.delete(pod: pod.name, isForced: false) }
     case .powerOffNode:

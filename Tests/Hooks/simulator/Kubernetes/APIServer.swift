@@ -26,6 +26,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
   let nodes: ObjectCollection
   /// Tells the kubelets that a Pod was changed or deleted, by its name.
   var onPodChange: (String) -> Void = { _ in }
+  /// Until then, it refuses some requests, and reports a timeout for some that it has applied.
+  var overloadedUntil = Duration.zero
   private let leases: ObjectCollection
   private let world: World
   private var accountsByToken: [String: Account] = [:]
@@ -50,8 +52,9 @@ final class APIServer: HTTPService, @unchecked Sendable {
     ) { SimulatedHTTPTransport($0, from: process, to: self, on: self.world.network) }
   }
 
-  func stallWatches(of client: SimulatedProcess, for duration: Duration) {
-    for collection in [leases, pods, nodes] { collection.stallWatches(of: client, for: duration) }
+  /// Returns whether the client had any.
+  func stallWatches(of client: SimulatedProcess, for duration: Duration) -> Bool {
+    [leases, pods, nodes].map { $0.stallWatches(of: client, for: duration) }.contains(true)
   }
 
   // MARK: Requests
@@ -64,6 +67,8 @@ final class APIServer: HTTPService, @unchecked Sendable {
   }
 
   func serve(_ request: HTTPUpstreamRequest, _ responder: SimulatedHTTPTransport.Responder) {
+    let isOverloaded = world.now < overloadedUntil
+    if isOverloaded, .random(probability: 0.3) { return responder.send(Self.failure(429, "busy")) }
     let target = Target(request.target)
     let body = request.method == .GET ? [:] : (try? JSONValue(parsing: request.bodyBytes)) ?? [:]
     let collection = target.resource == "leases" ? leases : target.resource == "pods" ? pods : nodes
@@ -89,7 +94,7 @@ final class APIServer: HTTPService, @unchecked Sendable {
       case (_, "events", _): Self.ok(body)
       default: preconditionFailure("the model lacks \(request.method) \(request.target)")
       }
-    responder.send(response)
+    responder.send(isOverloaded && .random() ? Self.failure(504, "timeout") : response)
   }
 
   private static let notFound = failure(404, "not found")

@@ -58,14 +58,18 @@ final class ObjectCollection: @unchecked Sendable {
   /// Keeps watches from resuming at an earlier version.
   func forgetHistory() { history = [] }
 
-  /// Lets a client's watches fall silent, and then ends them.
-  func stallWatches(of client: SimulatedProcess, for duration: Duration) {
-    let stalled = watches.filter { $0.responder.connection.client === client }
+  /// Lets a client's watches fall silent, and then ends them. Returns whether it had any.
+  func stallWatches(of client: SimulatedProcess, for duration: Duration) -> Bool {
+    let stalled = watches.filter {
+      $0.responder.isOpen && $0.responder.connection.client === client
+    }
+    if stalled.isEmpty { return false }
     watches.removeAll { $0.responder.connection.client === client }
     world.after(duration) { [self] in
       if .random() { forgetHistory() }
       for watch in stalled { watch.responder.send(.init()) }
     }
+    return true
   }
 
   func list(_ selector: LabelSelector) -> [UInt8] {

@@ -47,10 +47,17 @@ final class S3CapabilityCache: Sendable {
 
   /// Returns the capabilities, and probes the server unless they are settled.
   ///
-  /// - Throws: The error of the probe.
+  /// - Throws: The error of the probe, unless an earlier one has left assumptions to go on with.
   func forWriting(_ bucket: S3Bucket) async throws(ObjectStoreError) -> S3Capabilities {
     if let settled = state.withLock({ $0.capabilities(asOf: $0.storedAt) }) { return settled }
-    return try await probe(bucket)
+    do throws(ObjectStoreError) {
+      return try await probe(bucket)
+    } catch {
+      guard error.kind != .cancelled, error.kind != .full,
+        let assumed = state.withLock({ $0.capabilities })
+      else { throw error }
+      return assumed
+    }
   }
 
   /// Notes that a value was stored with unverified capabilities.
