@@ -137,9 +137,10 @@ final class Simulation: @unchecked Sendable {
 
   private func injectToleratedFaults() async throws {
     let holders = invariants.running
-    switch Int.random(in: 0..<4) {
+    switch Int.random(in: 0..<5) {
     case 0: try await interruptStore()
     case 1: try await restartServersInTurn()
+    case 2: try await interruptDispensableHosts()
     default:
       world.timeline.record("simulator", "faults begin that must not stop a holder")
       let scope = FaultScope(
@@ -167,6 +168,14 @@ final class Simulation: @unchecked Sendable {
     case (_, .redis), (_, .etcd):
       return stores.shuffled().prefix(stores.count / 2) + webhooks + [cluster.api.host]
     }
+  }
+
+  /// They all fail together, for longer than a lifetime.
+  private func interruptDispensableHosts() async throws {
+    let duration = scenario.lifetime * 1.5
+    let losesPower = Bool.random()
+    for host in dispensableHosts { nemesis.crash(host, for: duration, losesPower: losesPower) }
+    try await sleep(duration + .seconds(1))
   }
 
   /// One outage of the whole store, which for locks is no longer than the guarantees allow.
