@@ -16,6 +16,12 @@ class Readme(unittest.TestCase):
     def test_contributing(self):
         run_pages(self, "CONTRIBUTING.md")
 
+    def test_simulation(self):
+        # New seeds would make this test fail at random, so a simulator that only prints its arguments runs.
+        run_pages(self, "docs/concepts/simulation.md", after="""
+            scripts/simulate echo 600 --only lock | grep -E '^--seed [0-9]+ --seconds 600 --only lock$'
+            if scripts/simulate false 600; then exit 1; fi""")
+
     def test_every_page_with_commands_is_tested(self):
         """A test or a scenario of `make e2e` must name the page, or each `##` section that has commands."""
         files = [*(ROOT / "Tests").rglob("test_*.py"), ROOT / "Tests/Hooks/RealKubelet/scenarios/documents.py"]
