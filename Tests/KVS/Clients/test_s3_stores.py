@@ -100,7 +100,7 @@ class OnEveryServer:
             condition = {"If-Match": a.request("PUT", "/key", b"old %d" % number).headers["etag"]}
             delete, write = race(lambda: a.status("DELETE", "/key", headers=condition),
                                  lambda: b.status("PUT", "/key", b"new", condition))
-            self.assertIn((delete, write), [(200, 412), (412, 200)])
+            self.assertIn((delete, write), [(200, 412), (412, 200)], a.output + b.output)
             self.assertEqual(a.request("GET", "/key").body, b"new" if write == 200 else b"Not Found")
 
     def test_of_conditional_writes_in_two_replicas_one_succeeds(self):

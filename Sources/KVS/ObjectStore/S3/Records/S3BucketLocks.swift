@@ -96,7 +96,9 @@ struct S3BucketLocks: Sendable {
     let hasUnconfirmedChange = Observed(false)
     do throws(ObjectStoreError) {
       do throws(ObjectStoreError) {
-        version = try await records.put(record)
+        version = try await repeatingRefusal { () async throws(ObjectStoreError) in
+          try await records.put(record)
+        }
       } catch {
         // A full server must accept deletes, and refuses the records of the writes that would
         // conflict.
@@ -128,7 +130,9 @@ struct S3BucketLocks: Sendable {
     while true {
       let all: [Record]
       do throws(ObjectStoreError) {
-        all = try await records.unexpired(prefix: scope, at: bucket.clock.objectTime)
+        all = try await repeatingRefusal { () async throws(ObjectStoreError) in
+          try await records.unexpired(prefix: scope, at: bucket.clock.objectTime)
+        }
       } catch {
         throw error.withoutEffect
       }
@@ -144,6 +148,20 @@ struct S3BucketLocks: Sendable {
         return false
       }
       try? await Task.sleep(for: backoff.next())
+    }
+  }
+
+  /// Repeats a refused request on the records once, because the probe has shown that it is permitted.
+  /// MinIO removes their directory with the last record, which can fail a concurrent request
+  /// (https://github.com/minio/minio/issues/15157).
+  private func repeatingRefusal<Value>(
+    _ request: () async throws(ObjectStoreError) -> Value
+  ) async throws(ObjectStoreError) -> Value {
+    do throws(ObjectStoreError) {
+      return try await request()
+    } catch  where error.kind == .denied {
+      bucket.logger.warning("S3 refused a request for a lock", metadata: ["reason": "\(error)"])
+      return try await request()
     }
   }
 
