@@ -37,11 +37,11 @@ help: ## List the commands
 
 .PHONY: demo
 demo: ## Show both hooks at work, with real Redis servers, webhooks, sidecars and supervisors
-	@[ -x .build/release/demo ] || echo "The first build takes 6 to 12 minutes on two cores."
+	@[ -x .build/unoptimised/demo ] || echo "The first build takes 6 to 12 minutes on two cores."
 	@echo "The demo itself takes about 40 seconds."
 	@scripts/install redis-server
 	@scripts/build demo
-	@.build/release/demo
+	@.build/unoptimised/demo
 
 DEMO_CORTEX = python=$$(scripts/python-environment Tests/Support/python/local_models.txt) && \
   "$$python" -B Tests/Support/python/demo_cortex.py
@@ -91,7 +91,7 @@ build-tests: dependencies
 .PHONY: $(PRODUCTS) pod-supervisor
 $(PRODUCTS) pod-supervisor: # One program, built as for the demo and the tests.
 	@scripts/build $@
-	@echo ".build/release/$@ is built"
+	@echo ".build/unoptimised/$@ is built"
 
 .PHONY: lint
 lint: ## Check format, style and the imports between components
@@ -122,7 +122,7 @@ hook-manifests: ## Regenerate the hooks' Kustomize bases from the chart, and the
 .PHONY: reference
 reference: ## Regenerate docs/reference/ from the built executables and the manifests
 	@scripts/install kubectl
-	@"$$(scripts/python-environment)" scripts/generate-reference .build/release
+	@"$$(scripts/python-environment)" scripts/generate-reference .build/unoptimised
 	@"$$(scripts/python-environment)" scripts/generate-network-reference
 
 .PHONY: screenshots
@@ -132,7 +132,7 @@ screenshots: ## Retake the screenshots in docs/images/ from the built executable
 
 .PHONY: man
 man: ## Write manual pages into .build/man
-	@"$$(scripts/python-environment)" scripts/generate-reference --man .build/man .build/release
+	@"$$(scripts/python-environment)" scripts/generate-reference --man .build/man .build/unoptimised
 
 .PHONY: e2e
 e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; STORE=leases|redis|etcd, ONLY=… names scenarios

@@ -171,18 +171,18 @@ class Programs(unittest.TestCase):
     def test_make_install_builds_cortex_api_and_make_dev_reloads_it(self):
         """Runs in a copy of the repository, in which scripts/build links the program instead of compiling it."""
         root, application = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())), "cluster/applications/cortex-api"
-        for folder in ("scripts", "Sources", ".build/release", application):
+        for folder in ("scripts", "Sources", ".build/unoptimised", application):
             (root / folder).mkdir(parents=True)
         for name in ("Makefile", "VERSION", "Package.swift", "scripts/run-and-watch", f"{application}/Makefile"):
             shutil.copy(ROOT / name, root / name)
         for name, script in (
             ("server", f'echo "server $$"; exec "{PROGRAMS}/cortex-api"'),
-            ("scripts/build", 'if grep -rq error Sources; then echo failed; exit 1; fi; ln -sf ../../server ".build/release/$1"'),
+            ("scripts/build", 'if grep -rq error Sources; then echo failed; exit 1; fi; ln -sf ../../server ".build/unoptimised/$1"'),
         ):
             (root / name).write_text(f"#!/bin/sh\n{script}\n")
             (root / name).chmod(0o755)
         self.assertEqual(run("make", "install", cwd=root / application).returncode, 0)
-        self.assertTrue((root / ".build/release/cortex-api").exists())
+        self.assertTrue((root / ".build/unoptimised/cortex-api").exists())
 
         port, provider = free_port(), free_port()
         self.start(Process(PROGRAMS / "provider-constant", provider))

@@ -5,7 +5,7 @@ import unittest
 from pages import run_pages
 
 HELPERS = ". Tests/Documents/cortex.sh\n"
-SERVE = {".build/release/cortex-api": "serve cortex-api"}
+SERVE = {".build/unoptimised/cortex-api": "serve cortex-api"}
 PROVIDER = HELPERS + "provider\nexport OPENAI_BASE_URL=http://127.0.0.1:11434/v1\n"
 # 12 input tokens at 2 USD per million, and 10 output tokens at 8.
 CHARGED = """
@@ -32,8 +32,8 @@ class Cortex(unittest.TestCase):
 
     def test_budgets(self):
         run_pages(self, "docs/how-to/llm-budgets.md", PROVIDER, after=CHARGED, substitutions={
-            ".build/release/cortex-api --budget": "serve cortex-api --budget",
-            ".build/release/cortex-api keys": "cortex-api keys",
+            ".build/unoptimised/cortex-api --budget": "serve cortex-api --budget",
+            ".build/unoptimised/cortex-api keys": "cortex-api keys",
             "keys.json": '"$SCRATCH/keys.json"', "prices.json &": "prices.json"})
 
     def test_agents(self):

@@ -5,7 +5,7 @@ import unittest
 from pages import run_pages
 
 # The programs are built already.
-BUILT = {".build/release/": "$PROGRAMS/"}
+BUILT = {".build/unoptimised/": "$PROGRAMS/"}
 
 
 class Sidecars(unittest.TestCase):

@@ -9,9 +9,9 @@ package enum Repository {
   package static let root = #filePath.split(separator: "/", omittingEmptySubsequences: false)
     .dropLast(4).joined(separator: "/")
 
-  /// The folder with the built executables: the variable `PROGRAMS`, or `.build/release`.
+  /// The folder with the built executables: the variable `PROGRAMS`, or `.build/unoptimised`.
   package static let programs =
-    getenv("PROGRAMS").map { String(cString: $0) } ?? "\(root)/.build/release"
+    getenv("PROGRAMS").map { String(cString: $0) } ?? "\(root)/.build/unoptimised"
 
   /// The Python interpreter that has the packages of `scripts/requirements.txt`.
   package static let python = "\(root)/.build/venv/bin/python"

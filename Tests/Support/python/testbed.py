@@ -11,7 +11,7 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 # The folder with the built executables.
-PROGRAMS = pathlib.Path(os.environ.get("PROGRAMS") or ROOT / ".build/release")
+PROGRAMS = pathlib.Path(os.environ.get("PROGRAMS") or ROOT / ".build/unoptimised")
 # True under `make soak`.
 SOAK = "SOAK" in os.environ
 # Seconds after which a wait counts as a hang. It is not a speed limit.
