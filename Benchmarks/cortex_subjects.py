@@ -70,7 +70,8 @@ class Gateway(Subject):
             # The budget is tracked but never exhausted.
             "RATE_LIMIT_PER_INTERVAL": "1000000000000",
         }
-        if redis: environment |= {"REDIS_ADDRESS": f"127.0.0.1:{redis.port}"}
+        if redis:
+            environment |= {"REDIS_ADDRESS": f"127.0.0.1:{redis.port}"}
         super().__init__(port, pathlib.Path(binaries) / "cortex-api", *options, env=environment, log=log)
         self.check()
 
@@ -182,11 +183,13 @@ litellm_settings: {{telemetry: false, set_verbose: false, num_retries: 0}}
             "--timeout_worker_healthcheck", 300, env=environment,
             log=pathlib.Path(directory) / f"litellm-{port}.log", limit=300)
         # The port opens before the workers start, and each worker's first responses take seconds.
-        for _ in range(20): self.wait_until_ready()
+        for _ in range(20):
+            self.wait_until_ready()
         # One worker can respond while the other is still starting.
         end = time.monotonic() + 120
         used = 0
         while self.cpu - used > 0.2:
-            if time.monotonic() > end: raise RuntimeError("LiteLLM does not become idle")
+            if time.monotonic() > end:
+                raise RuntimeError("LiteLLM does not become idle")
             used = self.cpu
             time.sleep(1)

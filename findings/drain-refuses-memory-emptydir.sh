@@ -32,7 +32,7 @@ k() {
   kubectl --kubeconfig /dev/null --cache-dir cache --server https://127.0.0.1:32443 --token token \
     --certificate-authority certs/apiserver.crt --tls-server-name kubernetes "$@"
 }
-for _ in $(seq 120); do k get namespace default >/dev/null 2>&1 && break || sleep 0.5; done
+for _ in $(seq 120); do k get namespace default >/dev/null 2>&1 && break; sleep 0.5; done
 
 check() { # name of the node and the Pod, the Pod's volumes, expected text
   k create -f - >/dev/null <<YAML

@@ -12,7 +12,9 @@ trap '[ -z "$server" ] || kill -KILL "$server"; rm -rf "$folder"' EXIT
 micromamba create --quiet --yes -p "$folder/env" -c conda-forge garage=2.2.0 >/dev/null
 python3 -m venv "$folder/venv"
 "$folder/venv/bin/pip" install --quiet boto3==1.45.8
-export AWS_ACCESS_KEY_ID="GK$(printf %024d 0)" AWS_SECRET_ACCESS_KEY="$(printf %064d 0)" AWS_MAX_ATTEMPTS=1
+AWS_ACCESS_KEY_ID=GK$(printf %024d 0)
+AWS_SECRET_ACCESS_KEY=$(printf %064d 0)
+export AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_MAX_ATTEMPTS=1
 export NO_PROXY=127.0.0.1 GARAGE_CONFIG_FILE="$folder/garage.toml" PATH="$folder/env/bin:$PATH" RUST_LOG=error
 cat >"$GARAGE_CONFIG_FILE" <<TOML
 metadata_dir = "$folder/meta"

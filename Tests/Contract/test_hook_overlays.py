@@ -70,7 +70,7 @@ class Files(unittest.TestCase):
                 self.assertEqual(variables.get("QUEUE_REDIS_ADDRESS"), None if hook == LOCK else f"{hosts[0]}:6379")
 
     def test_the_base_alone_names_the_missing_addresses(self):
-        for hook, missing in zip(HOOKS, (["REDIS_ADDRESSES"], ["REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS"])):
+        for hook, missing in zip(HOOKS, (["REDIS_ADDRESSES"], ["REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS"]), strict=True):
             with self.subTest(hook):
                 objects = render(MANIFESTS / hook, "base")
                 self.assertEqual(objects, render(APPLICATIONS / hook, "manifests"))

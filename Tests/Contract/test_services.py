@@ -177,7 +177,8 @@ class Programs(unittest.TestCase):
             shutil.copy(ROOT / name, root / name)
         for name, script in (
             ("server", f'echo "server $$"; exec "{PROGRAMS}/cortex-api"'),
-            ("scripts/build", 'if grep -rq error Sources; then echo failed; exit 1; fi; ln -sf ../../server ".build/unoptimised/$1"'),
+            ("scripts/build",
+             'if grep -rq error Sources; then echo failed; exit 1; fi; ln -sf ../../server ".build/unoptimised/$1"'),
         ):
             (root / name).write_text(f"#!/bin/sh\n{script}\n")
             (root / name).chmod(0o755)

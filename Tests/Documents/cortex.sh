@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Helpers for the pages of cortex-api. They add to those of shell_helpers.sh.
 
 # Starts the scripted provider on Ollama's port.

@@ -101,7 +101,7 @@ def run_pages(test, pages, before="", after="", substitutions=None, placeholders
     if status != 0:
         last = found[len(outputs) - 2] if 2 <= len(outputs) <= len(found) + 1 else None
         test.fail(f"{last or f'{names}: before or after its commands'}\nexited with {status}:\n{outputs[-1]}")
-    for command, output in zip(found, outputs[1:]):
+    for command, output in zip(found, outputs[1:-1], strict=True):
         if command.printed is not None:
             with test.subTest(str(command)):
                 if difference := compare(command.printed, output, placeholders):

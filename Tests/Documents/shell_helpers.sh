@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Helpers for the shell that runs a page's commands; see pages.py. $SCRATCH is a temporary
 # directory.
 PATH=$PROGRAMS:$PWD/.build/venv/bin:$PWD/.build/tools:$PATH

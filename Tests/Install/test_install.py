@@ -19,7 +19,7 @@ from testbed import ROOT, eventually, free_port
 
 sys.path.insert(0, str(ROOT / "scripts"))
 
-from installer import chart, cluster, readiness, tools  # noqa: E402
+from installer import chart, cluster, readiness, tools
 
 HOOK, SEMAPHORE = HOOKS
 CHART = "cluster/charts/hippocampus"
@@ -43,7 +43,7 @@ def free_host_ports():
     while True:
         block = [free_port() for _ in range(10 + len(names))]
         if block[-1] - block[0] == len(block) - 1:
-            return dict(zip(names, block))
+            return dict(zip(names, block, strict=False))
 
 
 class PasswordRecorder(http.server.BaseHTTPRequestHandler):

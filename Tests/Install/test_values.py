@@ -10,6 +10,7 @@ import threading
 import unittest
 
 import yaml
+
 from control_plane import write_kubeconfig
 from testbed import ROOT, free_port
 

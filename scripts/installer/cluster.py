@@ -31,7 +31,8 @@ def connect() -> str:
     try:
         context = kubectl("config", "current-context").strip()
     except Failure as failure:
-        raise Failure(f"kubectl has no cluster: {failure}. Set KUBECONFIG, or run `kubectl config use-context`.")
+        raise Failure(
+            f"kubectl has no cluster: {failure}. Set KUBECONFIG, or run `kubectl config use-context`.") from None
     try:
         version = json.loads(kubectl("get", "--raw=/version", "--request-timeout=15s"))["gitVersion"]
     except Failure as failure:

@@ -2,8 +2,7 @@
 
 import pathlib
 
-from . import addresses, cel, images, layout, mesh, network, pod_security, pods, programs
-from . import relations, rules
+from . import addresses, cel, images, layout, mesh, network, pod_security, pods, programs, relations, rules
 
 
 class Checks:

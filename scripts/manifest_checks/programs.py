@@ -25,7 +25,7 @@ class Sources:
         self.programs = {name for name, files in self.modules.items()
                          if any("@main" in text for text in files.values())}
 
-    @functools.cache
+    @functools.cache  # noqa: B019 (the one instance lives as long as the process)
     def options(self, program: str, subcommand: str | None) -> tuple:
         """Returns the (flags, variables) of a subcommand, or of the default command for None."""
         modules = self._imported(program)

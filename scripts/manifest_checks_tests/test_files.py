@@ -9,7 +9,7 @@ import unittest
 
 from manifest_checks import documents, layout, render, rules, schemas
 
-from .renderings import MANIFESTS, ROOT, problems, rendered, render_sibling
+from .renderings import MANIFESTS, ROOT, problems, render_sibling, rendered
 
 KUSTOMIZATION = "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n"
 

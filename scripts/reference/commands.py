@@ -55,7 +55,8 @@ def _commands(command: dict, parents: str) -> typing.Iterator[Command]:
         if label and label not in opposites and label not in ("help", "version"):
             is_switch = any(other.get("preferredName", {}).get("name") == f"no-{label}" for other in shown)
             sections.setdefault(entry.get("sectionTitle", ""), []).append(_option(entry, name, is_switch))
-    arguments = [Option(f"[<{entry['valueName']}>]" if entry["isOptional"] else f"<{entry['valueName']}>", "", "", [], entry.get("abstract", ""))
+    arguments = [Option(f"[<{entry['valueName']}>]" if entry["isOptional"] else f"<{entry['valueName']}>",
+                        "", "", [], entry.get("abstract", ""))
                  for entry in shown if entry["kind"] == "positional"]
     yield Command(path, command.get("abstract", ""), command.get("discussion", ""), arguments, sections)
     for child in command.get("subcommands", []):

@@ -20,8 +20,9 @@ import urllib.parse
 import urllib.request
 import uuid
 
-from testbed import PROGRAMS, TIMEOUT, eventually
 from websockets.exceptions import ConnectionClosed, InvalidStatus
+
+from testbed import PROGRAMS, TIMEOUT, eventually
 
 SERVER = str(PROGRAMS / "chrome-devtools-protocol-server")
 CHROMIUM = os.environ.get("CHROMIUM") or shutil.which("chromium") or "/usr/bin/chromium"

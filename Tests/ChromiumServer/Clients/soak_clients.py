@@ -9,9 +9,9 @@ import uuid
 import nodriver
 from pydoll.browser.chromium import Chrome
 from selenium import webdriver
-from testbed import ROOT, TIMEOUT
 
 from servers import Server, Site, Stack
+from testbed import ROOT, TIMEOUT
 
 
 def run(coroutine):

@@ -5,9 +5,9 @@ import unittest
 
 import pyppeteer
 from pyppeteer.errors import NetworkError
-from testbed import TIMEOUT
 
 from servers import Server, Site, Stack
+from testbed import TIMEOUT
 
 
 class Pyppeteer(unittest.TestCase):

@@ -4,9 +4,8 @@ import itertools
 import json
 import unittest
 
-from testbed import size
-
 from servers import Client, NestedSession, Refused, Server, Site, Stack
+from testbed import size
 
 LARGE = 1_100_000
 LIMIT = 2 << 20

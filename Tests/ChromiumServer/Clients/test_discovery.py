@@ -11,10 +11,10 @@ import unittest
 import urllib.parse
 
 from playwright.sync_api import Error, sync_playwright
-from testbed import TIMEOUT
 from websockets.exceptions import InvalidStatus
 
 from servers import Client, Server, Site, Stack, request, until
+from testbed import TIMEOUT
 
 # A context is much cheaper than a browser, and discovery is the same for both.
 CHEAP = ("--isolation", "context", "--allow-private-networks")

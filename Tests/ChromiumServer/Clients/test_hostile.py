@@ -13,9 +13,8 @@ import time
 import unittest
 import urllib.parse
 
-from testbed import TIMEOUT, size
-
 from servers import Client, Server, Stack, until
+from testbed import TIMEOUT, size
 
 UPGRADE = {
     "Host": "a", "Connection": "Upgrade", "Upgrade": "websocket",

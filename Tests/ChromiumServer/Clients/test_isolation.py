@@ -6,9 +6,8 @@ import socket
 import struct
 import unittest
 
-from testbed import TIMEOUT, size
-
 from servers import Client, NestedSession, Refused, Server, Site, Stack, until
+from testbed import TIMEOUT, size
 
 STATE = """(async () => ({
   cookies: document.cookie,
@@ -159,9 +158,7 @@ class Isolation(unittest.TestCase):
             for session in (None, second_page):
                 with self.subTest(method=method, session=bool(session)):
                     self.assertRaises(Refused, second, method, session, **parameters)
-        for session in (None, second_page):
-            with self.assertRaises(Refused):
-                second("Runtime.evaluate", first_page, expression="1")
+        self.assertRaises(Refused, second, "Runtime.evaluate", first_page, expression="1")
         self.assertEqual(self.ids(first), ids)
         self.assertEqual(first.evaluate(first_page, "6*7"), 42)
 

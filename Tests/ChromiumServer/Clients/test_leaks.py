@@ -8,10 +8,10 @@ import subprocess
 import tempfile
 import unittest
 
-from testbed import SOAK, TIMEOUT, size
 from websockets.exceptions import InvalidStatus
 
 from servers import HANDSHAKE, Client, Server, Stack, request, sandbox, until
+from testbed import SOAK, TIMEOUT, size
 
 
 def state(process):

@@ -10,10 +10,10 @@ import tempfile
 import time
 import unittest
 
-from testbed import SOAK, TIMEOUT, size
 from websockets.exceptions import ConnectionClosed, InvalidMessage, InvalidStatus
 
 from servers import HANDSHAKE, Client, Server, Stack, request, until
+from testbed import SOAK, TIMEOUT, size
 
 
 def write(path, **limits):

@@ -9,10 +9,10 @@ import time
 import unittest
 
 from playwright.sync_api import sync_playwright
-from testbed import TIMEOUT, size
 
 from namespaces import OWN, OWN6, PRIVATE, PRIVATE6, PUBLIC, PUBLIC6, DNSServer, Network
 from servers import Client, Refused, Server, Site, Stack, until
+from testbed import TIMEOUT, size
 
 
 def setUpModule():

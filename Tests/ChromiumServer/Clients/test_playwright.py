@@ -8,9 +8,9 @@ import unittest
 
 from playwright.async_api import async_playwright
 from playwright.sync_api import Error, sync_playwright
-from testbed import TIMEOUT, size
 
 from servers import DIRECT, Site, Stack, start, until
+from testbed import TIMEOUT, size
 
 
 def setUpModule():

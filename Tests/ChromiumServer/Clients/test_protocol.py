@@ -4,10 +4,10 @@ import json
 import unittest
 import urllib.parse
 
-from testbed import TIMEOUT, size
 from websockets.exceptions import InvalidStatus
 
 from servers import DIRECT, Client, Refused, Site, Stack, ours, start, until
+from testbed import TIMEOUT, size
 
 
 class Protocol(unittest.TestCase):

@@ -9,10 +9,10 @@ import unittest
 import uuid
 
 from playwright.sync_api import sync_playwright
-from testbed import TIMEOUT, size
 from websockets.exceptions import InvalidStatus
 
 from servers import Client, Server, Stack, until
+from testbed import TIMEOUT, size
 
 
 def targets(client):

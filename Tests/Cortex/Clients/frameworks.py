@@ -8,10 +8,11 @@ import asyncio
 import json
 import typing
 
-import agents
 import langchain_openai
 import pydantic
 import pydantic_ai
+
+import agents
 
 MODEL, PROMPT = "smollm2", "What is the capital of France?"
 

@@ -243,7 +243,7 @@ class Responses(API):
                     parts.append(("image", part["image_url"]) if "image_url" in part else
                                  ("file", part["file_data"]) if "file_data" in part else
                                  (role, part["text"]))
-        for part, following in zip(parts, [*parts[1:], ("end",)]):
+        for part, following in zip(parts, [*parts, ("end",)][1:], strict=True):
             require(part[0] != "reasoning" or following[0] in ("reasoning", "text", "call"),
                     "a reasoning item was provided without its required following item")
         choice = params.get("tool_choice")

@@ -10,7 +10,7 @@ def parse(events):
     """
     events = [event for event in events if event.name != "ping"]
     values = [event.json for event in events]
-    for event, value in zip(events, values):
+    for event, value in zip(events, values, strict=True):
         assert event.name == value["type"], (event.name, value)
     start, *middle, delta, stop = values
     check_start(start)

@@ -6,10 +6,11 @@ import json
 import time
 import urllib.parse
 
-from agents import Pages, Site
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
+
+from agents import Pages, Site
 
 GITHUB_TOKEN, SLACK_TOKEN = "ghp_s3cret", "xoxb-s3cret"
 EMAIL = "reader@project.iam.gserviceaccount.com"

@@ -10,6 +10,7 @@ import tempfile
 import threading
 
 import openai
+
 import shapes
 from agents import PROMPT, AgentCase, Browsers, Site, pdf
 from servers import Process, Redis, get

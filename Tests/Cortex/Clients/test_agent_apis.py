@@ -3,6 +3,7 @@
 import json
 
 import anthropic
+
 import shapes
 from agents import PROMPT, AgentCase, Site
 from servers import CLIENT_KEY

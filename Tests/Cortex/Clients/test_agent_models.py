@@ -3,6 +3,7 @@
 import json
 
 import openai
+
 import shapes
 from agents import PROMPT, AgentCase
 

@@ -4,7 +4,7 @@ import json
 
 import shapes
 from servers import Case
-from test_errors import PROMPT, CHAT, OPEN, STREAM
+from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import eventually, size
 
 MIB = 1 << 20

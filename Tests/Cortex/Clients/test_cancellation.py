@@ -9,7 +9,7 @@ import openai
 
 import shapes
 from servers import CLIENT_KEY, Case
-from test_errors import PROMPT, CHAT, OPEN, STREAM
+from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import SOAK, TIMEOUT, eventually, size
 
 # The median time until the provider sees the end, in seconds. Asserted only under soak.

@@ -26,6 +26,9 @@ def key(secret, owner=None, **fields):
     return {"sha256": hashlib.sha256(secret.encode()).hexdigest(), "owner": owner or secret, **fields}
 
 
+KEYS = (key("ada"), key("bob"))
+
+
 class CostCase(Case):
     def setUp(self):
         super().setUp()
@@ -35,7 +38,7 @@ class CostCase(Case):
         (self.directory / "new").write_text(json.dumps({name: entries}))
         return (self.directory / "new").replace(self.directory / f"{name}.json")
 
-    def priced(self, *options, prices=(PRICE,), keys=(key("ada"), key("bob")), **more):
+    def priced(self, *options, prices=(PRICE,), keys=KEYS, **more):
         gateway = Gateway(self.provider, "--prices", self.write("prices", prices),
                           "--api-keys-file", self.write("keys", keys), *options, **more)
         self.addCleanup(gateway.stop)

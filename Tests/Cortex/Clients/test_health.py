@@ -3,6 +3,7 @@
 import itertools
 
 import openai
+
 import shapes
 from raw import text
 from steps import RESET, Slowly

@@ -6,7 +6,7 @@ import shapes
 from raw import ConnectionLost, Wire, text
 from servers import Case
 from steps import CLOSE, RESET, Endless, Slowly
-from test_errors import PROMPT, CHAT, FIRST, OPEN, STREAM
+from test_errors import CHAT, FIRST, OPEN, PROMPT, STREAM
 from testbed import TIMEOUT, size
 
 MIB = 1 << 20

@@ -7,6 +7,7 @@ import re
 import anthropic
 import httpx2
 import openai
+
 import shapes
 from agents import AgentCase
 from servers import CLIENT_KEY

@@ -14,7 +14,7 @@ from websockets.sync.client import connect
 
 import shapes
 from servers import Case, Gateway, Redis
-from test_errors import PROMPT, CHAT, STREAM
+from test_errors import CHAT, PROMPT, STREAM
 from testbed import SOAK, TIMEOUT, eventually, size
 
 TOKENS = shapes.USAGE["total_tokens"]

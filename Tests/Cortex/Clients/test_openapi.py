@@ -115,7 +115,7 @@ def require_translation(document):
     schemas = document["components"]["schemas"]
     schemas["TokenLimit"]["minimum"] = 1
     schemas["ChatRequest"]["properties"]["n"]["maximum"] = 1
-    for api, required in zip(hosted.APIS, (["messages"], ["input"], ["messages", "max_tokens"])):
+    for api, required in zip(hosted.APIS, (["messages"], ["input"], ["messages", "max_tokens"]), strict=True):
         request = schemas[f"{api.name.title()}Request"]
         request["required"] = ["model", *required]
         request["properties"]["model"] = {"enum": [one.name for one in hosted.APIS if one != api]}

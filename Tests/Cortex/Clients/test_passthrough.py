@@ -148,7 +148,7 @@ class Responses(Case):
     def test_each_event_comes_before_the_provider_sends_the_next(self):
         gates, steps = [self.gate() for _ in range(20)], []
         sent = [shapes.dump(shapes.chunk(PROMPT, {"content": str(word)})) for word in range(20)]
-        for data, gate in zip(sent, gates):
+        for data, gate in zip(sent, gates, strict=True):
             steps += [shapes.event(data), gate]
         received = []
         for event in self.stream(*steps).events():

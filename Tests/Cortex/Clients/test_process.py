@@ -7,7 +7,7 @@ import signal
 import shapes
 from raw import text
 from servers import CLIENT_KEY, SERVER_KEY, Case, Gateway, Redis, get
-from test_errors import PROMPT, CHAT, OPEN, STREAM
+from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import TIMEOUT, eventually, size
 
 SECRET = "a-zebra-that-nobody-may-read"

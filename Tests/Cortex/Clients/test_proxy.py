@@ -6,7 +6,7 @@ import threading
 import types
 
 from servers import Case
-from test_errors import PROMPT, CHAT
+from test_errors import CHAT, PROMPT
 from testbed import free_port
 
 PASSWORD = "a-zebra@that:nobody/may-read"

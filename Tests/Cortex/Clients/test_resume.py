@@ -8,7 +8,7 @@ import time
 import shapes
 from raw import Event, text
 from servers import Case, Gateway, Redis, get
-from test_errors import PROMPT, CHAT, STREAM
+from test_errors import CHAT, PROMPT, STREAM
 from testbed import SOAK, TIMEOUT, eventually, size
 
 WORDS = shapes.words(shapes.TEXT)

@@ -7,7 +7,7 @@ import signal
 import shapes
 from raw import Wire
 from servers import Case, Gateway, Redis
-from test_errors import PROMPT, CHAT, STREAM
+from test_errors import CHAT, PROMPT, STREAM
 from testbed import eventually, size
 
 TOKENS = shapes.USAGE["total_tokens"]

@@ -7,12 +7,13 @@ import tempfile
 
 import anthropic
 import openai
+
 import shapes
 from provider import Provider
 from raw import text
 from servers import CLIENT_KEY, Case, Gateway
 from steps import RESET
-from test_errors import PROMPT, CHAT, OPEN, STREAM
+from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import eventually, free_port, size
 
 KEYS = {"FIRST_KEY": "sk-of-the-first", "SECOND_KEY": "sk-of-the-second"}

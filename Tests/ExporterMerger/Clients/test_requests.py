@@ -59,7 +59,7 @@ class BearerTokenTest(unittest.TestCase):
         merger = self.start()
         paths = ["/private", "/1", "/2", "/3", "/4", "/5", "/6"]
         for chain, up in [(paths[:6], 1), (paths, 0), (["/private", "/1", "/private"], 0)]:
-            self.redirects = dict(zip(chain, chain[1:]))
+            self.redirects = dict(zip(chain, chain[1:], strict=False))
             self.assertIn(f'source_up{{merger_url="{self.base}/private"}} {up}\n', get(merger.url))
 
     def test_an_unusable_token_file_fails_its_source_only(self):

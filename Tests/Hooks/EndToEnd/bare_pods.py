@@ -1,8 +1,8 @@
 """Admission of bare Pods: patches, refusals and their messages."""
 
+from fixture import Case
 from kubelet import Sidecar
 from manifests import LOCK, SEMAPHORE, hook_annotations, pod
-from fixture import Case
 
 DENIED = 'admission webhook "{}.kaidotio.github.io" denied the request: '
 

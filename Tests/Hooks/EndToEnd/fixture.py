@@ -41,7 +41,7 @@ class ClusterFixture:
             self.cluster.create(content, self.cluster.namespaces[0], dry_run=True)),
             f"the API server calls {hook.name}", ignoring=Refused)
 
-    @functools.cache
+    @functools.cache  # noqa: B019 (the fixture lives as long as the process)
     def install_chart(self):
         for hook in self.hooks.values():
             hook.remove(*KINDS, "ClusterRoleBinding", "ClusterRole")

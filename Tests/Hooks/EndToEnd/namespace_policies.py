@@ -155,7 +155,8 @@ class NamespacePolicies(ChartCase):
                 ("validatingadmissionpolicies", {"matchConstraints": {
                     "namespaceSelector": {"matchLabels": {"constraint": constraint}}, "resourceRules": [
                         {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]},
-                    "validations": [{"expression": f"!has(object.spec.initContainers) || object.spec.initContainers.all(c, {rule})"}]}),
+                    "validations": [
+                        {"expression": f"!has(object.spec.initContainers) || object.spec.initContainers.all(c, {rule})"}]}),
                 ("validatingadmissionpolicybindings", {"policyName": constraint, "validationActions": ["Deny"]}),
             ):
                 self.cluster.control_plane.create(f"{ADMISSION}/{plural}", {"metadata": metadata, "spec": spec})

@@ -9,8 +9,17 @@ import yaml
 
 from api import poll
 from fixture import Case, ChartCase
-from injectors import (CONFIGURATIONS, CONSUL_SETTINGS, ISTIO_INBOUND, ISTIO_OUTBOUND, KUMA_SETTINGS, ORDERS, Injector,
-                       containers, named)
+from injectors import (
+    CONFIGURATIONS,
+    CONSUL_SETTINGS,
+    ISTIO_INBOUND,
+    ISTIO_OUTBOUND,
+    KUMA_SETTINGS,
+    ORDERS,
+    Injector,
+    containers,
+    named,
+)
 from manifests import LOCK, SEMAPHORE, hook_annotations, pod, workload
 from testbed import ROOT
 

@@ -4,8 +4,8 @@ import signal
 
 from api import poll
 from cluster import Refused
-from manifests import LOCK, SEMAPHORE, hook_annotations, pod
 from fixture import Case
+from manifests import LOCK, SEMAPHORE, hook_annotations, pod
 
 
 class Outages(Case):

@@ -7,8 +7,8 @@ import time
 
 from api import poll
 from cluster import Refused
-from manifests import LOCK, hook_annotations, pod
 from fixture import Case
+from manifests import LOCK, hook_annotations, pod
 from testbed import SOAK
 
 # In seconds: the documented delay of the reaper.

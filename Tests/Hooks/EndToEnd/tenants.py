@@ -170,4 +170,5 @@ class Tenants(ChartCase):
 
     def assert_the_only_permit_goes_to_a_new_pod(self, namespace):
         name = self.create(self.guarded(SEMAPHORE, "key"), namespace)["metadata"]["name"]
-        self.assertEqual([lease["spec"]["holderIdentity"] for lease in self.leases(SEMAPHORE, namespace)], [f"{namespace}/{name}"])
+        self.assertEqual([lease["spec"]["holderIdentity"] for lease in self.leases(SEMAPHORE, namespace)],
+                         [f"{namespace}/{name}"])

@@ -3,8 +3,8 @@
 import time
 
 from api import poll
-from manifests import LOCK, SEMAPHORE, cron_job, hook_annotations, job, workload
 from fixture import Case
+from manifests import LOCK, SEMAPHORE, cron_job, hook_annotations, job, workload
 
 
 class Workloads(Case):

@@ -6,6 +6,7 @@ It plays five minutes of Pods coming and going in real time, so that the charts 
 import time
 
 from playwright.sync_api import sync_playwright
+
 from stage import LOCKS, PERMITS, Stage, launch_chromium
 from testbed import ROOT
 

@@ -4,10 +4,10 @@ import json
 import unittest
 
 from playwright.sync_api import expect, sync_playwright
+
 from stage import LOCKS, PERMITS, Stage, launch_chromium
 from testbed import TIMEOUT, eventually
 from webhook_process import Hook
-
 
 VIEWPORTS = [{"width": 1280, "height": 800}, {"width": 375, "height": 700}]
 EVIL = "</script><script>document.title='taken'</script><img src=x onerror=document.title='taken'>"

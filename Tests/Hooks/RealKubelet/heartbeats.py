@@ -82,7 +82,7 @@ class History:
     def gaps(self):
         """Returns the lengths of the periods between the first and the last heartbeat in which nothing ran."""
         ends = itertools.accumulate((run.end for run in self.runs), max)
-        return [run.start - end for end, run in zip(ends, self.runs[1:]) if run.start > end]
+        return [run.start - end for end, run in zip(ends, self.runs[1:], strict=False) if run.start > end]
 
     def handover(self, old, new):
         """Returns the time from the last heartbeat of one Pod to the start of another. Negative if they overlap."""

@@ -20,8 +20,8 @@ from testbed import PROGRAMS, ROOT, TIMEOUT, eventually, free_port
 
 sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "EndToEnd"))
 
-from manifests import LOCK, hook_annotations, pod  # noqa: E402
-from servers import Hook  # noqa: E402
+from manifests import LOCK, hook_annotations, pod
+from servers import Hook
 
 DOMAIN = f"{LOCK}.kaidotio.github.io"
 SERVER_NAME = f"{LOCK}.{LOCK}.svc"

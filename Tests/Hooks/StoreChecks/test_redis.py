@@ -4,10 +4,11 @@ import re
 import tempfile
 
 import redis
-from findings import LOCKS, PERMITS, UNCHECKED, UNSAFE, UNUSABLE, Case, findings
-from local_process import Process
 from redis.backoff import NoBackoff
 from redis.retry import Retry
+
+from findings import LOCKS, PERMITS, UNCHECKED, UNSAFE, UNUSABLE, Case, findings
+from local_process import Process
 from testbed import ROOT, TIMEOUT, eventually, free_port
 
 DURABLE = ("--appendonly", "yes", "--appendfsync", "always")

@@ -111,7 +111,7 @@ class OnEveryServer:
             for letters in ((b"a", b"b"), (b"c", b"d")):
                 responses = race(*[
                     lambda server=server, letter=letter: server.request("PUT", f"/{number}", letter * length, condition)
-                    for server, letter in zip(replicas, letters)])
+                    for server, letter in zip(replicas, letters, strict=True)])
                 self.assertEqual(sorted(response.status for response in responses), [200, 412])
                 winner = [response.status for response in responses].index(200)
                 stored = replicas[0].request("GET", f"/{number}", headers={"Range": "bytes=0-0"})
@@ -126,7 +126,7 @@ class OnEveryServer:
         server = self.replica("--tokens-file", tokens)
         self.assertEqual(server.status("PUT", "/team/key", b"private", bearer("team")), 200)
         reader = self.replica("--tokens-file", tokens, environment=self.store.read_only_environment())
-        for prefix, key in zip(prefixes, ["team//key", "/team/key", "team\\key", "team/key/"]):
+        for prefix, key in zip(prefixes, ["team//key", "/team/key", "team\\key", "team/key/"], strict=True):
             with self.subTest(key):
                 for replica in (server, reader):
                     for start in (prefix, prefix + "k", key):

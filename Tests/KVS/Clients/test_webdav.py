@@ -24,7 +24,8 @@ class OnEveryStore:
         self.variables = {
             "PATH": os.environ["PATH"], "HOME": str(self.folder()), "RCLONE_CONFIG": "/dev/null", "RCLONE_RETRIES": "1",
             "RCLONE_LOW_LEVEL_RETRIES": "1", "RCLONE_WEBDAV_PACER_MIN_SLEEP": "0s", "RCLONE_CONFIG_KVS_TYPE": "webdav",
-            "RCLONE_CONFIG_KVS_VENDOR": "rclone", "RCLONE_CONFIG_KVS_URL": self.server.url, "RCLONE_CONFIG_KVS_BEARER_TOKEN": "team"}
+            "RCLONE_CONFIG_KVS_VENDOR": "rclone", "RCLONE_CONFIG_KVS_URL": self.server.url,
+            "RCLONE_CONFIG_KVS_BEARER_TOKEN": "team"}
 
     def rclone(self, *arguments, status=0):
         return self.run_client("rclone", *arguments, status=status, env=self.variables)

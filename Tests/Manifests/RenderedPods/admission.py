@@ -8,7 +8,9 @@ import socket
 import ssl
 import uuid
 
-from dependencies import ADDRESS, ROOT
+from dependencies import ADDRESS, ROOT  # It extends sys.path.
+
+# isort: split
 from control_plane import ADMISSION
 from manifest_checks import documents
 from pods import ManifestError

@@ -13,11 +13,13 @@ import re
 import subprocess
 import sys
 
-from dependencies import ADDRESS, PodDependencies
+from dependencies import ADDRESS, PodDependencies  # It extends sys.path.
+
+# isort: split
 import probes
 from admission import admitted
 from manifest_checks import documents
-from pods import Pod, ManifestError, program
+from pods import ManifestError, Pod, program
 from testbed import TIMEOUT
 
 # Warnings about settings that the manifests choose deliberately.

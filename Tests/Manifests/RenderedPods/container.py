@@ -14,7 +14,7 @@ import sys
 import tempfile
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "ChromiumServer/Clients"))
-from namespaces import NEWNS, NEWUSER, call  # noqa: E402
+from namespaces import NEWNS, NEWUSER, call
 
 USER = 65532
 BIND, RECURSIVE, PRIVATE = 0x1000, 0x4000, 0x40000

@@ -13,12 +13,13 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 for folder in ("scripts", "Tests/Support/python", "Tests/ChromiumServer/Clients"):
     sys.path.append(str(ROOT / folder))
 
-import redis  # noqa: E402
-from control_plane import ADMISSION, ControlPlane, self_signed_certificate  # noqa: E402
-from local_process import Process  # noqa: E402
-from manifest_checks import documents  # noqa: E402
-from namespaces import DNSServer, Network  # noqa: E402
-from s3_server import MinIO, SeaweedFS  # noqa: E402
+import redis
+
+from control_plane import ADMISSION, ControlPlane, self_signed_certificate
+from local_process import Process
+from manifest_checks import documents
+from namespaces import DNSServer, Network
+from s3_server import MinIO, SeaweedFS
 
 # The Pod IP. The kubelet probes this address, so it cannot reach a loopback-only listener.
 ADDRESS = "10.1.2.3"

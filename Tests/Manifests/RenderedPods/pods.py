@@ -15,7 +15,9 @@ import tempfile
 import time
 import uuid
 
-from dependencies import ADDRESS, ROOT
+from dependencies import ADDRESS, ROOT  # It extends sys.path.
+
+# isort: split
 import probes
 from local_process import Process
 from manifest_checks import documents, images, programs

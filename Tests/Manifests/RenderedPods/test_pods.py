@@ -10,7 +10,7 @@ import unittest
 FOLDER = pathlib.Path(__file__).resolve().parent
 sys.path.append(str(FOLDER.parents[2] / "scripts"))
 
-from manifest_checks_tests.renderings import ROOT, change, rendered  # noqa: E402
+from manifest_checks_tests.renderings import ROOT, change, rendered
 
 
 def run(objects):
@@ -30,7 +30,7 @@ class PodTests(unittest.TestCase):
         # Each waits for its servers most of the time.
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             runs = [pool.submit(run, rendered(folder)) for folder in folders]
-        for folder, done in zip(folders, runs):
+        for folder, done in zip(folders, runs, strict=True):
             with self.subTest(str(folder.relative_to(ROOT))):
                 self.assertRegex(done.result(), r"^(\w+/[\w-]+: runs\n?)+$")
 

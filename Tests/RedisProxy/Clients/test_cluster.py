@@ -5,6 +5,7 @@ import socket
 import unittest
 
 import redis
+
 from redis_topologies import Cluster, Server
 from servers import Proxy, RawClient, Stack
 from test_differential import SEED, Run, Script
@@ -141,7 +142,7 @@ class Redis8(unittest.TestCase):
             subscriptions = [self.enterContext(self.connect(protocol=protocol).pubsub()) for _ in range(2)]
             subscriptions[0].subscribe(channel)
             subscriptions[1].ssubscribe(channel)
-            for subscription, publish in zip(subscriptions, (self.client.publish, self.client.spublish)):
+            for subscription, publish in zip(subscriptions, (self.client.publish, self.client.spublish), strict=True):
                 subscription.get_message(timeout=TIMEOUT)
                 self.assertEqual(publish(channel, "hello"), 1)
                 self.assertEqual(subscription.get_message(timeout=TIMEOUT)["data"], "hello")

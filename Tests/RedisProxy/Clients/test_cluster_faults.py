@@ -63,7 +63,7 @@ class Redis8(unittest.TestCase):
             lost.wait_for_replica()
             fault(lost)
             load.wait_for_progress()
-        for writer, boundary in zip(writers, before_the_fault):
+        for writer, boundary in zip(writers, before_the_fault, strict=True):
             for key, replies in writer.replies.items():
                 stored = [int(word) for word in run_once(self.proxy, "LRANGE", key, 0, -1).split()[2::2]]
                 self.assertEqual(stored, sorted(set(stored)), f"{key} has repeated or reordered writes")

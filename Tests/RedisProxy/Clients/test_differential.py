@@ -45,7 +45,7 @@ class Script:
             for user in USERS:
                 self.set_password(user)
         events = [self.restart, self.change_password, self.delete_user] * 2 if has_events else []
-        schedule = dict(zip(self.random.sample(range(rounds), len(events)), events))
+        schedule = dict(zip(self.random.sample(range(rounds), len(events)), events, strict=True))
         for number in range(rounds):
             if number in schedule:
                 schedule[number]()
@@ -142,7 +142,8 @@ class Script:
             ("EVALSHA", "0" * 40, 0), ("XADD", "x" + key, "0-0", "a", "b"),
             ("XLEN", "x" + key), ("XRANGE", "x" + key, "-", "+"), ("XREAD", "STREAMS", "x" + key, "0"),
             ("XREAD", "COUNT", 2, "BLOCK", 1, "STREAMS", "x" + key, "$"),
-            ("BLPOP", "l" + key, "0.01"), ("BLPOP", "nothing", "0.01"), ("BLMOVE", "l" + key, "l" + self.key(), "LEFT", "RIGHT", "0.01"),
+            ("BLPOP", "l" + key, "0.01"), ("BLPOP", "nothing", "0.01"),
+            ("BLMOVE", "l" + key, "l" + self.key(), "LEFT", "RIGHT", "0.01"),
             ("SCAN", 0, "MATCH", "nothing*", "COUNT", 1000), ("DBSIZE",), ("SETBIT", key, 7, 1),
             ("BITCOUNT", key), ("GETBIT", key, 7), ("RENAME", key, self.key()), ("COPY", key, self.key()),
             ("OBJECT", "ENCODING", key), ("DUMP", "n" + key), ("PFADD", "p" + key, number),
@@ -155,7 +156,8 @@ class Script:
             ("CLIENT", "SETNAME", "with space"), ("CLIENT", "REPLY"), ("CLIENT", "REPLY", "x"),
             ("CLIENT", "SETINFO", "lib-name", "x"), ("WATCH",), ("MULTI", "x"), ("SELECT", 1 << 40),
             ("CLIENT", "KILL", "ID", 0), ("CLIENT", "KILL", "192.0.2.1:1"), ("CLIENT", "UNBLOCK", "x"),
-            ("CLIENT", "LIST", "TYPE", "x"), ("SCRIPT", "KILL"), ("FUNCTION", "KILL"), ("HELLO", "x"), ("HELLO", 4), ("HELLO", 3, "NOSUCH"),
+            ("CLIENT", "LIST", "TYPE", "x"), ("SCRIPT", "KILL"), ("FUNCTION", "KILL"),
+            ("HELLO", "x"), ("HELLO", 4), ("HELLO", 3, "NOSUCH"),
             ("CLIENT", "TRACKING", "OFF"), ("CLIENT", "CACHING", "YES"), ("CLIENT", "GETREDIR"),
             ("CLIENT", "NO-EVICT", "x"), ("CLIENT", "UNPAUSE"), ("FLUSHALL", "x"), ("WAIT", "x", 0),
         ])

@@ -51,7 +51,7 @@ class CountingClient(threading.Thread):
 def wait_for_progress(counters):
     """Returns once each client has had more increments acknowledged."""
     targets = [counter.acknowledged + size(10, 100) for counter in counters]
-    eventually(lambda: all(c.acknowledged >= n for c, n in zip(counters, targets)), "clients count")
+    eventually(lambda: all(c.acknowledged >= n for c, n in zip(counters, targets, strict=True)), "clients count")
 
 
 class Faults(unittest.TestCase):

@@ -1,7 +1,7 @@
 """A client that dies leaves no state for the next one."""
 
-import struct
 import socket
+import struct
 import unittest
 
 from servers import CLIENTS, CONNECTS, PRIMARY_CONNECTIONS, Proxy, RawClient, Redis, Stack

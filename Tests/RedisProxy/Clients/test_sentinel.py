@@ -3,8 +3,7 @@
 import time
 import unittest
 
-from servers import (REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Sentinel, Stack, address_list,
-                     run_once)
+from servers import REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Sentinel, Stack, address_list, run_once
 from testbed import eventually
 
 OK = b"+OK\r\n"

@@ -112,7 +112,7 @@ class SessionTests:
         self.server.stop()
         commands = ["GET a", "BLPOP q 0", "MULTI", "SUBSCRIBE c", "HELLO 3", "AUTH u p", "CLIENT LIST"]
         clients = [self.connect() for _ in commands]
-        for raw, command in zip(clients, commands):
+        for raw, command in zip(clients, commands, strict=True):
             raw.send(*command.split())
         for raw in clients:
             self.assert_closed_without_reply(raw)

@@ -27,7 +27,7 @@ class Load:
     def wait_for_progress(self):
         """Returns once every step has begun and succeeded again. Raises what a step has raised."""
         goals = [count + 2 for count in self.successes]
-        eventually(lambda: all(count >= goal for count, goal in zip(self.successes, goals))
+        eventually(lambda: all(count >= goal for count, goal in zip(self.successes, goals, strict=True))
                    or any(future.result() for future in self.futures if future.done()),
                    "every client succeeds again", ignoring=())
 

@@ -27,8 +27,8 @@ import time
 
 sys.dont_write_bytecode = True
 
-from local_process import Process  # noqa: E402
-from testbed import ROOT, TIMEOUT, free_port  # noqa: E402
+from local_process import Process
+from testbed import ROOT, TIMEOUT, free_port
 
 MERGE_PATCH = "application/merge-patch+json"
 ADMISSION = "/apis/admissionregistration.k8s.io/v1"

@@ -6,9 +6,10 @@ import socket
 import threading
 
 import redis
-from local_process import Process
 from redis.backoff import NoBackoff
 from redis.retry import Retry
+
+from local_process import Process
 from testbed import TIMEOUT, eventually, free_port
 
 
@@ -55,7 +56,7 @@ class Cluster(contextlib.ExitStack):
         self.primaries = [self.add_node(16384 * index // 3, 16384 * (index + 1) // 3 - 1) for index in range(3)]
         self.replicas = [self.add_node() for _ in range(3 * replicated)]
         self.wait_until_joined()
-        for primary, replica in zip(self.primaries, self.replicas):
+        for primary, replica in zip(self.primaries, self.replicas, strict=False):
             replica("CLUSTER", "REPLICATE", primary.id)
         for node in self.nodes:
             eventually(lambda: node("CLUSTER", "NODES").count("slave") == len(self.replicas), "the roles are known")

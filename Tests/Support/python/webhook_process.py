@@ -14,6 +14,7 @@ import urllib.request
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
+
 from testbed import PROGRAMS, TIMEOUT, eventually, free_port
 
 

@@ -8,7 +8,7 @@ from case import require, scenario
 from commands import ROOT, run
 
 sys.path += [str(ROOT / "Tests/Documents"), str(ROOT / "Tests/Support/python")]
-import pages  # noqa: E402
+import pages
 
 # Seconds for the commands of one page.
 TIMEOUT = 480
@@ -37,13 +37,14 @@ def follow(case, page):
         {"KUBECONFIG": str(kubeconfig), "KUBECACHEDIR": str(case.cluster.state / "kubectl")}, TIMEOUT)
     outputs = [output.replace(case.namespace, "default") for output in outputs]
     (case.folder / "transcript.txt").write_text(
-        "".join(f"$ {command.text}\n{output}" for command, output in zip(commands, outputs)))
+        "".join(f"$ {command.text}\n{output}" for command, output in zip(commands, outputs, strict=False)))
 
-    for command, output in zip(commands, outputs):
+    for command, output in zip(commands, outputs, strict=False):
         if command.printed is not None:
             require(not pages.compare(command.printed, output, PLACEHOLDERS),
                     f"{command}\nthe page shows:\n{command.printed}but it printed:\n{output}")
-    require(status == 0, f"{commands[len(outputs) - 1]}\nexited with {status}:\n{outputs[-1]}")
+    require(status == 0 and len(outputs) == len(commands),
+            f"{commands[len(outputs) - 1]}\nexited with {status}:\n{outputs[-1]}")
     case.wait("the page's clean-up to remove all Pods", lambda: not case.list("pods"), timeout=120)
     return "".join(outputs).splitlines()
 
@@ -53,7 +54,7 @@ def require_in_order(lines):
     times = [int(match[1]) * 3600 + int(match[2]) * 60 + int(match[3])
              for line in lines if (match := re.match(r"(\d\d):(\d\d):(\d\d) ", line))]
     # The remainder allows for midnight.
-    gaps = [(later - earlier) % 86_400 for earlier, later in zip(times, times[1:])]
+    gaps = [(later - earlier) % 86_400 for earlier, later in zip(times, times[1:], strict=False)]
     require(gaps and max(gaps) < TIMEOUT, "the applications overlapped:\n" + "\n".join(lines))
 
 

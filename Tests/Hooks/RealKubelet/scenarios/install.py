@@ -115,7 +115,7 @@ def host_network_and_changed_ports(case):
         case.note(f"install with hostNetwork {settings}")
         hooks.make("install", f"VALUES={hooks.values()}", f"SET=hostNetwork=true {settings}")
         hooks.wait_until_ready()
-        for hook, port in zip(HOOKS, (first, first + 10)):
+        for hook, port in zip(HOOKS, (first, first + 10), strict=True):
             found = {pod["spec"]["nodeName"]: pod["spec"]["containers"][0]["ports"][0].get("hostPort")
                      for pod in hooks.webhooks(hook)}
             require(found == dict.fromkeys(cluster.nodes, port), f"{hook} should use {port} on each node: {found}")

@@ -4,8 +4,21 @@ import json
 import time
 
 from case import container_status, is_ready, require, scenario
-from workloads import (LABELS, LOCK_DOMAIN, PORT, SELECTOR, application, beat_script, deployment, disruption_budget,
-                       exec_action, lock, probe, service, stateful_set)
+from workloads import (
+    LABELS,
+    LOCK_DOMAIN,
+    PORT,
+    SELECTOR,
+    application,
+    beat_script,
+    deployment,
+    disruption_budget,
+    exec_action,
+    lock,
+    probe,
+    service,
+    stateful_set,
+)
 
 HOLDER_LABEL = f"{LOCK_DOMAIN}/holder"
 
