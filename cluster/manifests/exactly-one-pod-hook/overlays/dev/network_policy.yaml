@@ -29,8 +29,8 @@ spec:
     - Ingress
     - Egress
   ingress:
-    # API servers cannot be matched by a Pod selector. List their addresses here if you know them:
-    # any client that reaches this port can claim locks or permits.
+    # API servers cannot be matched by a Pod selector. List their addresses here if you know them.
+    # Other clients cannot have a Pod reviewed, because they lack the webhook's secret path.
     - ports:
         - port: 9443
           protocol: TCP
