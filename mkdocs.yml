@@ -44,6 +44,7 @@ nav:
       - docs/tutorials/hot-standby.md
       - docs/tutorials/licences.md
       - docs/tutorials/build-cache.md
+      - docs/tutorials/local-budget.md
       - docs/tutorials/coding-client.md
   - How-to guides:
       - docs/how-to/install.md

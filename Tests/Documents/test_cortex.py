@@ -1,5 +1,6 @@
-"""Tests the first page and the how-to guides of cortex-api, and the example files that they use."""
+"""Tests the first page, the budget tutorial and the how-to guides of cortex-api, with their example files."""
 
+import os
 import unittest
 
 from pages import run_pages
@@ -22,6 +23,13 @@ class Cortex(unittest.TestCase):
     def test_first_page(self):
         run_pages(self, "cluster/applications/cortex-api/README.md", HELPERS, substitutions=SERVE | {
             "make demo-cortex": "demo", "make cortex-api": "stop_demo; make cortex-api"})
+
+    def test_local_budget(self):
+        model = {".build/tools/ollama serve": "python Tests/Documents/model.py"}
+        if os.environ.get("MODELS") == "real":
+            model = {"</dev/null": "&& python -B Tests/Support/python/demo_cortex.py </dev/null"}
+        run_pages(self, "docs/tutorials/local-budget.md", 'export TMPDIR="$SCRATCH"',
+                  substitutions=model | {".build/unoptimised/": "$PROGRAMS/"})
 
     def test_providers(self):
         # The proxy does not exist, so the hosted upstreams are never called and the standby responds.

@@ -64,7 +64,7 @@ tables:
     rows:
       untranslatable: ["400", "The provider's API has no equivalent for the field in `param`, such as `previous_response_id`, `logprobs` or a provider-run tool."]
       context_length_exceeded: ["400", "The prompt exceeds the model's context."]
-      invalid_api_key: ["401", "The key is missing, unknown or expired."]
+      invalid_api_key: ["401", "The key is missing, unknown, revoked or expired."]
       insufficient_quota: ["402", "The spending limit is reached."]
       permission_denied: ["403", "The user may not use this model, path or stream."]
       model_not_priced: ["403", "The user has a spending limit, and the model has no price."]
@@ -151,7 +151,7 @@ tables:
       `--prices` names a file of the form `{"currency": "USD", "prices": [ENTRY, …]}`. Prices are per million tokens. See the [example](../../cluster/applications/cortex-api/examples/prices.json).
     rows:
       model: "A name, or a prefix followed by `*`. The most specific match wins."
-      upstream: "Limits the entry to one upstream, where it overrides general entries."
+      upstream: "Limits the entry to one upstream, where it overrides general entries. Without an upstreams file, the only upstream is `default`."
       input: "Input tokens. Required."
       output: "Output tokens. Required."
       cached_input: "Cache reads. Defaults to `input`."
