@@ -54,7 +54,9 @@ package enum CommandLineProgram {
     do {
       try await OptionContext.$current.withValue(context) {
         var command = try await parseWithFlagValues(root, arguments)
-        try context.finish(type(of: command))
+        // For `--help`, the parser validates the options and then returns its own help command.
+        let commandType = type(of: command)
+        if commandType.configuration.commandName != "help" { try context.finish(commandType) }
         if var asynchronous = command as? any AsyncParsableCommand {
           try await asynchronous.run()
         } else {
