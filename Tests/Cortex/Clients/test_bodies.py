@@ -5,7 +5,7 @@ import json
 import shapes
 from servers import Case
 from test_errors import CHAT, OPEN, PROMPT, STREAM
-from testbed import eventually, size
+from testbed import SOAK, eventually, size
 
 MIB = 1 << 20
 # The sizes of a body that holds part of the 32 MiB budget, and of one that then exceeds it.
@@ -82,25 +82,41 @@ class BodyBudget(Case):
 
     def test_prompts_are_freed_while_responses_stream(self):
         created = shapes.event({"type": "response.created", "response": {}}, "response.created")
-        before, wires, prompt = self.gateway.memory(), [], size(100_000, 4 * MIB)
+        # What other tests have left in a shared gateway would hide the growth.
+        self.gateway = self.start()
+        before, wires = self.gateway.memory(), []
         for resumable in ("true", "false"):
             for path, body in ((CHAT, STREAM), ("/v1/messages", {**STREAM, "max_tokens": 5}),
                                ("/v1/responses", {"model": "gpt-4.1", "input": "Hi",
                                                   "stream": True})):
-                for _ in range(size(1, 4)):
+                for _ in range(4):
                     gate = self.gate()
                     begun = [OPEN] if "messages" in body else [HEAD, shapes.http_chunk(created)]
                     self.provider.enqueue([*begun, gate])
-                    wire = self.wire().post(path, filled_field(path, body, prompt),
+                    wire = self.wire().post(path, filled_field(path, body, 4 * MIB),
                                             Cortex_Resumable=resumable)
                     self.assertEqual(wire.head(), 200)
                     gate.wait()
                     wires.append(wire)
         eventually(lambda: self.held() == 0, "no prompt is held")
-        # Under soak, the prompts are 96 MiB.
+        # The prompts are 96 MiB.
         eventually(lambda: self.gateway.memory() - before < 48 << 10, "KiB more than before")
 
-    def test_large_responses_are_parsed_a_few_at_a_time(self):
+    def test_large_responses_are_read_one_at_a_time(self):
+        # More than the kernel buffers, so the provider reaches a gate only if the gateway reads.
+        start, gates, wires = [b" " * MIB] * 48, [self.gate(), self.gate()], []
+        for gate in gates:
+            self.provider.enqueue([shapes.head(length=49 * MIB), *start, gate])
+            wires.append(self.wire().post("/v1/embeddings", {"model": "e", "input": "x"}))
+            gates[0].wait()
+        self.provider.request(1)
+        # Small responses do not wait.
+        self.assertEqual(self.wire().post(CHAT, PROMPT).response()[0], 200)
+        self.assertFalse(gates[1].reached.wait(2))
+        wires[0].close()
+        gates[1].wait()
+
+    def test_concurrent_embeddings_arrive_intact(self):
         numbers = shapes.dump([{"embedding": [0.015625] * 1000}] * size(40, 400))
         usage = b'"usage":{"prompt_tokens":1,"total_tokens":1}}'
         response = b'{"object":"list","model":"e","data":' + numbers + b"," + usage
@@ -110,8 +126,9 @@ class BodyBudget(Case):
             wires.append(self.wire().post("/v1/embeddings", {"model": "e", "input": "x"}))
         for wire in wires:
             self.assertEqual(wire.response(), (200, response))
-        # Under soak, 24 responses of 4 MiB, which take more memory parsed than as text.
-        self.assertLess(self.gateway.memory("VmHWM") - before, 96 << 10, "KiB more than before")
+        if SOAK:
+            # 24 responses of 4 MiB, which take more memory parsed than as text.
+            self.assertLess(self.gateway.memory("VmHWM") - before, 96 << 10, "KiB more than before")
 
 
 def filled_field(path, body, length):

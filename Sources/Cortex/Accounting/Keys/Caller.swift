@@ -17,7 +17,12 @@ package struct Caller: Sendable {
   /// The ID under which the user's LLM tokens are counted and streamed responses are buffered.
   package let budgetKey: String
   /// On whose behalf the request says that it is made. It only breaks down the spend.
-  package var endUser: String?
+  package var endUser: String? {
+    // The client chooses its length, and a caller is kept for as long as its response streams.
+    didSet {
+      if let name = endUser, name.utf8.count > LedgerRow.maximumNameBytes { endUser = nil }
+    }
+  }
   private let credential: Credential?
 
   /// A user whom the service mesh has authenticated.

@@ -4,6 +4,8 @@ package struct LedgerRow: Sendable, Hashable {
   /// loses its end user. Beyond twice as many, it counts as `other`.
   static let maximumCount = 1000
   static let other = "other"
+  /// A longer name of a model or an end user is not recorded.
+  static let maximumNameBytes = 128
 
   package let model: String
   /// The API key's label; empty without a key.
@@ -13,7 +15,8 @@ package struct LedgerRow: Sendable, Hashable {
 
   init(model: String?, key: String? = nil, endUser: String? = nil) {
     func valid(_ text: String) -> String? {
-      (1...128).contains(text.utf8.count) && !text.utf8.contains(UInt8(ascii: "\t")) ? text : nil
+      (1...Self.maximumNameBytes).contains(text.utf8.count)
+        && !text.utf8.contains(UInt8(ascii: "\t")) ? text : nil
     }
     self.model = model.flatMap(valid) ?? Self.other
     self.key = key ?? ""
