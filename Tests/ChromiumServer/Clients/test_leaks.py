@@ -152,7 +152,8 @@ class Pools(ServerCase):
         until(lambda: server.sessions == 0, "all sessions have ended")
         self.assertEqual(server.browsers(), [browser])
         # The browser's first page stays, and renderers may be kept ready for the next one.
-        until(lambda: renderers() <= 6, "no page is left")
+        # The limit is below what one leaked page per session would give.
+        until(lambda: renderers() <= size(3, 6), "no page is left")
         if SOAK:
             # A young browser is still filling its profile, at a pace that depends on the machine.
             self.assertLess(len(server.files()), files + 50)

@@ -192,6 +192,7 @@ class Connection(asyncio.Protocol):
         elif isinstance(step, Endless):
             while True:
                 await self.write(step.data)
+                step.repeats += 1
                 await asyncio.sleep(0)
         elif step in (CLOSE, RESET):
             self.finish()

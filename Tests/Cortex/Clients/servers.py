@@ -71,6 +71,11 @@ class Process:
         self.kill()
         shutil.rmtree(self.directory, ignore_errors=True)
 
+    def cpu_seconds(self):
+        """Returns the CPU time used so far, to which waiting for a busy machine adds nothing."""
+        fields = pathlib.Path(f"/proc/{self.process.pid}/stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
     def memory(self, what="VmRSS"):
         """Returns a memory figure from /proc, in KiB."""
         with open(f"/proc/{self.process.pid}/status") as status:

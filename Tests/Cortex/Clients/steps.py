@@ -2,8 +2,9 @@
 
 import concurrent.futures
 import threading
+import time
 
-from testbed import TIMEOUT
+from testbed import TIMEOUT, eventually
 
 
 class Gate:
@@ -36,6 +37,17 @@ class Endless:
 
     def __init__(self, data):
         self.data = data
+        self.repeats = 0
+
+    def wait_for_backpressure(self, check):
+        """Waits until the peer has stopped reading, and calls `check` meanwhile."""
+        def is_stalled():
+            before = self.repeats
+            time.sleep(0.5)
+            check()
+            return 0 < before == self.repeats
+
+        eventually(is_stalled, "the peer stops reading", ignoring=())
 
 
 # Steps that end the connection: with a FIN after all that was sent, or with an RST.

@@ -117,6 +117,7 @@ class Pages(AgentCase):
         self.call(*(("open_url", {"url": self.site.url + path}) for path in paths))
         self.provider.enqueue(shapes.chat("Done."))
         self.agent()
+        self.assertEqual(len(self.results(1)), len(paths))
         for result in self.results(1):
             self.assertIn("An image from", result)
 

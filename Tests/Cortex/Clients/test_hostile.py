@@ -136,14 +136,18 @@ class Clients(HostileCase):
             wire.close()
 
     def test_client_that_does_not_read(self):
-        for resumable in ("true", "false"):
-            self.provider.enqueue([OPEN, Endless(shapes.http_chunk(FIRST) * 100)])
-            wire = self.wire().post(CHAT, STREAM, Cortex_Resumable=resumable)
-            wire.head()
-            for _ in range(size(5, 20)):
-                # Other clients are served while the provider keeps sending.
-                self.assertEqual(self.wire().post(CHAT, PROMPT).response()[0], 200)
+        def check():
+            self.assertEqual(self.wire().post(CHAT, PROMPT).response()[0], 200)
             self.assertLess(self.gateway.memory() - self.before, self.MAX_GROWTH)
+
+        # Large events fill the buffers at little cost.
+        event = shapes.event({"choices": [{"index": 0, "delta": {"content": "x" * 50_000}}]})
+        for resumable in ("true", "false"):
+            endless = Endless(shapes.http_chunk(event))
+            self.provider.enqueue([OPEN, endless])
+            wire = self.wire().post(CHAT, STREAM, Cortex_Resumable=resumable)
+            self.assertEqual(wire.head(), 200)
+            endless.wait_for_backpressure(check)
             wire.reset()
 
 

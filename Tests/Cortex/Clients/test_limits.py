@@ -15,7 +15,7 @@ from websockets.sync.client import connect
 import shapes
 from servers import Case, Gateway, Redis
 from test_errors import CHAT, PROMPT, STREAM
-from testbed import SOAK, TIMEOUT, eventually, size
+from testbed import TIMEOUT, eventually, size
 
 TOKENS = shapes.USAGE["total_tokens"]
 # Seconds without a reply after which the gateway goes on without Redis (fail open).
@@ -495,15 +495,14 @@ class Isolation(LimitCase):
 
     def test_long_unicode_tool_name(self):
         # Each letter is two Unicode scalars, and together they form one unbroken run.
-        tool = {"name": "\U0001F1E6" * size(10_000, 100_000), "input_schema": {"type": "object"}}
+        tool = {"name": "\U0001F1E6" * 200_000, "input_schema": {"type": "object"}}
         with self.limited(10_000_000) as gateway:
-            started = time.monotonic()
+            before = gateway.cpu_seconds()
             wire = self.call_api(gateway, path="/v1/messages",
                             body={**PROMPT, "max_tokens": 9, "tools": [tool]})
             self.assertEqual(wire.status, 200, wire.text)
-            if SOAK:
-                # A quadratic algorithm takes minutes.
-                self.assertLess(time.monotonic() - started, 20)
+            # A quadratic algorithm takes minutes.
+            self.assertLess(gateway.cpu_seconds() - before, 10)
             name = self.provider.request().json["tools"][0]["function"]["name"]
             self.assertLessEqual(len(name.encode()), 64)
 

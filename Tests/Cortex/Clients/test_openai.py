@@ -321,6 +321,7 @@ class Endpoints(SDK):
     def test_client_key_is_not_forwarded(self):
         self.client.models.list()
         self.client.chat.completions.create(model="gpt-4.1", messages=PROMPT)
+        self.assertEqual(len(self.provider.requests), 2)
         for request in self.provider.requests:
             self.assertEqual(request.values("authorization"), [f"Bearer {SERVER_KEY}"])
             self.assertNotIn(CLIENT_KEY.encode(), request.head + request.body)

@@ -172,17 +172,15 @@ class Realtime(Case):
 
     def test_client_that_does_not_read_uses_bounded_memory(self):
         gateway = self.start()
-        big = b"\x82\x7f" + struct.pack("!Q", 1 << 16) + bytes(1 << 16)
+        endless = Endless(b"\x82\x7f" + struct.pack("!Q", 1 << 16) + bytes(1 << 16))
         self.provider.enqueue(lambda request: [
             b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
-            b"Sec-WebSocket-Accept: " + accept(request) + b"\r\n\r\n", Endless(big)])
+            b"Sec-WebSocket-Accept: " + accept(request) + b"\r\n\r\n", endless])
         wire = self.wire(gateway)
         wire.send(self.request())
         self.assertEqual(wire.head(), 101)
         before = gateway.memory()
-        # Give unbounded buffering time to show. A slower machine cannot make the test fail.
-        time.sleep(1)
-        self.assertLess(gateway.memory() - before, 32 << 10)
+        endless.wait_for_backpressure(lambda: self.assertLess(gateway.memory() - before, 32 << 10))
 
     def test_usage_of_all_responses_is_counted(self):
         with contextlib.closing(self.connect()) as socket:

@@ -110,17 +110,23 @@ import Testing
     }
   }
 
-  @Test func aSourceThatIsSlowToParseDoesNotDelayOthers() async throws {
+  @Test func aSourceWithManyEscapedValuesIsMergedWithOthers() async throws {
     // Very many series that differ only after an escape sequence.
     var hard = ""
-    for number in 0..<Soak.size(5_000, soaking: 300_000) { hard += "a{b=\"\\n\(number)\"} 1\n" }
+    let count = Soak.size(5_000, soaking: 300_000)
+    for number in 0..<count { hard += "a{b=\"\\n\(number)\"} 1\n" }
     try await ScriptedSource.with([.response(hard), .response("good 1\n")]) { urls in
       try await withLocalProcesses { processes in
         let merger = try await RunningMerger.start(urls.flatMap { ["--url", $0] }, in: processes)
         let start = ContinuousClock.now
         let response = try await merger.get(
           headers: ["X-Prometheus-Scrape-Timeout-Seconds": Soak.isOn ? "5" : "3600"])
-        if Soak.isOn { #expect(ContinuousClock.now - start < .seconds(15)) }
+        if Soak.isOn {
+          // The first source may miss the timeout, but must not hold up the response.
+          #expect(ContinuousClock.now - start < .seconds(15))
+        } else {
+          #expect(response.text.contains("b=\"\\n\(count - 1)\"} 1\n"))
+        }
         #expect(response.text.contains("good{merger_url=\"\(urls[1])\"} 1\n"))
         #expect(try await merger.get("/healthz").text == "OK\n")
       }

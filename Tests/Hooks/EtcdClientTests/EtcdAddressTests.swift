@@ -53,6 +53,7 @@ import Testing
   @Test func randomTextRoundTripsOrIsRejected() throws {
     var random = SystemRandomNumberGenerator()
     let alphabet = Array("ab.-:/[]@%1290 \u{301}é#?http").map(String.init) + ["://", "https://"]
+    var accepted = 0
     for _ in 0..<Soak.size(500, soaking: 2000) {
       let text = (0..<Int.random(in: 0...8, using: &random))
         .map { _ in alphabet.randomElement(using: &random) ?? "" }.joined()
@@ -60,6 +61,8 @@ import Testing
       let again = try EtcdAddress(parsing: address.description)
       #expect(again.host == address.host && again.port == address.port, "\(text)")
       #expect((1...65535).contains(address.port) && !address.host.isEmpty)
+      accepted += 1
     }
+    #expect(accepted > 0)
   }
 }

@@ -6,7 +6,7 @@ import Testing
 
 /// Redis servers die under a Pod that holds its lock.
 @Suite(.serialized) struct StoreLossTests {
-  @Test func totalOutageLosesTheLockInTimeAndRecovers() async throws {
+  @Test func totalOutageLosesTheLockAndRecovers() async throws {
     try await withCluster {
       $0.redis.appendOnly = true
     } _: { cluster in
@@ -33,7 +33,7 @@ import Testing
     }
   }
 
-  @Test func sidecarCrashDuringAnOutageStillFencesInTime() async throws {
+  @Test func sidecarCrashDuringAnOutageStillFences() async throws {
     try await withCluster { cluster in
       let pod = try await cluster.kubelet.run(
         guardedPod("crashing", key: "crashing", expiration: shortExpiration))

@@ -204,7 +204,7 @@ import Testing
     )
   }
 
-  @Test func randomInputIsRejectedOrForwarded() {
+  @Test func randomInputNeverCrashes() {
     let seed = UInt64.random(in: 0 ... .max)
     print("seed: \(seed)")
     var random = SeededRandom(seed: seed)

@@ -1,5 +1,6 @@
 import LLMProtocols
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -85,11 +86,12 @@ import Testing
   }
 
   /// Any input is rejected, or forwarded as a form with the same model.
-  @Test func handlesMutatedForms() {
-    var random = SystemRandomNumberGenerator()
+  @Test func handlesMutatedForms() throws {
+    var random = SeededRandom(seed: 1)
     let field = (head: "content-disposition: form-data; name=\"model\"", content: "whisper-1")
     let whole = form([file, field, file])
-    for _ in 0..<500 {
+    var accepted = 0
+    for _ in 0..<Soak.size(500, soaking: 50_000) {
       var body = whole
       for _ in 0..<Int.random(in: 1...4, using: &random) {
         let index = Int.random(in: body.indices, using: &random)
@@ -99,15 +101,19 @@ import Testing
           body[index] = UInt8.random(in: 0...255, using: &random)
         }
       }
+      let type = "multipart/form-data; boundary=b"
+      let parsed: MultipartForm
       do throws(APIError) {
-        let type = "multipart/form-data; boundary=b"
-        let form = try MultipartForm(body, contentType: type)
-        let forwarded = try MultipartForm(
-          Array(buffer: form.encoded(model: form.model)), contentType: type)
-        #expect(forwarded.model == form.model)
+        parsed = try MultipartForm(body, contentType: type)
       } catch {
         #expect(error.status == 400)
+        continue
       }
+      let forwarded = try MultipartForm(
+        Array(buffer: parsed.encoded(model: parsed.model)), contentType: type)
+      #expect(forwarded.model == parsed.model)
+      accepted += 1
     }
+    #expect(accepted > 0)
   }
 }

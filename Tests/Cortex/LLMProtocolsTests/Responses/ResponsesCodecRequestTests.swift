@@ -168,6 +168,7 @@ import Testing
 
   @Test func mutatedRequestsAreTranslatedOrRefusedWithAField() throws {
     let original = try JSONValue(parsing: Self.conversation)
+    var accepted = 0
     for seed in 0..<UInt64(Soak.size(500, soaking: 50_000)) {
       var random = SeededRandom(seed: seed)
       let body = original.withRandomDamage(using: &random).withRandomDamage(using: &random)
@@ -175,10 +176,12 @@ import Testing
         var request = try decode(text(body.encoded))
         #expect(request.messages.allSatisfy { !$0.parts.isEmpty }, "seed \(seed)")
         _ = try JSONValue(parsing: ResponsesCodec().encode(&request).encoded)
+        accepted += 1
       } catch let error as APIError {
         #expect(error.status == 400 && error.error.param != nil, "seed \(seed)")
       }
     }
+    #expect(accepted > 0)
   }
 }
 

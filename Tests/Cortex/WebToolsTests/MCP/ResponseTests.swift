@@ -220,7 +220,7 @@ import Testing
     }
   }
 
-  @Test func arbitraryBytesAreParsedOrRejected() throws {
+  @Test func arbitraryBytesNeverCrash() throws {
     var random = SeededRandom(seed: 7)
     let pieces = [
       "{", "}", "[", "]", "\"id\":", "1", "null", ",", "\"method\":", "\"ping\"", "\"result\":",

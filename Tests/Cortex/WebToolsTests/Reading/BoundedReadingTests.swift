@@ -26,14 +26,14 @@ struct BoundedReadingTests {
   @Test(arguments: ["", "<a href=x>", "<pre>", "<a ", "<script>"])
   func repetitivePagesTakeLinearTime(_ start: String) async throws {
     for part in Self.repeated {
-      let count = Soak.size(1500, soaking: 20_000) / part.utf8.count
-      let html = start + String(repeating: part, count: count)
-      let begin = ContinuousClock.now
-      let page = try await read(html, maximumBytes: 1000)
-      #expect(page.text.utf8.count <= 1000)
-      guard Soak.isOn else { continue }
-      // Less than a second; minutes if the cost were quadratic.
-      #expect(begin.duration(to: .now) < .seconds(10), "\(start)\(part)")
+      let count = Soak.size(200, soaking: 1250) / part.utf8.count
+      try await LinearTime.require("\(start)\(part)", from: count) { count in
+        start + String(repeating: part, count: count)
+      } work: { html in
+        // The reader stops at its limit, so that must be out of reach.
+        let page = try await read(html, maximumBytes: 16 << 20)
+        #expect(!page.notes.contains("Cut: there is more text."))
+      }
     }
   }
 

@@ -38,6 +38,7 @@ struct ValuePathTests {
         #expect(name.utf8.allSatisfy { (0x21...0x7e).contains($0) })
       }
     }
+    #expect(keys.count > 100)
   }
 
   @Test("File names that no key maps to are ignored")

@@ -3,49 +3,52 @@ import Redis
 import TestSupport
 import Testing
 
-/// These tests would take minutes if parsing were quadratic.
+/// Parsing takes linear time, however a reply is split.
 @Suite struct RESPScalingTests {
-  @Test func parsesALargeBulkStringInSmallChunks() throws {
-    let length = 8 << 20
-    var wire = ByteBuffer()
-    wire.writeRESPBulk(ByteBuffer(repeating: 0x61, count: length))
-    var parser = RESPParser()
-    var pieces = 0
-    while let piece = wire.readSlice(length: min(1_460, wire.readableBytes)),
-      piece.readableBytes > 0
-    {
-      #expect(pieces == 0 || !parser.isBetweenValues)
-      // A copy, since slices of one buffer could be joined for free.
-      parser.append(ByteBuffer(bytes: piece.readableBytesView))
-      pieces += 1
-      if let value = try parser.next() { #expect(value.bytes?.readableBytes == length) }
+  @Test func aBulkStringInSmallChunksTakesLinearTime() async throws {
+    try await LinearTime.require("bytes", from: 256 << 10) { length in
+      ByteBuffer(string: "$\(length)\r\n\(String(repeating: "a", count: length))\r\n")
+    } work: { wire in
+      let reply = try parse(wire, chunkSize: 256)
+      let length = try #require(reply.bytes).readableBytes
+      #expect(wire.readableBytes == "$\(length)\r\n\r\n".utf8.count + length)
     }
-    #expect(parser.isBetweenValues)
   }
 
-  @Test func parsesALargeArrayInSmallChunks() throws {
-    let count = Soak.size(50_000, soaking: 200_000)
-    var wire = ByteBuffer()
-    wire.writeRESPHeader(UInt8(ascii: "*"), Int64(count))
-    for index in 0..<count { wire.writeRESPBulk(Int64(index)) }
+  @Test func anArrayInSmallChunksTakesLinearTime() async throws {
+    try await LinearTime.require("elements", from: Soak.size(3000, soaking: 12_500)) { count in
+      let elements = String(repeating: "$1\r\na\r\n", count: count - 1)
+      return ByteBuffer(string: "*\(count)\r\n\(elements):\(count)\r\n")
+    } work: { wire in
+      let reply = try parse(wire, chunkSize: 61)
+      let elements = try #require(reply.array)
+      #expect(elements.last?.integer == Int64(elements.count))
+    }
+  }
+
+  @Test func aLineThatArrivesByteByByteTakesLinearTime() async throws {
+    try await LinearTime.require("bytes", from: 3750) { length in
+      ByteBuffer(string: "+\(String(repeating: "a", count: length))\r\n")
+    } work: { wire in
+      let reply = try parse(wire, chunkSize: 1)
+      #expect(reply.string?.utf8.count == wire.readableBytes - 3)
+    }
+  }
+
+  /// Parses one reply, which must end with the last chunk.
+  private func parse(_ wire: ByteBuffer, chunkSize: Int) throws -> RESPValue {
+    var rest = wire
     var parser = RESPParser()
     var reply: RESPValue?
-    while let piece = wire.readSlice(length: min(61, wire.readableBytes)), piece.readableBytes > 0 {
-      parser.append(ByteBuffer(bytes: piece.readableBytesView))
-      if let value = try parser.next() { reply = value }
+    while reply == nil, rest.readableBytes > 0,
+      let chunk = rest.readSlice(length: min(chunkSize, rest.readableBytes))
+    {
+      // A copy, since slices of one buffer could be joined for free.
+      parser.append(ByteBuffer(bytes: chunk.readableBytesView))
+      reply = try parser.next()
+      if reply == nil, parser.isBetweenValues { Issue.record("a partial reply is not reported") }
     }
-    #expect(reply?.array?.count == count)
-    #expect(reply?.array?.last?.integer == Int64(count - 1))
-  }
-
-  @Test func parsesALongLineByteByByte() throws {
-    var parser = RESPParser()
-    parser.append(ByteBuffer(string: "+"))
-    for _ in 0..<60_000 {
-      parser.append(ByteBuffer(string: "a"))
-      #expect(try parser.next() == nil)
-    }
-    parser.append(ByteBuffer(string: "\r\n"))
-    #expect(try parser.next()?.string?.utf8.count == 60_000)
+    #expect(rest.readableBytes == 0 && parser.isBetweenValues)
+    return try #require(reply)
   }
 }
