@@ -2,6 +2,7 @@
 and on workloads with such Pods as their templates.
 """
 
+import functools
 import json
 
 import celpy
@@ -11,17 +12,6 @@ MIRROR = "kubernetes.io/config.mirror"
 
 def problems(group: list, root, hooks: list) -> list:
     found = []
-    environment = celpy.Environment()
-    programs = {}
-
-    def evaluate(expression: str, subject: dict, old: dict | None = None, namespace: str = "default"):
-        if expression not in programs:
-            programs[expression] = environment.program(environment.compile(expression), {"indexOf": _index_of})
-        request = {"operation": "UPDATE" if old else "CREATE", "namespace": namespace}
-        variables = {"object": subject, "oldObject": old, "request": request}
-        return bool(programs[expression].evaluate(
-            {name: celpy.json_to_cel(value) for name, value in variables.items()}))
-
     for item in group:
         # These depend on the user who sends the request. A real API server evaluates them in
         # Tests/Hooks/EndToEnd and Tests/Install.
@@ -42,19 +32,37 @@ def problems(group: list, root, hooks: list) -> list:
             subjects = _workloads if place.get("name") == hook.workload_webhook else _guarded_pods
             for title, subject, guarded in subjects(root, hook, hooks):
                 try:
-                    matched = all(evaluate(expression, subject) for expression in conditions)
+                    matched = all(_evaluate(expression, subject) for expression in conditions)
                     if matched != guarded:
                         found.append(f"{name}: matchConditions on {title}: {matched}, not {guarded}")
                     if matched and "validations" in place:
-                        found += (f"{name}: {text}" for text in _validations(place, subject, title, hook, hooks, evaluate))
+                        found += (f"{name}: {text}" for text in _validations(place, subject, title, hook, hooks))
                 except celpy.CELEvalError as error:
                     found.append(f"{name}: on {title}: {error}")
             subject = next(subject for _, subject, guarded in subjects(root, hook, hooks) if guarded)
             found += [f"{name}: does not exclude the namespace {namespace}" for namespace in ("kube-system", hook.name)
-                      if all(evaluate(expression, subject, namespace=namespace) for expression in conditions)]
+                      if all(_evaluate(expression, subject, namespace=namespace) for expression in conditions)]
             if "validations" in place:
-                found += (f"{name}: {text}" for text in _image_changes(place, hook, evaluate))
+                found += (f"{name}: {text}" for text in _image_changes(place, hook))
     return found
+
+
+def _evaluate(expression: str, subject: dict, old: dict | None = None, namespace: str = "default") -> bool:
+    request = {"operation": "UPDATE" if old else "CREATE", "namespace": namespace}
+    return _result(expression, json.dumps({"object": subject, "oldObject": old, "request": request}))
+
+
+@functools.cache
+def _result(expression: str, variables: str) -> bool:
+    """celpy is slow, and every overlay of a hook has the same expressions."""
+    return bool(_program(expression).evaluate(
+        {name: celpy.json_to_cel(value) for name, value in json.loads(variables).items()}))
+
+
+@functools.cache
+def _program(expression: str):
+    environment = celpy.Environment()
+    return environment.program(environment.compile(expression), {"indexOf": _index_of})
 
 
 def _index_of(items: list, item):
@@ -62,9 +70,9 @@ def _index_of(items: list, item):
     return celpy.celtypes.IntType(items.index(item) if item in items else -1)
 
 
-def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, evaluate) -> list:
+def _validations(policy: dict, pod: dict, title: str, hook, hooks: list) -> list:
     def accepted(candidate: dict) -> bool:
-        return all(evaluate(v["expression"], candidate) for v in policy["validations"])
+        return all(_evaluate(v["expression"], candidate) for v in policy["validations"])
 
     supervisor = f"/.hippocampus/{hook.sidecar}/pod-supervisor"
     spec = {kind: [{"name": container["name"], "command": [supervisor]} for container in pod["spec"].get(kind) or []]
@@ -81,7 +89,7 @@ def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, evaluat
     return found
 
 
-def _image_changes(policy: dict, hook, evaluate):
+def _image_changes(policy: dict, hook):
     """An update may change any image but that of a container whose command the webhook filled in."""
     def pod(annotations: dict, changed: str | None = None) -> dict:
         lists = {"initContainers": ("init", "it"), "containers": ("app", "cmd")}
@@ -92,7 +100,7 @@ def _image_changes(policy: dict, hook, evaluate):
     record = {f"{hook.domain}/resolved-commands": '{"init":{"cmd":["it"]},"app":{"cmd":[]}}'}
     for annotations, fixed in ((record, ("init", "app")), ({}, ())):
         for changed in (None, "init", "it", "app", "cmd"):
-            accepted = all(evaluate(v["expression"], pod(annotations, changed), pod(annotations))
+            accepted = all(_evaluate(v["expression"], pod(annotations, changed), pod(annotations))
                            for v in policy["validations"])
             if accepted == (changed in fixed):
                 yield f"{'accepts' if accepted else 'refuses'} an update with a new image for {changed}"

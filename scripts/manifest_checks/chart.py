@@ -9,7 +9,8 @@ from .render import RenderError
 DIRECTORY = pathlib.Path("cluster/charts/hippocampus")
 VARIANTS = ("replicas=2", "certificates=cert-manager,store.type=redis,store.addresses={redis.example:6379}",
             "store.type=etcd,store.addresses={etcd.example:2379},readPullSecrets=true,ports.webhook=10250,"
-            "networkPolicy.enabled=true,registries.caConfigMap=ca,commonAnnotations.a=b")
+            "networkPolicy.enabled=true,registries.caConfigMap=ca,commonAnnotations.a=b,"
+            "podMonitor.enabled=true,prometheusRule.enabled=true")
 
 
 def variants() -> dict:

@@ -90,7 +90,7 @@ def environment_variable(option: str) -> str:
 
 
 def _definitions(name: str, modules: dict) -> list:
-    return [text for text in modules.values() if re.search(rf"\b(struct|extension) {name}\b", text)]
+    return [text for text in modules.values() if name in text and re.search(rf"\b(struct|extension) {name}\b", text)]
 
 
 def _flags(text: str):

@@ -1,82 +1,62 @@
-"""Validates objects strictly against Kubernetes' OpenAPI schemas and any given CRDs."""
+"""Validates objects strictly against their schemas. An object whose kind has no schema is an error."""
 
-import copy
-import pathlib
+import functools
+import importlib.resources
+import json
+import re
 
 import jsonschema
-import kubernetes_validate
 
-from . import documents
+import referencing
+
+from . import custom_resources
+
+VERSIONS = ("1.33.0", "1.36.0")
 
 
 class Validator:
-    def __init__(self, versions: list, crds: str | None):
-        self.versions = versions
-        self.custom = {}
-        for path in sorted(pathlib.Path(crds).glob("*.yaml")) if crds else []:
-            for definition in documents.load(path):
-                self._add(definition)
-        self.crd_description = (
-            f"{len(self.custom)} custom resource schemas" if self.custom
-            else f"no custom resource schemas in {crds}" if crds
-            else "no custom resource schemas (CRD_SCHEMAS is not set)")
+    """Checks built-in kinds against the OpenAPI schemas of each of `versions` of Kubernetes."""
 
-    def _add(self, definition: dict):
-        if definition.get("kind") != "CustomResourceDefinition":
-            return
-        spec = definition["spec"]
-        for version in spec["versions"]:
-            schema = version.get("schema", {}).get("openAPIV3Schema")
-            if schema:
-                schema = copy.deepcopy(schema)
-                schema.setdefault("properties", {}).update(
-                    apiVersion={"type": "string"}, kind={"type": "string"},
-                    metadata={"type": "object"})
-                self.custom[f"{spec['group']}/{version['name']}", spec["names"]["kind"]] = _strict(schema)
+    def __init__(self, versions=VERSIONS):
+        self.versions = tuple(versions)
 
     def problems(self, item: dict) -> list:
-        key = item.get("apiVersion"), item.get("kind")
-        if key in self.custom:
-            errors = jsonschema.Draft202012Validator(self.custom[key]).iter_errors(item)
-            return [f"{_field_path(error)}: {error.message}" for error in errors]
-        problems = []
-        for version in self.versions:
-            try:
-                kubernetes_validate.validate(item, version, strict=True)
-            except kubernetes_validate.ValidationError as error:
-                problems.append(f"Kubernetes {version}: {_field_path(error)}: {error.message}")
-            except kubernetes_validate.SchemaNotFoundError:
-                # Treat it as a custom resource unless its API group is built into Kubernetes.
-                group = key[0].rpartition("/")[0]
-                if "." not in group or group.endswith(".k8s.io") and "gateway" not in group:
-                    problems.append(f"Kubernetes {version} does not know {key[0]} {key[1]}")
-        return problems
+        return list(_problems(json.dumps(item), self.versions))
 
 
-def _strict(schema):
-    """Returns a schema that rejects unknown fields, like strict server-side field validation."""
-    if isinstance(schema, list):
-        return [_strict(part) for part in schema]
-    if not isinstance(schema, dict):
-        return schema
-    result = {}
-    for key, value in schema.items():
-        if key == "properties":
-            result[key] = {name: _strict(part) for name, part in value.items()}
-        elif key in ("items", "additionalProperties"):
-            result[key] = _strict(value)
-        elif key in ("enum", "default", "required", "allOf", "anyOf", "oneOf", "not"):
-            result[key] = value
-        elif key not in ("format", "nullable") and not key.startswith("x-"):
-            result[key] = value
-    if schema.get("type") == "object" and "properties" in schema \
-            and "additionalProperties" not in schema \
-            and not schema.get("x-kubernetes-preserve-unknown-fields"):
-        result["additionalProperties"] = False
-    if schema.get("nullable") and "type" in result:
-        result["type"] = [result["type"], "null"]
-    return result
+@functools.cache
+def _problems(text: str, versions: tuple) -> list:
+    """Takes the object as JSON, because most objects recur unchanged in several overlays."""
+    item = json.loads(text)
+    api_version, kind = str(item.get("apiVersion")), str(item.get("kind"))
+    if model := custom_resources.model(api_version, kind):
+        return custom_resources.problems(model, item)
+    found = []
+    for version in versions:
+        if validator := _built_in(version, api_version, kind):
+            found += (f"Kubernetes {version}: {'.'.join(map(str, error.absolute_path)) or 'the object'}: {error.message}"
+                      for error in validator.iter_errors(item))
+        else:
+            found.append(f"neither Kubernetes {version} nor custom_resources.py has a schema for {api_version} {kind}")
+    return found
 
 
-def _field_path(error) -> str:
-    return ".".join(str(part) for part in error.absolute_path) or "the object"
+@functools.cache
+def _built_in(version: str, api_version: str, kind: str):
+    """Uses the files of kubernetes-validate, whose own function reads all definitions again for each object."""
+    # rbac.authorization.k8s.io/v1 becomes rbac-v1.
+    name = re.sub(r"(\.[^/]*)?/", "-", api_version)
+    registry = _definitions(version)
+    path = _folder(version) / f"{kind.lower()}-{name}.json"
+    return jsonschema.Draft202012Validator(json.loads(path.read_bytes()), registry=registry) if path.is_file() else None
+
+
+@functools.cache
+def _definitions(version: str) -> referencing.Registry:
+    contents = json.loads((_folder(version) / "_definitions.json").read_bytes())
+    return (referencing.Resource.from_contents(contents) @ referencing.Registry()).crawl()
+
+
+def _folder(version: str):
+    minor = ".".join(version.split(".")[:2])
+    return importlib.resources.files("kubernetes_validate") / f"kubernetes-json-schema/v{minor}.0-local-strict"

@@ -61,5 +61,4 @@ def _renderer() -> render.Renderer:
 
 @functools.cache
 def _checks() -> group.Checks:
-    # Schema validation is slow and has its own test.
-    return group.Checks(ROOT, schemas.Validator([], None), hooks.find(ROOT / "cluster"))
+    return group.Checks(ROOT, schemas.Validator(), hooks.find(ROOT / "cluster"))

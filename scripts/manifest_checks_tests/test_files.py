@@ -7,7 +7,7 @@ import tempfile
 import textwrap
 import unittest
 
-from manifest_checks import documents, layout, render, rules, schemas
+from manifest_checks import documents, layout, render, rules
 
 from .renderings import MANIFESTS, ROOT, problems, render_sibling, rendered
 
@@ -64,10 +64,6 @@ class FileTests(unittest.TestCase):
                    if item["kind"] in ("Namespace", "NetworkPolicy", "Sidecar")]
         found = problems(objects, "cluster/manifests/http-kvs/base")
         self.assertEqual(sum("belongs in overlays" in text for text in found), len(objects))
-
-    def test_schemas_are_strict(self):
-        item = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "a"}, "spec": {"port": 1}}
-        self.assertRegex(schemas.Validator(["1.33.0"], None).problems(item)[0], "'port' was unexpected")
 
 
 class DocumentedOverlayTests(unittest.TestCase):

@@ -8,6 +8,7 @@ A file has up to three keys:
   to a list of the remaining cells.
 """
 
+import functools
 import pathlib
 import re
 import typing
@@ -29,10 +30,11 @@ class Data(typing.NamedTuple):
         return {name: set(re.findall(r"\w+", labels)) for name, _, labels in (key.partition("{") for key in self.metrics)}
 
 
+@functools.cache
 def read(component: str) -> Data:
-    """Returns a component's data. Tables with the same title are merged."""
+    """Returns a component's data. Tables with the same title are merged. Callers must not change the result."""
     # BaseLoader keeps every scalar as text, so that `no` and `404` need no quotes.
-    file = yaml.load((ROOT / f"docs/reference/data/{component}.yaml").read_text(encoding="utf-8"), yaml.BaseLoader)
+    file = yaml.load((ROOT / f"docs/reference/data/{component}.yaml").read_text(encoding="utf-8"), yaml.CBaseLoader)
     found = Data(file.get("metrics", {}), file.get("tables", {}))
     for included in map(read, file.get("include", [])):
         found.metrics.update((name, text) for name, text in included.metrics.items() if name not in found.metrics)
