@@ -51,6 +51,7 @@ nav:
       - docs/how-to/managed-clusters.md
       - docs/how-to/private-images.md
       - cluster/manifests/README.md
+      - docs/how-to/verify.md
       - docs/how-to/upgrade.md
       - docs/how-to/stores.md
       - docs/how-to/redis.md
@@ -60,6 +61,7 @@ nav:
       - docs/how-to/llm-providers.md
       - docs/how-to/llm-budgets.md
       - docs/how-to/llm-agents.md
+      - docs/how-to/vault.md
   - Concepts:
       - docs/concepts/alternatives.md
       - docs/concepts/guarantees.md

@@ -17,3 +17,6 @@ spec:
           role: cortex-api
           serviceAccountRef:
             name: cortex-api
+            # The API server refuses a token with this audience, so a copy is of no use there.
+            audiences:
+              - vault
