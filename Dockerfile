@@ -1,4 +1,3 @@
-# syntax=docker/dockerfile:1
 # check=skip=InvalidDefaultArgInFrom
 # Builds the image of any component. PRODUCT is the name of the executable and of its folder
 # in cluster/applications:
@@ -6,11 +5,12 @@
 # `make images` builds the same images, and needs no container engine.
 ARG PRODUCT
 
-FROM swift:6.3-bookworm AS build
+FROM docker.io/library/swift:6.3.3-bookworm@sha256:898740786e43c4402fc1cc7ac51824dc675a14e1a3353b64e23c02ea7d85ed1d AS build
 ARG TARGETARCH
-RUN apt-get update \
-    && apt-get install --yes --no-install-recommends libexpat1-dev libxxhash-dev libyaml-dev make zlib1g-dev
 WORKDIR /source
+COPY scripts/install scripts/
+# Static libraries such as expat come from this stage, and the pinned image does not get their security updates.
+RUN apt-get update && apt-get upgrade --yes && scripts/install c-libraries make
 COPY Package.swift VERSION ./
 COPY Benchmarks Benchmarks
 COPY Sources Sources

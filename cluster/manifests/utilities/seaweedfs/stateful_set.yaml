@@ -23,7 +23,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: seaweedfs
-          image: docker.io/chrislusf/seaweedfs:4.54
+          image: docker.io/chrislusf/seaweedfs:4.54@sha256:4b42c212543a0acd4c0e675215ecdcaf62a186ef98def76c7e12701871222d15
           command:
             - weed
             - -logtostderr=true

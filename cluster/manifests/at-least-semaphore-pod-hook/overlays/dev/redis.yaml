@@ -58,7 +58,7 @@ spec:
               app.kubernetes.io/part-of: hippocampus
       containers:
         - name: redis
-          image: docker.io/library/redis:8.8
+          image: docker.io/library/redis:8.8@sha256:6e61ab45b3e867bacbef2fdd969ec74f4e0f8aaca8cc946cb8ac0c494035e7e7
           command:
             - redis-server
           args:
