@@ -1,5 +1,6 @@
 """scripts/images against a real registry, and the checks that precede a release."""
 
+import contextlib
 import json
 import os
 import socket
@@ -11,12 +12,30 @@ from testbed import PROGRAMS, ROOT, TIMEOUT, eventually, free_port
 
 VERSION = (ROOT / "VERSION").read_text().strip()
 CRANE = ROOT / ".build/tools/crane"
-SETTINGS = dict.fromkeys(("REGISTRY", "TAG", "PUSH", "INSECURE", "PLATFORM"), "") | {"PROGRAMS": str(PROGRAMS)}
+SETTINGS = dict.fromkeys(("REGISTRY", "TAG", "PUSH", "INSECURE", "PLATFORM", "COSIGN_KEY", "ACTIONS_ID_TOKEN_REQUEST_URL"),
+                         "") | {"PROGRAMS": str(PROGRAMS)}
 
 
-def run(*command, **variables):
+def run(*command, timeout=TIMEOUT, **variables):
     return subprocess.run(command, env=os.environ | SETTINGS | variables, cwd=ROOT, capture_output=True, text=True,
-                          timeout=TIMEOUT)
+                          timeout=timeout)
+
+
+@contextlib.contextmanager
+def registry():
+    """Runs a registry, and yields its address."""
+    with tempfile.TemporaryDirectory() as folder:
+        port = free_port()
+        with open(f"{folder}/config.yaml", "w") as file:
+            json.dump({"version": "0.1", "storage": {"filesystem": {"rootdirectory": folder}},
+                       "http": {"addr": f"127.0.0.1:{port}"}}, file)
+        with subprocess.Popen(["docker-registry", "serve", file.name],
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as server:
+            try:
+                eventually(lambda: socket.create_connection(("127.0.0.1", port)).close() or True, "the registry listens")
+                yield f"127.0.0.1:{port}"
+            finally:
+                server.kill()
 
 
 class ImageTests(unittest.TestCase):
@@ -25,21 +44,11 @@ class ImageTests(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         return result.stdout.strip()
 
-    def start_registry(self):
-        folder, port = self.enterContext(tempfile.TemporaryDirectory()), free_port()
-        with open(f"{folder}/config.yaml", "w") as file:
-            json.dump({"version": "0.1", "storage": {"inmemory": {}}, "http": {"addr": f"127.0.0.1:{port}"}}, file)
-        server = self.enterContext(subprocess.Popen(
-            ["docker-registry", "serve", file.name], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
-        self.addCleanup(server.kill)
-        eventually(lambda: socket.create_connection(("127.0.0.1", port)).close() or True, "the registry listens")
-        return f"127.0.0.1:{port}"
-
     def test_a_pushed_image_runs_and_is_reproducible(self):
-        registry, name = self.start_registry(), "exporter-merger"
-        line = self.output("scripts/images", name, REGISTRY=f"{registry}/team:one", PUSH="1")
-        self.assertRegex(line, rf"^{name} {registry}/team/{name}:one@sha256:\w{{64}}$")
-        self.assertEqual(self.output("scripts/images", name, REGISTRY=f"{registry}/team", TAG="two", PUSH="1"),
+        address, name = self.enterContext(registry()), "exporter-merger"
+        line = self.output("scripts/images", name, REGISTRY=f"{address}/team:one", PUSH="1")
+        self.assertRegex(line, rf"^{name} {address}/team/{name}:one@sha256:\w{{64}}$")
+        self.assertEqual(self.output("scripts/images", name, REGISTRY=f"{address}/team", TAG="two", PUSH="1"),
                          line.replace(":one@", ":two@"))
 
         reference = line.split()[1]
@@ -53,8 +62,8 @@ class ImageTests(unittest.TestCase):
             self.assertGreater(os.path.getsize(f"{root}/{path}"), 0)
 
     def test_valid_registries(self):
-        for registry in ("ghcr.io/me/hooks", "ghcr.io/me/:1.2", "localhost:5000", "registry:5000/a_b:v1"):
-            self.output("scripts/images", "--check", REGISTRY=registry, PUSH="1")
+        for value in ("ghcr.io/me/hooks", "ghcr.io/me/:1.2", "localhost:5000", "registry:5000/a_b:v1"):
+            self.output("scripts/images", "--check", REGISTRY=value, PUSH="1")
 
     def test_a_bad_setting_gives_one_error(self):
         for command, variables, error in (
@@ -70,6 +79,7 @@ class ImageTests(unittest.TestCase):
             ("images http-kvs", {"PROGRAMS": "nowhere"}, "nowhere/http-kvs does not exist"),
             ("release", {"GIT_TAG": "v0.0.0"}, f"needs the tag v{VERSION}"),
             ("release", {"GIT_TAG": f"v{VERSION}"}, "set REGISTRY"),
+            ("release", {"GIT_TAG": f"v{VERSION}", "REGISTRY": "ghcr.io/me"}, "set COSIGN_KEY"),
         ):
             with self.subTest(command=command, variables=variables):
                 result = run(*f"scripts/{command}".split(), **variables)
