@@ -37,6 +37,8 @@ class FullReleaseTests(test_release.ReleaseTests):
         self.assertEqual(supervisor["libc6-dev"], output("dpkg-query", "--show", "-f", "${Version}", "libc6-dev"))
         self.assertIn("swift", supervisor)
         self.assertNotIn("boringssl", supervisor)
+        self.assertLessEqual({"libexpat1-dev", "libxxhash-dev"}, set(dict(self.libraries("http-kvs", "http-kvs"))))
+        self.assertIn("kame-sha1", dict(self.libraries("cortex-api", "cortex-api")))
 
     def test_syft_reads_the_sbom_and_finds_no_other_package_in_the_image(self):
         def syft(*arguments):
@@ -48,7 +50,11 @@ class FullReleaseTests(test_release.ReleaseTests):
             self.assertEqual(syft("convert", self.sbom_file(name)), listed)
             found = syft("scan", f"registry:{image}")
             self.assertTrue(any(purl.startswith("pkg:deb/debian/libc6@") for purl in found))
-            self.assertEqual(found - listed, set())
+            # syft also recognises some files of these packages, and names them after their source package.
+            for purl in found - listed:
+                source, version = re.fullmatch(r".*/(.+)@([^?]+).*", purl).groups()
+                same = rf"/{re.escape(source)}@{re.escape(version)}|@{re.escape(version)}.*upstream={re.escape(source)}$"
+                self.assertTrue(any(re.search(same, other) for other in listed), f"the SBOM of {name} lacks {purl}")
 
     def test_a_program_from_another_build_gets_no_sbom(self):
         with tempfile.TemporaryDirectory() as folder:
