@@ -84,6 +84,8 @@ class Case:
         self.cluster = cluster
         self.seed = seed
         self.namespace = f"{scenario.name.replace('/', '-')[:55]}-{secrets.token_hex(2)}"
+        # The namespaces whose diagnostics are saved after a failure.
+        self.diagnosed = [self.namespace]
         self.folder = cluster.heartbeats / self.namespace
         # The store runs on the first node, so faults aim at the second.
         self.standby_node, self.holder_node = cluster.nodes

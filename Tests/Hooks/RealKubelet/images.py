@@ -18,6 +18,7 @@ BUSYBOX = "images.test/busybox:1"
 #: Only /beat, as the entrypoint of user 65532.
 BEAT = "images.test/beat:1"
 PAUSE = "images.test/pause:1"
+#: Redis of the version that the manifests pin, with a shell.
 REDIS = "images.test/redis:1"
 ETCD = "images.test/etcd:1"
 
@@ -62,8 +63,10 @@ class Images:
         self._push("library/busybox", _busybox_layers()[:1], tag="1.37", Cmd=["sh"])
         self._push("beat", _busybox_layers()[1:], Entrypoint=["/beat"], User="65532:65532")
         self._push("pause", [_layer({"/pause": _compiled("pause.c")})], Entrypoint=["/pause"], User="65535")
-        self._push("redis", [_layer(_installed("redis-server") | _installed("redis-cli"))])
-        self._push("etcd", [_layer(_installed("etcd-3.5"))])
+        redis = _layer(_installed("redis-8-server") | _installed("redis-cli"),
+                       dict.fromkeys(["/bin/redis-server", "/bin/redis-sentinel"], "redis-8-server"))
+        self._push("redis", [_busybox_layers()[0], redis])
+        self._push("etcd", [_layer(_installed("etcd-3.5") | _installed("etcdctl"))])
 
     def _push(self, name, layers, tag="1", **settings):
         settings = {key: value for key, value in settings.items() if value is not None}

@@ -148,10 +148,7 @@ class EtcdInstallation(ChartInstallation):
         return "etcd_server_is_leader 1" in metrics.splitlines()
 
     def _apply(self, variables):
-        objects = [item for item in _rendered(self.checkout / "cluster/applications" / SEMAPHORE / "examples/etcd")
-                   if item["kind"] != "NetworkPolicy"]
-        _container(objects, "StatefulSet").update(image=images.ETCD, command=["/bin/etcd-3.5"])
-        self.cluster.apply(_restricted_namespace(ETCD), *objects)
+        self.cluster.apply(*etcd_example(self.checkout))
         self.members()
         super()._apply(variables)
 
@@ -176,6 +173,24 @@ class RedisInstallation(Installation):
 
 
 STORES = {kind.store: kind for kind in (LeaseInstallation, RedisInstallation, EtcdInstallation)}
+
+
+def redis_servers(checkout, namespace):
+    """Returns a namespace and, in it, the three Redis servers of a dev overlay, with this machine's Redis."""
+    manifest = checkout / "cluster/manifests" / LOCK / "overlays/dev/redis.yaml"
+    objects = list(yaml.safe_load_all(manifest.read_text()))
+    for item in objects:
+        item["metadata"]["namespace"] = namespace
+    _container(objects, "StatefulSet")["image"] = images.REDIS
+    return [_restricted_namespace(namespace), *objects]
+
+
+def etcd_example(checkout):
+    """Returns the namespace `ETCD` and the objects of the example, with this machine's etcd."""
+    objects = [item for item in _rendered(checkout / "cluster/applications" / SEMAPHORE / "examples/etcd")
+               if item["kind"] != "NetworkPolicy"]
+    _container(objects, "StatefulSet").update(image=images.ETCD, command=["/bin/etcd-3.5"])
+    return [_restricted_namespace(ETCD), *objects]
 
 
 def _restricted_namespace(name):

@@ -5,6 +5,7 @@
     make e2e STORE=etcd                        the same with etcd
     make e2e SKIP=chaos                        everything but ten minutes of random faults
     make e2e ONLY="rollouts cut-off/plain"     groups or single scenarios
+    make e2e ONLY=cortex-api                   the Pod of cortex-api, whose four programs are built only for this group
     make e2e ONLY=chaos SEED=7 CHAOS_SECONDS=120
     make e2e ONLY=hostile-load LOAD_SECONDS=60
 """
@@ -99,7 +100,7 @@ class Runner:
         shutil.rmtree(folder, ignore_errors=True)
         shutil.copytree(case.folder, folder / "heartbeats")
         (folder / "timeline.txt").write_text("\n".join([reason, f"0.00 is {case.started:.3f}", *timeline, ""]))
-        self.cluster.collect_diagnostics(folder, [case.namespace])
+        self.cluster.collect_diagnostics(folder, case.diagnosed)
 
     @staticmethod
     def _print(result, scenario, case, text):

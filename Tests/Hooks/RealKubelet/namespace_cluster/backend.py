@@ -11,7 +11,8 @@ from . import isolation
 from .daemons import Switch
 from .network import CONTROL_PLANE, NODES, REGISTRY_PORT
 
-VOLUMES = 8
+# A volume is used only once, and a cluster that is kept runs scenarios repeatedly.
+VOLUMES = 40
 
 
 class NamespaceCluster(Cluster):
