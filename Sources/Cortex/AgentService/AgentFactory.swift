@@ -41,7 +41,6 @@ package final class AgentFactory: Sendable {
     var web = GuardedWebClient.Configuration()
     web.lookup = lookup
     web.proxies = network.proxies
-    web.authorityFile = network.caFile
     let client = GuardedWebClient(web, eventLoopGroup: eventLoopGroup)
     let connectors = options.accounts.connectors(client)
     let documents = DocumentLimiter()
@@ -69,8 +68,7 @@ package final class AgentFactory: Sendable {
     _ options: AgentOptions, _ network: ProviderOptions, _ group: any EventLoopGroup
   ) throws(FatalError) -> SearchTool? {
     guard let (origin, path) = options.search else { return nil }
-    var settings = HTTPUpstreamConfiguration(
-      origin: origin, caFile: network.caFile)
+    var settings = HTTPUpstreamConfiguration(origin: origin)
     settings.proxy = network.proxies?.proxy(forHost: origin.host, port: origin.port)
     do throws(HTTPUpstreamError) {
       let upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: group)
@@ -84,8 +82,6 @@ package final class AgentFactory: Sendable {
     _ options: AgentOptions, _ network: ProviderOptions, _ group: any EventLoopGroup
   ) throws(FatalError) -> [MCPClient] {
     try (options.mcpServers ?? []).map { server throws(FatalError) in
-      var server = server
-      server.authorityFile = network.caFile
       let origin = server.address.origin
       do throws(HTTPUpstreamError) {
         return try MCPClient(

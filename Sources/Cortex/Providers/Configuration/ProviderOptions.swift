@@ -52,9 +52,6 @@ package struct ProviderOptions: ParsableArguments, Sendable {
   @Option("model", .string, help: "The model for requests that name none.")
   package var model: String?
 
-  @Option("ssl-cert-file", .file, help: "A PEM file of the CAs to trust for providers.")
-  package var caFile: String?
-
   @Option(
     "https-proxy", .proxy,
     help: """
@@ -109,7 +106,6 @@ package struct ProviderOptions: ParsableArguments, Sendable {
     provider.apiVersion = apiVersion
     provider.profile = profile
     provider.apis = apis
-    provider.caFile = caFile
     provider.maximumConcurrent = maximumConcurrent
     provider.responseTimeout = responseTimeout
     provider.idleTimeout = idleTimeout

@@ -12,8 +12,6 @@ package struct GuardedWebClient: WebClient {
     package var lookup = GuardedResolver()
     /// Proxies for `https` URLs. A proxy receives the checked IP address, not the host name.
     package var proxies: ProxyRules?
-    /// A PEM file of trusted CA certificates. Nil uses the system's.
-    package var authorityFile: String?
     package var userAgent = "Mozilla/5.0 (compatible; cortex-api)"
 
     package init() {}
@@ -74,8 +72,7 @@ package struct GuardedWebClient: WebClient {
     _ request: WebRequest, at address: IPAddress, before deadline: NIODeadline
   ) async throws(HTTPUpstreamError) -> WebResponse {
     let remaining = Duration(deadline - .now())
-    var settings = HTTPUpstreamConfiguration(
-      origin: request.address.origin, caFile: configuration.authorityFile)
+    var settings = HTTPUpstreamConfiguration(origin: request.address.origin)
     settings.address = "\(address)"
     settings.proxy = configuration.proxies?.proxy(
       forHost: request.address.origin.host, port: request.address.origin.port)

@@ -28,8 +28,7 @@ package final class MCPClient: Sendable {
     _ server: MCPServer, proxy: HTTPProxy? = nil, eventLoopGroup: any EventLoopGroup
   ) throws(HTTPUpstreamError) {
     self.server = server
-    var configuration = HTTPUpstreamConfiguration(
-      origin: server.address.origin, caFile: server.authorityFile)
+    var configuration = HTTPUpstreamConfiguration(origin: server.address.origin)
     configuration.proxy = proxy
     configuration.connectTimeout = .seconds(10)
     // A running tool may send nothing, so only the overall timeout should end its call.

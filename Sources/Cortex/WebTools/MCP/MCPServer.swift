@@ -15,8 +15,6 @@ package struct MCPServer: Sendable {
   package var timeout: Duration
   /// The timeout for opening a session or fetching a page of the tool list.
   package var controlTimeout = Duration.seconds(20)
-  /// A PEM file of trusted CA certificates. Nil uses the system's.
-  package var authorityFile: String?
 
   /// The size limit of a message in bytes, including base64 images.
   package var messageLimit = 16 << 20
