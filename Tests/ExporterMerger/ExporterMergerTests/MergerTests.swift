@@ -205,7 +205,7 @@ import Testing
     #expect(text.contains("exporter_merger_source_up{\(other)} 1\n"))
     #expect(text.contains("duplicate_samples_total{\(own)=\"file:/b\"} 1\n"))
     #expect(
-      text.contains("conflicting_samples_total{\(own)=\"file:/a\",outcome=\"kept\"} 1\n"))
+      text.contains("conflicting_samples_total{\(own)=\"file:/a\"} 1\n"))
   }
 
   @Test func theResponseTimeoutFollowsTheScrapersTimeout() {

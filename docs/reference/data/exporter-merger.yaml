@@ -4,7 +4,7 @@ metrics:
   exporter_merger_source_scrape_samples{merger_url}: "Samples from the source in this response, excluding duplicates."
   exporter_merger_source_scrape_errors_total{merger_url,reason}: "Failed scrapes of the source. The reason is `connection`, `timeout`, `status`, `too_large`, `encoding`, `syntax` or `file`."
   exporter_merger_source_duplicate_samples_total{merger_url}: "Samples that were dropped because the response already had the same series."
-  exporter_merger_source_conflicting_samples_total{merger_url,outcome}: "Samples whose type or name conflicts with another metric. The outcome `kept` means that they were served untyped. `dropped` is always 0."
+  exporter_merger_source_conflicting_samples_total{merger_url}: "Samples that were served untyped, because their type or name conflicts with another metric."
   exporter_merger_process_cpu_seconds_total: "User and system CPU time of exporter-merger itself."
   exporter_merger_process_resident_memory_bytes: "Resident memory size."
   exporter_merger_process_virtual_memory_bytes: "Virtual memory size."

@@ -68,9 +68,7 @@ package final class SourceStatistics: Sendable {
         errors.add(label, Double(total.errors[reason] ?? 0), ("reason", reason.rawValue))
       }
       duplicates.add(label, Double(total.duplicates))
-      conflicts.add(label, Double(total.conflicts), ("outcome", "kept"))
-      // Nothing is dropped; the series remains for existing queries.
-      conflicts.add(label, 0, ("outcome", "dropped"))
+      conflicts.add(label, Double(total.conflicts))
     }
     return [up, duration, samples, errors, duplicates, conflicts].map(\.family)
   }

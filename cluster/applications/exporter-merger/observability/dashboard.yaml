@@ -48,7 +48,7 @@ rows:
         queries:
           "{{merger_url}}": sum by (merger_url) (rate(exporter_merger_source_duplicate_samples_total{namespace=~"$namespace"}[$__rate_interval])) > 0
       - title: Type conflicts
-        about: Samples whose metric has a different type in another source, by outcome.
+        about: Samples whose metric has a different type in another source.
         unit: cps
         queries:
-          "{{outcome}} {{merger_url}}": sum by (outcome, merger_url) (rate(exporter_merger_source_conflicting_samples_total{namespace=~"$namespace"}[$__rate_interval])) > 0
+          "{{merger_url}}": sum by (merger_url) (rate(exporter_merger_source_conflicting_samples_total{namespace=~"$namespace"}[$__rate_interval])) > 0
