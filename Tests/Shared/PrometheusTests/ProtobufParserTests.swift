@@ -12,7 +12,8 @@ import Testing
     #expect(error(whole + [200])?.location == .family(6))
     #expect(error([2, 0x0A, 9])?.reason == "a message is truncated")
     #expect(error([3, 0x0A, 1, 0xFF])?.reason == "a string is not UTF-8")
-    #expect(error([2, 0x18, 9])?.reason == "the name is empty or too long")
+    #expect(error([2, 0x18, 9])?.reason == "the name is empty, too long or has a NUL byte")
+    #expect(error([3, 0x0A, 1, 0])?.reason == "the name is empty, too long or has a NUL byte")
   }
 
   @Test func rejectsAValueOfTheWrongType() {
