@@ -10,14 +10,19 @@ export PATH := $(CURDIR)/.build/tools:$(PATH)
 # The released executables. Each has an image of the same name.
 PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-merger redis-proxy \
   chrome-devtools-protocol-server cortex-api
+DIST_BUILDS := $(addprefix dist-,$(PRODUCTS))
 CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
 TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server valkey-server etcd etcdctl \
   helm helm-3 minio weed tofu ccache gcc chromium crane curl docker-registry faketime ip pdftotext promtool \
-  prometheus-node-exporter prometheus-redis-exporter garage litmus rclone restic
+  prometheus-node-exporter prometheus-redis-exporter garage litmus rclone restic cosign jq
 # `make e2e` uses kind if Docker is running. Otherwise it assembles a cluster from these programs.
 NAMESPACE_CLUSTER := $(CONTROL_PLANE) kube-scheduler kubelet kube-proxy containerd runc cni-plugins dnsmasq \
   ip iptables
 E2E_BUILDS := dist-exactly-one-pod-hook dist-at-least-semaphore-pod-hook dist-pod-supervisor dist-http-kvs
+# Only one group of scenarios needs the four programs in the Pod of cortex-api.
+ifneq ($(if $(filter cortex-api,$(SKIP)),,$(filter cortex-api%,$(or $(ONLY),cortex-api))),)
+E2E_BUILDS += dist-cortex-api dist-redis-proxy dist-chrome-devtools-protocol-server dist-exporter-merger
+endif
 SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
 # All tests and what they run. `--build-tests` would also build the tools of every dependency.
 TESTS := hippocampusPackageTests
@@ -55,6 +60,10 @@ demo-cortex: cortex-api ## Chat with a small local model through cortex-api; MOD
 test: build-tests ## Run all tests, or some: ONLY=KVS names folders in Tests/, FILTER=text names tests
 	@scripts/run-tests $(ONLY) --filter '$(FILTER)'
 
+.PHONY: test-dist
+test-dist: $(DIST_BUILDS) dist-provider-constant build-tests ## Run the tests that start programs on those of `make build`
+	@PROGRAMS=$(DIST) scripts/run-tests --programs-only $(ONLY) --filter '$(FILTER)'
+
 .PHONY: test-models
 test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 updates what `make test` replays
 	@scripts/install python3 ollama llama-server
@@ -67,11 +76,12 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 	@$(DEMO_CORTEX) </dev/null
 	@MODELS=real scripts/run-tests --jobs 1 --filter '$(FILTER)' Documents/test_{cortex,coding_clients}
 
-soak simulate: export WITH_SIMULATOR = 1
+soak simulate fuzz: export ENABLE_TESTING = 1
 
 .PHONY: soak
 soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours
-	@scripts/install prometheus-3
+	@scripts/install prometheus-3 vault syft
+	@for name in $(PRODUCTS); do scripts/image-root $$name; done
 	@scripts/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)
 	@$(BUILD_SIMULATOR)
 	@SOAK=1 PROGRAMS=.build/soak/release scripts/run-tests --jobs 1 $(ONLY) --filter '$(FILTER)'
@@ -83,6 +93,12 @@ simulate: ## Simulate the hooks under faults for DURATION=60 seconds; ONLY=lock/
 	@$(if $(SEED),$(SIMULATOR) --trace --seed '$(SEED)', \
 	  scripts/simulate $(SIMULATOR) '$(or $(DURATION),60)' --only '$(ONLY)')
 
+.PHONY: fuzz
+fuzz: ## Fuzz each network parser for DURATION=600 seconds, with AddressSanitizer; ONLY=json selects
+	@scripts/install c-libraries python3
+	@FUZZ=1 scripts/with-progress build-fuzzer swift build $(SOAK_BUILD) --product fuzzer
+	@scripts/fuzz .build/soak/release/fuzzer --seconds '$(or $(DURATION),600)' $(ONLY)
+
 .PHONY: build-tests
 build-tests: dependencies
 	@scripts/build $(TESTS)
@@ -91,11 +107,11 @@ build-tests: dependencies
 .PHONY: $(PRODUCTS) pod-supervisor
 $(PRODUCTS) pod-supervisor: # One program, built as for the demo and the tests.
 	@scripts/build $@
-	@echo ".build/unoptimised/$@ is built"
+	@echo ".build/unoptimised/$@ is built; for the fast .build/dist/$@, run: make build ONLY=$@"
 
 .PHONY: lint
 lint: ## Check format, style and the imports between components
-	@scripts/install python3 actionlint
+	@scripts/install python3 actionlint ruff shellcheck
 	@actionlint
 	@swift format lint --strict --parallel --recursive $(SWIFT_SOURCES)
 	@scripts/check-sources
@@ -135,8 +151,8 @@ man: ## Write manual pages into .build/man
 	@"$$(scripts/python-environment)" scripts/generate-reference --man .build/man .build/unoptimised
 
 .PHONY: e2e
-e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test the hooks on two real kubelets; STORE=leases|redis|etcd, ONLY=… names scenarios
-	@scripts/install kubectl openssl gcc busybox redis-server etcd-3.5 crane curl docker-registry helm \
+e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test on two real kubelets; STORE=leases|redis|etcd, ONLY=… names scenarios
+	@scripts/install kubectl openssl gcc busybox redis-server redis-8-server etcd-3.5 etcdctl crane curl docker-registry helm \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
 	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
 	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
@@ -167,7 +183,7 @@ docs-site: ## Build the documentation site into .build/site, and check its links
 	@"$$(scripts/python-environment)" scripts/generate-site
 
 .PHONY: build
-build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binaries into .build/dist
+build: $(addprefix dist-,$(or $(ONLY),$(PRODUCTS))) ## Build optimised, static, stripped binaries into .build/dist; ONLY=… names some
 
 .PHONY: images
 images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes them
@@ -178,7 +194,7 @@ images: ## Build the images; ONLY=… names some, REGISTRY=… PUSH=1 publishes 
 	@scripts/images $(ONLY)
 
 .PHONY: release
-release: ## Publish the images of this version to REGISTRY=…, and write its files into .build/artifacts
+release: ## Test this version, publish it to REGISTRY=…, and sign it with COSIGN_KEY=…
 	@$(NEED_PYTHON)
 	@scripts/release
 
@@ -205,7 +221,7 @@ bench-quick: bench-binaries ## Check in a few minutes that the benchmarks work: 
 	@Benchmarks/all --quick $(ONLY)
 
 .PHONY: bench-binaries
-bench-binaries: dependencies build dist-admission-constant dist-s3-constant dist-exposition-parse \
+bench-binaries: dependencies $(DIST_BUILDS) dist-admission-constant dist-s3-constant dist-exposition-parse \
   dist-provider-constant
 
 .PHONY: dependencies

@@ -93,22 +93,6 @@ let hooks: [Target] = [
   integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet"]),
 ]
 
-/// The simulator uses internal types, which only a build with `-enable-testing` allows. The scripts
-/// that make such builds set this variable, so that `swift build -c release` works without them.
-let simulator: [Target] =
-  Context.environment["WITH_SIMULATOR"] == nil
-  ? []
-  : [
-    .target(name: "CSimulator", path: "Tests/Hooks/CSimulator"),
-    withStaticRuntime(
-      tool(
-        "Tests/Hooks/simulator",
-        [
-          "CSimulator", "HookSidecar", "HookWebhook", "JSONPatchSupport", "RedisModel", .heap,
-          .nioEmbedded,
-        ])),
-  ]
-
 let cortex: [Target] = [
   library("Cortex/LLMProtocols", ["Core", "JSON"]),
   library("Cortex/ResumableStreams", ["Redis"]),
@@ -199,6 +183,27 @@ let support: [Target] = [
   tool("Benchmarks/s3-constant", [.nioCore, .nioPosix]),
 ]
 
+/// These use internal types, which only a build with `-enable-testing` allows. The scripts that make
+/// such builds set `ENABLE_TESTING`, so that `swift build -c release` works without them.
+let testable: [Target] = [
+  .target(name: "CSimulator", path: "Tests/Hooks/CSimulator"),
+  withStaticRuntime(
+    tool(
+      "Tests/Hooks/simulator",
+      [
+        "CSimulator", "HookSidecar", "HookWebhook", "JSONPatchSupport", "RedisModel", .heap,
+        .nioEmbedded,
+      ])),
+
+  .target(
+    name: "FuzzTargets",
+    dependencies: ["Gateway", "HookTestSupport", "HookWebhook", "JSONPatchSupport", .nioEmbedded],
+    path: "Tests/Fuzzing/FuzzTargets", swiftSettings: settings()),
+  .systemLibrary(name: "CLibFuzzer", path: "Tests/Fuzzing/CLibFuzzer"),
+  withSanitizerRuntimes(tool("Tests/Fuzzing/fuzzer", ["CLibFuzzer", "FuzzTargets"])),
+  tests("Fuzzing/FuzzTargets"),
+]
+
 // MARK: - The package
 
 let package = Package(
@@ -226,7 +231,8 @@ let package = Package(
   ],
   targets: addingIndirectDependencies(
     to: [
-      shared, hooks, simulator, cortex, kvs, redisProxy, exporterMerger, chromiumServer, support,
+      shared, hooks, cortex, kvs, redisProxy, exporterMerger, chromiumServer, support,
+      Context.environment["ENABLE_TESTING"] == nil ? [] : testable,
     ]
     .flatMap { $0 }),
   swiftLanguageModes: [.v6]
@@ -274,7 +280,17 @@ func settings() -> [SwiftSetting] {
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
     .enableUpcomingFeature("NonisolatedNonsendingByDefault"),
-  ]
+  ] + (Context.environment["FUZZ"] == nil ? [] : [.unsafeFlags(fuzzingFlags())])
+}
+
+/// Instruments this package for `make fuzz`. Dependencies stay as they are, so that their objects are
+/// shared with `make soak`. Assertions and the bounds checks of unsafe buffers stay on.
+func fuzzingFlags() -> [String] { ["-sanitize=address,fuzzer", "-assert-config", "Debug"] }
+
+/// Links libFuzzer and AddressSanitizer.
+func withSanitizerRuntimes(_ target: Target) -> Target {
+  target.linkerSettings = [.unsafeFlags(fuzzingFlags() + ["-use-ld=lld"])]
+  return target
 }
 
 /// Makes each target depend directly on every library of this package that it reaches.

@@ -1,0 +1,20 @@
+@testable import WebTools
+
+/// A page in any encoding becomes UTF-8 text of a proportional size.
+enum HTMLTarget {
+  private static let address = WebAddress("https://example.com/a/b?c")
+
+  static func run(_ input: [UInt8]) throws -> Bool {
+    let decoding = TextDecoding(input, contentType: "text/html", isMarkup: true)
+    guard let address, let html = try? decoding.decode(input) else { return false }
+    var options = ReadablePage.Options()
+    options.fragment = "a"
+    options.maximumBytes = 2000
+    let page = HTMLPage(html, at: address, options)
+    try require(page.text.isUTF8, "the text is UTF-8")
+    try require(
+      page.text.count <= options.maximumBytes + 16 * html.count + 100, "the text is bounded")
+    try require((0...page.text.count).contains(page.section ?? 0), "the section is in the text")
+    return !page.text.isEmpty
+  }
+}

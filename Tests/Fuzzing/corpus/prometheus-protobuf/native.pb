@@ -1,0 +1,1 @@
+../../../Shared/PrometheusTests/Fixtures/native.pb
