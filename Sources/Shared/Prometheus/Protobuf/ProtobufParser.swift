@@ -75,9 +75,10 @@ struct ProtobufParser {
       default: break
       }
     }
-    guard isValid(name: family.name) else {
-      throw ProtobufError(reason: "the name is empty, too long or has a NUL byte")
-    }
+    // The text formats cannot hold a name with a NUL byte, so it would spoil a merged response.
+    guard !family.name.isEmpty, family.name.utf8.count <= limits.nameBytes,
+      !family.name.utf8.contains(0)
+    else { throw ProtobufError(reason: "the name is empty, too long or has a NUL byte") }
     guard let kind = FamilyKind(protobuf: type) else {
       throw ProtobufError(reason: "the type of metric is unknown")
     }
@@ -154,18 +155,15 @@ struct ProtobufParser {
         flags: flags, hash: SeriesHash.series(name: nameHash, labels: hash)))
   }
 
-  /// The text formats cannot hold a name with a NUL byte, so it would spoil a merged response.
-  private func isValid(name: String) -> Bool {
-    !name.isEmpty && name.utf8.count <= limits.nameBytes && !name.utf8.contains(0)
-  }
-
   /// Rejects invalid or repeated label names, and flags those that the text formats must quote.
   private func check(
     _ labels: [SeriesLabel], _ flags: inout SampleRecord.Flags
   ) throws(ProtobufError) {
     var names: Set<ByteExactString> = []
     for label in labels {
-      guard isValid(name: label.name), label.name != "__name__" else {
+      guard !label.name.isEmpty, label.name.utf8.count <= limits.nameBytes,
+        label.name != "__name__", !label.name.utf8.contains(0)
+      else {
         throw ProtobufError(reason: "a label name is empty, too long, __name__ or has a NUL byte")
       }
       guard names.insert(ByteExactString(label.name)).inserted else {
