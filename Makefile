@@ -228,6 +228,7 @@ bench-binaries: dependencies $(DIST_BUILDS) dist-admission-constant dist-s3-cons
 dependencies: ## Install the servers and clients that the tests use
 	@scripts/install $(TEST_PROGRAMS)
 	@scripts/python-environment >/dev/null
+	@for list in $$(find Tests -name 'test_*.txt' | sort); do scripts/python-environment $$list >/dev/null; done
 	@scripts/image-root http-kvs
 	@unshare --map-root-user --mount --net true 2>/dev/null || echo "warning: user namespaces are not" \
 	  "permitted here, so tests in Tests/ChromiumServer and Tests/Manifests will fail." \
