@@ -19,6 +19,8 @@ enum EventStreamTarget {
   static func run(_ input: [UInt8]) throws -> Bool {
     let elements = parse([input])
     try require(parse(input.pieces) == elements, "the split does not matter")
+    let small = ServerSentEventParser.Limits(lineBytes: 40, eventBytes: 60)
+    try require(parse(input.pieces, small) == parse([input], small), "limits ignore the split")
     var events: [ServerSentEvent] = []
     for case .event(let event) in elements ?? [] { events.append(event) }
     try forward(events)
@@ -34,9 +36,10 @@ enum EventStreamTarget {
     return !events.isEmpty
   }
 
-  private static func parse(_ pieces: [[UInt8]]) -> [ServerSentElement]? {
-    var parser = ServerSentEventParser(
-      limits: .init(lineBytes: 2000, eventBytes: 3000), reportsComments: true)
+  private static func parse(
+    _ pieces: [[UInt8]], _ limits: ServerSentEventParser.Limits = .init()
+  ) -> [ServerSentElement]? {
+    var parser = ServerSentEventParser(limits: limits, reportsComments: true)
     return try? pieces.flatMap { try parser.parse($0) }
   }
 

@@ -9,12 +9,13 @@ enum HTMLTarget {
     guard let address, let html = try? decoding.decode(input) else { return false }
     var options = ReadablePage.Options()
     options.fragment = "a"
-    options.maximumBytes = 2000
     let page = HTMLPage(html, at: address, options)
     try require(page.text.isUTF8, "the text is UTF-8")
-    try require(
-      page.text.count <= options.maximumBytes + 16 * html.count + 100, "the text is bounded")
+    try require(page.text.count <= 16 * html.count + 100, "the text is proportional to the page")
     try require((0...page.text.count).contains(page.section ?? 0), "the section is in the text")
+    options.maximumBytes = 50
+    let start = HTMLPage(html, at: address, options).text.prefix(options.maximumBytes)
+    try require(start == page.text.prefix(options.maximumBytes), "a limit only cuts the text")
     return !page.text.isEmpty
   }
 }

@@ -6,7 +6,7 @@ import NIOWebSocket
 
 /// The relay forwards a prefix of its input, and the client's messages do not depend on the split.
 enum WebSocketTarget {
-  private static let limit = 2000
+  private static let limit = 150
 
   static func run(_ input: [UInt8]) throws -> Bool {
     for sender in [WebSocketSide.client, .server] {
