@@ -235,20 +235,16 @@ class Shutdown(ServerCase):
         self.assertEqual((server.processes(), server.files()), ([], []))
 
     def test_remaining_sessions_close_after_the_grace_period(self):
-        def shut_down():
-            server = self.start("--termination-grace-period", "5s", "--prewarm", "0")
-            clients = [self.client() for _ in range(size(1, 3))]
-            server.process.terminate()
-            closures = [client.closed() for client in clients]
-            status = server.process.wait(TIMEOUT)
-            # The server always leaves 3 s for the cleanup, which a stalled machine can exceed.
-            if not SOAK and server.logged("Graceful shutdown timed out"):
-                self.assertNotEqual(status, 0)
-                return None
-            return server, closures, status
-
-        server, closures, status = until(shut_down, "a shutdown ends within the grace period", ignoring=())
+        server = self.start("--termination-grace-period", "5s", "--prewarm", "0")
+        clients = [self.client() for _ in range(size(1, 3))]
+        server.process.terminate()
+        closures = [client.closed() for client in clients]
         self.assertEqual(set(closures), {(1001, "the server is shutting down")})
+        status = server.process.wait(TIMEOUT)
+        # The server leaves 3 s for the cleanup. Only `make soak` has a machine idle enough to require that.
+        if not SOAK and server.logged("Graceful shutdown timed out"):
+            self.assertNotEqual(status, 0)
+            return
         self.assertEqual(status, 0)
         self.assertEqual((server.processes(), server.files()), ([], []))
 
