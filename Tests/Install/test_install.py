@@ -287,6 +287,7 @@ class Installation(unittest.TestCase):
         self.assertIn(f"{SEMAPHORE} admits guarded Pods", self.succeed(*install))
         self.api.create(PODS, POD)
         self.assertIn("lock already taken", self.api.request("POST", PODS, POD)[1]["message"])
+        self.check_old_replicas()
         self.check_rights()
         self.check_policies()
         self.check_a_quota_on_limits()
@@ -329,6 +330,18 @@ class Installation(unittest.TestCase):
                 mock.patch.object(readiness, "ERROR_TIMEOUT", -1), \
                 self.assertRaisesRegex(tools.Failure, "ErrImagePull: manifest unknown"):
             readiness.wait([HOOK])
+
+    def check_old_replicas(self):
+        """A terminating replica delays the installer, but only until its grace period ends."""
+        def wait(deletion):
+            old = {"kind": "Pod", "metadata": {"name": "old", "deletionTimestamp": deletion}}
+            with mock.patch.dict(os.environ, KUBECONFIG=str(self.api.kubeconfig)), \
+                    mock.patch.object(readiness, "TIMEOUT", -1), \
+                    mock.patch.object(readiness, "get", lambda *arguments: [*tools.get(*arguments), old]):
+                readiness.wait([HOOK])
+
+        self.assertRaisesRegex(tools.Failure, "the old replicas", wait, "9999-01-01T00:00:00Z")
+        wait("2000-01-01T00:00:00Z")
 
     def check_rights(self):
         def allowed(user, verb, resource, namespace="", name=""):

@@ -50,6 +50,11 @@ def _obstacle(hook: str):
     if status.get("observedGeneration") != deployment["metadata"]["generation"]:
         return describe(deployment), "the rollout has not begun", TIMEOUT
     if all(status.get(count) == replicas for count in ("replicas", "updatedReplicas", "availableReplicas")):
+        # The API server keeps its connections to a terminating replica, which responds with the old settings.
+        # A replica on a dead node never goes away, so it counts only until its grace period ends.
+        now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+        if any(item["kind"] == "Pod" and item["metadata"].get("deletionTimestamp", "") > now for item in found):
+            return f"the old replicas of {hook}", "they are stopping", TIMEOUT
         return _dry_run(hook, deployment["spec"]["template"]["spec"]["containers"][0]["image"])
 
     # Only Pods of the newest revision count: those of a failed attempt are being replaced.
