@@ -19,7 +19,8 @@ import urllib.request
 
 from testbed import ROOT, eventually, free_port
 
-FOLDER = ROOT / ".build/models"
+# Ollama refuses to import weights through a link.
+FOLDER = (ROOT / ".build/models").resolve()
 TOOLS = ROOT / ".build/tools"
 TEST_MODEL = "HuggingFaceTB/SmolLM2-135M-Instruct"
 # This package has the chat templates of larger models. Its code is not used.
