@@ -105,6 +105,7 @@ class Operations(unittest.TestCase):
     def test_install_and_operate(self):
         run_pages(self, {
             "docs/how-to/install.md": "",
+            "docs/how-to/private-images.md": "",
             "docs/how-to/upgrade.md": INSTALLED,
             "docs/how-to/monitoring.md": "",
         }, OPERATIONS, substitutions={
