@@ -112,7 +112,8 @@ struct RegistryTransport: Sendable {
   }
 
   private func publicAddresses(of origin: HTTPOrigin) async throws(RegistryError) -> [String] {
-    let advice = "to allow it, add \(origin) to --private-registries"
+    let advice =
+      "to allow it, add \(origin) to --private-registries, which is registries.private in the chart"
     guard origin.usesTLS else { throw RegistryError(.blocked, "\(origin) is not HTTPS; \(advice)") }
     do {
       return try await resolverShare.run(for: tenant, deadline: SystemTime().now + .seconds(10)) {
