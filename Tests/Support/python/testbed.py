@@ -44,13 +44,14 @@ def eventually(condition, description, ignoring=(OSError,), timeout=TIMEOUT):
 
     Exceptions of the types in `ignoring` count as false. Raises AssertionError after `timeout` seconds.
     """
-    deadline = time.monotonic() + timeout
+    started = time.monotonic()
     while True:
         try:
             if last := condition():
                 return last
         except ignoring as error:
             last = error
-        if time.monotonic() > deadline:
+        if (waited := time.monotonic() - started) > timeout:
             raise AssertionError(f"timed out after {timeout} s: {description} (last result: {last!r})")
-        time.sleep(0.02)
+        # A long wait polls less often, because polling takes CPU time from the process that is awaited.
+        time.sleep(min(0.02 + waited / 10, 0.25))
