@@ -105,6 +105,19 @@ class ManagedRedis(Case):
         with Load([lambda: self.assertEqual(self.chat(gateway, "new")[0], 402)]):
             eventually(lambda: self.costs(gateway) == dict.fromkeys(("spent", "half", "new"), 2 * COST), "all is charged")
 
+    def test_a_full_server_stops_no_stream_and_loses_no_charge(self):
+        redis = self.running(Server())
+        gateway = self.replica(redis.address)
+        redis("CONFIG", "SET", "maxmemory", "1")
+        wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="true", X_Auth_Request_User="reader")
+        self.assertEqual(wire.head(), 200)
+        self.assertEqual(list(wire.events())[-1].data, b"[DONE]")
+        self.assertEqual(self.statuses([gateway] * 3, "ada"), [200, 200, 402])
+        self.assertEqual(get(f"http://{gateway.monitor}/readyz")[0], 200)
+        redis("CONFIG", "SET", "maxmemory", "0")
+        with Load([lambda: self.assertEqual(self.chat(gateway, "ada")[0], 402)]):
+            eventually(lambda: self.costs(gateway).get("ada") == 2 * COST, "all is charged")
+
     def test_a_token_limit_holds_during_an_outage(self):
         redis = self.running(Server())
         gateway = self.replica(redis.address, "--rate-limit-per-interval", 2 * shapes.USAGE["total_tokens"], requests=9)
