@@ -44,6 +44,36 @@ tests:
           - labels: ALERTS{alertname="RedisProxyNoPrimary",alertstate="firing",namespace="shop",severity="critical"}
             value: 1
 
+  - name: no server, with and without an application that needs one
+    interval: 1m
+    input_series:
+      - series: tcp_connections{namespace="unused",pod="a",peer="primary"}
+        values: "0x30"
+      - series: tcp_connections{namespace="unused",pod="a",peer="client"}
+        values: "0x30"
+      - series: redis_commands_refused_total{namespace="unused",pod="a"}
+        values: "0x30"
+      - series: tcp_connections{namespace="waiting",pod="a",peer="primary"}
+        values: "0x30"
+      - series: tcp_connections{namespace="waiting",pod="a",peer="client"}
+        values: 1x30
+      - series: redis_commands_refused_total{namespace="waiting",pod="a"}
+        values: "0x30"
+      - series: tcp_connections{namespace="refused",pod="a",peer="primary"}
+        values: "0x30"
+      - series: tcp_connections{namespace="refused",pod="a",peer="client"}
+        values: "0x30"
+      - series: redis_commands_refused_total{namespace="refused",pod="a"}
+        values: 1x30
+    promql_expr_test:
+      - expr: ALERTS
+        eval_time: 20m
+        exp_samples:
+          - labels: ALERTS{alertname="RedisProxyNoPrimary",alertstate="firing",namespace="refused",severity="critical"}
+            value: 1
+          - labels: ALERTS{alertname="RedisProxyNoPrimary",alertstate="firing",namespace="waiting",severity="critical"}
+            value: 1
+
   - name: Redis closes connections again and again
     interval: 1m
     input_series:
