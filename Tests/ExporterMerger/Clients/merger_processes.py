@@ -45,11 +45,11 @@ def start_source(test, respond):
 
 
 class Merger(Process):
-    def __init__(self, test, sources, *options, environment=None):
+    def __init__(self, test, sources, *options, environment=None, wrapper=()):
         self.port = testbed.free_port()
         self.url = f"http://127.0.0.1:{self.port}/metrics"
-        super().__init__(testbed.PROGRAMS / "exporter-merger", "--address", f":{self.port}", "--timeout", "1h",
-                         "--url", " ".join(sources), *options, environment=environment)
+        super().__init__(*wrapper, testbed.PROGRAMS / "exporter-merger", "--address", f":{self.port}",
+                         "--timeout", "1h", "--url", " ".join(sources), *options, environment=environment)
         test.addCleanup(self.stop)
         self.wait_until(lambda: '"Listening"' in self.output, "the merger listens")
 

@@ -77,6 +77,15 @@ class TLSTest(unittest.TestCase):
             environment={**os.environ, "SSL_CERT_FILE": str(self.folder / "ca.crt")})
         self.assertEqual(self.up(merger), [True, False])
 
+    def test_ssl_cert_file_adds_to_the_cas_of_the_system(self):
+        variables = {**os.environ, "SSL_CERT_FILE": str(self.folder / "stranger.crt")}
+        options = self.files(self.url, certificate="client.crt", key="client.key")
+        self.assertEqual(self.up(Merger(self, [self.url], *options, environment=variables)), [False])
+        with_system_ca = ("unshare", "--map-root-user", "--mount", "sh", "-c",
+                          'mount --bind "$0" /etc/ssl/certs/ca-certificates.crt && exec "$@"', self.folder / "ca.crt")
+        self.assertEqual(
+            self.up(Merger(self, [self.url], *options, environment=variables, wrapper=with_system_ca)), [True])
+
     def test_an_unusable_file_is_named_at_startup(self):
         for names, variables, culprit in (
             ({"ca": "missing"}, {}, "missing"),
