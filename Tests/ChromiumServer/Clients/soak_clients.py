@@ -2,7 +2,6 @@
 
 import asyncio
 import shutil
-import subprocess
 import unittest
 import uuid
 
@@ -11,7 +10,7 @@ from pydoll.browser.chromium import Chrome
 from selenium import webdriver
 
 from servers import Server, Site, Stack
-from testbed import ROOT, TIMEOUT
+from testbed import TIMEOUT
 
 
 def run(coroutine):
@@ -59,7 +58,6 @@ class Clients(unittest.TestCase):
         self.assertEqual(run(visit()), ["home", "home"])
 
     def test_selenium_finds_its_window_with_start_devtools(self):
-        subprocess.run([ROOT / "scripts/install", "chromedriver"], check=True)
         server = self.start("--session-per-ip")
         options = webdriver.ChromeOptions()
         options.debugger_address = server.address

@@ -13,8 +13,8 @@ RULES = (
     "at least one message",
     # The pattern allows dates that do not exist or are before 1970.
     "period must be",
-    # This depends on the provider's API.
-    "A stop sequence is not supported",
+    # These depend on the provider's API.
+    "A stop sequence is not supported", "an empty last message is not supported",
 )
 
 
