@@ -57,6 +57,7 @@ class Roles(unittest.TestCase):
         proxy = self.stack.start(Proxy(address_list(replica, primary)))
         self.assert_writes_reach(admins[0], proxy, login=["pw"])
         proxy.wait_for_log("Found the primary")
+        proxy.wait_for_log(f'"server":"127.0.0.1:{primary.port}"')
         admins[1]("REPLICAOF", "NO", "ONE")
         proxy.wait_for_metric(CHANGES, 1)
         self.assert_writes_reach(admins[1], proxy, login=["pw"])

@@ -75,8 +75,8 @@ struct ClientListEntry: Sendable {
 
   /// Formats an address as Redis does.
   static func format(_ address: SocketAddress?) -> String {
-    guard let host = address?.ipAddress, let port = address?.port else { return "unix:0" }
-    return RedisAddress(host: host, port: port).description
+    guard let address, address.pathname == nil else { return "unix:0" }
+    return address.text
   }
 
   private static func userName(_ identity: ClientIdentity, in worker: ProxyWorker) -> String {

@@ -91,7 +91,7 @@ final class ProxyServer: Service, CustomStringConvertible {
 
   /// Serves until all clients have finished after a graceful shutdown, or until cancellation.
   func run() async throws {
-    logger.notice("Serving", metadata: ["address": "\(address)"])
+    logger.notice("Serving", metadata: ["address": "\(address.text)"])
     await withTaskCancellationHandler {
       await withGracefulShutdownHandler {
         try? await channel.closeFuture.get()

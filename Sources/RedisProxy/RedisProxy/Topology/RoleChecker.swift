@@ -70,7 +70,7 @@ final class RoleChecker {
     worker.metrics.roleLookups += 1
     worker.logger.notice(
       "Refreshing the servers' roles",
-      metadata: ["server": "\(upstream.address)", "role": "\(upstream.key.role.name)"])
+      metadata: ["server": "\(upstream.address.text)", "role": "\(upstream.key.role.name)"])
     let role = upstream.key.role
     worker.endpoints[role]?.expire()
     avoid(upstream.address, as: role)
@@ -90,7 +90,7 @@ final class RoleChecker {
       let address = upstream.address
       if upstream.hasInternalRequest {
         guard upstream.recordMissedCheck() else { continue }
-        worker.logger.warning("A replica does not respond", metadata: ["server": "\(address)"])
+        worker.logger.warning("A replica does not respond", metadata: ["server": "\(address.text)"])
         avoid(address, as: .reader)
         // Closing the connections moves their in-flight reads to another server.
         for other in worker.sharedConnections(.reader)
@@ -104,7 +104,7 @@ final class RoleChecker {
         else { return }
         worker.logger.warning(
           "A server is no longer used for reads",
-          metadata: ["server": "\(address)", "reason": "\(reason)"])
+          metadata: ["server": "\(address.text)", "reason": "\(reason)"])
         avoid(address, as: .reader)
       }
     }

@@ -56,15 +56,15 @@ final class RoleProbes {
     isSettled = true
     let primary = election.primary
     if let primary, !election.otherPrimaries.isSubset(of: before.otherPrimaries) {
-      let others = election.otherPrimaries.map(\.description).sorted().joined(separator: ", ")
+      let others = election.otherPrimaries.map(\.text).sorted().joined(separator: ", ")
       worker.logger.warning(
         "Several servers report the primary role; only one of them is used",
-        metadata: ["server": "\(primary)", "ignored": "\(others)"])
+        metadata: ["server": "\(primary.text)", "ignored": "\(others)"])
     }
     if primary != before.primary {
       if before.primary != nil { worker.metrics.primaryChanges += 1 }
       if let primary {
-        worker.logger.notice("Found the primary", metadata: ["server": "\(primary)"])
+        worker.logger.notice("Found the primary", metadata: ["server": "\(primary.text)"])
       } else {
         worker.logger.warning("The primary has become a replica")
       }

@@ -115,9 +115,11 @@ final class SentinelLink {
   private func finishPoll(_ result: SentinelReport?, failure: String) {
     if result == nil, failure != lastFailure {
       worker.logger.warning(
-        "A sentinel cannot be used", metadata: ["sentinel": "\(address)", "reason": "\(failure)"])
+        "A sentinel cannot be used",
+        metadata: ["sentinel": "\(address.text)", "reason": "\(failure)"])
     } else if result != nil, lastFailure != nil {
-      worker.logger.notice("A sentinel can be used again", metadata: ["sentinel": "\(address)"])
+      worker.logger.notice(
+        "A sentinel can be used again", metadata: ["sentinel": "\(address.text)"])
     }
     lastFailure = result == nil ? failure : nil
     report = result

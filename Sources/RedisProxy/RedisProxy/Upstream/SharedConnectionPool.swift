@@ -150,7 +150,7 @@ final class SharedConnectionPool {
     guard failures > 0 else { return }
     worker.logger.notice(
       "Reconnected to the server",
-      metadata: ["upstream": "\(key.role.name)", "server": "\(upstream.address)"])
+      metadata: ["upstream": "\(key.role.name)", "server": "\(upstream.address.text)"])
   }
 
   private func failed(_ failure: UpstreamFailure) {

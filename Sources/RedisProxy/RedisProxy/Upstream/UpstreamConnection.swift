@@ -126,7 +126,7 @@ final class UpstreamConnection: ChannelDuplexHandler {
     } catch {
       worker.logger.error(
         "A server sent an invalid reply",
-        metadata: ["server": "\(address)", "error": "\(error.detail)"])
+        metadata: ["server": "\(address.text)", "error": "\(error.detail)"])
       fail("the server sent an invalid reply")
     }
   }

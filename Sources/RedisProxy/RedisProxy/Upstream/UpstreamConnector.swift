@@ -166,7 +166,7 @@ final class UpstreamConnector {
       }
       worker.endpoints[role]?.failed(address, at: worker.now)
       var next = attempt
-      next.failure = .unreachable("\(address): \(reason)")
+      next.failure = .unreachable("\(address.text): \(reason)")
       tryNext(next, addresses.dropFirst())
     }
   }
