@@ -99,6 +99,12 @@ struct RegistryTransport: Sendable {
         return response
       } catch {
         clients[origin] = nil
+        // BoringSSL's name for a reply that is not TLS.
+        if "\(error)".contains("WRONG_VERSION_NUMBER") {
+          throw RegistryError(
+            .unavailable,
+            "\(origin.authority) does not use TLS; " + Self.advice("http://\(origin.authority)"))
+        }
         reason = "\(error)".oneLine()
         guard error.kind == .notConnected else {
           throw RegistryError(error.kind == .malformed ? .invalid : .unavailable, reason)
@@ -111,9 +117,12 @@ struct RegistryTransport: Sendable {
         + "a private CA needs --registry-ca-file)")
   }
 
+  private static func advice(_ url: String) -> String {
+    "to allow it, add \(url) to --private-registries, which is registries.private in the chart"
+  }
+
   private func publicAddresses(of origin: HTTPOrigin) async throws(RegistryError) -> [String] {
-    let advice =
-      "to allow it, add \(origin) to --private-registries, which is registries.private in the chart"
+    let advice = Self.advice("\(origin)")
     guard origin.usesTLS else { throw RegistryError(.blocked, "\(origin) is not HTTPS; \(advice)") }
     do {
       return try await resolverShare.run(for: tenant, deadline: SystemTime().now + .seconds(10)) {

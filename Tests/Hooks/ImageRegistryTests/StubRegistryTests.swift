@@ -28,6 +28,19 @@ import Testing
     }
   }
 
+  @Test func aRegistryWithoutTLSGetsAdvice() async throws {
+    try await withScriptedServer { peer in
+      try await peer.write("HTTP/1.1 400 Bad Request\r\n\r\n")
+      _ = try? await peer.readHead()
+    } _: { port in
+      let secure = try #require(RegistrySettings.origin("127.0.0.1:\(port)"))
+      let resolver = ImageResolver { $0.privateOrigins = [secure] }
+      await expectFailure(.unavailable, "add http://127.0.0.1:\(port) to --private-registries") {
+        try await resolver.resolve("127.0.0.1:\(port)/app")
+      }
+    }
+  }
+
   @Test func theTargetOfARedirectGetsNoCredentials() async throws {
     try await StubServer.with { request in
       // Like a gateway that redirects to another registry, which has its own tokens.
