@@ -49,7 +49,10 @@ package struct ImageReference: Sendable, Hashable, CustomStringConvertible {
   }
 
   package var description: String {
-    "\(registry)/\(repository)" + (digest.map { "@\($0)" } ?? ":\(tag)")
+    // Only capitals tell a host without a dot or a port from a user of Docker Hub.
+    let isPlainlyAHost = registry == "localhost" || registry.contains { ".:".contains($0) }
+    let host = isPlainlyAHost ? registry : registry.uppercased()
+    return "\(host)/\(repository)" + (digest.map { "@\($0)" } ?? ":\(tag)")
   }
 }
 

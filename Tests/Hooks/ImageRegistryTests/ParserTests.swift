@@ -13,13 +13,14 @@ import Testing
     ("index.docker.io/busybox", "docker.io/library/busybox:latest"),
     ("grafana/loki:V3_x-1", "docker.io/grafana/loki:V3_x-1"),
     ("localhost:5000", "docker.io/library/localhost:5000"),
-    ("localhost/app", "localhost/app:latest"), ("Registry/app", "registry/app:latest"),
+    ("localhost/app", "localhost/app:latest"), ("Registry/app", "REGISTRY/app:latest"),
     ("registry:5000/a/b__c--d.e", "registry:5000/a/b__c--d.e:latest"),
     ("[::1]:5000/app:1", "[::1]:5000/app:1"),
     ("ghcr.io/a/b:1@\(digest)", "ghcr.io/a/b@\(digest)"),
   ])
   func referencesAreNormalized(text: String, normalized: String) throws {
     #expect(try ImageReference(text).description == normalized)
+    #expect(try ImageReference(normalized).description == normalized)
   }
 
   @Test(arguments: [
@@ -70,7 +71,7 @@ import Testing
       #expect(AuthenticationChallenge.parse(header).allSatisfy { !$0.scheme.isEmpty })
       let name = String(decoding: mutate("a.io:5000/team/app:v1"), as: UTF8.self)
       if let reference = try? ImageReference(name) {
-        #expect((try? ImageReference("\(reference)")) == reference)
+        #expect((try? ImageReference("\(reference)")) == reference, "\(name)")
         #expect(!"\(reference)".contains { $0.isWhitespace || "?#%\\".contains($0) })
       }
       if case .manifest(let blob) = try? ImageDocument(parsing: mutate(image.manifest)) {
