@@ -66,6 +66,18 @@ import Testing
     return writer.sink.bytes
   }
 
+  @Test(arguments: ExpositionFormat.allCases)
+  func summariesThatAreEscapedToOneNameKeepAllSamples(format: ExpositionFormat) throws {
+    let text = ["a_b", "a.b"].map {
+      "# TYPE \"\($0)\" summary\n{\"\($0)_sum\"} 1\n{\"\($0)_count\"} 1\n"
+    }
+    let source = try Exposition(parsing: Array(text.joined().utf8), format: .text)
+    let output = NegotiatedFormat(format, escaping: .underscores)
+    let bytes = write(MergePlan([MergeInput(source, label: nil)], for: output), output)
+    let response = try Exposition(parsing: bytes, format: format)
+    #expect(response.sampleCount + response.duplicates == 4)
+  }
+
   @Test func everyResponseParsesNamesFamiliesOnceAndHasAllSamples() throws {
     var random = SeededRandom(seed: 5)
     for _ in 0..<Soak.size(60, soaking: 300) {
@@ -103,7 +115,9 @@ import Testing
         // Different names may be escaped to one.
         if output.escaping == .allowUTF8 { #expect(response.duplicates == 0, "\(sources)") }
         let sent = inputs.reduce(0) { $0 + $1.exposition.sampleCount }
-        #expect(response.sampleCount + response.duplicates == sent, "\(sources)")
+        #expect(
+          response.sampleCount + response.duplicates == sent,
+          "\(output) from \(inputs.map(\.exposition.format)): \(sources)")
         if output.format != .protobuf {
           let types = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
             .filter { $0.hasPrefix("# TYPE ") }.map { $0.split(separator: " ")[2] }

@@ -74,7 +74,11 @@ struct PointAssembler {
       points[index].lastBucket = UInt32(buckets.count)
       buckets.append(bucket)
     } else if suffix == .sum || suffix == .gaugeSum {
+      // A value is repeated if two names are escaped to one. As in the text formats, both are sent.
+      guard points[index].sum == nil else { return addUngrouped(sample, suffix) }
       points[index].sum = sample.value
+    } else if suffix == .count || suffix == .gaugeCount, points[index].count != nil {
+      addUngrouped(sample, suffix)
     } else if suffix == .count, kind == .summary {
       points[index].count = UInt64(exactly: sample.value).map { Double($0) }
       if points[index].count == nil { addUngrouped(sample, suffix) }
