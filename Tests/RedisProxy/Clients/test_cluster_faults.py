@@ -1,12 +1,13 @@
 """A cluster is resharded and loses a primary, while clients write through the proxy."""
 
 import itertools
+import time
 import unittest
 
 from background_load import Load
 from redis_topologies import Cluster
 from servers import Proxy, RawClient, Stack, run_once
-from testbed import eventually, size
+from testbed import TIMEOUT, eventually, size
 
 TAGS = "abcdef"
 
@@ -91,8 +92,11 @@ class Redis8(unittest.TestCase):
         cluster.primaries[2].kill()
         with RawClient(proxy.port) as raw:
             # Waiting for the timeout each time would take ten minutes.
-            eventually(lambda: self.assertIn(b"-CLUSTERDOWN", raw("GET", "a")) or raw("INCR", "b") == b":300\r\n",
-                       "the other shards serve commands")
+            deadline = time.monotonic() + TIMEOUT
+            for count in range(1, 301):
+                self.assertIn(b"-CLUSTERDOWN", raw("GET", "a"))
+                self.assertEqual(raw("INCR", "b"), b":%d\r\n" % count)
+                self.assertLess(time.monotonic(), deadline)
             self.assertIn(b"may have run on other slots", raw("MSET", "a", 1, "b", 1))
             replies = [raw(*command.split()) for command in ("WATCH a", "MULTI", "DEL b", "EXEC")]
             self.assertIn(b"-EXECABORT", replies[-1])

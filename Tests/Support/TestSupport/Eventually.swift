@@ -12,9 +12,12 @@ package func eventually<Value: Sendable>(
   _ check: @escaping @Sendable () async throws -> Value?
 ) async throws -> Value {
   try await withDeadline(limit, expectation) {
+    var pause = Duration.milliseconds(20)
     while true {
       if let value = try await check() { return value }
-      try await Task.sleep(for: .milliseconds(20))
+      try await Task.sleep(for: pause)
+      // Polling takes CPU time from the process that is awaited.
+      pause = min(pause * 1.1, .milliseconds(250))
     }
   }
 }
