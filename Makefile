@@ -31,7 +31,8 @@ TESTS := hippocampusPackageTests
 # A process reads all of its relocations at start, so packing them saves memory. That needs lld and glibc 2.36.
 STATIC := -c release --static-swift-stdlib --scratch-path .build/static -Xlinker --no-export-dynamic \
   -Xswiftc -use-ld=lld -Xlinker -zpack-relative-relocs
-SOAK_BUILD := -c release -Xswiftc -enable-testing --scratch-path .build/soak
+# scripts/sbom, which the tests run on these programs, reads the map of lld.
+SOAK_BUILD := -c release -Xswiftc -enable-testing -Xswiftc -use-ld=lld --scratch-path .build/soak
 BUILD_SIMULATOR := scripts/with-progress build-soak swift build $(SOAK_BUILD) --product simulator
 SIMULATOR := .build/soak/release/simulator
 DIST := .build/dist
@@ -64,6 +65,15 @@ test: build-tests ## Run all tests, or some: ONLY=KVS names folders in Tests/, F
 test-dist: $(DIST_BUILDS) dist-provider-constant build-tests ## Run the tests that start programs on those of `make build`
 	@PROGRAMS=$(DIST) scripts/run-tests --programs-only $(ONLY) --filter '$(FILTER)'
 
+# The unit tests of all modules that use threads or tasks.
+CONCURRENT_TESTS := $(filter-out %IntegrationTests Tests/Fuzzing/% Tests/Support/% \
+  $(addprefix %/,GzipTests JSONTests LLMProtocolsTests PrometheusTests),$(wildcard Tests/*/*Tests))
+
+.PHONY: test-races
+test-races: dependencies ## Run the unit tests of the concurrent modules under ThreadSanitizer; ONLY=… selects
+	@RACES=1 scripts/build $(TESTS)
+	@PROGRAMS=.build/races/unoptimised scripts/run-tests $(or $(ONLY),$(CONCURRENT_TESTS)) --filter '$(FILTER)'
+
 .PHONY: test-models
 test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 updates what `make test` replays
 	@scripts/install python3 ollama llama-server
@@ -79,7 +89,7 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 soak simulate fuzz: export ENABLE_TESTING = 1
 
 .PHONY: soak
-soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours
+soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes about two hours
 	@scripts/install chromedriver prometheus-3 vault syft
 	@for name in $(PRODUCTS); do scripts/image-root $$name; done
 	@scripts/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)

@@ -342,9 +342,11 @@ func executable(_ folder: String, _ dependencies: [Target.Dependency]) -> Target
 }
 
 /// A stripped executable that needs no shared library, not even libc. A test target must not depend
-/// on it directly: SwiftPM would apply these flags to the test executable.
+/// on it directly: SwiftPM would apply these flags to the test executable. ThreadSanitizer does not
+/// support static linking, so `make test-races` gets an ordinary executable.
 func staticExecutable(_ folder: String, _ dependencies: [Target.Dependency]) -> Target {
   let target = executable(folder, dependencies)
+  guard Context.environment["RACES"] == nil else { return target }
   target.linkerSettings = [
     .unsafeFlags([
       "-static-executable", "-use-ld=lld", "-Xlinker", "--gc-sections", "-Xlinker", "--strip-all",
