@@ -72,7 +72,8 @@ CONCURRENT_TESTS := $(filter-out %IntegrationTests Tests/Fuzzing/% Tests/Support
 .PHONY: test-races
 test-races: dependencies ## Run the unit tests of the concurrent modules under ThreadSanitizer; ONLY=… selects
 	@RACES=1 scripts/build $(TESTS)
-	@PROGRAMS=.build/races/unoptimised scripts/run-tests $(or $(ONLY),$(CONCURRENT_TESTS)) --filter '$(FILTER)'
+	@PROGRAMS=.build/races/unoptimised scripts/run-tests --filter '$(FILTER)' $(or \
+	  $(foreach path,$(ONLY),$(or $(filter Tests/$(path)%,$(CONCURRENT_TESTS)),$(path))),$(CONCURRENT_TESTS))
 
 .PHONY: test-models
 test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 updates what `make test` replays

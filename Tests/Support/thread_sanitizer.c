@@ -9,6 +9,7 @@ const char *__tsan_default_suppressions(void) {
       // NIO reuses a receive buffer once its reference count shows that all readers have released it.
       "race:NIOPooledRecvBufferAllocator\n"
       // The runtime orders the two sides of a continuation that is resumed before it is awaited.
+      // Rarely, that also causes a false report on the value that the continuation hands over.
       "race_top:withUnsafeContinuation\n"
       "race_top:withUnsafeThrowingContinuation\n";
 }

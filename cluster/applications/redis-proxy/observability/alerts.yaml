@@ -4,13 +4,14 @@ groups:
     rules:
       - alert: RedisProxyNoPrimary
         # Roles are rediscovered once per second while a server rejects writes or is loading.
-        # A proxy that has no clients and has never refused a command is not in use.
+        # A proxy that has no clients and has never refused a command or a login is not in use.
         expr: |
           count by (namespace) (
             sum by (namespace, pod) (tcp_connections{peer="primary"}) == 0
             unless
             sum by (namespace, pod) (tcp_connections{peer="client"})
-              + sum by (namespace, pod) (redis_commands_refused_total) == 0
+              + sum by (namespace, pod) (redis_commands_refused_total)
+              + sum by (namespace, pod) (redis_clients_refused_total) == 0
             or
             sum by (namespace, pod) (rate(redis_role_lookups_total[3m])) > 0.1
           )

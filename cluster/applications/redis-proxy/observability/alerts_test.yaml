@@ -53,25 +53,41 @@ tests:
         values: "0x30"
       - series: redis_commands_refused_total{namespace="unused",pod="a"}
         values: "0x30"
+      - series: redis_clients_refused_total{namespace="unused",pod="a"}
+        values: "0x30"
       - series: tcp_connections{namespace="waiting",pod="a",peer="primary"}
         values: "0x30"
       - series: tcp_connections{namespace="waiting",pod="a",peer="client"}
         values: 1x30
       - series: redis_commands_refused_total{namespace="waiting",pod="a"}
         values: "0x30"
-      - series: tcp_connections{namespace="refused",pod="a",peer="primary"}
+      - series: redis_clients_refused_total{namespace="waiting",pod="a"}
         values: "0x30"
-      - series: tcp_connections{namespace="refused",pod="a",peer="client"}
+      - series: tcp_connections{namespace="commands",pod="a",peer="primary"}
         values: "0x30"
-      - series: redis_commands_refused_total{namespace="refused",pod="a"}
+      - series: tcp_connections{namespace="commands",pod="a",peer="client"}
+        values: "0x30"
+      - series: redis_commands_refused_total{namespace="commands",pod="a"}
+        values: 1x30
+      - series: redis_clients_refused_total{namespace="commands",pod="a"}
+        values: "0x30"
+      - series: tcp_connections{namespace="logins",pod="a",peer="primary"}
+        values: "0x30"
+      - series: tcp_connections{namespace="logins",pod="a",peer="client"}
+        values: "0x30"
+      - series: redis_commands_refused_total{namespace="logins",pod="a"}
+        values: "0x30"
+      - series: redis_clients_refused_total{namespace="logins",pod="a"}
         values: 1x30
     promql_expr_test:
       - expr: ALERTS
         eval_time: 20m
         exp_samples:
-          - labels: ALERTS{alertname="RedisProxyNoPrimary",alertstate="firing",namespace="refused",severity="critical"}
-            value: 1
           - labels: ALERTS{alertname="RedisProxyNoPrimary",alertstate="firing",namespace="waiting",severity="critical"}
+            value: 1
+          - labels: ALERTS{alertname="RedisProxyNoPrimary",alertstate="firing",namespace="commands",severity="critical"}
+            value: 1
+          - labels: ALERTS{alertname="RedisProxyNoPrimary",alertstate="firing",namespace="logins",severity="critical"}
             value: 1
 
   - name: Redis closes connections again and again
