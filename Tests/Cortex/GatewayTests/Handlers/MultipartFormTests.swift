@@ -64,6 +64,12 @@ import Testing
     #expect(throws: APIError.self) { try model(form([field, field], end: "")) }
   }
 
+  @Test func aModelFieldMayBeEmptyButMustHaveABody() throws {
+    let head = "content-disposition: form-data; name=model"
+    #expect(try model(form([(head, "")])) == "")
+    #expect(throws: APIError.self) { try model(Array("--b\r\n\(head)\r\n\r\n--b--".utf8)) }
+  }
+
   @Test func returnsNilWithoutAModelField() throws {
     #expect(try model(form([file])) == nil)
   }

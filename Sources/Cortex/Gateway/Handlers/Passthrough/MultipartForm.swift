@@ -49,7 +49,9 @@ struct MultipartForm {
         guard modelRange == nil else {
           throw .invalidRequest("The form has two fields named model.", param: "model")
         }
-        modelRange = min(headEnd + 4, end)..<end
+        // Without a body, the provider's name for the model would be written among the headers.
+        guard headEnd + 4 <= end else { throw Self.malformed }
+        modelRange = headEnd + 4..<end
       }
       head = next + delimiter.count
     }
