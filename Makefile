@@ -90,7 +90,7 @@ test-models: cortex-api ## Test cortex-api on llama-server and Ollama; RECORD=1 
 soak simulate fuzz: export ENABLE_TESTING = 1
 
 .PHONY: soak
-soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes about two hours
+soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours
 	@scripts/install chromedriver prometheus-3 vault syft
 	@for name in $(PRODUCTS); do scripts/image-root $$name; done
 	@scripts/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)
