@@ -103,7 +103,8 @@ struct RegistryTransport: Sendable {
         if "\(error)".contains("WRONG_VERSION_NUMBER") {
           throw RegistryError(
             .unavailable,
-            "\(origin.authority) does not use TLS; " + Self.advice("http://\(origin.authority)"))
+            "\(origin.authority) does not use TLS; " + Self.advice("http://\(origin.authority)")
+              + ", and remove its entry without http://")
         }
         reason = "\(error)".oneLine()
         guard error.kind == .notConnected else {

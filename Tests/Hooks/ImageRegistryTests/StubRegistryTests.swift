@@ -35,9 +35,11 @@ import Testing
     } _: { port in
       let secure = try #require(RegistrySettings.origin("127.0.0.1:\(port)"))
       let resolver = ImageResolver { $0.privateOrigins = [secure] }
-      await expectFailure(.unavailable, "add http://127.0.0.1:\(port) to --private-registries") {
+      let advice = "add http://127.0.0.1:\(port) to --private-registries"
+      let message = await expectFailure(.unavailable, advice) {
         try await resolver.resolve("127.0.0.1:\(port)/app")
       }
+      #expect(message.contains("remove its entry without http://"))
     }
   }
 
