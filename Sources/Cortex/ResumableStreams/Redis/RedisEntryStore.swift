@@ -12,7 +12,7 @@ import Synchronization
 /// sum. Batches are sent at most every 20 ms while the stream has a reader, and otherwise when
 /// full or after 200 ms. With hundreds of streams that delay grows, up to a second. During an outage,
 /// batches are retried and a full queue drops its oldest entries. The stream continues and can be
-/// resumed from later events.
+/// resumed from later events. The same holds while the server is close to its `maxmemory`.
 ///
 /// **Reading.** Readers fetch pages over the shared connection. A reader that has caught up waits
 /// for the next confirmed batch if the writer is local. Otherwise `RedisStreamWatcher` wakes it.
@@ -165,7 +165,7 @@ package final class RedisEntryStore: EntryStore {
     return .milliseconds(readerIdleTime)
   }
 
-  /// Returns nil: streams in Redis share no size limit.
+  /// Returns nil: no stream in Redis evicts the entries of another.
   package func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)? { nil }
 
   package var availableBytes: Int { .max }

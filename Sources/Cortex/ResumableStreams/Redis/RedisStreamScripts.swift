@@ -22,6 +22,20 @@ enum RedisStreamScripts {
 
     """
 
+  /// Defines `memoryUse`, the fraction of `maxmemory` that is in use. It is 0 if the server has no
+  /// limit or refuses `INFO`.
+  private static let memoryUse = """
+    local function memoryUse()
+      local info = redis.pcall('INFO', 'memory')
+      local limit = type(info) == 'string' and tonumber(info:match('maxmemory:(%d+)')) or 0
+      return limit > 0 and tonumber(info:match('used_memory:(%d+)')) / limit or 0
+    end
+
+    """
+
+  /// `INFO` is slow, so a stream checks the memory only once per this many bytes of growth.
+  private static let memoryCheckBytes = 16 << 10
+
   /// Appends entries and renews the writer's lease. ARGV: owner, TTL in ms, lease in ms, byte
   /// limit, entry limit, 1 for the final batch, the first (or next) entry number, then any entries.
   ///
@@ -29,15 +43,29 @@ enum RedisStreamScripts {
   /// all earlier entries are deleted: a stored stream never has gaps.
   ///
   /// Returns {position of the last read, ms since that read or -1 if there was none}.
+  ///
+  /// Streams leave memory for budgets. The call fails with `OOM` for a new stream above 70 % of
+  /// `maxmemory`, and for a growing one above 80 %. It then only renews the lease and the TTL.
   static let append = RedisScript(
     name: "append",
-    source: prelude + """
+    source: prelude + memoryUse + """
       local fields = redis.call(
         'HMGET', metadata, 'first', 'last', 'bytes', 'ended', 'read', 'position')
       local first, last, bytes = tonumber(fields[1]), tonumber(fields[2]), tonumber(fields[3])
       local position, idle = tonumber(fields[6]) or 0, -1
       if fields[5] then idle = math.max(0, now - fields[5]) end
       if fields[4] == '1' then return {position, idle} end
+      local maxBytes, maxCount = tonumber(ARGV[4]), tonumber(ARGV[5])
+      local function steps(size) return math.ceil(math.min(size, maxBytes) / \(memoryCheckBytes)) end
+      local added = 0
+      for index = 8, #ARGV do added = added + #ARGV[index] + \(Entry.bookkeepingBytes) end
+      local full = redis.error_reply('OOM the rest of maxmemory is reserved for budgets')
+      if not last and memoryUse() > 0.7 then return full end
+      if last and steps(bytes + added) > steps(bytes) and memoryUse() > 0.8 then
+        redis.call('HSET', metadata, 'lease', now + ARGV[3])
+        for _, key in ipairs(KEYS) do redis.call('PEXPIRE', key, ARGV[2]) end
+        return full
+      end
       local start = tonumber(ARGV[7])
       if not last or start > last + 1 then
         redis.call('DEL', entries)
@@ -51,7 +79,6 @@ enum RedisStreamScripts {
           bytes = bytes + #ARGV[index] + \(Entry.bookkeepingBytes)
         end
       end
-      local maxBytes, maxCount = tonumber(ARGV[4]), tonumber(ARGV[5])
       while first <= last and (bytes > maxBytes or last - first + 1 > maxCount) do
         local oldest = redis.call('XRANGE', entries, '-', '+', 'COUNT', 1)[1]
         if not oldest then break end

@@ -177,6 +177,70 @@ import Testing
     }
   }
 
+  @Test func streamsLeaveRoomForOtherKeys() async throws {
+    let log = Observed<[String]>([])
+    let logger = Logger(label: "test") { _ in RecordingLogHandler(log: log) }
+    try await withReplicas(2, logger: logger) { _, replicas in
+      let client = replicas[0].client
+      try await client.command("CONFIG", "SET", "maxmemory", "12mb")
+      let texts = Array(repeating: String(repeating: "x", count: 8 << 10), count: 100)
+      var startIDs: [String] = []
+      for number in 0..<20 {
+        let writer = replicas[number % 2].streams.begin(owner: "ann")
+        for text in texts { writer.append(text) }
+        writer.finish()
+        await writer.waitUntilStored(within: .seconds(60))
+        startIDs.append(writer.startID)
+      }
+      #expect(log.current.contains(where: Self.isUnavailable))
+      let otherValue = String(repeating: "y", count: 100 << 10)
+      for number in 0..<10 { try await client.command("SET", "\(number)", .string(otherValue)) }
+      #expect(try await replicas[1].streams.texts(after: startIDs[0]) == texts)
+    }
+  }
+
+  @Test func aFillingServerRefusesNewStreamsFirstAndKeepsOpenOnesAlive() async throws {
+    try await withReplicas(2) { _, replicas in
+      let client = replicas[1].client
+      try await client.command("SETRANGE", "other", .integer(20 << 20), "x")
+      let open = try await replicas[0].begin(owner: "ann")
+      let metadata = try #require(try await client.streamKeys().first { $0.hasSuffix(":about") })
+      let text = String(repeating: "x", count: 32 << 10)
+
+      try await client.setMaximumMemory(percentUsed: 75)
+      let new = replicas[1].streams.begin(owner: "ann")
+      new.append("new")
+      await new.waitUntilStored(within: .seconds(60))
+      open.append(text)
+      try await replicas[0].waitUntilStored()
+      #expect(try await client.streamKeys().count { $0.hasSuffix(":about") } == 1)
+
+      try await client.setMaximumMemory(percentUsed: 85)
+      try await client.command("HSET", .string(metadata), "lease", "0")
+      open.append(text)
+      try await waitUntil("the refused batch has renewed the lease") {
+        try await client.command("HGET", .string(metadata), "lease").integer != 0
+      }
+      #expect(try await client.command("HGET", .string(metadata), "last").integer == 1)
+
+      try await client.setMaximumMemory(percentUsed: 50)
+      for replica in replicas { try await replica.waitUntilStored() }
+      for writer in [open, new] { writer.finish() }
+      #expect(try await replicas[1].streams.texts(after: open.startID) == [text, text])
+      #expect(try await replicas[0].streams.texts(after: new.startID) == ["new"])
+    }
+  }
+
+  @Test func streamsAreStoredIfTheServerRefusesINFO() async throws {
+    try await withReplicas(1) { _, replicas in
+      try await replicas[0].client.command("ACL", "SETUSER", "default", "-info")
+      let writer = try await replicas[0].begin(owner: "ann")
+      writer.append("one")
+      writer.finish()
+      #expect(try await replicas[0].streams.texts(after: writer.startID) == ["one"])
+    }
+  }
+
   @Test func readersFindTheNewConnection() async throws {
     try await withReplicas(2) { _, replicas in
       let writer = try await replicas[0].begin(owner: "ann")
@@ -208,6 +272,15 @@ import Testing
       writer.append("two")
       writer.finish()
     }
+  }
+}
+
+extension RedisClient {
+  /// Sets `maxmemory` so that this much of it is in use.
+  fileprivate func setMaximumMemory(percentUsed: Int64) async throws {
+    let script = "return tonumber(redis.call('INFO', 'memory'):match('used_memory:(%d+)'))"
+    let used = try #require(try await command("EVAL", .string(script), "0").integer)
+    try await command("CONFIG", "SET", "maxmemory", .integer(used * 100 / percentUsed))
   }
 }
 
