@@ -27,6 +27,13 @@ CONTENDERS = 3
 FAULTS_PER_POD = 3
 # The longest time without any application of a key: an expiration, a stopped kubelet and a back-off, twice over.
 LONGEST_GAP = 120
+# After API server restarts, the watches of Kubernetes' controllers, scheduler and kubelets back off. A ReplicaSet has
+# taken 96 s to replace a Pod, and the scheduler another 53 s.
+SCHEDULING_TIMEOUT = 240
+
+
+def has_reached_kubelet(pod):
+    return "startTime" in pod["status"]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -74,8 +81,7 @@ class Chaos:
 
         # A request can reach a webhook Pod that is being deleted. A controller would try again, too.
         wait_until(f"the admission of {name}", create, timeout=60, interval=1)
-        # After API server restarts, the watches of the scheduler and the kubelet back off. Together that has taken 130 s.
-        self.case.wait_for_pod(name, "to reach its kubelet", lambda pod: "startTime" in pod["status"], timeout=240)
+        self.case.wait_for_pod(name, "to reach its kubelet", has_reached_kubelet, timeout=SCHEDULING_TIMEOUT)
         self._pods[key][name] = self.case.wait_for_pod(
             name, "to start", lambda pod: is_running(pod, LOCK_SIDECAR), timeout=90)
 
@@ -215,9 +221,14 @@ class Chaos:
         name = pod["metadata"]["name"]
         self.case.note(f"delete {name}")
         self.cluster.kubectl("delete", "pod", name, f"--namespace={HOOK}", "--wait=false")
-        self.case.wait(f"{name} to be replaced", lambda: [
-            is_ready(new) and new["metadata"]["name"] != name for new in self.cluster.hooks.webhooks()] == [True, True],
-            timeout=120)
+
+        def both_are(condition):
+            return [condition(new) and new["metadata"]["name"] != name
+                    for new in self.cluster.hooks.webhooks()] == [True, True]
+
+        self.case.wait(f"the replacement of {name} to reach its kubelet", lambda: both_are(has_reached_kubelet),
+                       timeout=SCHEDULING_TIMEOUT)
+        self.case.wait(f"the replacement of {name} to be ready", lambda: both_are(is_ready), timeout=120)
 
 
 @scenario(alone=True, limit=SECONDS + 660)
