@@ -252,6 +252,7 @@ class IsolationInContexts(Isolation):
                 session("Target.setDiscoverTargets", discover=True)
                 theirs = other("Target.createTarget", url="about:blank")["targetId"]
                 other("Target.closeTarget", targetId=theirs)
+                until(lambda theirs=theirs: theirs not in self.ids(other), "the other client's page has closed")
                 last = session("Target.createTarget", url="about:blank")["targetId"]
                 self.assertIn(last, self.ids(session))
                 self.assertIn(last, json.dumps(session.events))

@@ -7,8 +7,10 @@ final class ContextView {
   let replies = PendingReplies()
   let pausingConnections: PausingConnections
   private let ownership: ContextOwnership
-  /// Targets and sessions of other clients that the browser has reported on this connection.
-  private var foreignTargets: Set<String> = []
+  /// How often this connection was told of each own target's creation, and not yet of its end. The
+  /// browser reports both once to every session that discovers targets.
+  private var announcements: [String: Int] = [:]
+  /// Sessions of other clients' targets that the browser has reported on this connection.
   private var foreignSessions: Set<String> = []
   /// Sessions that are attached to the browser itself.
   private var browserSessions: Set<String> = []
@@ -31,7 +33,7 @@ final class ContextView {
 
   /// Whether the client holds so many objects that it must be disconnected.
   var isTooLarge: Bool {
-    ownership.count + foreignTargets.count + foreignSessions.count + browserSessions.count > 100_000
+    ownership.count + announcements.count + foreignSessions.count + browserSessions.count > 100_000
   }
 
   // MARK: Contexts and windows
@@ -45,20 +47,21 @@ final class ContextView {
   // MARK: Targets
 
   func owns(target: String) -> Bool { ownership.contains(.target(target)) }
-  func isForeign(target: String) -> Bool { foreignTargets.contains(target) }
   func add(target: String) { ownership.insert(.target(target)) }
 
   /// Records the owner of a target, and returns whether it is this client.
   func recordOwner(target: String, context: String?) -> Bool {
     if let context, owns(context: context) { add(target: target) }
-    let isOwn = owns(target: target)
-    if !isOwn { foreignTargets.insert(target) }
-    return isOwn
+    return owns(target: target)
   }
 
+  func announce(target: String) { announcements[target, default: 0] += 1 }
+  func isAnnounced(target: String) -> Bool { announcements[target] != nil }
+
+  /// Records one report of a target's end.
   func remove(target: String) {
     ownership.remove(.target(target))
-    foreignTargets.remove(target)
+    announcements[target] = announcements[target].flatMap { $0 > 1 ? $0 - 1 : nil }
   }
 
   // MARK: Sessions

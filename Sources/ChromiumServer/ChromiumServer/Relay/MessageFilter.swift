@@ -144,7 +144,10 @@ struct MessageFilter {
         return .keep
       }
       let context = (try? information?.field("browserContextId"))?.string
-      if view.recordOwner(target: target, context: context) { return .keep }
+      if view.recordOwner(target: target, context: context) {
+        if method == "Target.targetCreated" { view.announce(target: target) }
+        return .keep
+      }
       guard method == "Target.attachedToTarget", let session else { return .drop }
       view.addForeign(session: session)
       let detach = command("Target.detachFromTarget", ["sessionId": session], on: parentSession)
@@ -160,12 +163,10 @@ struct MessageFilter {
       }
       return .keep
     case "Target.targetDestroyed", "Target.targetCrashed":
-      guard let target, !view.isForeign(target: target) else {
-        if let target, method == "Target.targetDestroyed" { view.remove(target: target) }
-        return .drop
-      }
+      guard let target else { return .drop }
+      let isAnnounced = view.isAnnounced(target: target)
       if method == "Target.targetDestroyed" { view.remove(target: target) }
-      return .keep
+      return isAnnounced ? .keep : .drop
     default: return .keep
     }
   }

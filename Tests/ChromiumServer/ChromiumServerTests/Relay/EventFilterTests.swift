@@ -68,6 +68,18 @@ import WebSocket
     #expect(outcome.commands.isEmpty)
   }
 
+  @Test func twoDiscoveringSessionsLearnOnlyOfTheEndOfOwnTargets() throws {
+    func life(of target: String, in context: String) -> [String] {
+      let ends = ["targetCrashed", "targetDestroyed"].map {
+        #"{"method":"Target.\#($0)","params":{"targetId":"\#(target)"}}"#
+      }
+      return ([event("targetCreated", target, context)] + ends).flatMap { [$0, $0] }
+    }
+    let own = life(of: "A", in: "OURS")
+    #expect(try run(life(of: "B", in: "THEIRS") + own).passed == own)
+    #expect(!view.owns(target: "A") && !view.isAnnounced(target: "A"))
+  }
+
   @Test func autoAttachedForeignPagesAreDetached() throws {
     let mine = event("attachedToTarget", "A", "OURS")
     let outcome = try run([
