@@ -8,7 +8,8 @@ final class ContextView {
   let pausingConnections: PausingConnections
   private let ownership: ContextOwnership
   /// How often this connection was told of each own target's creation, and not yet of its end. The
-  /// browser reports both once to every session that discovers targets.
+  /// browser reports both once to every session that discovers targets. If one stops doing so, its
+  /// entries stay until the connection ends.
   private var announcements: [String: Int] = [:]
   /// Sessions of other clients' targets that the browser has reported on this connection.
   private var foreignSessions: Set<String> = []

@@ -23,6 +23,8 @@ struct MessageFilter {
 
   private static var limits: JSONDocument.Limits { .init(bytes: maximumBytes) }
   private static let targetEvent = Array(#"{"method":"Target."#.utf8)
+  /// These events need no subscription, so a foreign session can have them before it is detached.
+  private static let inspectorEvent = Array(#"{"method":"Inspector."#.utf8)
   private static let reply = Array(#"{"id":"#.utf8)
   private static let wrapper = Array(
     #"{"method":"Target.receivedMessageFromTarget","params":{"sessionId":""#.utf8)
@@ -52,7 +54,9 @@ struct MessageFilter {
       else { return true }
       start = start.dropFirst(Self.wrapperMessage.count)
     }
-    if start.starts(with: Self.targetEvent) { return view != nil }
+    if start.starts(with: Self.targetEvent) || start.starts(with: Self.inspectorEvent) {
+      return view != nil
+    }
     guard start.starts(with: Self.reply) else { return false }
     let digits = start.dropFirst(Self.reply.count).prefix {
       $0 == UInt8(ascii: "-") || ($0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9"))
@@ -131,6 +135,7 @@ struct MessageFilter {
     _ method: String, _ parameters: JSONNode, onSession parentSession: String?
   ) -> Outcome {
     guard let view else { return .keep }
+    if let parentSession, view.isForeign(session: parentSession) { return .drop }
     let information = try? parameters.field("targetInfo")
     let session = (try? parameters.field("sessionId"))?.string
     let target =

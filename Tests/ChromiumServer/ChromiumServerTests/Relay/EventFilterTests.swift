@@ -96,6 +96,15 @@ import WebSocket
     #expect(outcome.commands.count == 1)
   }
 
+  @Test func aForeignPageThatCrashesBeforeItIsDetachedStaysHidden() throws {
+    let crashes = ["S-A", "S-B"].map {
+      #"{"method":"Inspector.targetCrashed","params":{},"sessionId":"\#($0)"}"#
+    }
+    let mine = event("attachedToTarget", "A", "OURS")
+    let outcome = try run([mine, event("attachedToTarget", "B", "THEIRS")] + crashes)
+    #expect(outcome.passed == [mine, crashes[0]])
+  }
+
   @Test func foreignPagesAreDetachedThroughTheirParentSession() throws {
     let attached = event("attachedToTarget", "B", "THEIRS").dropLast() + #","sessionId":"ROOT"}"#
     let outcome = try run([String(attached)])
