@@ -7,9 +7,9 @@ final class ContextView {
   let replies = PendingReplies()
   let pausingConnections: PausingConnections
   private let ownership: ContextOwnership
-  /// How often this connection was told of each own target's creation, and not yet of its end. The
-  /// browser reports both once to every session that discovers targets. If one stops doing so, its
-  /// entries stay until the connection ends.
+  /// For each own target, the `targetCreated` events passed on minus its `targetDestroyed` events.
+  /// The browser sends both to every session that discovers targets. A session that stops
+  /// discovering gets no `targetDestroyed`, so its counts stay until the connection ends.
   private var announcements: [String: Int] = [:]
   /// Sessions of other clients' targets that the browser has reported on this connection.
   private var foreignSessions: Set<String> = []
