@@ -426,7 +426,6 @@ class Site:
 
         class Listener(http.server.ThreadingHTTPServer):
             daemon_threads = True
-            request_queue_size = 128
             address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
 
             def handle_error(self, *_):

@@ -34,10 +34,7 @@ def start_source(test, respond):
         def log_message(self, *_):
             pass
 
-    class Server(http.server.ThreadingHTTPServer):
-        request_queue_size = 128
-
-    server = Server(("127.0.0.1", testbed.free_port()), Handler)
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", testbed.free_port()), Handler)
     threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
     test.addCleanup(server.server_close)
     test.addCleanup(server.shutdown)

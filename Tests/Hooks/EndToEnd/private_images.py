@@ -101,7 +101,7 @@ class PrivateImages(ChartCase):
         contents = [self.pod(f"{host}/app-{number}:1") for number in range(36)]
         with ThreadPoolExecutor(len(contents)) as pool:
             for status, _ in pool.map(lambda content: self.cluster.dry_run(content, self.namespace_b), contents):
-                self.assertEqual(status["status"], "Failure")
+                self.assertIn("the registry did not respond in time", status["message"])
         self.assert_admitted(GOOGLE, "public")
         # The namespace has used all 16 of its slots.
         silent.settimeout(TIMEOUT)

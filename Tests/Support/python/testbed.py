@@ -7,6 +7,7 @@ import contextlib
 import os
 import pathlib
 import socket
+import socketserver
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -19,6 +20,8 @@ TIMEOUT = 120
 
 # Test servers are local, whatever proxy the machine uses.
 os.environ["NO_PROXY"] = os.environ["no_proxy"] = "*"
+# Python's servers queue only five connections. Further ones are delayed, or refused on a Unix socket.
+socketserver.TCPServer.request_queue_size = socket.SOMAXCONN
 
 # The runner gives concurrent jobs disjoint ranges, all below the kernel's ephemeral ports.
 _first, _last = map(int, os.environ.get("TEST_PORTS", "24000-31999").split("-"))
