@@ -135,7 +135,8 @@ class Pods(Case):
         self.assertEqual(sorted(names(found)), ["at-least-semaphore-pod-sidecar", "exactly-one-pod-sidecar"])
         self.assertEqual(found["spec"]["containers"][0]["command"].count("run"), 2)
         running = self.run_pod(found)
-        self.refusal(pod(self.unique("next"), hook_annotations(LOCK, key)))
-        self.refusal(pod(self.unique("next"), hook_annotations(SEMAPHORE, key, length="1")))
+        self.assertIn("lock already taken", self.refusal(pod(self.unique("next"), hook_annotations(LOCK, key))))
+        self.assertIn("no semaphore available",
+                      self.refusal(pod(self.unique("next"), hook_annotations(SEMAPHORE, key, length="1"))))
         running.end()
         self.create(pod(self.unique("next"), annotations))

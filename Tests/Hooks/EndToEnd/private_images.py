@@ -1,7 +1,6 @@
 """Pods without `command` whose images need the webhook's cloud identity."""
 
 import socket
-from concurrent.futures import ThreadPoolExecutor
 
 import yaml
 
@@ -98,10 +97,10 @@ class PrivateImages(ChartCase):
         host = f"127.0.0.1:{silent.getsockname()[1]}"
         self.serve(PRIVATE_REGISTRIES=f"http://{host}")
         # More than the 32 slots of all namespaces. A lookup continues after its Pod has been refused.
-        contents = [self.pod(f"{host}/app-{number}:1") for number in range(36)]
-        with ThreadPoolExecutor(len(contents)) as pool:
-            for status, _ in pool.map(lambda content: self.cluster.dry_run(content, self.namespace_b), contents):
-                self.assertIn("the registry did not respond in time", status["message"])
+        content = pod(self.unique("private"), hook_annotations(LOCK, self.unique("key")), containers=[
+            {"name": f"app-{number}", "image": f"{host}/app-{number}:1"} for number in range(36)])
+        status, _ = self.cluster.dry_run(content, self.namespace_b)
+        self.assertIn("the registry did not respond in time", status["message"])
         self.assert_admitted(GOOGLE, "public")
         # The namespace has used all 16 of its slots.
         silent.settimeout(TIMEOUT)

@@ -134,10 +134,6 @@ import Testing
       let untrusted = try otherCA.issue(commonName: "kube-apiserver")
       try await withHook(["--client-ca-file", clients.authorityPath]) { hook, certificates, _ in
         let authority = certificates.authorityPath
-        let status = try await withClient(
-          trusting: authority, identity: (friend.certificate, friend.key)
-        ) { try await $0.post(hook.address, plain).status }
-        #expect(status == 200)
         for identity in [nil, (certificate: untrusted.certificate, key: untrusted.key)] {
           await #expect(throws: (any Error).self) {
             try await withClient(trusting: authority, identity: identity) {
@@ -145,6 +141,10 @@ import Testing
             }
           }
         }
+        let status = try await withClient(
+          trusting: authority, identity: (friend.certificate, friend.key)
+        ) { try await $0.post(hook.address, plain).status }
+        #expect(status == 200)
       }
     }
   }
@@ -153,10 +153,10 @@ import Testing
     try await withHook(["--metrics-secure"]) { hook, certificates, _ in
       try await withClient(trusting: certificates.authorityPath) { client in
         let address = "127.0.0.1:\(hook.metricsPort)/metrics"
+        await #expect(throws: (any Error).self) { _ = try await client.get("http://\(address)") }
         let secure = try await client.get("https://\(address)")
         #expect(secure.status == 200)
         #expect(try ScrapedMetrics(secure.text).kinds["admissions_total"] == "counter")
-        await #expect(throws: (any Error).self) { _ = try await client.get("http://\(address)") }
       }
     }
   }
