@@ -9,8 +9,8 @@ package struct BufferLimits: Sendable, Hashable {
   package var streamBytes = 1 << 20
   /// How many events of one stream are kept.
   package var streamEvents = 65_536
-  /// The size limit of one read, which returns at least one event. A slow client holds at most two
-  /// pages.
+  /// The size limit of one read, which returns at least one event. A resumed client holds at most
+  /// two pages.
   package var pageBytes = 16 << 10
   /// How many events a reader fetches at once.
   package var pageEvents = 64

@@ -17,10 +17,6 @@ package protocol EntryStore: Service {
   /// - Returns: A pin to hold while reading, or nil if streams share no size limit in this store.
   func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)?
 
-  /// How many bytes a connected reader may lag behind. Shrinks as other readers lag. At zero, a
-  /// writer should apply backpressure after every event.
-  var availableBytes: Int { get }
-
   /// Returns one page of entries after `position`, and records reader activity.
   ///
   /// - Throws: ``ResumeError/gone`` if the stream is unknown or the next entry was evicted; also

@@ -12,26 +12,18 @@ package final class StreamWriter: Sendable {
   }
 
   private let ids: EventIDEncoder
-  private let name: StreamName
-  private let store: any EntryStore
   private let sink: any EntrySink
   private let state = Mutex(State())
 
   init(_ secret: StreamSecret, owner: String, store: any EntryStore) {
-    let cipher = StreamCipher(secret, owner: owner)
     ids = EventIDEncoder(secret)
-    name = cipher.name
-    self.store = store
-    sink = store.open(cipher)
+    sink = store.open(StreamCipher(secret, owner: owner))
   }
 
   deinit { abandon() }
 
   /// The ID that resumes the stream from its first event.
   package var startID: String { ids.id(0) }
-
-  /// The ID of the latest event.
-  package var lastID: String { ids.id(state.withLock { $0.last }) }
 
   /// The time since a resumed client last read on any replica, or since the stream began. It may be
   /// stale by ten seconds. The original client and stalled clients do not count.
@@ -42,17 +34,6 @@ package final class StreamWriter: Sendable {
   package func pollUnreadEvents() -> Int {
     max(0, Int(state.withLock { $0.last }) - Int(sink.pollReaderPosition()))
   }
-
-  /// Protects all future events from eviction, for a client that is about to read from the store.
-  ///
-  /// - Returns: A token to keep until the client has started reading or disconnects.
-  package func pin() -> (any ReaderPin)? {
-    store.pin(in: name, after: state.withLock { $0.last })
-  }
-
-  /// How many bytes such a client may lag behind. Apply backpressure beyond that to prevent event
-  /// loss.
-  package var availableBytes: Int { store.availableBytes }
 
   /// Appends an event and returns the ID to send with it.
   package func append(_ payload: [UInt8]) -> String {

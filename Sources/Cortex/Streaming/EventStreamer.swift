@@ -1,4 +1,5 @@
 package import Accounting
+import Core
 import HTTPServer
 package import LLMProtocols
 import Metrics
@@ -62,8 +63,10 @@ package final class EventStreamer: Sendable {
     _ source: any EventSource, to client: StreamClient, charging usage: UsageTracker?
   ) async throws -> APIError? {
     client.startKeepAlive(every: keepAliveInterval)
-    let feed = LiveFeed()
+    // What a slow or dead connection has yet to deliver must still be in the stream's buffer.
+    client.exchange.channel.limitUnsentBytes(to: 64 << 10)
     let owner = client.owner
+    let feed = LiveFeed { [unattended] in unattended.acquire(owner) }
     let generation = Generation(
       source, writer: streams.begin(owner: owner), feed: feed, limits: bufferLimits,
       exchange: client.exchange, usage: usage)
@@ -75,36 +78,30 @@ package final class EventStreamer: Sendable {
     }
     guard hasStarted else { throw APIError.stopping }
     usage?.detach()
-    defer { feed.disconnect { unattended.acquire(owner) } }
-    switch try await feed.waitForOutcome() {
-    case .complete: return nil
-    case .behind(let id): return try await replay(after: id, feed: feed, to: client)
-    case .failed(let error): return try await client.report(error)
+    defer { feed.disconnect() }
+    while true {
+      switch try await feed.nextStatus() {
+      case .complete: return nil
+      case .failed(let error): return try await client.report(error)
+      case .behind:
+        // An empty write only waits until the connection is writable.
+        try await client.exchange.write(ByteBuffer())
+        feed.catchUp()
+      }
     }
   }
 
   /// Sends the events that follow the one with the given ID, until their stream ends. It returns
   /// and throws as ``send(_:to:charging:)`` does.
   package func resume(after id: String, to client: StreamClient) async throws -> APIError? {
-    try await replay(after: id, feed: nil, to: client)
-  }
-
-  /// - Parameter feed: The feed of a client that fell behind; `nil` for a client that reconnected.
-  private func replay(
-    after id: String, feed: LiveFeed?, to client: StreamClient
-  ) async throws -> APIError? {
     do {
       var events = try await streams.events(after: id, owner: client.owner).makeAsyncIterator()
-      if feed == nil {
-        client.startKeepAlive(every: keepAliveInterval)
-        try await client.exchange.write(
-          ByteBuffer(bytes: ServerSentEventEncoder.comment("resumed")))
-      }
+      client.startKeepAlive(every: keepAliveInterval)
+      try await client.exchange.write(ByteBuffer(bytes: ServerSentEventEncoder.comment("resumed")))
       while let event = try await events.next(isolation: nil) {
         var bytes: [UInt8] = []
         ResumableEvent.append(event.id, event.payload, to: &bytes)
         try await client.exchange.write(ByteBuffer(bytes: bytes))
-        feed?.didReplay(byteCount: event.payload.count)
       }
       return nil
     } catch let error as ResumeError {

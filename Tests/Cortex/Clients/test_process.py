@@ -72,9 +72,9 @@ class Shutdown(ProcessCase):
     def test_client_that_does_not_read_does_not_delay_exit(self):
         gateway = self.with_grace_period()
         words = shapes.http_chunk(shapes.event(shapes.chunk(STREAM, {"content": "x" * 100_000})))
-        self.provider.enqueue([OPEN, *[words] * 200, self.gate()])
-        wire = self.wire(gateway).post(CHAT, STREAM)
-        wire.head()
+        for resumable in ("false", "true"):
+            self.provider.enqueue([OPEN, *[words] * 200, self.gate()])
+            self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable).head()
         self.end(gateway)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
 

@@ -6,7 +6,7 @@ import socket
 import time
 
 import shapes
-from raw import Event, text
+from raw import ConnectionLost, Event, text
 from servers import Case, Gateway, Redis, get
 from test_errors import CHAT, PROMPT, STREAM
 from testbed import SOAK, TIMEOUT, eventually, size
@@ -28,9 +28,15 @@ class NotResumable(AssertionError):
 class ResumeCase(Case):
     variables = {"RATE_LIMIT_PER_INTERVAL": "1000000000"}
 
-    def begin(self, gateway=None, body=STREAM, **headers):
-        wire = self.wire(gateway).post(CHAT, body, Cortex_Resumable="true", **headers)
-        self.assertEqual(wire.head(), 200)
+    def connect(self, gateway, receive_buffer):
+        wire = self.wire(gateway)
+        if receive_buffer:
+            wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
+        return wire
+
+    def begin(self, gateway=None, body=STREAM, receive_buffer=None, **headers):
+        wire = self.connect(gateway, receive_buffer)
+        self.assertEqual(wire.post(CHAT, body, Cortex_Resumable="true", **headers).head(), 200)
         return wire, wire.events()
 
     def again(self, last, gateway=None, body=STREAM, **headers):
@@ -38,9 +44,7 @@ class ResumeCase(Case):
 
     def resume(self, last, gateway=None, receive_buffer=None, body=STREAM, **headers):
         """Returns a connection on which the resumed stream has begun."""
-        wire = self.wire(gateway)
-        if receive_buffer:
-            wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
+        wire = self.connect(gateway, receive_buffer)
         if wire.post(CHAT, body, Last_Event_ID=last, **headers).head() in (410, 503):
             raise NotResumable(wire.status)
         self.assertEqual(wire.status, 200)
@@ -65,25 +69,30 @@ class ResumeCase(Case):
         self.assertEqual(len(self.provider.requests), 1, "nothing is generated twice")
         return head + rest
 
-    def resume_slowly(self, first, second):
+    def resume_slowly(self, first, second, disconnects=True):
         """Resumes a stream larger than the buffer and the sockets, and reads slower than the
-        provider.
+        provider. Unless the client `disconnects`, its first connection stays open and unread, as
+        after a change of network.
         """
         words = [f"{number:06d} " + "x" * 20_000 for number in range(size(150, 400))]
         start, *rest = (shapes.event(shapes.chunk(STREAM, {"content": word})) for word in words)
         gate = self.gate()
         self.provider.enqueue(shapes.stream(start, gate, b"".join(rest)))
-        wire, events = self.begin(first)
+        old, events = self.begin(first, receive_buffer=1 << 16)
         received = [next(events)]
-        wire.reset()
-        eventually(lambda: first.metrics()["cortex_unattended_streams"] > 0,
-                   "the disconnect is noticed")
+        if disconnects:
+            old.reset()
+            eventually(lambda: first.metrics()["cortex_unattended_streams"] > 0,
+                       "the disconnect is noticed")
         gate.open()
-        wire = self.resume(received[0].id, second, receive_buffer=1 << 16)
+        # The limit is shorter than the gateway's timeout for the old connection.
+        wire = self.resume(received[0].id, second, receive_buffer=1 << 16).limit(TIMEOUT)
         for event in wire.events():
             received.append(event)
             time.sleep(0.02)
         self.assertTrue(text(received) == "".join(words), "every event arrives once")
+        if not disconnects:
+            self.assertRaises((ConnectionLost, ConnectionError), list, events)
 
     def assert_complete(self, events):
         """Asserts that these are all events of the stream, each once."""
@@ -276,6 +285,29 @@ class Slow(ResumeCase):
         self.assertFalse(self.provider.request().disconnected.is_set())
         self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
 
+    def test_slow_client_does_not_depend_on_redis(self):
+        faults = {"killed": lambda redis: redis.kill(),
+                  "full": lambda redis: redis("CONFIG", "SET", "maxmemory", "1"),
+                  "emptied": lambda redis: redis("FLUSHALL")}
+        # More than the socket buffers of both connections hold.
+        words = [f"{number:06d} " + "x" * 100_000 for number in range(400)]
+        first, *rest = events_of(*words)
+        for name, fault in faults.items():
+            with self.subTest(name):
+                redis = Redis()
+                self.addCleanup(redis.stop)
+                gateway, gate = self.start(redis=redis), self.gate()
+                self.provider.reset()
+                self.provider.enqueue(shapes.stream(first, gate, *rest))
+                _, events = self.begin(gateway, receive_buffer=1 << 16)
+                gate.open()
+                # Long enough for the connection to count as stalled, which must not close it.
+                self.assertFalse(self.provider.request().ended.wait(2), "the gateway stops reading")
+                fault(redis)
+                events = list(events)
+                self.assertEqual(events[-1].data, b"[DONE]")
+                self.assertTrue(text(events) == "".join(words), "every event arrives once")
+
     def test_slow_client_gets_events_that_exceed_the_buffer(self):
         for resumable in ("false", "true"):
             with self.subTest(resumable=resumable):
@@ -290,6 +322,19 @@ class Slow(ResumeCase):
 
     def test_resumed_client_reads_more_than_the_buffer_holds(self):
         self.resume_slowly(self.gateway, self.gateway)
+
+    def test_slow_client_can_resume(self):
+        words = [f"{number:06d} " + "x" * 100_000 for number in range(400)]
+        self.provider.enqueue(shapes.stream(*events_of(*words)))
+        wire, events = self.begin(receive_buffer=1 << 16)
+        first = next(events)
+        self.assertFalse(self.provider.request().ended.wait(1), "the gateway stops reading")
+        wire.reset()
+        rest = list(itertools.islice(self.resume(first.id).events(), 20))
+        self.assertTrue(text([first, *rest]) == "".join(words[:21]), "no event is missing")
+
+    def test_resumed_client_replaces_a_stalled_connection(self):
+        self.resume_slowly(self.gateway, self.gateway, disconnects=False)
 
 
 class InvalidIDs(ResumeCase):
@@ -428,6 +473,9 @@ class Replicas(ResumeCase):
 
     def test_backpressure_from_another_replica(self):
         self.resume_slowly(self.one, self.two)
+
+    def test_client_on_another_replica_replaces_a_stalled_connection(self):
+        self.resume_slowly(self.one, self.two, disconnects=False)
 
     def test_generating_replica_stops_after_the_end(self):
         gateway = Gateway(self.provider, redis=self.redis, **self.variables)

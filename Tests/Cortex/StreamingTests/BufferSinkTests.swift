@@ -1,7 +1,6 @@
 import HTTPServer
 import LLMProtocols
 import ResumableStreams
-import Synchronization
 import Testing
 
 @testable import Streaming
@@ -10,14 +9,22 @@ import Testing
   private final class Client: ClientWriter {
     var isWritable = true
     var isClosed = false
+    /// The next values of `unacknowledgedBytes`. The client is writable after the last.
+    var backlog: [Int] = []
     private(set) var writes: [String] = []
+
+    var unacknowledgedBytes: Int {
+      guard !backlog.isEmpty else { return 0 }
+      isWritable = backlog.count == 1
+      return backlog.removeFirst()
+    }
 
     func writeWithoutWaiting(_ chunk: [UInt8]) throws {
       if isClosed { throw HTTPServerError.closed }
       writes.append(String(decoding: chunk, as: UTF8.self))
     }
 
-    func waitUntilWritable() { writes.append("wait") }
+    func close() { isClosed = true }
 
     var ids: [String] {
       writes.joined().split(separator: "\n").filter { $0.hasPrefix("id: ") }
@@ -25,17 +32,16 @@ import Testing
     }
   }
 
-  private static let large = ServerSentEvent(data: String(repeating: "x", count: 100 << 10))
-
   private let streams = ResumableStreams(store: MemoryEntryStore())
   private let client = Client()
-  private let feed = LiveFeed()
+  private let feed = LiveFeed { true }
   private let writer: StreamWriter
   private var sink: BufferSink<Client>
 
   init() {
     writer = streams.begin(owner: "ann")
     sink = BufferSink(client: client, writer: writer, feed: feed, maximumLag: 512 << 10)
+    sink.stallTimeout = .zero
   }
 
   private func buffered(after id: String) async throws -> [StoredEvent] {
@@ -57,103 +63,70 @@ import Testing
     #expect(try await buffered(after: writer.startID).isEmpty)
   }
 
-  @Test mutating func aSlowClientSwitchesToTheBuffer() async throws {
+  /// Sends an event, resumes after it or before it, and lets the connection fill up.
+  private mutating func fallBehind(backlog: [Int], hasReaderCaughtUp: Bool) async throws {
+    try await sink.send([.init(data: "a")])
+    let id = hasReaderCaughtUp ? client.ids[0] : writer.startID
+    _ = try await streams.events(after: id, owner: "ann")
     client.isWritable = false
-    try await sink.send([Self.large, Self.large])
-    // It stays there, or it would get events out of order.
-    client.isWritable = true
-    try await sink.send([.init(data: "last")])
-    try await sink.send(comment: "dropped")
-    feed.finish()
-    #expect(client.writes.count == 1)
-    #expect(try await feed.waitForOutcome() == .behind(after: client.ids[0]))
-    #expect(try await buffered(after: client.ids[0]).map(\.payload.count) == [102_408, 12])
+    client.backlog = backlog
   }
 
-  @Test mutating func aClientThatCatchesUpStaysConnected() async throws {
-    for isWritable in [false, true, false, true] {
-      client.isWritable = isWritable
-      try await sink.send([Self.large])
+  @Test(arguments: [
+    ([9, 8, 8], true, true), ([9, 8, 7], true, false), ([9, 9, 9], false, false),
+  ])
+  mutating func onlyAStalledConnectionThatHoldsUpAReaderIsClosed(
+    backlog: [Int], hasReaderCaughtUp: Bool, isClosed: Bool
+  ) async throws {
+    try await fallBehind(backlog: backlog, hasReaderCaughtUp: hasReaderCaughtUp)
+    try await sink.send([.init(data: "b")])
+    #expect(client.isClosed == isClosed)
+    #expect(client.ids.count == (isClosed ? 1 : 2))
+    #expect(try await buffered(after: client.ids[0]).count == 1)
+  }
+
+  @Test(arguments: [(100 << 10, false), (600 << 10, true)])
+  func undeliveredBytesCountTowardTheLag(bytes: Int, waits: Bool) async throws {
+    let (writer, feed) = (writer, feed)
+    feed.disconnect()
+    async let hasWaited = {
+      let client = Client()
+      client.isWritable = false
+      client.backlog = [bytes]
+      var sink = BufferSink(client: client, writer: writer, feed: feed, maximumLag: 512 << 10)
+      try await sink.send([.init(data: "a")])
+      return writer.pollUnreadEvents() == 0
+    }()
+    var events = try await streams.events(after: writer.startID, owner: "ann").makeAsyncIterator()
+    let event = try #require(try await events.next(isolation: nil))
+    if waits {
+      for _ in 0..<10 { await Task.yield() }
+      _ = try await streams.events(after: event.id, owner: "ann")
     }
-    feed.finish()
-    #expect(client.ids.count == 4)
-    #expect(try await feed.waitForOutcome() == .complete)
+    #expect(try await hasWaited == waits)
   }
 
-  @Test mutating func eventsThatTheBufferCannotHoldWaitForTheClient() async throws {
+  @Test mutating func eventsAreBufferedAfterASlowClientDisconnects() async throws {
     client.isWritable = false
-    let image = ServerSentEvent(data: String(repeating: "x", count: 2 << 20))
-    try await sink.send([image, Self.large, Self.large, image])
-    feed.finish()
-    #expect(client.writes.map { $0.prefix(4) } == (0..<4).flatMap { _ in ["wait", "id: "] })
-    #expect(try await feed.waitForOutcome() == .complete)
+    try await sink.send(comment: "dropped")
+    let feed = feed
+    async let status = {
+      defer { feed.disconnect() }
+      return try await feed.nextStatus()
+    }()
+    try await sink.send([.init(data: "a")])
+    #expect(try await status == .behind && client.writes.isEmpty)
+    #expect(try await buffered(after: writer.startID).map(\.payload) == [Array("data: a\n\n".utf8)])
   }
 
   @Test mutating func eventsAreBufferedAfterADisconnect() async throws {
     try await sink.send([.init(data: "a")])
     client.isClosed = true
     try await sink.send([.init(data: "b")])
-    feed.disconnect { true }
+    feed.disconnect()
     try await sink.send([.init(data: "c")])
     #expect(await feed.waitForDisconnect() && feed.wasUnattended)
     let rest = try await buffered(after: client.ids[0]).flatMap(\.payload)
     #expect(String(decoding: rest, as: UTF8.self) == "data: b\n\ndata: c\n\n")
-  }
-}
-
-@Suite(.timeLimit(.minutes(5))) struct LiveFeedTests {
-  private let feed = LiveFeed()
-
-  @Test func aFailureWakesTheRequest() async throws {
-    async let outcome = feed.waitForOutcome()
-    feed.fail(.badGateway("no"))
-    #expect(try await outcome == .failed(.badGateway("no")))
-  }
-
-  @Test func aFinishedGenerationTakesNoUnattendedSlot() async {
-    feed.finish()
-    feed.disconnect { true }
-    #expect(await !feed.waitForDisconnect() && !feed.wasUnattended)
-  }
-
-  private final class Flag: Sendable {
-    let value = Atomic(false)
-  }
-
-  @Test func waitsForALaggingClient() async {
-    feed.addLag(200 << 10)
-    let hasTaken = Flag()
-    let waited = await withTaskGroup(of: Bool.self) { group in
-      group.addTask {
-        await feed.waitForReader(110 << 10)
-        return hasTaken.value.load(ordering: .acquiring)
-      }
-      for _ in 0..<10 { await Task.yield() }
-      hasTaken.value.store(true, ordering: .releasing)
-      feed.didReplay(byteCount: 100 << 10)
-      return await group.next()
-    }
-    #expect(waited == true)
-  }
-
-  @Test func aDisconnectEndsTheWaitAndKeepsTheLag() async {
-    feed.addLag(1000)
-    async let wait: Void = feed.waitForReader(0)
-    feed.disconnect { true }
-    await wait
-    #expect(feed.takeUndeliveredBytes() == 1000)
-  }
-
-  @Test func cancellationEndsEveryWait() async {
-    feed.addLag(1000)
-    await withThrowingTaskGroup(of: Void.self) { group in
-      group.addTask {
-        await feed.waitForReader(0)
-        #expect(await !feed.waitForDisconnect())
-        _ = try await feed.waitForOutcome()
-      }
-      group.cancelAll()
-      await #expect(throws: CancellationError.self) { try await group.waitForAll() }
-    }
   }
 }

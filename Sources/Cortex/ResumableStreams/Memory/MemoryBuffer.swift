@@ -13,8 +13,6 @@ struct MemoryBuffer {
   private var lastReaderID: UInt64 = 0
   /// The size of all streams in bytes, including bookkeeping.
   private(set) var cost = 0
-  /// The size of the entries that connected readers have not received yet.
-  private(set) var pinnedBytes = 0
   private(set) var lostEvents = 0
   private(set) var openCount = 0
 
@@ -25,9 +23,8 @@ struct MemoryBuffer {
     streams.map { ($0.key, $0.value.owner, $0.value.entries) }
   }
 
-  /// How many more bytes may be pinned. Half of the limit is reserved for each stream's next event,
-  /// which is written before backpressure applies.
-  var availableBytes: Int { max(0, limits.totalBytes / 2 - pinnedBytes) }
+  /// The size of the entries that connected readers have not received yet, for tests.
+  var pinnedBytes: Int { streams.values.reduce(0) { $0 + $1.pinnedBytes } }
 
   // MARK: Writing
 
@@ -63,7 +60,6 @@ struct MemoryBuffer {
     guard let index = streams.index(forKey: name) else { return }
     let change = streams.values[index].measureChange(body)
     cost += change.cost
-    pinnedBytes += change.pinnedBytes
     lostEvents += change.lostEvents
   }
 
@@ -98,7 +94,6 @@ struct MemoryBuffer {
   private mutating func remove(_ name: StreamName) {
     guard let stream = streams.removeValue(forKey: name) else { return }
     cost -= stream.cost
-    pinnedBytes -= stream.pinnedBytes
   }
 
   /// Removes expired streams.
@@ -152,9 +147,9 @@ extension MemoryStream {
   /// Runs `body`, and returns how much the stream's totals have grown.
   fileprivate mutating func measureChange(
     _ body: (inout Self) -> Void
-  ) -> (cost: Int, pinnedBytes: Int, lostEvents: Int) {
-    let before = (cost: cost, pinnedBytes: pinnedBytes, lostEvents: lostEvents)
+  ) -> (cost: Int, lostEvents: Int) {
+    let before = (cost: cost, lostEvents: lostEvents)
     body(&self)
-    return (cost - before.cost, pinnedBytes - before.pinnedBytes, lostEvents - before.lostEvents)
+    return (cost - before.cost, lostEvents - before.lostEvents)
   }
 }

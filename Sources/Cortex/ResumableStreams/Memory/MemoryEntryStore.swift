@@ -100,8 +100,6 @@ package final class MemoryEntryStore: EntryStore {
     buffer.withLock { $0.timeSinceReader(of: name, at: clock.now) }
   }
 
-  package var availableBytes: Int { buffer.withLock { $0.availableBytes } }
-
   // MARK: Reading
 
   package func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)? {

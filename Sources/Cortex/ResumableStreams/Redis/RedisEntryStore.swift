@@ -168,8 +168,6 @@ package final class RedisEntryStore: EntryStore {
   /// Returns nil: no stream in Redis evicts the entries of another.
   package func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)? { nil }
 
-  package var availableBytes: Int { .max }
-
   package func read(
     _ stream: StreamCipher, after position: UInt32
   ) async throws(ResumeError) -> EntryPage {

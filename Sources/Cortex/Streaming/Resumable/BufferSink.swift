@@ -1,3 +1,4 @@
+import Core
 import HTTPServer
 import LLMProtocols
 import NIOCore
@@ -8,37 +9,41 @@ protocol ClientWriter {
   /// Whether the client keeps up.
   var isWritable: Bool { get }
 
+  /// The written bytes that have not reached the client.
+  var unacknowledgedBytes: Int { get }
+
   /// - Throws: If the client has disconnected.
   func writeWithoutWaiting(_ chunk: [UInt8]) throws
 
-  /// - Throws: If the client has disconnected. The server closes a connection that stalls.
-  func waitUntilWritable() async throws
+  /// Closes the connection without ending the response.
+  func close()
 }
 
 extension HTTPExchange: ClientWriter {
-  func waitUntilWritable() async throws { try await write(ByteBuffer()) }
+  var unacknowledgedBytes: Int { channel.unacknowledgedBytes ?? 0 }
+
+  func close() { channel.close(promise: nil) }
 }
 
 /// Writes a streamed response's events to the buffer from which clients resume, and to the original
-/// client for as long as it is connected and keeps up.
+/// connection for as long as it is open. That connection never depends on the buffer.
 struct BufferSink<Client: ClientWriter>: EventSink {
-  /// A client with more bytes pending switches to the buffer.
-  private static var maximumPendingBytes: Int { 128 << 10 }
+  /// An upper bound on the bytes that the buffer counts for an event in addition to its own.
+  private static var eventOverhead: Int { 256 }
 
-  /// `nil` once the client has fallen behind or disconnected.
+  /// `nil` once the client has disconnected.
   private var client: Client?
   private let writer: StreamWriter
   private let feed: LiveFeed
   private let maximumLag: Int
+  /// How long a connection must make no progress to count as stalled.
+  var stallTimeout = Duration.seconds(1)
   private(set) var isUnsent = true
-  /// The bytes of the events that were written since the connection stopped being writable.
-  private var pendingBytes = 0
-  /// Whether the stream has events that the buffer may not hold, such as images. A slow client then
-  /// holds up the provider instead of switching to the buffer, where it would miss them.
-  private var hasOversizedEvents = false
   /// The buffered size of each event since the disconnect that no client is known to have read.
   private var unread = CircularBuffer<Int>(initialCapacity: 0)
   private var unreadBytes = 0
+  /// The bytes that a slow client had not received when it disconnected, until `unread` counts them.
+  private var undeliveredBytes = 0
 
   init(client: Client, writer: StreamWriter, feed: LiveFeed, maximumLag: Int) {
     self.client = client
@@ -50,10 +55,9 @@ struct BufferSink<Client: ClientWriter>: EventSink {
   mutating func trySend(_ events: [ServerSentEvent]) -> Bool {
     guard client?.isWritable == true else { return false }
     isUnsent = false
-    pendingBytes = 0
     var bytes: [UInt8] = []
     for event in events {
-      let payload = self.payload(of: event)
+      let payload = ResumableEvent.payload(event)
       ResumableEvent.append(writer.append(payload), payload, to: &bytes)
     }
     write(bytes)
@@ -61,51 +65,44 @@ struct BufferSink<Client: ClientWriter>: EventSink {
   }
 
   mutating func send(_ events: [ServerSentEvent]) async throws {
+    try await waitForClient()
     if !trySend(events) {
       isUnsent = false
-      for event in events { try await sendToSlowClient(payload(of: event)) }
+      for event in events { try await bufferForResumingClient(ResumableEvent.payload(event)) }
     }
     // Observe cancellation before reading more from the provider.
     try Task.checkCancellation()
   }
 
-  private mutating func payload(of event: ServerSentEvent) -> [UInt8] {
-    let payload = ResumableEvent.payload(event)
-    if LiveFeed.cost(payload.count) > maximumLag { hasOversizedEvents = true }
-    return payload
-  }
-
-  private mutating func sendToSlowClient(_ payload: [UInt8]) async throws {
-    if hasOversizedEvents {
-      do { try await client?.waitUntilWritable() } catch { client = nil }
-      pendingBytes = 0
+  /// Applies backpressure to the provider until the original connection is writable or closed.
+  ///
+  /// A connection that has died unnoticed would hold up its client, which has resumed on a new one,
+  /// until it times out. So a stalled connection is closed once a resumed client waits for it.
+  private mutating func waitForClient() async throws {
+    var previous: Int?
+    while let client, !client.isWritable {
+      let unacknowledged = client.unacknowledgedBytes
+      let isStalled = unacknowledged == previous
+      if isStalled, writer.pollUnreadEvents() == 0, feed.replaceClient() { client.close() }
+      previous = unacknowledged
+      try await feed.waitForClient(within: stallTimeout)
+      if feed.timeSinceDisconnect != nil {
+        self.client = nil
+        undeliveredBytes = unacknowledged
+      }
     }
-    if client != nil, pendingBytes > 0, pendingBytes + payload.count > Self.maximumPendingBytes {
-      feed.fallBehind(after: writer.lastID, pin: writer.pin())
-      client = nil
-      pendingBytes = 0
-    }
-    let id = writer.append(payload)
-    if client != nil {
-      var bytes: [UInt8] = []
-      ResumableEvent.append(id, payload, to: &bytes)
-      pendingBytes += bytes.count
-      return write(bytes)
-    }
-    feed.addLag(LiveFeed.cost(payload.count))
-    await feed.waitForReader(min(maximumLag, writer.availableBytes))
-    if feed.timeSinceDisconnect != nil { try await waitForResumingReader() }
   }
 
   private mutating func write(_ bytes: [UInt8]) {
     do { try client?.writeWithoutWaiting(bytes) } catch { client = nil }
   }
 
-  /// Applies backpressure to the provider while the buffer is close to evicting events that a
-  /// resuming client still needs. Only a reader's progress or cancellation ends the wait.
-  private mutating func waitForResumingReader() async throws {
-    // The bytes that the client had not received are needed until the latest event is read.
-    let cost = feed.takeUndeliveredBytes() + exchange(&pendingBytes, with: 0)
+  /// Stores an event. Then applies backpressure to the provider while the buffer is close to
+  /// evicting events that a resuming client still needs, until a reader's progress or cancellation.
+  private mutating func bufferForResumingClient(_ payload: [UInt8]) async throws {
+    _ = writer.append(payload)
+    // The bytes that the client had not received are needed until this event is read.
+    let cost = payload.count + Self.eventOverhead + exchange(&undeliveredBytes, with: 0)
     unread.append(cost)
     unreadBytes += cost
     while unreadBytes > maximumLag {

@@ -14,7 +14,7 @@ final class Generation: Sendable {
   private let usage: UsageTracker?
   /// How long to continue without any reader.
   private let resumeTimeout: Duration
-  /// How many bytes a reader may lag behind; fewer if the buffer has less space.
+  /// How many bytes a resumed reader may lag behind.
   private let maximumLag: Int
 
   init(

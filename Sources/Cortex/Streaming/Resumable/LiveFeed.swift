@@ -1,87 +1,71 @@
 import Core
 import LLMProtocols
-import ResumableStreams
 
 /// Coordinates a *generation* (the task that produces a streamed response) with the task of the
 /// original client's request.
 ///
-/// While the client keeps up, the generation writes to its connection, and the request's task only
-/// waits. A client that falls behind is served by that task from the stream buffer, which stores
-/// the recent events in memory or Redis.
+/// The generation writes to the client's connection, and the request's task waits for it to end. If
+/// the client falls behind, that task waits for the connection instead, which has a timeout.
 final class LiveFeed: Sendable {
-  /// Why the generation has stopped writing to the connection.
-  enum Outcome: Sendable, Hashable {
+  /// What the request's task has to handle.
+  enum Status: Sendable, Hashable {
     case complete
-    /// The client is too slow and must read the events after this ID from the buffer.
-    case behind(after: String)
+    /// The generation waits for the connection to become writable.
+    case behind
     /// The generation failed before its first event, or was cancelled.
     case failed(APIError)
   }
 
   private struct State {
-    var outcome: Outcome?
-    var hasEnded = false
-    /// The buffered size of the events that a slow client has yet to replay.
-    var lag = 0
-    /// Keeps the buffer from evicting events until the slow client starts reading there.
-    var pin: (any ReaderPin)?
+    /// How the generation has ended.
+    var outcome: Status?
+    var isBehind = false
     var disconnectedAt: ContinuousClock.Instant?
     var isUnattended = false
   }
 
   private let state = Observed(State())
+  private let mayContinue: @Sendable () -> Bool
 
-  /// An upper bound on the bytes that the buffer counts for an event.
-  static func cost(_ byteCount: Int) -> Int { byteCount + 256 }
+  /// - Parameter mayContinue: Decides whether an unfinished generation may continue without its
+  ///   original connection. It is not called again once it has returned `true`.
+  init(mayContinue: @escaping @Sendable () -> Bool) { self.mayContinue = mayContinue }
 
   // MARK: The generation
 
-  /// Switches the client to the buffer. Call it before appending the event after `id`, which the
-  /// buffer could otherwise evict at once.
-  func fallBehind(after id: String, pin: (any ReaderPin)?) {
-    state.update { state in
-      guard state.disconnectedAt == nil else { return }
-      state.outcome = .behind(after: id)
-      state.pin = pin
-    }
-  }
-
-  /// Counts bytes that the client has yet to receive.
-  func addLag(_ bytes: Int) { state.update { $0.lag += bytes } }
-
-  /// Waits while a connected client lags by more than `limit` bytes, so that the buffer does not
-  /// evict its events. The server eventually disconnects a client that reads nothing.
+  /// Waits until the client has caught up or disconnected, or `limit` has passed.
   ///
-  /// - Parameter limit: Evaluated only while the client lags, and again after each read.
-  func waitForReader(_ limit: @autoclosure () -> Int) async {
-    while let lag, lag > limit(), !Task.isCancelled {
-      _ = try? await state.first { $0.lag != lag || $0.disconnectedAt != nil ? true : nil }
+  /// - Throws: `CancellationError`.
+  func waitForClient(within limit: Duration) async throws {
+    state.update { $0.isBehind = true }
+    _ = try? await withDeadline(.now + limit) { [state] in
+      try await state.first { !$0.isBehind || $0.disconnectedAt != nil ? true : nil }
     }
+    try Task.checkCancellation()
   }
 
-  /// `nil` if the client keeps up or has disconnected.
-  private var lag: Int? {
-    let state = state.current
-    return state.disconnectedAt == nil && state.lag > 0 ? state.lag : nil
-  }
-
-  /// Returns the bytes that a disconnected client did not receive, and resets the count.
-  func takeUndeliveredBytes() -> Int { state.update { exchange(&$0.lag, with: 0) } }
-
-  func finish() { end(.complete) }
-  func fail(_ error: APIError) { end(.failed(error)) }
-
-  private func end(_ outcome: Outcome) {
+  /// Gives up the original connection, if the generation may continue without it.
+  ///
+  /// - Returns: Whether the caller should close the connection.
+  func replaceClient() -> Bool {
     state.update { state in
-      state.outcome = state.outcome ?? outcome
-      state.hasEnded = true
+      guard state.disconnectedAt == nil, mayContinue() else { return false }
+      state.disconnectedAt = .now
+      state.isUnattended = true
+      return true
     }
   }
+
+  func finish() { state.update { $0.outcome = .complete } }
+  func fail(_ error: APIError) { state.update { $0.outcome = .failed(error) } }
 
   /// Waits for the client to disconnect. Returns `false` if the generation ends first, or the task
   /// is cancelled.
   func waitForDisconnect() async -> Bool {
-    (try? await state.first { $0.hasEnded ? false : $0.disconnectedAt.map { _ in true } }) ?? false
+    let hasDisconnected = try? await state.first {
+      $0.outcome != nil ? false : $0.disconnectedAt.map { _ in true }
+    }
+    return hasDisconnected ?? false
   }
 
   /// `nil` while the client is connected.
@@ -92,28 +76,22 @@ final class LiveFeed: Sendable {
 
   // MARK: The request
 
-  /// Waits while the generation writes to the connection.
+  /// Waits until the client is behind or the generation has ended.
   ///
   /// - Throws: `CancellationError`.
-  func waitForOutcome() async throws -> Outcome { try await state.first { $0.outcome } }
-
-  /// Reports that the client has read an event from the buffer.
-  func didReplay(byteCount: Int) {
-    state.update { state in
-      state.lag -= Self.cost(byteCount)
-      // The reader now holds its own position in the buffer.
-      state.pin = nil
-    }
+  func nextStatus() async throws -> Status {
+    try await state.first { $0.outcome ?? ($0.isBehind ? .behind : nil) }
   }
 
+  /// Reports that the connection is writable again.
+  func catchUp() { state.update { $0.isBehind = false } }
+
   /// Reports that the client has disconnected.
-  ///
-  /// - Parameter mayContinue: Decides whether an unfinished generation continues without a client.
-  func disconnect(mayContinue: @Sendable () -> Bool) {
+  func disconnect() {
     state.update { state in
+      guard state.disconnectedAt == nil else { return }
       state.disconnectedAt = .now
-      state.pin = nil
-      state.isUnattended = !state.hasEnded && mayContinue()
+      state.isUnattended = state.outcome == nil && mayContinue()
     }
   }
 }

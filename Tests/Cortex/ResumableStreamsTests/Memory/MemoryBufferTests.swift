@@ -156,7 +156,6 @@ import Testing
     #expect(try numbers(&buffer, names[0], after: 2) == Array(3...8))
     #expect(try numbers(&buffer, names[3]) == Array(1...10))
     #expect(buffer.pinnedBytes == 16_000)
-    #expect(buffer.availableBytes == 0)
     // Finally, pinned entries of the largest stream are evicted to enforce the limit.
     let late = StreamName(text: "late")
     buffer.open(late, owner: Self.owner, at: .zero)
