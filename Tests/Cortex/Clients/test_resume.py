@@ -279,7 +279,8 @@ class Slow(ResumeCase):
         def is_stalled():
             time.sleep(0.1)
             sizes.append(gateway.metrics()["cortex_buffer_bytes"])
-            return sizes[-1] > 400_000 and len(set(sizes[-10:])) == 1 and len(sizes) > 10
+            # The connection queues 256 KiB before it stops being writable.
+            return sizes[-1] > 250_000 and len(set(sizes[-10:])) == 1 and len(sizes) > 10
 
         eventually(is_stalled, "the gateway stops reading")
         self.assertFalse(self.provider.request().disconnected.is_set())
