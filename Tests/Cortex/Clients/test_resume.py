@@ -251,6 +251,18 @@ class OptIn(ResumeCase):
 
 
 class Slow(ResumeCase):
+    def wait_for_backpressure(self, gateway):
+        """Waits until the buffer of a gateway with a single stream stops growing."""
+        sizes = []
+
+        def is_stalled():
+            time.sleep(0.1)
+            sizes.append(gateway.metrics()["cortex_buffer_bytes"])
+            # The connection queues 256 KiB before it stops being writable.
+            return sizes[-1] > 250_000 and len(set(sizes[-10:])) == 1 and len(sizes) > 10
+
+        eventually(is_stalled, "the gateway stops reading")
+
     def test_default_stream_applies_backpressure_to_the_provider(self):
         # More than the socket buffers of both connections hold.
         words = [f"{number:06d} " + "x" * 100_000 for number in range(400)]
@@ -273,16 +285,7 @@ class Slow(ResumeCase):
         wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         wire.post(CHAT, STREAM, Cortex_Resumable="true")
         self.assertEqual(wire.head(), 200)
-        # The client reads nothing until the gateway applies backpressure.
-        sizes = []
-
-        def is_stalled():
-            time.sleep(0.1)
-            sizes.append(gateway.metrics()["cortex_buffer_bytes"])
-            # The connection queues 256 KiB before it stops being writable.
-            return sizes[-1] > 250_000 and len(set(sizes[-10:])) == 1 and len(sizes) > 10
-
-        eventually(is_stalled, "the gateway stops reading")
+        self.wait_for_backpressure(gateway)
         self.assertFalse(self.provider.request().disconnected.is_set())
         self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
 
@@ -327,11 +330,12 @@ class Slow(ResumeCase):
     def test_slow_client_can_resume(self):
         words = [f"{number:06d} " + "x" * 100_000 for number in range(400)]
         self.provider.enqueue(shapes.stream(*events_of(*words)))
-        wire, events = self.begin(receive_buffer=1 << 16)
+        gateway = self.start()
+        wire, events = self.begin(gateway, receive_buffer=1 << 16)
         first = next(events)
-        self.assertFalse(self.provider.request().ended.wait(1), "the gateway stops reading")
+        self.wait_for_backpressure(gateway)
         wire.reset()
-        rest = list(itertools.islice(self.resume(first.id).events(), 20))
+        rest = list(itertools.islice(self.resume(first.id, gateway).events(), 20))
         self.assertTrue(text([first, *rest]) == "".join(words[:21]), "no event is missing")
 
     def test_resumed_client_replaces_a_stalled_connection(self):

@@ -108,6 +108,7 @@ import Testing
 
   @Test mutating func eventsAreBufferedAfterASlowClientDisconnects() async throws {
     client.isWritable = false
+    sink.stallTimeout = .seconds(3600)
     try await sink.send(comment: "dropped")
     let feed = feed
     async let status = {
@@ -115,7 +116,7 @@ import Testing
       return try await feed.nextStatus()
     }()
     try await sink.send([.init(data: "a")])
-    #expect(try await status == .behind && client.writes.isEmpty)
+    #expect(try await status == .behind && client.writes.isEmpty && !client.isClosed)
     #expect(try await buffered(after: writer.startID).map(\.payload) == [Array("data: a\n\n".utf8)])
   }
 
