@@ -408,6 +408,12 @@ class Installation(unittest.TestCase):
         self.refuse("cannot list guarded Pods and workloads, so nothing was removed", "make", "uninstall",
                     KUBECONFIG=self.cluster.kubeconfig("default", "partial"))
 
+        # A replica on a dead node, where no kubelet confirms its deletion.
+        replica = self.read(f"/api/v1/namespaces/{HOOK}/pods")["items"][0]
+        self.api.create(f"/api/v1/namespaces/{HOOK}/pods", {
+            "metadata": {"name": "stranded", "labels": {chart.LABEL: HOOK}},
+            "spec": replica["spec"] | {"nodeName": "dead"}})
+
         self.assertTrue(self.held_lease())
         self.succeed("make", "uninstall", "FORCE=1")
         self.assert_removed()

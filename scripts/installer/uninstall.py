@@ -1,5 +1,6 @@
 """Removes what the chart and its webhooks have created, and nothing else."""
 
+import contextlib
 import json
 
 from . import cluster
@@ -30,7 +31,7 @@ def run():
     cluster.require_rights(
         [("delete", cluster.resource(item["kind"]), item["metadata"].get("namespace", "")) for item in objects]
         + [(verb, "leases.coordination.k8s.io", hook) for hook in installed for verb in ("list", "patch", "delete")]
-        + [("delete", "secrets", hook) for hook in installed])
+        + [("delete", name, hook) for hook in installed for name in ("secrets", "pods")])
     print(f"Removing {' and '.join(installed)} from the kubectl context {context}.")
     remove(installed)
 
@@ -70,9 +71,23 @@ def remove(installed: dict):
         print(f"{hook} is removed.")
         if any(item["kind"] == "Namespace" for item in objects) and _is_empty(hook):
             namespaces.append(hook)
+    _delete_pods(list(installed))
     if namespaces:
         # Wait, because nothing can be installed into a namespace that is terminating.
         kubectl("delete", "namespaces", *namespaces, "--ignore-not-found", "--timeout=120s")
+
+
+def _delete_pods(hooks: list):
+    """Deletes the hooks' own Pods. One on a dead node would otherwise stay, and keep its namespace from going."""
+    def pods():
+        return [pod for hook in hooks for pod in get("pods", f"--namespace={hook}", f"--selector={LABEL}")]
+
+    if running := pods():
+        with contextlib.suppress(Failure):
+            kubectl("delete", "--ignore-not-found", "--grace-period=1", "--timeout=5s", objects=running)
+        # This is safe even if the process still runs, because it has lost its rights.
+        if stuck := pods():
+            kubectl("delete", "--ignore-not-found", "--force", "--grace-period=0", objects=stuck)
 
 
 def _leases(hook: str) -> list:
