@@ -297,11 +297,19 @@ class Installation(unittest.TestCase):
         self.refuse("Pod default/writer.*LOCK_MODE would change from 'kubernetes' to 'etcd'",
                     *install, "SET=store.type=etcd store.addresses={a:1}")
         self.api.create(f"/api/v1/namespaces/{SEMAPHORE}/secrets", {"metadata": {"name": "pull"}})
+        self.add_pod(SEMAPHORE, {"name": "redis"})
         self.assertRegex(self.succeed(*install, "TAG=2", "SET=semaphore.enabled=false"),
-                         f"{SEMAPHORE} is removed.\nThe namespace {SEMAPHORE} stays.*\n  Secret {SEMAPHORE}/pull\n\n")
+                         f"{SEMAPHORE} is removed.\nThe namespace {SEMAPHORE} stays.*\n"
+                         f"  Pod {SEMAPHORE}/redis\n  Secret {SEMAPHORE}/pull\n\n")
+        self.api.request("DELETE", f"/api/v1/namespaces/{SEMAPHORE}/pods/redis")
         self.assertEqual(self.endpoint(), endpoint)
         self.api.request("DELETE", f"/api/v1/namespaces/{SEMAPHORE}/secrets/pull")
         self.check_uninstall()
+
+    def add_pod(self, hook, metadata, **changes):
+        """Creates a Pod in a hook's namespace, with the spec of a replica but no owner."""
+        pods = f"/api/v1/namespaces/{hook}/pods"
+        self.api.create(pods, {"metadata": metadata, "spec": self.read(pods)["items"][0]["spec"] | changes})
 
     def check_a_quota_on_limits(self):
         namespace = "/api/v1/namespaces/limited"
@@ -409,10 +417,7 @@ class Installation(unittest.TestCase):
                     KUBECONFIG=self.cluster.kubeconfig("default", "partial"))
 
         # A replica on a dead node, where no kubelet confirms its deletion.
-        replica = self.read(f"/api/v1/namespaces/{HOOK}/pods")["items"][0]
-        self.api.create(f"/api/v1/namespaces/{HOOK}/pods", {
-            "metadata": {"name": "stranded", "labels": {chart.LABEL: HOOK}},
-            "spec": replica["spec"] | {"nodeName": "dead"}})
+        self.add_pod(HOOK, {"name": "stranded", "labels": {chart.LABEL: HOOK}}, nodeName="dead")
 
         self.assertTrue(self.held_lease())
         self.succeed("make", "uninstall", "FORCE=1")

@@ -31,7 +31,8 @@ def run():
     cluster.require_rights(
         [("delete", cluster.resource(item["kind"]), item["metadata"].get("namespace", "")) for item in objects]
         + [(verb, "leases.coordination.k8s.io", hook) for hook in installed for verb in ("list", "patch", "delete")]
-        + [("delete", name, hook) for hook in installed for name in ("secrets", "pods")])
+        + [(verb, "pods", hook) for hook in installed for verb in ("list", "delete")]
+        + [("delete", "secrets", hook) for hook in installed])
     print(f"Removing {' and '.join(installed)} from the kubectl context {context}.")
     remove(installed)
 
@@ -80,7 +81,7 @@ def remove(installed: dict):
 def _delete_pods(hooks: list):
     """Deletes the hooks' own Pods. One on a dead node would otherwise stay, and keep its namespace from going."""
     def pods():
-        return [pod for hook in hooks for pod in get("pods", f"--namespace={hook}", f"--selector={LABEL}")]
+        return [pod for hook in hooks for pod in get("pods", f"--namespace={hook}", f"--selector={LABEL}={hook}")]
 
     if running := pods():
         with contextlib.suppress(Failure):
