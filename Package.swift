@@ -95,20 +95,18 @@ let hooks: [Target] = [
 
 let cortex: [Target] = [
   library("Cortex/LLMProtocols", ["Core", "JSON"]),
-  library("Cortex/ResumableStreams", ["Redis"]),
   library("Cortex/Agent", ["Core", "LLMProtocols", .logging]),
   library(
     "Cortex/WebTools",
     ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
   library("Cortex/Providers", ["LLMProtocols", "OTLP", "WebSocket"]),
   library("Cortex/Accounting", ["Providers", "Redis", .heap]),
-  library("Cortex/Streaming", ["Accounting", "HTTPServer", "ResumableStreams"]),
+  library("Cortex/Streaming", ["Accounting", "HTTPServer"]),
   library("Cortex/AgentService", ["Streaming", "WebTools"]),
   library("Cortex/Gateway", ["AgentService", "StatusPage"]),
   executable("Cortex/cortex-api", ["Gateway"]),
 
   tests("Cortex/LLMProtocols", fixtures: true),
-  tests("Cortex/ResumableStreams"),
   tests("Cortex/Agent"),
   tests("Cortex/WebTools"),
   tests("Cortex/Providers"),

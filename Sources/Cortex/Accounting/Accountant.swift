@@ -8,8 +8,7 @@ package import ServiceKit
 /// ```swift
 /// let admission = try await accountant.admit(call, of: caller, cost: cost, start: now)
 /// let tracker = try admission.tracker.get()
-/// await tracker.settle(reading)
-/// await tracker.requestEnded(throwing: nil)
+/// await tracker.settle(RequestOutcome(usage: reading))
 /// ```
 package final class Accountant: Sendable {
   /// The decision about one request.
@@ -91,23 +90,25 @@ package final class Accountant: Sendable {
     throw error
   }
 
-  /// Reserves tokens and money for a request. Its tracker must be told when the request has ended.
+  /// Reserves tokens and money for a request. Settle its tracker when the request has ended.
   ///
   /// - Parameters:
   ///   - call: The request.
   ///   - caller: Whose budgets to charge.
   ///   - cost: The estimated prompt, and the most that the request may generate.
+  ///   - serviceTier: The tier whose prices apply if no provider responds.
   ///   - start: When the request arrived, as an instant of `SystemTime`.
   /// - Throws: `CancellationError`, or `APIError` if the budget in money refuses the request: with
   ///   status 402 if it is spent, 403 if the model has no price, or 429 if the rest is reserved.
   package func admit(
-    _ call: ProviderCall, of caller: Caller, cost: RequestCost, start: Duration
+    _ call: ProviderCall, of caller: Caller, cost: RequestCost, serviceTier: String? = nil,
+    start: Duration
   ) async throws -> Admission {
     let (admission, reserved) = try await reserve(
       reservations(for: caller, model: call.model, cost), for: caller)
     let record = UsageRecord(
       endpoint: call.endpoint, model: call.model ?? "", user: caller.name, start: start,
-      promptTokens: cost.promptTokens)
+      promptTokens: cost.promptTokens, serviceTier: serviceTier)
     let tracker = reserved.map {
       UsageTracker(record, of: caller, reservations: $0, accountant: self)
     }

@@ -51,21 +51,14 @@ package final class AgentRun: EventSource {
 
   package var usage: UsageMeter.Reading { tokens.reading }
 
-  package func run(
-    to sink: inout some EventSink, willFinish: (UsageMeter.Reading) async -> Void
-  ) async throws -> APIError? {
-    var output = StreamedOutput(sink: sink, translator: translation?.makeStreamTranslator())
-    defer { sink = output.sink }
+  package func run(to client: StreamClient) async throws -> StreamEnd {
+    var output = StreamedOutput(client: client, translator: translation?.makeStreamTranslator())
     do {
       try await generate(to: &output)
-    } catch let error as APIError where !output.sink.isUnsent {
-      await willFinish(usage)
-      try await output.fail(error.error)
-      return error
+      return output.end
+    } catch let error as APIError where !client.isUnsent {
+      return output.end(failingWith: error)
     }
-    await willFinish(usage)
-    try await output.finish()
-    return nil
   }
 
   /// Runs the agent to its end and returns the body for the client.
@@ -91,13 +84,13 @@ package final class AgentRun: EventSource {
 }
 
 /// Forwards chunks as events of the client's API. The last events wait until the tokens are charged.
-private struct StreamedOutput<Sink: EventSink>: AgentOutput {
-  var sink: Sink
+private struct StreamedOutput: AgentOutput {
+  private let client: StreamClient
   private var translator: StreamTranslator?
   private var pending: [ServerSentEvent] = []
 
-  init(sink: Sink, translator: StreamTranslator?) {
-    self.sink = sink
+  init(client: StreamClient, translator: StreamTranslator?) {
+    self.client = client
     self.translator = translator
   }
 
@@ -112,18 +105,19 @@ private struct StreamedOutput<Sink: EventSink>: AgentOutput {
     guard !pending.isEmpty, data != ChunkEncoder.done, translator?.isFinished != true else {
       return
     }
-    try await sink.send(exchange(&pending, with: []))
+    try await client.send(exchange(&pending, with: []))
   }
 
-  mutating func finish() async throws { try await sink.send(pending) }
+  /// The end of a complete response.
+  var end: StreamEnd { StreamEnd(pending) }
 
-  mutating func fail(_ error: ErrorObject) async throws {
-    if translator == nil { pending = [ServerSentEvent(data: error.encoded)] }
-    translator?.fail(error, into: &pending)
-    try await sink.send(failure: pending)
+  mutating func end(failingWith failure: APIError) -> StreamEnd {
+    if translator == nil { pending = [ServerSentEvent(data: failure.error.encoded)] }
+    translator?.fail(failure.error, into: &pending)
+    return StreamEnd(pending, failure: failure)
   }
 
-  mutating func report(progress: String) async throws { try await sink.send(comment: progress) }
+  mutating func report(progress: String) async throws { try await client.send(comment: progress) }
 }
 
 /// Accumulates chunks into one chat completion.

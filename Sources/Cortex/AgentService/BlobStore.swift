@@ -9,7 +9,7 @@ package protocol BlobStore: Sendable {
 }
 
 /// Stores values in Redis, for all replicas. It evicts the oldest itself, so that they do not
-/// displace buffered responses and token budgets. While Redis is unavailable, every read is a miss.
+/// displace budgets and spend. While Redis is unavailable, every read is a miss.
 package struct RedisBlobStore: BlobStore {
   private static let timeout = Duration.seconds(1)
   /// A value is evicted once this many bytes have been written after it.

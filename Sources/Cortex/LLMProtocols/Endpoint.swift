@@ -38,6 +38,6 @@ package enum Endpoint: String, CaseIterable, Sendable {
     }
   }
 
-  /// Whether its streams can be buffered for clients that reconnect.
-  package var isResumable: Bool { [.chat, .messages, .responses].contains(self) }
+  /// Whether it is one of the three APIs that continue a conversation, and translate into each other.
+  package var isConversation: Bool { [.chat, .messages, .responses].contains(self) }
 }

@@ -27,31 +27,11 @@ package final class ProviderPool: Sendable {
     self.tracing = tracing
   }
 
-  /// Whether the model affects where a request goes or how it is written.
-  package var routesByModel: Bool {
-    let providers = providers.all
-    return providers.count > 1
-      || providers.contains {
-        !$0.configuration.modelNames.isEmpty || $0.configuration.style == .azure
-      }
-  }
-
-  /// Returns the providers that serve a model, or throws a 404 if there are none.
-  package func candidates(for model: String?) throws(APIError) -> [Provider] {
-    try providers.candidates(for: model)
-  }
-
   /// Returns the client's headers that a provider may see, plus the current trace context.
   package func headers(forwarding clientHeaders: HTTPHeaders) -> HTTPHeaders {
     var headers = ForwardedHeaders.toProvider(clientHeaders)
     tracing.inject(into: &headers)
     return headers
-  }
-
-  /// Whether any request has a choice of providers or API keys.
-  package var hasSeveralRoutes: Bool {
-    let providers = providers.all
-    return providers.count > 1 || providers.contains { $0.configuration.keys.count > 1 }
   }
 
   /// Tries each provider and API key until one gives a final response. If all fail, waits and
@@ -126,7 +106,7 @@ package final class ProviderPool: Sendable {
 
   /// A file goes to the first provider that can list files.
   private func uploadSender(for call: ProviderCall) async throws(APIError) -> ProviderSender {
-    if call.usesStoredState, hasSeveralRoutes {
+    if call.usesStoredState, providers.hasSeveralRoutes {
       var last: ProviderSender?
       let list = ProviderCall(method: .GET, path: "files", query: "limit=1")
       let reply = try? await send(list) { sender in
@@ -195,9 +175,6 @@ package final class ProviderPool: Sendable {
       balancer.withLock { $0.endCooldown(quota) }
     }
   }
-
-  /// Fails all current and future requests.
-  package func abort() { providers.abort() }
 
   private func order(_ all: ModelRoutes, for call: ProviderCall) -> [LoadBalancer.Route] {
     var routes = all.ordered(for: call)

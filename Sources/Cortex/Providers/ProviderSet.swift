@@ -40,6 +40,21 @@ package final class ProviderSet: Sendable {
   /// In configured order.
   package var all: [Provider] { state.withLock { $0.providers } }
 
+  /// Whether the model affects where a request goes or how it is written.
+  package var routesByModel: Bool {
+    let providers = all
+    return providers.count > 1
+      || providers.contains {
+        !$0.configuration.modelNames.isEmpty || $0.configuration.style == .azure
+      }
+  }
+
+  /// Whether any request has a choice of providers or API keys.
+  package var hasSeveralRoutes: Bool {
+    let providers = all
+    return providers.count > 1 || providers.contains { $0.configuration.keys.count > 1 }
+  }
+
   /// Returns the providers that serve a model, or throws a 404 if there are none.
   package func candidates(for model: String?) throws(APIError) -> [Provider] {
     try routes(for: model).candidates
@@ -99,7 +114,7 @@ package final class ProviderSet: Sendable {
   }
 
   /// Fails all current and future requests.
-  func abort() {
+  package func abort() {
     let upstreams = state.withLock { $0.providers.map(\.upstream) + $0.removed + $0.draining }
     for upstream in upstreams { upstream.abort() }
   }

@@ -10,7 +10,7 @@ package final class EventRelay: EventSource {
   private var reader: EventReader
   private var translator: any EventTranslator
   private let promptTokens: Int
-  /// Translated events that the sink has yet to take.
+  /// Translated events that the client has yet to take.
   private var ready: [ServerSentEvent] = []
   /// The events that end the response. They wait until the usage is charged.
   private var last: [ServerSentEvent] = []
@@ -40,30 +40,24 @@ package final class EventRelay: EventSource {
 
   package var usage: UsageMeter.Reading { translator.usage(promptTokens: promptTokens) }
 
-  package func run(
-    to sink: inout some EventSink, willFinish: (UsageMeter.Reading) async -> Void
-  ) async throws -> APIError? {
+  package func run(to client: StreamClient) async throws -> StreamEnd {
     do {
       var hasMore = true
       var hasEnded = false
       while hasMore, !hasEnded {
         hasMore = try await reader.read { events in
           hasEnded = translate(events)
-          guard try ready.isEmpty || sink.trySend(ready) else { return false }
+          guard try ready.isEmpty || client.trySend(ready) else { return false }
           ready.removeAll(keepingCapacity: true)
           return !hasEnded
         }
-        if !ready.isEmpty { try await sink.send(exchange(&ready, with: [])) }
+        if !ready.isEmpty { try await client.send(exchange(&ready, with: [])) }
       }
     } catch let error as APIError {
       failure = error.error
     }
-    let reported = try conclude(isUnsent: sink.isUnsent)
-    await willFinish(usage)
-    if !last.isEmpty {
-      if reported == nil { try await sink.send(last) } else { try await sink.send(failure: last) }
-    }
-    return reported
+    let reported = try conclude(isUnsent: client.isUnsent)
+    return StreamEnd(last, failure: reported)
   }
 
   /// Translates events up to the final or a malformed one, and returns whether there was one.

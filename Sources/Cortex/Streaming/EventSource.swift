@@ -1,4 +1,3 @@
-import Accounting
 package import LLMProtocols
 
 /// Produces the server-sent events of one response.
@@ -6,31 +5,23 @@ package protocol EventSource: AnyObject {
   /// The tokens used so far.
   var usage: UsageMeter.Reading { get }
 
-  /// Sends all events, ending with an error event if the response fails. Stops on cancellation.
+  /// Sends all events but the last ones, which must wait until the usage is charged.
   ///
-  /// - Parameter willFinish: Called with the final usage, before the last events are sent.
-  /// - Returns: The failure that the client was told about, or `nil` if the response is complete.
-  /// - Throws: `APIError` if the response failed before anything was sent, the sink's error, or
-  ///   `CancellationError`.
-  func run(
-    to sink: inout some EventSink, willFinish: (UsageMeter.Reading) async -> Void
-  ) async throws -> APIError?
+  /// It runs in the request's task, so a client that disconnects cancels it.
+  ///
+  /// - Throws: `APIError` if the response failed before anything was sent, `HTTPServerError` if the
+  ///   client cannot be written to, or `CancellationError`.
+  func run(to client: StreamClient) async throws -> StreamEnd
 }
 
-extension EventSource {
-  /// Sends all events, and settles their usage before the last one.
-  ///
-  /// - Parameter tracker: `nil` if the request is free.
-  func run(to sink: some EventSink, charging tracker: UsageTracker?) async throws -> APIError? {
-    var sink = FirstEventObserver(sink: sink, tracker: tracker)
-    defer { tracker?.recordUsage(usage) }
-    do {
-      let failure = try await run(to: &sink) { await tracker?.settle($0) }
-      if let failure { tracker?.recordFailure(failure) }
-      return failure
-    } catch {
-      tracker?.recordFailure(error)
-      throw error
-    }
+/// The events that end a streamed response.
+package struct StreamEnd {
+  let events: [ServerSentEvent]
+  /// The failure that the events report, or `nil` if the response is complete.
+  package let failure: APIError?
+
+  package init(_ events: [ServerSentEvent], failure: APIError? = nil) {
+    self.events = events
+    self.failure = failure
   }
 }

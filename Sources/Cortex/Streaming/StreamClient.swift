@@ -1,27 +1,32 @@
+import Core
 package import HTTPServer
 package import LLMProtocols
-import NIOCore
+package import NIOCore
 import NIOHTTP1
 
-/// The client that receives an event stream. Its response must have begun.
-package struct StreamClient {
-  let exchange: HTTPExchange
-  let endpoint: Endpoint
-  let owner: String
+/// Writes server-sent events to a client whose response has begun. Confined to the request's task.
+///
+/// Every write consists of whole events, so that no keep-alive lands inside one.
+package final class StreamClient {
+  private let exchange: HTTPExchange
+  private let endpoint: Endpoint
+  /// When the first event was ready, as an instant of `SystemTime`. Errors do not count.
+  package private(set) var firstEventTime: Duration?
 
   /// - Parameters:
   ///   - exchange: The client's request.
   ///   - endpoint: Decides the format of keep-alives and errors.
-  ///   - owner: Identifies the user. Only the same owner can resume a stream.
-  package init(_ exchange: HTTPExchange, endpoint: Endpoint, owner: String) {
+  package init(_ exchange: HTTPExchange, endpoint: Endpoint) {
     self.exchange = exchange
     self.endpoint = endpoint
-    self.owner = owner
   }
 
-  /// Every write to the stream must consist of whole events, so that no keep-alive lands inside one.
+  /// Whether nothing was sent yet, so that an error can still become the HTTP status.
+  package var isUnsent: Bool { exchange.isResponseUnsent }
+
+  /// Sends a keep-alive whenever the stream has been idle for `interval`, until the response ends.
   package func startKeepAlive(every interval: Duration) {
-    var bytes = ServerSentEventEncoder.comment("keep-alive")
+    var bytes = Self.encode(comment: "keep-alive")
     // Only an event resets Codex's idle timer. OpenAI's SDKs would pass it on to their caller.
     let isCodex = ["originator", "user-agent"].contains {
       exchange.request.headers.first(name: $0)?.lowercased().hasPrefix("codex") == true
@@ -33,17 +38,55 @@ package struct StreamClient {
     exchange.keepAlive(with: ByteBuffer(bytes: bytes), every: TimeAmount(interval))
   }
 
-  /// Sends an error event, and returns the error.
+  /// Sends events, and suspends while the client is not keeping up.
   ///
-  /// - Throws: The error, if it can still become the HTTP status.
-  package func report(_ error: APIError) async throws -> APIError {
-    if exchange.isResponseUnsent { throw error }
-    var bytes: [UInt8] = []
-    ServerSentEventEncoder.append(
+  /// - Throws: `HTTPServerError` if the client has disconnected or stopped reading.
+  package func send(_ events: [ServerSentEvent]) async throws {
+    recordFirstEvent()
+    try await exchange.write(ByteBuffer(bytes: Self.encode(events)))
+  }
+
+  /// Sends events if that needs no waiting. Otherwise it sends none and returns `false`.
+  func trySend(_ events: [ServerSentEvent]) throws -> Bool {
+    recordFirstEvent()
+    guard exchange.isWritable else { return false }
+    try exchange.writeWithoutWaiting(Self.encode(events))
+    return true
+  }
+
+  /// Sends a comment, which SDKs ignore. It suspends and throws as ``send(_:)`` does.
+  package func send(comment: String) async throws {
+    try await exchange.write(ByteBuffer(bytes: Self.encode(comment: comment)))
+  }
+
+  /// Returns the bytes that end the stream, for the caller to send.
+  package func lastBytes(of end: StreamEnd) -> ByteBuffer {
+    if end.failure == nil, !end.events.isEmpty { recordFirstEvent() }
+    return ByteBuffer(bytes: Self.encode(end.events))
+  }
+
+  /// Returns the error event that ends a stream which has had only keep-alives.
+  package func lastBytes(reporting error: APIError) -> ByteBuffer {
+    let event = ServerSentEvent(
       name: endpoint == .chat ? "" : "error",
-      data: endpoint == .messages ? MessagesError(error).encoded() : error.error.encoded,
-      to: &bytes)
-    try await exchange.write(ByteBuffer(bytes: bytes))
-    return error
+      data: endpoint == .messages ? MessagesError(error).encoded() : error.error.encoded)
+    return ByteBuffer(bytes: Self.encode([event]))
+  }
+
+  private func recordFirstEvent() {
+    if firstEventTime == nil { firstEventTime = SystemTime().now }
+  }
+
+  private static func encode(_ events: [ServerSentEvent]) -> [UInt8] {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(events.reduce(0) { $0 + $1.data.count + $1.name.utf8.count + 32 })
+    for event in events { ServerSentEventEncoder.append(event, to: &bytes) }
+    return bytes
+  }
+
+  private static func encode(comment: String) -> [UInt8] {
+    var bytes: [UInt8] = []
+    ServerSentEventEncoder.appendComment(comment.utf8, to: &bytes)
+    return bytes
   }
 }

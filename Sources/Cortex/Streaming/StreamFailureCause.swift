@@ -3,7 +3,6 @@ import LLMProtocols
 
 /// Why a streamed response did not complete. The raw values are metric labels.
 enum StreamFailureCause: String, CaseIterable, Sendable {
-  /// The client disconnected and did not resume.
   case clientDisconnected = "client_left"
   case providerDisconnected = "provider_broke_off"
   case providerTimedOut = "provider_timed_out"

@@ -39,7 +39,7 @@ enum EventStreamTarget {
   private static func parse(
     _ pieces: [[UInt8]], _ limits: ServerSentEventParser.Limits = .init()
   ) -> [ServerSentElement]? {
-    var parser = ServerSentEventParser(limits: limits, reportsComments: true)
+    var parser = ServerSentEventParser(limits: limits)
     return try? pieces.flatMap { try parser.parse($0) }
   }
 

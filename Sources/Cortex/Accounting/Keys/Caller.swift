@@ -14,7 +14,7 @@ package struct Caller: Sendable {
   /// The ID under which the user's spend is recorded: `owner:NAME` for all API keys of one owner,
   /// `user:NAME` for a service mesh user, or `anonymous`.
   package let account: String
-  /// The ID under which the user's LLM tokens are counted and streamed responses are buffered.
+  /// The ID under which the user's LLM tokens are counted.
   package let budgetKey: String
   /// On whose behalf the request says that it is made. It only breaks down the spend.
   package var endUser: String? {

@@ -1,6 +1,5 @@
 import Accounting
 import Core
-import HTTPClient
 import HTTPServer
 import JSON
 import LLMProtocols
@@ -30,16 +29,14 @@ final class RequestContext {
   var responseHeaders: HeaderList = []
   /// The request headers, without those that `AccessPolicy` keeps from providers.
   var providerHeaders: HTTPHeaders
-  /// What to request from a provider. `BudgetMiddleware` sets the model.
+  /// What to request from a provider. `AdmissionControl` sets the model.
   var call: ProviderCall
   /// Set by `AuthenticationMiddleware`.
   var caller = Caller.anonymous
-  /// Set by `BudgetMiddleware`, unless the request is free.
+  /// Set by `AdmissionControl`, unless the request is free.
   var usage: UsageTracker?
-  /// Whether a streamed response continues after a disconnect. Set by `ResumeHandler`.
-  var isResumable = false
-  /// Whether keep-alives may have sent the head of a stream before there is a response.
-  var isKeptAlive = false
+  /// What to charge and report, as far as it is known.
+  var outcome = RequestOutcome()
 
   init(_ exchange: HTTPExchange, bodyLimits: RequestBodyLimits, logger: Logger) {
     let request = exchange.request
@@ -68,20 +65,8 @@ final class RequestContext {
   var endpoint: Endpoint { call.endpoint }
   var allowedMethods: [HTTPMethod] { operation?.methods ?? [.GET, .HEAD] }
 
-  /// The event after which the client wants a stream to resume. As in `EventSource`, an empty ID
-  /// means that there is none.
-  var lastEventID: String? {
-    guard endpoint.isResumable, let id = headers.first(name: "last-event-id") else { return nil }
-    return id.isEmpty ? nil : id
-  }
-
-  /// Records which provider serves the request, and frees the body, which no failover needs now.
-  func didReceive(_ reply: ProviderReply) {
-    body.release()
-    log.provider = reply.provider.name
-    log.providerRequestID = reply.response.header("x-request-id")
-    usage?.recordProvider(reply.provider.name, serviceTier: reply.serviceTier)
-  }
+  /// Whether the client has asked for an agent, instead of the model's own response.
+  var wantsAgent: Bool { headers.first(name: "cortex-mode")?.lowercased() == "true" }
 
   /// Reads the whole body and parses it, off the event loop if it is large.
   func parseBody<Value>(

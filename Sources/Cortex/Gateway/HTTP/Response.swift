@@ -19,10 +19,9 @@ struct Response {
     /// A provider's body, which is relayed as it arrives.
     case relayed(ProviderReply)
     case events(any EventSource)
-    /// The events of an earlier response that follow the one with this ID.
-    case resumedEvents(after: String)
-    /// Upgrades the connection with the given head, and returns when the new protocol has ended.
-    case upgrade((HTTPServerResponseHead) async throws -> Void)
+    /// Upgrades the connection with the given head. When the new protocol has ended, it returns the
+    /// tokens used.
+    case upgrade((HTTPServerResponseHead) async throws -> UsageMeter.Reading?)
   }
 
   /// `x-accel-buffering` stops nginx from buffering the events.
@@ -36,6 +35,8 @@ struct Response {
   var body: Body
   /// The tokens used, if they are known before the body is sent.
   var usage: UsageMeter.Reading?
+
+  var isEventStream: Bool { headers.contains { $0.value == ServerSentEventEncoder.contentType } }
 
   static func json(_ bytes: [UInt8], status: Int = 200, usage: UsageMeter.Reading? = nil)
     -> Response
@@ -57,16 +58,24 @@ struct Response {
     status: Int, headers: HTTPHeaders, body: ByteBuffer, context: RequestContext
   ) -> Response {
     context.log.failure = "provider: \(status)"
-    context.usage?.recordFailure(status: status)
+    let failure = APIError(providerStatus: status, body: body)
+    context.outcome.recordFailure(failure)
     if status == 401 {
       context.logger.error(
         "A provider rejected the gateway's API key",
         metadata: ["provider": "\(context.log.provider ?? "")"])
     }
     return error(
-      APIError(providerStatus: status, body: body),
+      failure,
       headers: ForwardedHeaders.toClient(headers).filter { $0.name.lowercased() != "content-type" })
   }
+}
+
+/// A response, or the way to get one for a client that must be kept waiting.
+enum EventualResponse {
+  case ready(Response)
+  /// The client expects a stream, and needs keep-alives until the function has returned.
+  case pendingStream(() async throws -> Response)
 }
 
 extension APIError {

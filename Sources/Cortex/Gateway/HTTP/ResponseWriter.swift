@@ -1,99 +1,131 @@
 import Accounting
+import Core
 import HTTPClient
 import HTTPServer
 import LLMProtocols
-import Metrics
 import NIOCore
 import NIOHTTP1
 import Providers
 import Streaming
 
-/// Sends responses to clients.
+/// Sends a response in two steps: all but its last bytes, and then those.
 ///
-/// It charges a response's tokens before its last byte, so that a client finds them counted on its
-/// next request.
+/// In between, `GatewayService` charges the usage, so that a client which has the whole response
+/// finds it counted on its next request.
 struct ResponseWriter: Sendable {
-  let streamer: EventStreamer
   let keys: KeyRing?
-  private let openStreams = Meter(label: "cortex_open_streams")
+  /// How long a stream may be idle before the client gets a keep-alive.
+  let keepAliveInterval: Duration
+  let metrics = StreamMetrics()
 
-  /// Keeps the connection of a streaming request alive while providers are tried. If a keep-alive
+  /// Keeps the connection of a streaming request alive until there is a response. If a keep-alive
   /// becomes due, the status is 200, and an error can then only be sent as an event.
-  func keepAlive(_ context: RequestContext) throws {
+  func startKeepAlive(_ context: RequestContext) throws {
     let empty = Response(headers: Response.eventHeaders, body: .bytes(ByteBuffer()))
     try context.exchange.begin(head(of: empty, context), length: nil)
-    client(context).startKeepAlive(every: streamer.keepAliveInterval)
-    context.isKeptAlive = true
+    client(context).startKeepAlive(every: keepAliveInterval)
   }
 
-  /// Returns when the response, or the protocol that it upgrades to, has ended.
-  func send(_ response: Response, _ context: RequestContext) async throws {
+  /// Sends a response up to its last bytes, and records its usage in `context.outcome`.
+  ///
+  /// - Returns: The last bytes, or `nil` once the protocol that it has upgraded to has ended.
+  /// - Throws: If the provider fails, or the client disconnects or stops reading.
+  func send(_ response: Response, _ context: RequestContext) async throws -> ByteBuffer? {
     let exchange = context.exchange
     context.log.status = response.status
-    if let usage = response.usage, let tracker = context.usage {
-      tracker.recordFirstToken()
-      tracker.recordUsage(usage)
+    if let usage = response.usage {
+      context.outcome.usage = usage
+      context.outcome.firstToken = SystemTime().now
     }
-    let hasHead =
-      Swift.exchange(&context.isKeptAlive, with: false) && !exchange.discardUnsentResponse()
+    if exchange.isResponding, !exchange.discardUnsentResponse() {
+      return try await sendAfterKeepAlive(response, context)
+    }
+    let head = head(of: response, context)
     switch response.body {
-    case .error(let error) where hasHead:
-      _ = try await client(context).report(error)
-      try await exchange.finish()
+    case .bytes(let bytes):
+      try exchange.begin(head, length: bytes.readableBytes)
+      return bytes
     case .error(let error):
       let bytes =
         context.usesAnthropicFormat
         ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded
-      try await exchange.respond(head(of: response, context), ByteBuffer(bytes: bytes))
-    case .bytes(let bytes) where hasHead:
-      await context.usage?.settle(response.usage)
-      if response.headers.contains(where: { $0.value == ServerSentEventEncoder.contentType }) {
-        try await exchange.write(bytes)
-      } else {
-        _ = try await client(context).report(.badGateway("The provider did not send a stream."))
-      }
-      try await exchange.finish()
-    case .bytes(let bytes):
-      await context.usage?.settle(response.usage)
-      try await exchange.respond(head(of: response, context), bytes)
+      try exchange.begin(head, length: bytes.count)
+      return ByteBuffer(bytes: bytes)
     case .relayed(let reply):
-      await context.usage?.settle(response.usage)
-      try exchange.begin(head(of: response, context), length: reply.contentLength)
-      while let bytes = try await reply.response.next() { try await exchange.write(bytes) }
-      try await exchange.finish()
-    case .events(let source) where context.isResumable:
-      try await stream(hasHead ? nil : response, context) {
-        try await streamer.sendResumable(source, to: $0, charging: context.usage)
-      }
+      try exchange.begin(head, length: reply.contentLength)
+      return try await relay(reply, to: exchange)
     case .events(let source):
-      try await stream(hasHead ? nil : response, context) {
-        try await streamer.send(source, to: $0, charging: context.usage)
-      }
-    case .resumedEvents(let id):
-      try await stream(response, context) { try await streamer.resume(after: id, to: $0) }
+      try exchange.begin(head, length: nil)
+      return try await stream(source, context)
     case .upgrade(let upgrade):
-      openStreams.increment()
-      defer { openStreams.decrement() }
-      try await upgrade(head(of: response, context))
+      metrics.streamOpened()
+      defer { metrics.streamClosed() }
+      context.outcome.usage = try await upgrade(head)
+      return nil
     }
   }
 
-  /// - Parameter response: `nil` if the head has been sent.
-  private func stream(
-    _ response: Response?, _ context: RequestContext,
-    sendEvents: (StreamClient) async throws -> APIError?
-  ) async throws {
-    openStreams.increment()
-    defer { openStreams.decrement() }
-    if let response { try context.exchange.begin(head(of: response, context), length: nil) }
-    let watch = RevocationWatch(keys, context) { _ in context.exchange.channel.close(promise: nil) }
-    defer { watch?.cancel() }
-    context.log.failure = try await sendEvents(client(context))?.logLabel
+  /// Ends a response with what `send(_:_:)` has returned.
+  func finish(with lastBytes: ByteBuffer?, _ context: RequestContext) async throws {
+    guard let lastBytes else { return }
+    try await context.exchange.write(lastBytes)
     try await context.exchange.finish()
   }
 
+  /// The client already has the head of a stream, so whatever follows must be events.
+  private func sendAfterKeepAlive(_ response: Response, _ context: RequestContext) async throws
+    -> ByteBuffer
+  {
+    switch response.body {
+    case .events(let source): try await stream(source, context)
+    case .bytes(let events) where response.isEventStream: events
+    case .error(let error): client(context).lastBytes(reporting: error)
+    default:
+      client(context).lastBytes(reporting: .badGateway("The provider did not send a stream."))
+    }
+  }
+
+  /// A client that knows the length takes the last chunk for the end, so that chunk is returned.
+  private func relay(_ reply: ProviderReply, to exchange: HTTPExchange) async throws -> ByteBuffer {
+    let length = reply.contentLength
+    var count = 0
+    var lastChunk = ByteBuffer()
+    while let chunk = try await reply.response.next() {
+      count += chunk.readableBytes
+      if count == length { lastChunk = chunk } else { try await exchange.write(chunk) }
+    }
+    return lastChunk
+  }
+
+  private func stream(_ source: any EventSource, _ context: RequestContext) async throws
+    -> ByteBuffer
+  {
+    let client = client(context)
+    client.startKeepAlive(every: keepAliveInterval)
+    let watch = RevocationWatch(keys, context) { _ in context.exchange.channel.close(promise: nil) }
+    metrics.streamOpened()
+    defer {
+      metrics.streamClosed()
+      watch?.cancel()
+      context.outcome.usage = source.usage
+      context.outcome.firstToken = client.firstEventTime
+    }
+    do {
+      let end = try await source.run(to: client)
+      if let failure = end.failure {
+        metrics.recordFailure(failure)
+        context.outcome.recordFailure(failure)
+        context.log.failure = failure.logLabel
+      }
+      return client.lastBytes(of: end)
+    } catch {
+      metrics.recordFailure(error)
+      throw error
+    }
+  }
+
   private func client(_ context: RequestContext) -> StreamClient {
-    StreamClient(context.exchange, endpoint: context.endpoint, owner: context.caller.budgetKey)
+    StreamClient(context.exchange, endpoint: context.endpoint)
   }
 
   private func head(of response: Response, _ context: RequestContext) -> HTTPServerResponseHead {

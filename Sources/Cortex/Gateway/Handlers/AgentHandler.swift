@@ -1,12 +1,10 @@
 import Accounting
 import AgentService
 import LLMProtocols
-import Providers
 
 /// Serves a generation request with `Cortex-Mode: true`, by running an agent with tools.
 struct AgentHandler: Sendable {
-  let budget: BudgetMiddleware
-  let providers: ProviderPool
+  let admission: AdmissionControl
   let agents: AgentFactory
   let defaultModel: String?
 
@@ -15,24 +13,15 @@ struct AgentHandler: Sendable {
       try AgentRequest(parsing: bytes, as: api, defaultModel: defaultModel, limits: limits)
     }
     let chat = request.chat
-    try await budget.admit(
-      model: chat.model ?? defaultModel, body: chat.root, promptTokens: chat.estimatedPromptTokens,
-      isAgent: true, context)
-    context.usage?.recordRequestedTier(chat.serviceTier)
+    let admitted = try await admission.admit(
+      context, model: chat.model ?? defaultModel, body: chat.root,
+      promptTokens: chat.estimatedPromptTokens, serviceTier: chat.serviceTier)
     ProviderResponder.report(
       ignoredFields: request.translation?.ignoredFields ?? [], context: context)
-    let exchange = await GenerationExchange(
-      context.call, body: chat.root, clientHeaders: context.providerHeaders, providers: providers)
-    let run = await AgentRun(
-      request, agents: agents, exchange: exchange, tracker: context.usage,
-      owner: context.caller.budgetKey, bodyReservation: context.body.reservation)
+    let run = await admitted.agentRun(request, agents: agents)
     if chat.isStreaming { return Response(headers: Response.eventHeaders, body: .events(run)) }
-    do {
-      return .json(try await run.collect(), usage: run.usage)
-    } catch {
-      context.usage?.recordUsage(run.usage)
-      context.usage?.recordFailure(error)
-      throw error
-    }
+    // The rounds before a failure have used tokens too.
+    defer { context.outcome.usage = run.usage }
+    return .json(try await run.collect(), usage: run.usage)
   }
 }

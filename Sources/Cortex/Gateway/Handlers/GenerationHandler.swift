@@ -1,4 +1,3 @@
-import Accounting
 import AgentService
 import JSON
 import LLMProtocols
@@ -8,55 +7,62 @@ import Providers
 /// Serves `POST /v1/chat/completions`, `/v1/responses`, `/v1/responses/compact` and `/v1/messages`
 /// from any provider.
 struct GenerationHandler: Sendable {
-  private enum Outcome {
+  private enum Answer {
     case reply(ProviderReply, includesUsage: Bool)
     /// The request asked for a web search that no provider can run, so the gateway ran it.
     case searched(Response)
   }
 
-  let budget: BudgetMiddleware
-  let providers: ProviderPool
+  let admission: AdmissionControl
+  let providers: ProviderSet
   let responder: ProviderResponder
   let agents: AgentFactory
   let defaultModel: String?
-  let writer: ResponseWriter
 
-  func respond(to context: RequestContext, api: ModelAPI) async throws -> Response {
-    switch try await send(context, api: api) {
-    case .searched(let response): return response
-    case .reply(let reply, let includesUsage):
-      context.didReceive(reply)
-      ProviderResponder.report(ignoredFields: reply.ignoredFields, context: context)
-      if reply.isEventStream, reply.translation?.isStreaming != false {
-        return responder.streamed(reply, includesUsage: includesUsage, context: context)
+  func respond(to context: RequestContext, api: ModelAPI) async throws -> EventualResponse {
+    let answer: Answer
+    // The parsed request ends with this scope, because reading the response can take minutes.
+    do {
+      let request = try await parse(context, api: api)
+      let admitted = try await admit(request, context)
+      // With failover, the response waits for the first output, which can take minutes too.
+      if request.isStreaming, providers.hasSeveralRoutes {
+        return .pendingStream {
+          try await response(for: send(request, admitted, context), context)
+        }
       }
-      return try await responder.buffered(reply, context: context)
+      answer = try await send(request, admitted, context)
     }
+    return .ready(try await response(for: answer, context))
   }
 
-  /// The parsed request ends with this function, because its response can take minutes.
-  private func send(_ context: RequestContext, api: ModelAPI) async throws -> Outcome {
+  private func parse(_ context: RequestContext, api: ModelAPI) async throws -> GenerationRequest {
     var request = try await context.parseBody { bytes, limits throws(APIError) in
       try GenerationRequest(parsing: bytes, as: api, limits: limits)
     }
     request.isCompaction = context.endpoint == .other
+    return request
+  }
+
+  private func admit(_ request: GenerationRequest, _ context: RequestContext) async throws
+    -> AdmittedRequest
+  {
     // A background response is fetched later, so its usage is not seen here.
     if request.isBackground {
-      try budget.policy.checkUncounted(context.caller, param: "background")
+      try admission.policy.checkUncounted(context.caller, param: "background")
     }
     // A stored prompt can name its own model.
-    let hasStoredPrompt = api == .responses && request.root.member("prompt") != nil
-    try await budget.admit(
-      model: request.model ?? (hasStoredPrompt ? nil : defaultModel), body: request.root,
-      promptTokens: request.estimatedPromptTokens, context)
-    // With failover, the response waits for the first output, which can take minutes.
-    if request.isStreaming, providers.hasSeveralRoutes { try writer.keepAlive(context) }
-    context.usage?.recordRequestedTier(request.serviceTier)
-    let exchange = await GenerationExchange(
-      context.call, body: request.root, clientHeaders: context.providerHeaders, providers: providers
-    )
+    let hasStoredPrompt = request.api == .responses && request.root.member("prompt") != nil
+    return try await admission.admit(
+      context, model: request.model ?? (hasStoredPrompt ? nil : defaultModel), body: request.root,
+      promptTokens: request.estimatedPromptTokens, serviceTier: request.serviceTier)
+  }
+
+  private func send(
+    _ request: GenerationRequest, _ admitted: AdmittedRequest, _ context: RequestContext
+  ) async throws -> Answer {
     do {
-      return .reply(try await exchange.send(request), includesUsage: request.includesUsage)
+      return .reply(try await admitted.generate(request), includesUsage: request.includesUsage)
     } catch let error as APIError {
       guard let search = ServerSearch(request, refusedWith: error) else { throw error }
       let body = try await search.run(with: agents, logger: context.logger)
@@ -64,6 +70,18 @@ struct GenerationHandler: Sendable {
       // Recording a usage would give any made-up model name a label in the metrics.
       return .searched(
         Response(headers: [("content-type", type)], body: .bytes(ByteBuffer(bytes: body))))
+    }
+  }
+
+  private func response(for answer: Answer, _ context: RequestContext) async throws -> Response {
+    switch answer {
+    case .searched(let response): return response
+    case .reply(let reply, let includesUsage):
+      ProviderResponder.report(ignoredFields: reply.ignoredFields, context: context)
+      if reply.isEventStream, reply.translation?.isStreaming != false {
+        return responder.streamed(reply, includesUsage: includesUsage, context: context)
+      }
+      return try await responder.buffered(reply, context: context)
     }
   }
 }

@@ -39,22 +39,15 @@ struct ProviderResponder: Sendable {
       .providerError(
         status: upstream.status, headers: upstream.headers, body: body, context: context)
     }
-    // The client finds its reservation released when it retries.
-    if upstream.status >= 400 { await context.usage?.settle(nil) }
     if let body = reply.errorBody { return failure(body) }
     return try await reader.read(upstream) { body in
       guard upstream.status < 400 else { return failure(body) }
       return try await CPUOffload.run(byteCount: body.readableBytes) { () throws(APIError) in
         reply.span?.recordResponse(body.readableBytesView)
-        do throws(APIError) {
-          guard let translation = reply.translation else {
-            return try forward(body, of: reply, context)
-          }
-          return try Self.translate(Array(buffer: body), of: reply, with: translation)
-        } catch {
-          context.usage?.recordFailure(error)
-          throw error
+        guard let translation = reply.translation else {
+          return try forward(body, of: reply, context)
         }
+        return try Self.translate(Array(buffer: body), of: reply, with: translation)
       }
     }
   }

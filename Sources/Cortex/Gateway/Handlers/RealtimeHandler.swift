@@ -10,8 +10,8 @@ import WebSocket
 
 /// Serves `GET /v1/realtime` by relaying a WebSocket between the client and a provider.
 struct RealtimeHandler: Sendable {
-  let budget: BudgetMiddleware
-  let providers: ProviderPool
+  let admission: AdmissionControl
+  let keys: KeyRing?
 
   func respond(to context: RequestContext) async throws -> Response {
     let handshake: WebSocketUpgradeRequest
@@ -22,18 +22,15 @@ struct RealtimeHandler: Sendable {
         status: error.status,
         ErrorObject("Invalid WebSocket handshake: \(error).", type: "invalid_request_error"))
     }
-    try await budget.admit(model: Self.model(in: context.path), promptTokens: 1, context)
-    let provider: Provider
+    let admitted = try await admission.admit(
+      context, model: Self.model(in: context.path), promptTokens: 1)
     let channel: WebSocketChannel
     do {
-      (provider, channel) = try await providers.openRealtime(
-        context.call, subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols),
-        clientHeaders: context.providerHeaders, on: context.exchange.channel.eventLoop)
+      channel = try await admitted.openRealtime(
+        subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols))
     } catch let error as WebSocketError {
       return try response(for: error, context)
     }
-    context.log.provider = provider.name
-    context.usage?.recordProvider(provider.name)
     var headers: HeaderList = [
       ("upgrade", "websocket"), ("sec-websocket-accept", WebSocketKey.accept(handshake.key)),
     ]
@@ -56,15 +53,15 @@ struct RealtimeHandler: Sendable {
     return models.first
   }
 
-  /// Returns when both connections have closed. Cancellation closes them.
+  /// Returns the tokens used, when both connections have closed. Cancellation closes them.
   private func relay(
     to provider: WebSocketChannel, head: HTTPServerResponseHead, _ context: RequestContext
-  ) async throws {
+  ) async throws -> UsageMeter.Reading? {
     // The request's task runs on this event loop, which both channels share.
     let eventLoop = context.exchange.channel.eventLoop
     let relay = RealtimeRelay(on: eventLoop)
-    if budget.policy.readsBodies(of: context.caller) {
-      relay.refusal = { [policy = budget.policy] event in
+    if admission.policy.readsBodies(of: context.caller) {
+      relay.refusal = { [policy = admission.policy] event in
         do throws(APIError) {
           try policy.check(event: event, of: context.caller, sessionModel: context.call.model)
         } catch { return error }
@@ -84,10 +81,10 @@ struct RealtimeHandler: Sendable {
     }
     let bound = NIOLoopBound(relay, eventLoop: eventLoop)
     let closed = relay.start()
-    let watch = RevocationWatch(budget.accountant.keys, context) { relay.close(with: $0.error) }
+    let watch = RevocationWatch(keys, context) { relay.close(with: $0.error) }
     defer { watch?.cancel() }
     await withTaskCancellationHandler {
-      if let usage = context.usage { await relay.charge(usage) }
+      if let usage = context.usage { await relay.beginRounds(with: usage) }
       // This future never fails.
       try? await closed.get()
     } onCancel: {
@@ -99,6 +96,7 @@ struct RealtimeHandler: Sendable {
         "Events of a realtime session were too large to count their tokens",
         metadata: ["request": "\(context.id)", "events": "\(relay.meter.skippedEvents)"])
     }
+    return relay.meter.reading
   }
 
   /// Forwards the provider's rejection of the handshake, and throws for any other failure.
@@ -110,7 +108,6 @@ struct RealtimeHandler: Sendable {
         context: context)
     }
     if error.kind == .cancelled { throw CancellationError() }
-    context.usage?.recordFailure(status: 502)
     context.logger.warning(
       "A realtime connection to a provider failed",
       metadata: ["request": "\(context.id)", "error": "\(error)", "kind": "\(error.kind)"])

@@ -6,21 +6,35 @@ import NIOHTTP1
 import Providers
 
 /// Turns a thrown error into an error response.
-///
-/// If part of a response was already sent, the error is rethrown. That closes the connection, so
-/// the client cannot mistake a truncated response for a complete one.
 struct ErrorMiddleware: Sendable {
+  /// - Throws: `HTTPServerError.closed` if the client has disconnected.
   func response(to error: any Error, _ context: RequestContext) throws -> Response {
-    guard let failure = apiError(for: error, context) else {
-      context.log.clientDisconnected = true
-      throw HTTPServerError.closed
-    }
-    guard context.isKeptAlive || context.exchange.discardUnsentResponse() else {
+    response(for: try failure(for: error, context), context)
+  }
+
+  /// Returns the response that replaces one which failed while it was being sent.
+  ///
+  /// - Throws: Also if part of it has been sent. That closes the connection, so the client cannot
+  ///   mistake a truncated response for a complete one.
+  func replacement(afterFailingWith error: any Error, _ context: RequestContext) throws -> Response
+  {
+    let failure = try failure(for: error, context)
+    guard context.exchange.discardUnsentResponse() else {
       context.log.failure = "truncated: \(failure.error.message)"
       throw error
     }
+    return response(for: failure, context)
+  }
+
+  private func response(for failure: APIError, _ context: RequestContext) -> Response {
     context.log.failure = failure.logLabel
     return .error(failure, headers: headers(for: failure, context))
+  }
+
+  private func failure(for error: any Error, _ context: RequestContext) throws -> APIError {
+    if let failure = apiError(for: error, context) { return failure }
+    context.log.clientDisconnected = true
+    throw HTTPServerError.closed
   }
 
   /// Returns `nil` if the client has disconnected.

@@ -51,7 +51,7 @@ enum OpenAPIDocument {
     "/v1/chat/completions": {"post": {
       "operationId": "createChatCompletion",
       "summary": "OpenAI's Chat Completions API",
-      "parameters": [\#(generationParameters)],
+      "parameters": [\#(ref("CortexMode", in: "parameters"))],
       "requestBody": \#(jsonBody(ref("ChatRequest"))),
       "responses": {\#(generated("ChatCompletion")), \#(errors("OpenAIError"))}
     }},
@@ -59,7 +59,7 @@ enum OpenAPIDocument {
       "operationId": "createResponse",
       "summary": "OpenAI's Responses API",
       "description": "A translated request is stateless: input must be the whole conversation.",
-      "parameters": [\#(generationParameters)],
+      "parameters": [\#(ref("CortexMode", in: "parameters"))],
       "requestBody": \#(jsonBody(ref("ResponsesRequest"))),
       "responses": {\#(generated("Response")), \#(errors("OpenAIError"))}
     }},
@@ -67,7 +67,7 @@ enum OpenAPIDocument {
       "operationId": "createMessage",
       "summary": "Anthropic's Messages API",
       "description": "Translation requires max_tokens, as Anthropic does.",
-      "parameters": [\#(generationParameters), \#(ref("AnthropicVersion", in: "parameters"))],
+      "parameters": [\#(ref("CortexMode", in: "parameters")), \#(ref("AnthropicVersion", in: "parameters"))],
       "requestBody": \#(jsonBody(ref("MessagesRequest"))),
       "responses": {\#(generated("Message")), \#(errors("AnthropicError"))}
     }},
@@ -150,14 +150,6 @@ enum OpenAPIDocument {
     "CortexMode": {"name": "Cortex-Mode", "in": "header",
       "description": "With true, an agent responds that can search the web and open URLs.",
       "schema": {"type": "string", "default": "false"}},
-    "CortexResumable": {"name": "Cortex-Resumable", "in": "header",
-      "description": "With true, a stream has event IDs and continues when the client disconnects. \#
-    The default is false, unless the gateway runs with --resume-by-default.",
-      "schema": {"type": "string", "pattern": "^([Tt][Rr][Uu][Ee]|[Ff][Aa][Ll][Ss][Ee])$"}},
-    "LastEventID": {"name": "Last-Event-ID", "in": "header",
-      "description": "Resumes a stream after this event, without calling the provider again. \#
-    Repeat the streaming request with it, or send a GET to the same path, as EventSource does.",
-      "schema": {"type": "string"}},
     "AnthropicVersion": {"name": "anthropic-version", "in": "header",
       "description": "Selects Anthropic's format on paths that both vendors' APIs have.",
       "schema": {"type": "string"}, "example": "2023-06-01"}
@@ -368,8 +360,6 @@ enum OpenAPIDocument {
   private static let amount = #"{"type": "number", "minimum": 0}"#
   private static let plainText = #""content": {"text/plain": {"schema": \#(string)}}"#
   private static let requestIDHeader = #""x-request-id": \#(ref("RequestID", in: "headers"))"#
-  private static let generationParameters = ["CortexMode", "CortexResumable", "LastEventID"]
-    .map { ref($0, in: "parameters") }.joined(separator: ", ")
 
   private static let meteredHeaders = #"""
     \#(requestIDHeader),
@@ -386,7 +376,6 @@ enum OpenAPIDocument {
     "404": "No provider serves this model or path.",
     "405": "The path does not support the method; see the Allow header.",
     "408": "The request body arrived too slowly.",
-    "410": "The stream to resume has expired.",
     "413": "The request body is larger than 32 MiB.",
     "429": "The caller's budget is exhausted for now, or the providers limit the rate.",
     "502": "The provider is unreachable, rejects the gateway's key or sent an invalid response.",

@@ -58,8 +58,6 @@ struct PublicRoutesMiddleware: Sendable {
         ErrorObject(
           "The gateway serves Responses over HTTP, not WebSocket.", type: "invalid_request_error"))
     }
-    // A browser's `EventSource` resumes a stream with GET.
-    if method == .GET, context.lastEventID != nil { return }
     let names = allowed.map(\.rawValue).joined(separator: ", ")
     throw .methodNotAllowed("This path allows \(names), not \(method.rawValue).")
   }

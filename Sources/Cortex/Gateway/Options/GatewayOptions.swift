@@ -33,7 +33,7 @@ package struct GatewayOptions: ParsableArguments, Sendable {
 
   @OptionGroup(title: "Provider") var provider: ProviderOptions
   @OptionGroup(title: "Users and budgets") var users: UserOptions
-  @OptionGroup(title: "Redis and streams") var store: StoreOptions
+  @OptionGroup(title: "Redis") var redis: RedisOptions
   @OptionGroup(title: "Agents") var agents: AgentOptions
 
   /// The size limit of one request body.

@@ -2,27 +2,21 @@ import HTTPServer
 import Logging
 import Providers
 import ServiceLifecycle
-import Streaming
 
-/// Runs the HTTP server and the *generations* (tasks that produce streamed responses, and can
-/// outlive their connection), and drains both within the shutdown grace period.
+/// Runs the HTTP server, and drains it within the shutdown grace period.
 ///
 /// Responses may finish normally until the last third of the grace period, or its last three
 /// seconds if that is shorter. Then all provider requests are aborted, which sends clients an
 /// error. Clients that do not read it are disconnected shortly after. The remaining time is for
-/// charging token usage and flushing buffered events to Redis.
+/// charging token usage.
 struct DrainingServer: Service {
   let server: HTTPServer
-  let generations: GenerationRunner
-  let providers: ProviderPool
-  /// Whether another replica can resume this process's streams.
-  let streamsAreShared: Bool
+  let providers: ProviderSet
   let gracePeriod: Duration
   let logger: Logger
 
   private enum Event {
     case connectionsEnded
-    case generationsEnded
     case drainTimedOut
     case abortTimedOut
   }
@@ -37,10 +31,6 @@ struct DrainingServer: Service {
         return .connectionsEnded
       }
       group.addTask {
-        await generations.run()
-        return .generationsEnded
-      }
-      group.addTask {
         try await gracefulShutdown()
         try await Task.sleep(for: gracePeriod - cleanupTime)
         return .drainTimedOut
@@ -48,11 +38,7 @@ struct DrainingServer: Service {
       defer { group.cancelAll() }
       while let event = try await group.next() {
         switch event {
-        case .connectionsEnded:
-          generations.finish()
-          // No client can resume the remaining streams.
-          if !streamsAreShared { providers.abort() }
-        case .generationsEnded: return
+        case .connectionsEnded: return
         case .drainTimedOut:
           logger.notice("Aborting responses that did not finish within the grace period")
           providers.abort()
@@ -62,16 +48,9 @@ struct DrainingServer: Service {
           }
         case .abortTimedOut:
           logger.warning("Closing connections that are still open")
-          return await closeConnections(&group)
+          return
         }
       }
     }
-  }
-
-  private func closeConnections(_ group: inout ThrowingTaskGroup<Event, any Error>) async {
-    group.cancelAll()
-    generations.finish()
-    // Wait for the cancelled tasks and ignore their errors.
-    while await group.nextResult() != nil {}
   }
 }

@@ -7,10 +7,8 @@ import Metrics
 package import NIOCore
 package import OTLP
 import Providers
-import ResumableStreams
 package import ServiceKit
 import ServiceLifecycle
-import Streaming
 
 /// The assembled gateway: the API server, its background services, and the metrics server.
 package struct GatewayProcess: Sendable {
@@ -34,23 +32,19 @@ package struct GatewayProcess: Sendable {
     providerNames = upstreams.map(\.name)
     let providers = try ProviderSet(
       upstreams, proxies: options.provider.proxies, eventLoopGroup: eventLoopGroup, logger: logger)
-    let stores = GatewayStores(options.store, eventLoopGroup: eventLoopGroup, logger: logger)
+    let redis = options.redis.configuration
+    let stores = GatewayStores(redis, eventLoopGroup: eventLoopGroup, logger: logger)
     let agents = try AgentFactory(
       options.agents, network: options.provider, blobs: stores.agentCache,
       eventLoopGroup: eventLoopGroup, logger: logger)
-    let streams = ResumableStreams(store: stores.streams)
-    let generations = GenerationRunner(eventLoopGroup)
     let redisMonitor = stores.clients.first.map { RedisMonitor(client: $0, logger: logger) }
     let readiness = Readiness(checks: redisMonitor.map { [$0.readinessCheck] } ?? [])
     var routes = MonitorRoutes()
-    let unattended = UnattendedStreams(options.store.unattended)
     let bodyLimits = RequestBodyLimits(
       maximumBytes: GatewayOptions.maximumBodyBytes,
       totalBytes: options.maximumBodyBytesInFlight)
-    let gauges = GatewayGauges(
-      streams: streams, unattendedStreams: unattended, bodyBudget: bodyLimits.budget,
-      providers: providers)
-    routes.addMetrics(telemetry.registry, readiness: readiness) { await gauges.record() }
+    let gauges = GatewayGauges(bodyBudget: bodyLimits.budget, providers: providers)
+    routes.addMetrics(telemetry.registry, readiness: readiness) { gauges.record() }
     routes.addHealth()
     routes.addReadiness(readiness)
     let tracing = RequestTracing(
@@ -61,20 +55,16 @@ package struct GatewayProcess: Sendable {
       holdFor: options.provider.maximumResponseTime, logger: logger)
     routes.add("/spend") { await accountant.spendReport.respond(to: $0) }
     let page = OperatorPage(
-      spend: accountant.spendReport, providers: providers, sharesSpend: options.store.redis != nil)
+      spend: accountant.spendReport, providers: providers, sharesSpend: redis != nil)
     routes.add("/") { await page.respond(to: $0) }
     let monitor = try MonitorServer(
       name: "monitor", address: options.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
     let socket = try ListenSocket(options.address, option: "address")
     let descriptor = try socket.takeDescriptor()
-    let streamer = EventStreamer(
-      streams: streams, generations: generations, unattended: unattended,
-      bufferLimits: options.store.buffer, keepAliveInterval: options.keepAliveInterval)
-    let budget = BudgetMiddleware(
-      accountant: accountant, policy: AccessPolicy(options.users),
+    let admission = AdmissionControl(
+      policy: AccessPolicy(options.users), accountant: accountant, providers: pool,
       tracer: telemetry.exporter == nil ? nil : telemetry.tracer)
-    let writer = ResponseWriter(streamer: streamer, keys: accountant.keys)
     let service = GatewayService(
       tracing: tracing,
       publicRoutes: PublicRoutesMiddleware(
@@ -84,8 +74,10 @@ package struct GatewayProcess: Sendable {
         trustsUserHeader: options.users.trustsUserHeader, keys: accountant.keys,
         allowsAnonymous: options.users.allowsAnonymous || options.users.reliesOnLoopback,
         rejectsBrowserOrigins: options.users.reliesOnLoopback),
-      router: Router(options, providers: pool, budget: budget, agents: agents, writer: writer),
-      writer: writer, bodyLimits: bodyLimits, logger: logger)
+      router: Router(
+        options, admission: admission, accountant: accountant, providers: providers, agents: agents),
+      writer: ResponseWriter(keys: accountant.keys, keepAliveInterval: options.keepAliveInterval),
+      bodyLimits: bodyLimits, logger: logger)
     let connections = Meter(label: "cortex_connections")
     let server = HTTPServer(
       descriptor: descriptor, limits: Self.limits(options), eventLoopGroup: eventLoopGroup,
@@ -93,14 +85,13 @@ package struct GatewayProcess: Sendable {
       onRefusal: { _ in service.accessLog.countInvalidRequest() },
       respond: { try await service.respond(to: $0) })
     let drainingServer = DrainingServer(
-      server: server, generations: generations, providers: pool,
-      streamsAreShared: options.store.redis != nil, gracePeriod: options.shutdown.gracePeriod,
+      server: server, providers: providers, gracePeriod: options.shutdown.gracePeriod,
       logger: logger)
     // Services stop in reverse order, so each comes after those it depends on.
     var services = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     services += stores.clients.map { .init($0, name: "redis") }
     if let redisMonitor { services.append(.init(redisMonitor, name: "redis monitor")) }
-    services += accountant.services + [.init(streams, name: "streams")]
+    services += accountant.services
     services.append(.init(agents.remoteTools, name: "MCP servers"))
     if let file = providersFile {
       let reloader = ProvidersReloader(file: file, providers: providers, logger: logger)

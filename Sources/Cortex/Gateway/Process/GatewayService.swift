@@ -1,6 +1,7 @@
 import Accounting
 import HTTPServer
 import Logging
+import NIOCore
 import NIOHTTP1
 import OTLP
 
@@ -25,21 +26,46 @@ struct GatewayService: Sendable {
       accessLog.requestBegan()
       defer { accessLog.requestEnded(context) }
       do {
-        let response = try await withTemporaryStack { try await handle(context) }
-        try await writer.send(response, context)
-        await context.usage?.requestEnded(throwing: nil)
+        try await writer.finish(with: sendAndSettle(context), context)
       } catch {
-        await context.usage?.requestEnded(throwing: error)
-        try await writer.send(errors.response(to: error, context), context)
+        let response = try errors.replacement(afterFailingWith: error, context)
+        try await writer.finish(with: writer.send(response, context), context)
       }
       return context.log.status
     }
   }
 
-  private func handle(_ context: RequestContext) async throws -> Response {
-    if let response = try await publicRoutes.response(to: context) { return response }
-    try authentication.authenticate(context)
+  /// Sends the response up to its last bytes, which it returns, and settles the usage.
+  ///
+  /// Nothing else settles a request, and no way out of one skips this.
+  private func sendAndSettle(_ context: RequestContext) async throws -> ByteBuffer? {
+    let lastBytes: Result<ByteBuffer?, any Error>
+    do {
+      let response = try await withTemporaryStack { try await response(to: context) }
+      lastBytes = .success(try await writer.send(response, context))
+    } catch {
+      context.outcome.recordFailure(error)
+      lastBytes = .failure(error)
+    }
+    await context.usage?.settle(context.outcome)
+    return try lastBytes.get()
+  }
+
+  /// - Throws: Only if the client has disconnected. Other errors become responses.
+  private func response(to context: RequestContext) async throws -> Response {
     defer { context.body.release() }
-    return try await router.respond(to: context)
+    do {
+      if let response = try await publicRoutes.response(to: context) { return response }
+      try authentication.authenticate(context)
+      switch try await router.respond(to: context) {
+      case .ready(let response): return response
+      case .pendingStream(let response):
+        try writer.startKeepAlive(context)
+        return try await response()
+      }
+    } catch {
+      context.outcome.recordFailure(error)
+      return try errors.response(to: error, context)
+    }
   }
 }

@@ -26,7 +26,6 @@ extension MetricCatalog {
     "cortex_connections": "Open client connections.",
     "cortex_provider_answers_total":
       "Provider requests by provider and outcome: a status or a transport error.",
-    "cortex_unattended_streams": "Streams that continue after their client disconnected.",
     "cortex_provider_failovers_total":
       "Failovers to the next provider, by the provider that failed.",
     "cortex_provider_adaptations_total":
@@ -46,11 +45,6 @@ extension MetricCatalog {
     "gen_ai_client_token_usage": "Tokens per request.",
     "cortex_tool_duration_seconds": "Duration of agents' tool calls.",
     "cortex_request_body_bytes": "Bytes of buffered request bodies.",
-    "cortex_buffer_bytes": "Bytes of stream events in memory or waiting to be written to Redis.",
-    "cortex_buffer_lag_seconds": "How long the oldest event has been waiting to be stored.",
-    "cortex_buffer_lost_events": "Events evicted before their TTL.",
-    "cortex_buffer_readers": "Resumed clients that wait for the next event.",
-    "cortex_buffer_streams": "Streams that this process writes.",
     "cortex_spend_total": "Money spent, in the currency of the prices file, by model and user.",
     "cortex_unpriced_requests_total": "Requests that were served without a price for their model.",
     "cortex_budget_refusals_total":

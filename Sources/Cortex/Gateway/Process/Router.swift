@@ -1,7 +1,6 @@
 import Accounting
 import AgentService
 import LLMProtocols
-import NIOHTTP1
 import Providers
 
 /// Selects the handler for an authenticated request under `/v1/`.
@@ -12,57 +11,53 @@ final class Router: Sendable {
   private let realtime: RealtimeHandler
   private let passthrough: PassthroughHandler
   private let models: ModelsHandler
-  private let resume: ResumeHandler
-  private let accountant: Accountant
-  private let policy: AccessPolicy
+  private let admission: AdmissionControl
+  private let spend: SpendReport
 
+  /// - Parameter providers: Tells handlers how requests are routed. It cannot send any.
   init(
-    _ options: GatewayOptions, providers: ProviderPool, budget: BudgetMiddleware,
-    agents: AgentFactory, writer: ResponseWriter
+    _ options: GatewayOptions, admission: AdmissionControl, accountant: Accountant,
+    providers: ProviderSet, agents: AgentFactory
   ) {
     let model = options.provider.model
     let responder = ProviderResponder(
       reader: BufferedResponseReader(totalBytes: options.maximumBodyBytesInFlight))
-    accountant = budget.accountant
-    policy = budget.policy
+    self.admission = admission
+    spend = accountant.spendReport
     generation = GenerationHandler(
-      budget: budget, providers: providers, responder: responder, agents: agents,
-      defaultModel: model, writer: writer)
-    tokenCount = TokenCountHandler(budget: budget, providers: providers)
-    agent = AgentHandler(budget: budget, providers: providers, agents: agents, defaultModel: model)
-    realtime = RealtimeHandler(budget: budget, providers: providers)
+      admission: admission, providers: providers, responder: responder, agents: agents,
+      defaultModel: model)
+    tokenCount = TokenCountHandler(admission: admission)
+    agent = AgentHandler(admission: admission, agents: agents, defaultModel: model)
+    realtime = RealtimeHandler(admission: admission, keys: accountant.keys)
     passthrough = PassthroughHandler(
-      budget: budget, providers: providers, responder: responder)
-    models = ModelsHandler(providers: providers)
-    resume = ResumeHandler(resumesByDefault: options.store.resumesByDefault)
+      admission: admission, providers: providers, responder: responder)
+    models = ModelsHandler(admission: admission, providers: providers)
   }
 
-  func respond(to context: RequestContext) async throws -> Response {
-    if let operation = context.operation { try policy.check(operation, context) }
-    try await accountant.countRequest(of: context.caller)
-    if let response = try await resume.respond(to: context) { return response }
+  func respond(to context: RequestContext) async throws -> EventualResponse {
+    try await admission.checkHead(context)
     let path = context.call.path
     let api = ModelAPI.allCases.first { $0.path == path }
-    if context.headers.first(name: "cortex-mode")?.lowercased() == "true" {
+    if context.wantsAgent {
       // The client could otherwise mistake a plain response for one that an agent has researched.
       guard let api else {
         throw APIError.invalidRequest(
           "Cortex-Mode: true requires POST /v1/chat/completions, /v1/responses or /v1/messages.",
           code: "cortex_mode")
       }
-      return try await agent.respond(to: context, api: api)
+      return .ready(try await agent.respond(to: context, api: api))
     }
     if let api { return try await generation.respond(to: context, api: api) }
     switch context.endpoint {
-    case .messages: return try await tokenCount.respond(to: context)
-    case .models: return try await models.respond(to: context)
+    case .messages: return .ready(try await tokenCount.respond(to: context))
+    case .models: return .ready(try await models.respond(to: context))
     case .other where path == "responses/compact":
       return try await generation.respond(to: context, api: .responses)
     case .other where path == "spend":
-      return .json(
-        try await accountant.spendReport.body(for: context.caller, query: context.call.query))
-    case .realtime: return try await realtime.respond(to: context)
-    default: return try await passthrough.respond(to: context)
+      return .ready(.json(try await spend.body(for: context.caller, query: context.call.query)))
+    case .realtime: return .ready(try await realtime.respond(to: context))
+    default: return .ready(try await passthrough.respond(to: context))
     }
   }
 }

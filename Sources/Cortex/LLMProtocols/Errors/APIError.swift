@@ -125,11 +125,6 @@ extension APIError {
       ErrorObject("The request did not arrive in time.", type: invalid, code: "request_timeout"))
   }
 
-  /// A stream has expired and cannot be resumed.
-  package static func gone(_ message: String) -> Self {
-    Self(status: 410, ErrorObject(message, type: invalid, code: "stream_expired"))
-  }
-
   /// The token budget is exhausted. The response also carries `Retry-After`.
   package static func rateLimited(_ message: String) -> Self {
     Self(status: 429, ErrorObject(message, type: "tokens", code: "rate_limit_exceeded"))

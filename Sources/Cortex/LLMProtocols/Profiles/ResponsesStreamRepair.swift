@@ -42,7 +42,7 @@ package struct ResponsesStreamRepair: Sendable {
       if let bytes = try? inner.applied() { edits.set(parent, to: bytes) }
     }
     guard !edits.isEmpty, let data = try? edits.applied() else { return event }
-    return ServerSentEvent(name: event.name, data: data, id: event.id)
+    return ServerSentEvent(name: event.name, data: data)
   }
 
   /// Returns the indexes that locate an event in the response.

@@ -22,8 +22,6 @@ package struct ServerSentEvent: Sendable, Hashable {
 /// An element of an event stream.
 package enum ServerSentElement: Sendable, Hashable {
   case event(ServerSentEvent)
-  /// A comment line without its leading colon. The parser reports comments only on request.
-  case comment([UInt8])
   /// The delay before a client should reconnect.
   case retry(milliseconds: Int)
 }

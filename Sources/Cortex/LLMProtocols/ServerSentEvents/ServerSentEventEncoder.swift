@@ -1,42 +1,36 @@
 /// Encodes a `text/event-stream` by appending to the caller's buffer.
 ///
-/// Line breaks are removed from names and IDs, and split data and comments into several lines.
+/// Line breaks are removed from names, and split data and comments into several lines.
 /// Untrusted text therefore cannot forge a field or an event.
 package enum ServerSentEventEncoder {
   package static let contentType = "text/event-stream"
 
+  /// Appends an event without its ID, because a client cannot resume the gateway's streams.
   package static func append(_ event: ServerSentEvent, to output: inout [UInt8]) {
-    append(name: event.name, id: event.id, data: event.data, to: &output)
+    append(name: event.name, data: event.data, to: &output)
   }
 
-  /// Appends an event. An empty name or ID is omitted. Each line of `data` becomes a `data:` field,
+  /// Appends an event. An empty name is omitted. Each line of `data` becomes a `data:` field,
   /// so readers see every kind of line break as a line feed.
   package static func append(
-    name: String = "", id: String = "", data: some Collection<UInt8>, to output: inout [UInt8]
+    name: String = "", data: some Collection<UInt8>, to output: inout [UInt8]
   ) {
-    appendField("event: ", name, to: &output)
-    appendField("id: ", id, to: &output)
+    if !name.isEmpty { append(name: name, to: &output) }
     appendLines("data: ", data, to: &output)
     output.append(UInt8(ascii: "\n"))
   }
 
   /// Appends a comment, which readers ignore. Call it only between events.
-  ///
-  /// No blank line follows the comment. Once a stream has carried an `id`, OpenAI's Python SDK
-  /// dispatches an event at every blank line, and then fails to parse its empty data as JSON.
   package static func appendComment(_ text: some Collection<UInt8>, to output: inout [UInt8]) {
     appendLines(": ", text, to: &output)
   }
 
-  private static func appendField(
-    _ prefix: StaticString, _ value: String, to output: inout [UInt8]
-  ) {
-    guard !value.isEmpty else { return }
-    append(prefix, to: &output)
-    if value.utf8.contains(where: { $0 == 0 || isLineEnd($0) }) {
-      output.append(contentsOf: value.utf8.filter { $0 != 0 && !isLineEnd($0) })
+  private static func append(name: String, to output: inout [UInt8]) {
+    append("event: ", to: &output)
+    if name.utf8.contains(where: { $0 == 0 || isLineEnd($0) }) {
+      output.append(contentsOf: name.utf8.filter { $0 != 0 && !isLineEnd($0) })
     } else {
-      output.append(contentsOf: value.utf8)
+      output.append(contentsOf: name.utf8)
     }
     output.append(UInt8(ascii: "\n"))
   }

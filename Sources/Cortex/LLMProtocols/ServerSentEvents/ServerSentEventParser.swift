@@ -7,7 +7,7 @@
 package struct ServerSentEventParser: Sendable {
   /// Bounds the parser's memory.
   package struct Limits: Sendable {
-    /// The length of a line without its ending. Unreported comments are dropped and have no limit.
+    /// The length of a line without its ending. Comments are dropped and have no limit.
     package var lineBytes: Int
     /// The total size of an event's data, name and ID.
     package var eventBytes: Int
@@ -22,7 +22,6 @@ package struct ServerSentEventParser: Sendable {
   package var lastEventID: String { builder.lastEventID }
 
   private let limits: Limits
-  private let reportsComments: Bool
 
   /// The unfinished line.
   private var line: [UInt8] = []
@@ -35,10 +34,7 @@ package struct ServerSentEventParser: Sendable {
 
   private var builder = ServerSentEventBuilder()
 
-  package init(limits: Limits = Limits(), reportsComments: Bool = false) {
-    self.limits = limits
-    self.reportsComments = reportsComments
-  }
+  package init(limits: Limits = Limits()) { self.limits = limits }
 
   /// The size of the unfinished line and event.
   package var bufferedBytes: Int { line.count + builder.bytes }
@@ -106,7 +102,7 @@ package struct ServerSentEventParser: Sendable {
     rest = rest.dropFirst(end + 1)
     // Fast path: most lines arrive whole and need no copy.
     if line.isEmpty, !isDroppingComment {
-      if piece.count > limits.lineBytes, !isUnwantedComment(piece) {
+      if piece.count > limits.lineBytes, !piece.isComment {
         throw .lineTooLong(limit: limits.lineBytes)
       }
       return try endLine(piece, receive)
@@ -126,7 +122,7 @@ package struct ServerSentEventParser: Sendable {
   /// Buffers a part of an unfinished line.
   private mutating func keep(_ piece: Bytes) throws(ServerSentEventError) {
     if isDroppingComment || piece.isEmpty { return }
-    if line.isEmpty, isUnwantedComment(piece) {
+    if line.isEmpty, piece.isComment {
       isDroppingComment = true
       return
     }
@@ -136,10 +132,6 @@ package struct ServerSentEventParser: Sendable {
     line.append(contentsOf: piece.buffer)
   }
 
-  private func isUnwantedComment(_ piece: Bytes) -> Bool {
-    !reportsComments && piece.first == UInt8(ascii: ":")
-  }
-
   private mutating func endLine(
     _ line: Bytes, _ receive: (ServerSentElement) -> Void
   ) throws(ServerSentEventError) {
@@ -147,12 +139,9 @@ package struct ServerSentEventParser: Sendable {
       if let event = builder.finish() { receive(.event(event)) }
       return
     }
+    if line.isComment { return }
     let colon = line.firstIndex(of: ":") ?? line.count
     var value = line.dropFirst(colon + 1)
-    if colon == 0 {
-      if reportsComments { receive(.comment(Array(value.buffer))) }
-      return
-    }
     if value.first == UInt8(ascii: " ") { value = value.dropFirst(1) }
     if let retry = builder.add(line.prefix(colon).buffer, value.buffer) {
       receive(.retry(milliseconds: retry))
@@ -172,6 +161,8 @@ private struct Bytes {
   var count: Int { buffer.count }
   var isEmpty: Bool { buffer.isEmpty }
   var first: UInt8? { buffer.first }
+  /// Whether a line that begins with these bytes is a comment.
+  var isComment: Bool { first == UInt8(ascii: ":") }
   subscript(index: Int) -> UInt8 { buffer[index] }
 
   func prefix(_ count: Int) -> Bytes { Bytes(.init(rebasing: buffer.prefix(count))) }

@@ -22,27 +22,27 @@ package struct GenerationExchange: Sendable {
   package var receivesTranslations = false
   private let headers: HTTPHeaders
   private let clientHeaders: HTTPHeaders
-  private let providers: ProviderPool
+  private let pool: ProviderPool
 
   /// - Parameters:
   ///   - call: The request, without its headers and body.
   ///   - body: Decides the affinity and whether to retry, for all requests of this exchange.
   ///   - clientHeaders: The client's headers. Those that a provider may see are forwarded.
-  ///   - providers: Where to send the requests.
+  ///   - pool: Where to send the requests.
   package init(
-    _ call: ProviderCall, body: JSONNode, clientHeaders: HTTPHeaders, providers: ProviderPool
+    _ call: ProviderCall, body: JSONNode, clientHeaders: HTTPHeaders, pool: ProviderPool
   ) async {
-    var headers = providers.headers(forwarding: clientHeaders)
+    var headers = pool.headers(forwarding: clientHeaders)
     if headers["content-type"] != ["application/json"] {
       headers.replaceOrAdd(name: "Content-Type", value: "application/json")
     }
     self.call = call
     self.headers = headers
     self.clientHeaders = clientHeaders
-    self.providers = providers
+    self.pool = pool
     // OpenAI's cheaper tier often has no capacity, which says nothing about the other tiers.
     self.call.allowsRetries = body.member("service_tier")?.isString("flex") != true
-    guard providers.hasSeveralRoutes else { return }
+    guard pool.providers.hasSeveralRoutes else { return }
     self.call.affinity = await CPUOffload.run(byteCount: body.byteCount) {
       Affinity(request: body, headers: clientHeaders, caller: call.account)
     }
@@ -53,7 +53,7 @@ package struct GenerationExchange: Sendable {
   /// - Throws: Status 400 if the request cannot be translated for any provider of its model, and
   ///   what ``ProviderPool/send(_:to:exchange:)`` throws.
   package func send(_ request: GenerationRequest) async throws -> ProviderReply {
-    try await providers.send(call) { try await send(request, with: $0) }
+    try await pool.send(call) { try await send(request, with: $0) }
   }
 
   /// Sends the request to one provider.

@@ -22,7 +22,7 @@ package struct HealthProber: Service {
       await withDiscardingTaskGroup { group in
         while (try? await Task.sleep(for: .milliseconds(500))) != nil {
           // A single route gets all requests anyway.
-          guard pool.hasSeveralRoutes else { continue }
+          guard pool.providers.hasSeveralRoutes else { continue }
           for provider in pool.providers.all {
             // A probe would only wait in the gateway's own queue.
             if provider.slots?.counts.active ?? 0 >= provider.configuration.maximumConcurrent
@@ -85,7 +85,7 @@ package struct HealthProber: Service {
       body["stream"] = true
       let request = try GenerationRequest(parsing: JSONValue.object(body).encoded, as: .chat)
       return try await GenerationExchange(
-        call, body: request.root, clientHeaders: headers, providers: pool
+        call, body: request.root, clientHeaders: headers, pool: pool
       )
       .send(request, with: sender)
     case .embeddings:

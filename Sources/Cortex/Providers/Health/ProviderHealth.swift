@@ -56,7 +56,7 @@ package final class ProviderHealth: Sendable {
 
     init(_ quota: LoadBalancer.Quota, _ endpoint: Endpoint) {
       self.quota = quota
-      self.endpoint = endpoint.isResumable ? .chat : endpoint
+      self.endpoint = endpoint.isConversation ? .chat : endpoint
     }
   }
 

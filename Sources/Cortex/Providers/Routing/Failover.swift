@@ -99,7 +99,7 @@ struct Failover {
   /// OpenAI reports an unknown `previous_response_id` or a foreign response ID with status 400.
   private func isMiss(_ reply: ProviderReply) -> Bool {
     switch reply.response.status {
-    case 404, 405, 501: return call.usesStoredState || !call.endpoint.isResumable
+    case 404, 405, 501: return call.usesStoredState || !call.endpoint.isConversation
     case 400 where call.usesStoredState:
       guard let body = reply.errorBody else { return call.path.hasPrefix("responses/") }
       let text = String(decoding: body.readableBytesView.prefix(4096), as: UTF8.self).lowercased()

@@ -1,4 +1,4 @@
-import LLMProtocols
+package import LLMProtocols
 import NIOCore
 import WebSocket
 
@@ -8,7 +8,7 @@ package struct RealtimeMeter {
   /// Events with usage contain only text; larger messages are audio.
   static let maximumMessageBytes = 1 << 20
 
-  /// The session's total, or `nil` if nothing was counted.
+  /// The total of the completed responses, or `nil` if there were none.
   private(set) var usage: TokenUsage?
   /// The estimated output of the response in progress.
   private var unfinishedTokens = 0
@@ -32,13 +32,11 @@ package struct RealtimeMeter {
     }
   }
 
-  /// Ends the session and counts the estimate for an unfinished response.
-  ///
-  /// - Returns: Whether there was such a response.
-  mutating func finish() -> Bool {
-    guard unfinishedTokens > 0 else { return false }
-    count(TokenUsage(output: unfinishedTokens))
-    return true
+  /// The session's total, with an estimate for an unfinished response; `nil` if nothing was counted.
+  package var reading: UsageMeter.Reading? {
+    guard unfinishedTokens > 0 else { return usage.map { .init(usage: $0, isEstimate: false) } }
+    let total = (usage ?? TokenUsage()) + TokenUsage(output: unfinishedTokens)
+    return .init(usage: total, isEstimate: true)
   }
 
   private mutating func count(_ tokens: TokenUsage) {

@@ -69,9 +69,9 @@ package final class RealtimeRelay: WebSocketRelay {
   /// Breaks the reference cycle with the handlers of a relay that will not start.
   package func abandon() { (client, provider) = (nil, nil) }
 
-  /// Charges each response as it completes, and ends the session when a budget has run out.
+  /// Begins a round after each completed response, and ends the session when a budget refuses.
   /// Returns when the client's connection has closed or the task is cancelled.
-  package func charge(_ tracker: UsageTracker) async {
+  package func beginRounds(with tracker: UsageTracker) async {
     for await _ in usageUpdates {
       do {
         try await tracker.beginRound(
@@ -81,10 +81,6 @@ package final class RealtimeRelay: WebSocketRelay {
         if let error = error as? APIError, error != .budgetReserved { close(with: error.error) }
       }
     }
-    let isEstimate = meter.finish()
-    let total = meter.usage.map { UsageMeter.Reading(usage: $0, isEstimate: isEstimate) }
-    tracker.recordUsage(total)
-    await tracker.settle(total)
   }
 
   /// Starts relaying. The future succeeds when the client's connection has closed.

@@ -18,12 +18,4 @@ extension Channel {
     }
     return result == 0 ? bufferedBytes + Int(queued) : nil
   }
-
-  /// Limits the bytes that the kernel queues in addition to those in flight, which can otherwise be
-  /// megabytes. See `TCP_NOTSENT_LOWAT` in Linux's `ip-sysctl` documentation.
-  ///
-  /// Call it on the channel's event loop. It does nothing unless the channel is an open TCP socket.
-  package func limitUnsentBytes(to limit: Int) {
-    try? syncOptions?.setOption(.tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: limit)
-  }
 }

@@ -97,6 +97,9 @@ package struct HTTPExchange {
   /// Whether no byte of the response has been sent.
   package var isResponseUnsent: Bool { connection.state.isResponseUnsent }
 
+  /// Whether a response has begun, and has neither ended nor been discarded.
+  package var isResponding: Bool { connection.state.isStreaming }
+
   /// Discards the response so that another can replace it.
   ///
   /// - Returns: `false` if part of it has been sent.

@@ -1,4 +1,5 @@
 import ArgumentParser
+import HTTPClient
 import LLMProtocols
 import Logging
 import NIOHTTP1
@@ -13,6 +14,9 @@ import Testing
   private let stores = BudgetStores()
   private let limit = TokenLimit(tokens: 1000, interval: .seconds(3600))
   private let usage = UsageMeter.Reading(usage: TokenUsage(input: 30), isEstimate: false)
+  private let cancellation = HTTPUpstreamError(
+    .cancelled, HTTPOrigin(usesTLS: false, host: "provider"), "was cancelled",
+    mayHaveBeenProcessed: true)
 
   /// Returns the tracker of a request that holds 100 tokens.
   private func admit() async throws -> UsageTracker {
@@ -35,13 +39,10 @@ import Testing
     return [status.used, status.held]
   }
 
-  @Test func endOfASettledRequestChargesNothingMore() async throws {
+  @Test func settlingChargesTheUsageAndReleasesTheRest() async throws {
     let tracker = try await admit()
     #expect(try await usedAndHeld() == [0, 100])
-    tracker.recordUsage(usage)
-    await tracker.settle(usage)
-    #expect(try await usedAndHeld() == [30, 0])
-    await tracker.requestEnded(throwing: nil)
+    await tracker.settle(RequestOutcome(usage: usage))
     #expect(try await usedAndHeld() == [30, 0])
   }
 
@@ -56,22 +57,37 @@ import Testing
       try await tracker.beginRound(after: total(900), expecting: RequestCost(promptTokens: 200))
     }
     #expect(try await usedAndHeld() == [900, 0])
-    await tracker.settle(total(950))
+    await tracker.settle(RequestOutcome(usage: total(950)))
     #expect(try await usedAndHeld() == [950, 0])
   }
 
   @Test func failedRequestReleasesItsReservation() async throws {
-    try await admit().requestEnded(throwing: APIError.internal())
+    try await admit().settle(outcome(APIError.internal()))
     #expect(try await usedAndHeld() == [0, 0])
   }
 
-  @Test func detachedTrackerSettlesOnlyWhenItIsClosed() async throws {
+  @Test func leavingBeforeTheResponseCostsThePrompt() async throws {
+    try await admit().settle(outcome(cancellation))
+    #expect(try await usedAndHeld() == [100, 0])
+  }
+
+  @Test func leavingOnceAProviderHasRespondedCostsThePrompt() async throws {
     let tracker = try await admit()
-    tracker.detach()
-    await tracker.requestEnded(throwing: CancellationError())
-    #expect(try await usedAndHeld() == [0, 100])
-    tracker.recordUsage(usage)
-    await tracker.close()
-    #expect(try await usedAndHeld() == [30, 0])
+    tracker.recordProvider("openai")
+    await tracker.settle(outcome(CancellationError()))
+    #expect(try await usedAndHeld() == [100, 0])
+  }
+
+  @Test func leavingAfterTheProvidersRefusalIsFree() async throws {
+    let tracker = try await admit()
+    tracker.recordProvider("openai")
+    await tracker.settle(outcome(APIError.invalidRequest("No."), cancellation))
+    #expect(try await usedAndHeld() == [0, 0])
+  }
+
+  private func outcome(_ errors: any Error...) -> RequestOutcome {
+    var outcome = RequestOutcome()
+    for error in errors { outcome.recordFailure(error) }
+    return outcome
   }
 }

@@ -3,9 +3,9 @@ import Testing
 
 @Suite struct ServerSentEventParserTests {
   private func elements(
-    _ text: String, limits: ServerSentEventParser.Limits = .init(), reportsComments: Bool = false
+    _ text: String, limits: ServerSentEventParser.Limits = .init()
   ) throws -> [ServerSentElement] {
-    var parser = ServerSentEventParser(limits: limits, reportsComments: reportsComments)
+    var parser = ServerSentEventParser(limits: limits)
     return try parser.parse(Array(text.utf8))
   }
 
@@ -102,13 +102,8 @@ import Testing
     #expect(try events("foo: 1\nData: 2\n data: 3\ndata : 4\n\n").isEmpty)
   }
 
-  @Test func commentsAreReportedIfAskedFor() throws {
-    let text = ": hi\n:there\n:\ndata: x\n\n"
-    #expect(
-      try elements(text, reportsComments: true) == [
-        .comment(Array(" hi".utf8)), .comment(Array("there".utf8)), .comment([]),
-        .event(ServerSentEvent(data: "x")),
-      ])
+  @Test func commentsAreIgnored() throws {
+    #expect(try elements(": hi\n:data: y\n:\ndata: x\n\n") == [.event(ServerSentEvent(data: "x"))])
   }
 
   // Limits.
@@ -133,7 +128,7 @@ import Testing
     }
   }
 
-  @Test func unreportedCommentsAreNotBuffered() throws {
+  @Test func commentsAreNotBuffered() throws {
     var parser = ServerSentEventParser(limits: .init(lineBytes: 10, eventBytes: 10))
     _ = try parser.parse(Array(":".utf8))
     for _ in 0..<1000 { _ = try parser.parse(Array("keep-alive ".utf8)) }

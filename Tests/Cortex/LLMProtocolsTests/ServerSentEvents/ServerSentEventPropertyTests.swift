@@ -8,12 +8,11 @@ import Testing
     var random = SeededRandom(seed: 1)
     for _ in 0..<Soak.size(500, soaking: 2000) {
       let bytes = Self.randomBytes(using: &random)
-      let reportsComments = Bool.random(using: &random)
-      var whole = ServerSentEventParser(reportsComments: reportsComments)
+      var whole = ServerSentEventParser()
       let expected = try whole.parse(bytes)
-      var single = ServerSentEventParser(reportsComments: reportsComments)
+      var single = ServerSentEventParser()
       #expect(try bytes.flatMap { try single.parse([$0]) } == expected)
-      var cut = ServerSentEventParser(reportsComments: reportsComments)
+      var cut = ServerSentEventParser()
       var elements: [ServerSentElement] = []
       var rest = bytes[...]
       while !rest.isEmpty {
@@ -32,28 +31,22 @@ import Testing
     for _ in 0..<500 {
       var output: [UInt8] = []
       var expected: [ServerSentElement] = []
-      var id = ""
       for _ in 0..<Int.random(in: 0...6, using: &random) {
         switch Int.random(in: 0..<8, using: &random) {
         case 0:
           ServerSentEventEncoder.appendComment("keep-alive".utf8, to: &output)
-          expected.append(.comment(Array(" keep-alive".utf8)))
         case 1:
           output += "retry: 3000\n\n".utf8
           expected.append(.retry(milliseconds: 3000))
         default:
-          var event = ServerSentEvent(
+          let event = ServerSentEvent(
             name: ["", "a", "message_start"].randomElement(using: &random) ?? "",
-            data: Self.randomText(using: &random),
-            id: ["", "1", "stream:2"].randomElement(using: &random) ?? "")
+            data: Self.randomText(using: &random))
           ServerSentEventEncoder.append(event, to: &output)
-          if !event.id.isEmpty { id = event.id }
-          event.id = id
           expected.append(.event(event))
         }
       }
-      var parser = ServerSentEventParser(reportsComments: true)
-      // A parsed comment keeps the encoder's leading space.
+      var parser = ServerSentEventParser()
       #expect(try parser.parse(output) == expected)
       #expect(!parser.isInsideEvent)
     }
@@ -92,11 +85,11 @@ import Testing
     return String(decoding: output, as: UTF8.self)
   }
 
-  @Test func writesFieldsInAFixedOrder() {
+  @Test func writesTheNameAndTheDataButNoID() {
     let event = ServerSentEvent(name: "error", data: "{}", id: "7")
     #expect(
       text { ServerSentEventEncoder.append(event, to: &$0) }
-        == "event: error\nid: 7\ndata: {}\n\n")
+        == "event: error\ndata: {}\n\n")
     #expect(
       text { ServerSentEventEncoder.append(data: "[DONE]".utf8, to: &$0) } == "data: [DONE]\n\n")
   }
@@ -104,11 +97,11 @@ import Testing
   @Test func untrustedTextCannotForgeAField() {
     let forged = text {
       ServerSentEventEncoder.append(
-        name: "a\nid: 1", id: "2\r\ndata: x\0", data: "b\r\nc\rd\n\ne".utf8, to: &$0)
+        name: "a\r\nid: 1\0", data: "b\r\nc\rd\n\ne".utf8, to: &$0)
     }
     #expect(
       forged
-        == "event: aid: 1\nid: 2data: x\ndata: b\ndata: c\ndata: d\ndata: \ndata: e\n\n")
+        == "event: aid: 1\ndata: b\ndata: c\ndata: d\ndata: \ndata: e\n\n")
     let comment = text { ServerSentEventEncoder.appendComment("a\ndata: x".utf8, to: &$0) }
     #expect(comment == ": a\n: data: x\n")
   }

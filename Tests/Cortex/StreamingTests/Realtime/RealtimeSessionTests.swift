@@ -51,15 +51,12 @@ import WebSocket
     messages.writeFrame(.text, #"{"type":"response.output_audio_transcript.delta","delta":"a"}"#)
     messages.writeFrame(.text, #"{"type":"response.output_audio.delta","delta":"\#(audio)"}"#)
     messages.writeFrame(.text, #"{"type":"conversation.item.added","item":{"id":"i"}}"#)
-    var meter = try meter(messages, pieces: 1000)
+    let meter = try meter(messages, pieces: 1000)
     #expect(meter.usage?.total == 7)
-    let isEstimate = meter.finish()
-    #expect(isEstimate)
+    #expect(meter.reading?.isEstimate == true)
     // One second of audio and one word.
-    #expect(meter.usage?.output == 2 + 22)
-    let isMore = meter.finish()
-    #expect(!isMore)
-    #expect(meter.usage?.total == 29)
+    #expect(meter.reading?.usage.output == 2 + 22)
+    #expect(meter.reading?.usage.total == 29)
   }
 
   @Test func skipsOversizedMessages() throws {

@@ -1,4 +1,3 @@
-import Accounting
 import HTTPClient
 import LLMProtocols
 import NIOCore
@@ -7,13 +6,12 @@ import Providers
 
 /// Forwards `/v1/` requests without a dedicated handler (embeddings, images, audio) to a provider.
 struct PassthroughHandler: Sendable {
-  let budget: BudgetMiddleware
-  let providers: ProviderPool
+  let admission: AdmissionControl
+  let providers: ProviderSet
   let responder: ProviderResponder
 
   func respond(to context: RequestContext) async throws -> Response {
     let reply = try await send(context)
-    context.didReceive(reply)
     if reply.isEventStream { return responder.streamed(reply, context: context) }
     let response = reply.response
     let isEmpty =
@@ -27,25 +25,23 @@ struct PassthroughHandler: Sendable {
   }
 
   private func send(_ context: RequestContext) async throws -> ProviderReply {
-    var headers = providers.headers(forwarding: context.providerHeaders)
     guard context.call.method == .POST else {
-      return try await providers.send(context.call, headers: headers) { _ throws(APIError) in nil }
+      return try await admission.admit(context).forward { _ throws(APIError) in nil }
     }
     let type = context.headers.first(name: "content-type")?.lowercased() ?? ""
     if context.operation?.takesForm == true,
       ["multipart/form-data", "application/sdp"].contains(where: type.hasPrefix)
     {
-      return try await upload(context, headers: headers)
+      return try await upload(context)
     }
     // Some providers parse JSON whatever its media type. A request to cancel a job has no body.
     let request = try await context.parseBody { bytes, limits throws(APIError) in
       bytes.isEmpty ? nil : try PassthroughRequest(parsing: bytes, limits: limits)
     }
-    try await budget.admit(
-      model: request?.model, body: request?.root, promptTokens: request?.estimatedTokens ?? 0,
-      context)
-    if request != nil { headers.replaceOrAdd(name: "Content-Type", value: "application/json") }
-    return try await providers.send(context.call, headers: headers) { model throws(APIError) in
+    let admitted = try await admission.admit(
+      context, model: request?.model, body: request?.root,
+      promptTokens: request?.estimatedTokens ?? 0)
+    return try await admitted.forward(isJSON: request != nil) { model throws(APIError) in
       try await CPUOffload.run(byteCount: context.body.count) { () throws(APIError) in
         ByteBuffer(bytes: try request?.upstreamBody(model: model) ?? [])
       }
@@ -53,43 +49,34 @@ struct PassthroughHandler: Sendable {
   }
 
   /// Forwards a form as it arrives, unless its model or a failover needs all of it.
-  private func upload(_ context: RequestContext, headers: HTTPHeaders) async throws -> ProviderReply
-  {
+  private func upload(_ context: RequestContext) async throws -> ProviderReply {
     let body = context.body
     if context.operation?.isMetered == true {
-      if budget.policy.readsBodies(of: context.caller) || providers.routesByModel {
-        return try await sendForm(context, headers: headers)
+      if admission.policy.readsBodies(of: context.caller) || providers.routesByModel {
+        return try await sendForm(context)
       }
       try body.checkDeclaredLength()
     } else if providers.hasSeveralRoutes, body.declaredLength ?? .max <= body.limits.maximumBytes {
       let bytes = try await body.collect(for: context.caller)
-      return try await providers.send(context.call, headers: headers) { _ throws(APIError) in
+      return try await admission.admit(context).forward { _ throws(APIError) in
         ByteBuffer(bytes: bytes)
       }
     } else {
       try body.beginUpload()
     }
-    try await budget.admit(
-      model: nil, promptTokens: tokens(inUploadOf: body.declaredLength ?? 0, context), context)
-    let reply = try await providers.send(
-      context.call, headers: headers, length: body.declaredLength, from: body)
-    if context.endpoint == .audio { context.usage?.recordAudioUpload(bytes: body.count) }
-    return reply
+    let promptTokens = tokens(inUploadOf: body.declaredLength ?? 0, context)
+    return try await admission.admit(context, promptTokens: promptTokens).upload()
   }
 
-  private func sendForm(_ context: RequestContext, headers: HTTPHeaders) async throws
-    -> ProviderReply
-  {
+  private func sendForm(_ context: RequestContext) async throws -> ProviderReply {
     // Every Content-Type header counts, because a second one could name another boundary.
     let contentType = context.headers["content-type"].joined(separator: ";")
     let form = try await context.parseBody { bytes, _ throws(APIError) in
       try MultipartForm(bytes, contentType: contentType)
     }
-    try await budget.admit(
-      model: form.model, promptTokens: tokens(inUploadOf: context.body.count, context), context)
-    return try await providers.send(context.call, headers: headers) { model throws(APIError) in
-      form.encoded(model: model)
-    }
+    let admitted = try await admission.admit(
+      context, model: form.model, promptTokens: tokens(inUploadOf: context.body.count, context))
+    return try await admitted.forward { model throws(APIError) in form.encoded(model: model) }
   }
 
   /// Audio is estimated from its size. The cost of other uploads comes with the response.

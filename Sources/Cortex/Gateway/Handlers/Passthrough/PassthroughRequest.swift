@@ -1,12 +1,11 @@
 import JSON
 import LLMProtocols
 
-/// A JSON request of which only `model` and `stream` are interpreted.
+/// A JSON request of which only `model` is interpreted.
 struct PassthroughRequest {
   let root: JSONNode
   private let bytes: [UInt8]
   let model: String?
-  let isStreaming: Bool
 
   /// - Throws: Status 413 if the body is too large, or 400 if it is invalid.
   init(parsing bytes: [UInt8], limits: RequestLimits) throws(APIError) {
@@ -14,7 +13,6 @@ struct PassthroughRequest {
     root = body.root
     self.bytes = bytes
     model = try body.model()
-    isStreaming = try body.bool("stream") ?? false
   }
 
   /// The estimated size of the prompt.

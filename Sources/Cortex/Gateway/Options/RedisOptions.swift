@@ -1,0 +1,38 @@
+import ArgumentParser
+import Redis
+import ServiceKit
+
+/// The options for the Redis server that replicas share.
+struct RedisOptions: ParsableArguments {
+  @Option(
+    "redis-address",
+    OptionFormat<RedisAddress>(
+      allowed: "host:port or a redis:// or rediss:// URL", isSensitive: true
+    ) {
+      try RedisAddress(parsing: $0)
+    },
+    help: """
+      The Redis server through which replicas share budgets, spend and the agent's state: \
+      host:port, or a URL such as rediss://user@host:port/database?password-file=PATH&ca-file=PATH. \
+      Without it, each replica keeps them in memory.
+      """)
+  private var address: RedisAddress?
+
+  @Option(
+    secret: "redis-password",
+    help: "A file with the Redis password. Alternatively, set REDIS_PASSWORD.")
+  private var password: Secret?
+
+  /// `nil` keeps all state in memory.
+  var configuration: RedisConfiguration? {
+    guard let address else { return nil }
+    var redis = RedisConfiguration(
+      address: address, credentials: password.map { RedisCredentials(password: $0.reveal) })
+    redis.clientName = "cortex-api"
+    // Fail fast instead of making each request wait for an unresponsive server. The limit is below
+    // the token store's timeout, so that a request does not wait twice.
+    redis.unresponsiveTimeout = .milliseconds(400)
+    redis.followFailovers()
+    return redis
+  }
+}
