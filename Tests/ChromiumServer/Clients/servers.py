@@ -341,7 +341,7 @@ class Client:
             self.events.append(self.receive())
 
     def browser_process(self):
-        """Returns the process ID of the session's browser. A shared browser refuses this."""
+        """Returns the process ID of the session's browser."""
         return next(info["id"] for info in self("SystemInfo.getProcessInfo")["processInfo"]
                     if info["type"] == "browser")
 

@@ -18,12 +18,10 @@ def run(coroutine):
 
 
 class Clients(unittest.TestCase):
-    isolation = "browser"
-
-    def start(self, *options):
+    def start(self):
         stack = self.enterContext(Stack())
         self.site = stack.start(Site())
-        return stack.start(Server("--isolation", self.isolation, "--allow-private-networks", *options))
+        return stack.start(Server("--allow-private-networks"))
 
     def test_nodriver(self):
         server = self.start()
@@ -57,21 +55,14 @@ class Clients(unittest.TestCase):
 
         self.assertEqual(run(visit()), ["home", "home"])
 
-    def test_selenium_finds_its_window_with_start_devtools(self):
-        server = self.start("--session-per-ip")
+    def test_selenium(self):
+        server = self.start()
         options = webdriver.ChromeOptions()
         options.debugger_address = server.address
         driver = webdriver.Chrome(options, webdriver.ChromeService(shutil.which("chromedriver")))
         self.addCleanup(driver.quit)
         driver.get(self.site.url)
-        devtools, connection = driver.start_devtools()
-        result, _ = connection.execute(devtools.runtime.evaluate("document.title"))
-        self.assertEqual(result.value, "home")
-        self.assertEqual(server.sessions, 1)
-
-
-class ClientsInContexts(Clients):
-    isolation = "context"
+        self.assertEqual(driver.title, "home")
 
 
 if __name__ == "__main__":

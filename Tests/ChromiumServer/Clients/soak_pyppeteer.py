@@ -28,11 +28,9 @@ class Pyppeteer(unittest.TestCase):
             await client.disconnect()
 
     def test_pages_work_and_errors_arrive(self):
-        for isolation in ("browser", "context"):
-            with self.subTest(isolation=isolation), Stack() as stack:
-                server = stack.start(Server(
-                    "--isolation", isolation, "--allow-private-networks", "--max-command-bytes", "3MiB"))
-                asyncio.run(asyncio.wait_for(self.visit(server, stack.start(Site())), TIMEOUT))
+        stack = self.enterContext(Stack())
+        server = stack.start(Server("--allow-private-networks", "--max-command-bytes", "3MiB"))
+        asyncio.run(asyncio.wait_for(self.visit(server, stack.start(Site())), TIMEOUT))
 
 
 if __name__ == "__main__":

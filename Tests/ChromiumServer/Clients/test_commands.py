@@ -12,15 +12,11 @@ LIMIT = 2 << 20
 
 
 class Commands(unittest.TestCase):
-    isolation = "browser"
-
     @classmethod
     def setUpClass(cls):
         stack = cls.enterClassContext(Stack())
         cls.site = stack.start(Site())
-        cls.server = stack.start(Server(
-            "--isolation", cls.isolation, "--allow-private-networks", "--prewarm", "0",
-            "--max-command-bytes", LIMIT))
+        cls.server = stack.start(Server("--allow-private-networks", "--prewarm", "0", "--max-command-bytes", LIMIT))
         cls.client = stack.enter_context(Client(cls.server.browser_url))
         cls.target = cls.client("Target.createTarget", url="about:blank")["targetId"]
         cls.page = cls.client("Target.attachToTarget", targetId=cls.target, flatten=True)["sessionId"]
@@ -126,13 +122,6 @@ class Commands(unittest.TestCase):
                     self.assertIn(b" 200 ", responses.readline())
                     headers = dict(line.lower().split(b":", 1) for line in iter(responses.readline, b"\r\n"))
                     self.assertIn(b"ws://name/", responses.read(int(headers[b"content-length"])))
-
-
-class CommandsInContexts(Commands):
-    isolation = "context"
-    # These do not depend on the isolation.
-    test_methods_in_any_case = test_the_limit_is_exact = None
-    test_an_oversized_command_fails_alone = test_an_oversized_command_is_not_buffered = None
 
 
 if __name__ == "__main__":

@@ -16,9 +16,6 @@ from websockets.exceptions import InvalidStatus
 from servers import Client, Server, Site, Stack, request, until
 from testbed import TIMEOUT
 
-# A context is much cheaper than a browser, and discovery is the same for both.
-CHEAP = ("--isolation", "context", "--allow-private-networks")
-
 
 def setUpModule():
     global playwright
@@ -73,9 +70,9 @@ class Discovery(unittest.TestCase):
         cls.stack = Stack()
         cls.addClassCleanup(cls.stack.close)
         cls.site = cls.stack.start(Site())
-        cls.server = cls.stack.start(Server(*CHEAP))
+        cls.server = cls.stack.start(Server("--allow-private-networks"))
         cls.public = cls.stack.start(Server(
-            *CHEAP, "--trust-forwarded", "--allow-anonymous", host="0.0.0.0"))
+            "--allow-private-networks", "--trust-forwarded", "--allow-anonymous", host="0.0.0.0"))
         # Another address of this machine stands in for a remote one.
         cls.public.address = f"127.0.0.2:{cls.public.port}"
 
@@ -171,8 +168,7 @@ class Tokens(unittest.TestCase):
         cls.addClassCleanup(cls.stack.close)
         cls.file = cls.stack.enter_context(tempfile.TemporaryDirectory()) + "/tokens"
         cls.write("s3cret+/=token\n")
-        cls.server = cls.stack.start(Server(
-            "--token-file", cls.file, *CHEAP, host="0.0.0.0"))
+        cls.server = cls.stack.start(Server("--token-file", cls.file, host="0.0.0.0"))
         cls.server.address = f"127.0.0.1:{cls.server.address.rsplit(':', 1)[1]}"
         cls.token = "s3cret+/=token"
         cls.query = "token=" + urllib.parse.quote(cls.token, safe="")

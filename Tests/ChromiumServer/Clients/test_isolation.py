@@ -1,13 +1,9 @@
 """A session must see nothing of earlier or concurrent sessions."""
 
-import contextlib
 import json
-import socket
-import struct
 import unittest
 
-from servers import Client, NestedSession, Refused, Server, Site, Stack, until
-from testbed import TIMEOUT, size
+from servers import Client, Refused, Server, Site, Stack, until
 
 STATE = """(async () => ({
   cookies: document.cookie,
@@ -28,17 +24,12 @@ NOTHING = {"cookies": "", "local": None, "databases": 0, "caches": 0, "files": F
 
 
 class Isolation(unittest.TestCase):
-    """A browser for each session."""
-
-    mode = "browser"
-
     @classmethod
     def setUpClass(cls):
         cls.stack = Stack()
         cls.addClassCleanup(cls.stack.close)
         cls.site = cls.stack.start(Site())
-        cls.server = cls.stack.start(Server(
-            "--isolation", cls.mode, "--allow-private-networks"))
+        cls.server = cls.stack.start(Server("--allow-private-networks"))
         # Two sessions that all tests share, each a client and its page. The first is the victim.
         cls.first, cls.second = (
             cls.visit(cls.stack.enter_context(Client(f"ws://{cls.server.address}/"))) for _ in range(2))
@@ -49,8 +40,8 @@ class Isolation(unittest.TestCase):
     def wait_for_other_sessions_to_end(self):
         until(lambda: self.server.sessions == 2, "only the two shared sessions are left")
 
-    def client(self, **options):
-        client = Client(f"ws://{self.server.address}/", **options)
+    def client(self):
+        client = Client(f"ws://{self.server.address}/")
         self.addCleanup(client.close)
         return client
 
@@ -61,8 +52,8 @@ class Isolation(unittest.TestCase):
             raise AssertionError(error)
         return client, page
 
-    def visitor(self, **options):
-        return self.visit(self.client(**options))
+    def visitor(self):
+        return self.visit(self.client())
 
     def leave_traces(self, client, page):
         self.assertIn("a=1", client.evaluate(page, LEAVE))
@@ -178,194 +169,6 @@ class Isolation(unittest.TestCase):
         for event in watcher.events:
             info = event["params"].get("targetInfo", event["params"])
             self.assertIn(info["targetId"], own, event)
-
-
-class IsolationInContexts(Isolation):
-    """One browser for all."""
-
-    mode = "context"
-
-    def test_a_new_context_takes_only_known_parameters(self):
-        first, _ = self.first
-        with self.assertRaisesRegex(Refused, "originsWithUniversalNetworkAccess takes only ASCII strings"):
-            first("Target.createBrowserContext", originsWithUniversalNetworkAccess=[7])
-        context = first("Target.createBrowserContext", unknown=7)["browserContextId"]
-        self.assertIn(context, first("Target.getBrowserContexts")["browserContextIds"])
-        first("Target.disposeBrowserContext", browserContextId=context)
-        self.assertNotIn(context, first("Target.getBrowserContexts")["browserContextIds"])
-
-    def test_there_is_one_browser(self):
-        self.assertEqual(len(self.server.browsers()), 1)
-
-    def test_browser_wide_commands_are_rejected(self):
-        client, page = self.second
-        other, other_page = self.first
-        for method, parameters in (
-            ("Browser.crash", {}), ("Browser.crashGpuProcess", {}),
-            ("Target.setRemoteLocations", {"locations": []}),
-            ("Tracing.start", {}), ("SystemInfo.getProcessInfo", {}),
-        ):
-            for session in (None, page):
-                with self.subTest(method=method, session=bool(session)):
-                    with self.assertRaises(Refused):
-                        client(method, session, **parameters)
-        self.assertEqual(other.evaluate(other_page, "6*7"), 42)
-
-    def test_no_other_way_to_the_root(self):
-        client, page = self.second
-        other, _ = self.first
-        ids = self.ids(other)
-        with self.subTest("a session of the browser"):
-            try:
-                root = client("Target.attachToBrowserTarget")["sessionId"]
-                seen = {target["targetId"] for target
-                        in client("Target.getTargets", root)["targetInfos"]}
-            except Refused:
-                seen = set()
-            self.assertFalse(seen & ids)
-        with self.subTest("by way of a page"):
-            try:
-                seen = {target["targetId"] for target
-                        in client("Target.getTargets", page)["targetInfos"]}
-            except Refused:
-                seen = set()
-            self.assertFalse(seen & ids)
-        with self.subTest("an empty session ID"):
-            client.write('{"id":-5,"method":"Fetch.disable","sessionId":""}')
-            self.assertIn("--isolation context", client.answer(-5)["error"]["message"])
-
-    def test_non_flat_sessions_are_isolated_too(self):
-        client, page = self.visitor()
-        other, _ = self.first
-        target = client("Target.getTargetInfo", page)["targetInfo"]["targetId"]
-        foreign = next(iter(self.ids(other)))
-        session = client
-        for depth in (1, 2):
-            with self.subTest(depth=depth):
-                session = NestedSession(session, target)
-                self.assertEqual(self.ids(session), self.ids(client))
-                for method in ("Target.attachToTarget", "Target.getTargetInfo", "Target.closeTarget"):
-                    self.assertRaisesRegex(Refused, "No target", session, method, targetId=foreign)
-                self.assertRaisesRegex(Refused, "No target", session, "Target.sendMessageToTarget",
-                                       targetId=foreign, message='{"id":1,"method":"Browser.getVersion"}')
-                self.assertRaisesRegex(Refused, "share one browser", session, "Tracing.getCategories")
-                session("Target.setDiscoverTargets", discover=True)
-                theirs = other("Target.createTarget", url="about:blank")["targetId"]
-                other("Target.closeTarget", targetId=theirs)
-                until(lambda theirs=theirs: theirs not in self.ids(other), "the other client's page has closed")
-                last = session("Target.createTarget", url="about:blank")["targetId"]
-                self.assertIn(last, self.ids(session))
-                self.assertIn(last, json.dumps(session.events))
-                for hidden in self.ids(other) | {theirs}:
-                    self.assertNotIn(hidden, json.dumps(session.events))
-
-    def test_a_popup_waits_for_its_own_client_only(self):
-        self.watcher()
-        client, page = self.visitor()
-        opening = {"expression": "!!window.open()", "userGesture": True}
-        self.assertTrue(client("Runtime.evaluate", page, **opening)["result"]["value"])
-
-        client("Target.setAutoAttach", autoAttach=True, waitForDebuggerOnStart=True, flatten=True)
-        opened = client.send("Runtime.evaluate", page, userGesture=True, expression="window.open().prepared")
-        popup = client.event("Target.attachedToTarget", waitingForDebugger=True)["params"]["sessionId"]
-        client("Runtime.evaluate", popup, expression="globalThis.prepared = true")
-        self.assertNotIn(opened, [message.get("id") for message in client.events])
-        client.send("Runtime.runIfWaitingForDebugger", popup)
-        self.assertIs(client.answer(opened)["result"]["result"].get("value"), True)
-
-    def test_pausing_new_pages_does_not_block_other_clients(self):
-        watcher = self.client()
-        root = watcher("Target.attachToBrowserTarget")["sessionId"]
-        watcher("Target.setAutoAttach", root, autoAttach=True, waitForDebuggerOnStart=True,
-                flatten=True)
-        client, page = self.visitor()
-        self.assertEqual(client.evaluate(page, "6*7"), 42)
-
-    def test_screens_cannot_be_changed(self):
-        client, page = self.second
-        other, other_page = self.first
-        before = other.evaluate(other_page, "screen.width")
-        with self.assertRaises(Refused):
-            client("Emulation.updateScreen", page, screenId="1", width=301, height=201)
-        with self.assertRaises(Refused):
-            client("Memory.simulatePressureNotification", page, level="critical")
-        self.assertEqual(other.evaluate(other_page, "screen.width"), before)
-
-    def test_ambiguous_json_is_rejected(self):
-        client, _ = self.second
-        other, _ = self.first
-        target = next(iter(self.ids(other)))
-        for text in (
-            '{"id":1,"method":"Browser.getVersion","method":"Target.closeTarget",'
-            '"params":{"targetId":"%s"}}',
-            '{"id":1,"method":"Target.closeTarget","params":{},"params":{"targetId":"%s"}}',
-            '{"id":1,"method":"Target.closeTarget","params":{"targetId":"x","targetId":"%s"}}',
-            '{"id":1,"\\u006dethod":"Target.closeTarget","params":{"targetId":"%s"}}',
-            '{"id":1,"method":"Target.\\u0063loseTarget","params":{"targetId":"%s"}}',
-            ' \n{"params":{"targetId":"%s"},"method":"Target.closeTarget","id":1}',
-            '{"id":1,"method":"Target.closeTarget","params":{"targetId":"%s"}}garbage',
-            '\ufeff{"id":1,"method":"Target.closeTarget","params":{"targetId":"%s"}}',
-        ):
-            with self.subTest(text=text):
-                client.socket.send(text % target)
-                message = client.receive()
-                while "method" in message:
-                    message = client.receive()
-                self.assertIn("error", message)
-        self.assertIn(target, self.ids(other))
-
-    def test_pages_of_a_session_end_with_it(self):
-        client, page = self.visitor()
-        other, other_page = self.first
-        # The page holds a request open for as long as it exists.
-        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        listener.settimeout(TIMEOUT)
-        client.evaluate(page, f"void fetch('http://127.0.0.1:{listener.getsockname()[1]}/')")
-        connection = self.enterContext(listener.accept()[0])
-        connection.settimeout(TIMEOUT)
-        self.assertTrue(connection.recv(1 << 16))
-        client.close()
-        with contextlib.suppress(ConnectionError):
-            while connection.recv(1 << 16):
-                pass
-        self.assertEqual(other.evaluate(other_page, "6*7"), 42)
-
-    def watcher(self, **options):
-        """Returns a client that pauses every new page, including other clients' pages."""
-        client, page = self.visitor(**options)
-        client("Target.setAutoAttach", autoAttach=True, waitForDebuggerOnStart=True, flatten=True)
-        return client, page
-
-    def check_others_go_on_until_it_is_closed(self):
-        def is_closed():
-            # This page waits for the watcher once the watcher is stuck.
-            other, page = self.visit(self.second[0])
-            self.assertEqual(other.evaluate(page, "6*7"), 42)
-            other("Page.close", page)
-            return self.server.sessions == 2
-
-        until(is_closed, "the watcher's session has ended", ignoring=())
-
-    def test_a_stalled_client_blocks_others_only_briefly(self):
-        client, page = self.watcher(max_queue=1)
-        client.socket.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
-        # Exceed both the socket buffers and the client library's message queue.
-        for _ in range(size(16, 64)):
-            client.send("Runtime.evaluate", page, expression="'x'.repeat(1 << 20)",
-                        returnByValue=True)
-        self.check_others_go_on_until_it_is_closed()
-        client.socket.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
-        self.assertIn(client.closed()[0], (1006, 1008))
-
-    def test_an_unfinished_message_does_not_block_others(self):
-        client, page = self.watcher()
-        raw = client.socket.socket
-        start = b'{"id":1,"method":"Runtime.evaluate","sessionId":"%s","params":{"expression":"' \
-            % page.encode()
-        raw.sendall(b"\x81\xff" + struct.pack(">Q", 4 << 20) + bytes(4) + start + bytes(2 << 20))
-        other, other_page = self.visit(self.second[0])
-        self.assertEqual(other.evaluate(other_page, "6*7"), 42)
-        client.reset()
 
 
 if __name__ == "__main__":

@@ -108,65 +108,28 @@ class Leaks(ServerCase):
 
     def test_browsers_end_with_a_killed_server_and_its_successor_removes_their_files(self):
         beside = self.client(self.server)
-        for isolation in size(["browser"], ["browser", "context"]):
-            with self.subTest(isolation=isolation):
-                server = self.start("--prewarm", size(0, 1), "--isolation", isolation,
-                                    "--termination-grace-period", "1h")
-                # A launch script that stays the browser's parent.
-                server.chromium.write_text(server.chromium.read_text().replace(" exec ", " ") + "exit\n")
-                for _ in range(size(1, 3)):
-                    self.client(server).page("data:text/html,<script>setInterval(() => 1, 10)</script>")
-                # A stopped browser cannot notice that the server is gone.
-                for browser in server.browsers():
-                    with contextlib.suppress(ProcessLookupError):
-                        os.killpg(browser, signal.SIGSTOP)
-                server.kill()
-                until(lambda: not server.processes(), "the browsers have ended with the server")
-                self.assertTrue(server.files())
-                # It is ready only when a new browser has responded.
-                server.start()
-                server.process.terminate()
-                self.assertEqual(server.process.wait(TIMEOUT), 0)
-                until(lambda: not server.processes(), "no process is left")
-                self.assertEqual(server.files(), [])
+        server = self.start("--prewarm", size(0, 1), "--termination-grace-period", "1h")
+        # A launch script that stays the browser's parent.
+        server.chromium.write_text(server.chromium.read_text().replace(" exec ", " ") + "exit\n")
+        for _ in range(size(1, 3)):
+            self.client(server).page("data:text/html,<script>setInterval(() => 1, 10)</script>")
+        # A stopped browser cannot notice that the server is gone.
+        for browser in server.browsers():
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(browser, signal.SIGSTOP)
+        server.kill()
+        until(lambda: not server.processes(), "the browsers have ended with the server")
+        self.assertTrue(server.files())
+        # It is ready only when a new browser has responded.
+        server.start()
+        server.process.terminate()
+        self.assertEqual(server.process.wait(TIMEOUT), 0)
+        until(lambda: not server.processes(), "no process is left")
+        self.assertEqual(server.files(), [])
         self.assertIn("Chrome/", beside("Browser.getVersion")["product"])
 
 
 class Pools(ServerCase):
-    def test_a_shared_browser_outlives_its_sessions_and_is_replaced_when_killed(self):
-        server = self.start("--isolation", "context")
-
-        def renderers():
-            return sum(b"--type=renderer" in command for _, command in server.commands())
-
-        with self.client(server) as client:
-            self.assertEqual(client.evaluate(client.page(), "6*7"), 42)
-        until(lambda: server.sessions == 0, "the session has ended")
-        [browser], files = server.browsers(), len(server.files())
-        for number in range(size(3, 100)):
-            with Client(f"ws://{server.address}/") as client:
-                for _ in range(size(1, 2)):
-                    self.assertEqual(client.evaluate(client.page(), "6*7"), 42)
-                if number % 10 == 1:
-                    client.reset()
-        until(lambda: server.sessions == 0, "all sessions have ended")
-        self.assertEqual(server.browsers(), [browser])
-        # The browser's first page stays, and renderers may be kept ready for the next one.
-        # The limit is below what one leaked page per session would give.
-        until(lambda: renderers() <= size(3, 6), "no page is left")
-        if SOAK:
-            # A young browser is still filling its profile, at a pace that depends on the machine.
-            self.assertLess(len(server.files()), files + 50)
-
-        client = self.client(server)
-        os.kill(browser, signal.SIGKILL)
-        code, reason = client.closed()
-        self.assertEqual(code, 1011)
-        self.assertTrue(reason)
-        until(lambda: server.metrics()["chromium_crashes_total"] == 1, "the crash is counted")
-        another = self.client(server)
-        self.assertEqual(another.evaluate(another.page(), "6*7"), 42)
-
     def test_prewarmed_browsers_are_replaced_and_used_once(self):
         server = self.start("--prewarm", "2")
 

@@ -131,9 +131,7 @@ class Networks(unittest.TestCase):
         ]
 
 
-class Filtered:
-    """Tests that run in both isolation modes."""
-
+class Blocked(Networks):
     def check_unseen(self):
         self.assertEqual([path for path in self.site.seen if path.startswith("/secret")], [])
 
@@ -371,10 +369,6 @@ class Filtered:
                                  expression="typeof chrome != 'undefined' && !!chrome.send")
             self.assertIsNot(rights["result"].get("value"), True, target)
 
-
-class Blocked(Filtered, Networks):
-    """Also has the tests whose outcome does not depend on the isolation mode."""
-
     def test_a_browser_makes_no_lookups_of_its_own(self):
         self.check_no_lookups_of_its_own()
 
@@ -462,10 +456,6 @@ class Blocked(Filtered, Networks):
     def test_its_own_ports(self):
         for address in (self.server.address, self.server.monitor):
             self.assertTrue(self.open(f"http://{address}/"))
-
-
-class BlockedInContexts(Filtered, Networks):
-    options = (*Networks.options, "--isolation", "context")
 
 
 class Allowed(Networks):

@@ -27,7 +27,6 @@ def new_context(browser):
 class Playwright(unittest.TestCase):
     """The tests share one connection, and one page where they can."""
 
-    options = ("--allow-private-networks",)
     # Chromium itself would want compressed messages, and takes minutes to unpack large ones.
     large = size(2 << 20, 5 << 20 if DIRECT else 50 << 20)
 
@@ -44,7 +43,7 @@ class Playwright(unittest.TestCase):
         })
         cls.shared = pathlib.Path(cls.stack.enter_context(tempfile.TemporaryDirectory()))
         (cls.shared / "downloads").mkdir()
-        cls.server = start(cls.stack, "--shared-dir", cls.shared, *cls.options)
+        cls.server = start(cls.stack, "--shared-dir", cls.shared, "--allow-private-networks")
         cls.browser = cls.connect(cls.stack, cls.server.url)
         cls.page = new_context(cls.browser).new_page()
 
@@ -237,24 +236,7 @@ class Playwright(unittest.TestCase):
 
             until(is_refused, "a file outside the folder is refused")
 
-
-class PlaywrightInContexts(Playwright):
-    options = ("--allow-private-networks", "--isolation", "context")
-    large = size(2 << 20, 5 << 20)
-
-    @classmethod
-    def setUpClass(cls):
-        if DIRECT:
-            raise unittest.SkipTest("Chromium itself knows no such option")
-        super().setUpClass()
-
-    def test_traces(self):
-        # They would show the neighbours' pages.
-        with self.assertRaisesRegex(Error, "share"):
-            self.browser.start_tracing()
-
     def test_large_urls(self):
-        # Chromium takes seconds for this, so only one isolation mode runs it.
         page = self.browser.contexts[0].new_page()
         self.addCleanup(page.close)
         page.goto("data:text/html,<!--" + "x" * 1_100_000 + "--><title>large</title>")

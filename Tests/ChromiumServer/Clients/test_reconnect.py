@@ -1,10 +1,12 @@
 """Sessions that outlive their connection, and second connections that find their session."""
 
 import concurrent.futures
+import contextlib
 import json
 import pathlib
 import socket
 import tempfile
+import time
 import unittest
 import uuid
 
@@ -37,35 +39,31 @@ class ReconnectCase(unittest.TestCase):
 
 class Reconnect(ReconnectCase):
     def test_a_client_returns_to_its_pages(self):
-        for isolation in ("browser", "context"):
-            with self.subTest(isolation=isolation):
-                server = self.start("--isolation", isolation, "--prewarm", "0", "--reconnect-timeout", "1h",
-                                    "--concurrency", "1", "--queue", "0", "--termination-grace-period", "1h")
-                url = server.browser_url
-                client = self.client(url)
-                context = client("Target.createBrowserContext")["browserContextId"]
-                target = client("Target.createTarget", url="about:blank", browserContextId=context)["targetId"]
-                with Client(f"ws://{server.address}/devtools/page/{target}") as page:
-                    page.evaluate(None, "globalThis.kept = 42")
-                for disconnect in (Client.close, Client.reset):
-                    disconnect(client)
-                    # The session still takes its slot.
-                    self.assertEqual(self.status("/"), 429)
-                    client = self.client(url)
-                    page = client("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
-                    self.assertEqual(client.evaluate(page, "kept"), 42)
-                self.assertEqual(client("Target.getBrowserContexts")["browserContextIds"], [context])
+        server = self.start("--prewarm", "0", "--reconnect-timeout", "1h",
+                            "--concurrency", "1", "--queue", "0", "--termination-grace-period", "1h")
+        url = server.browser_url
+        client = self.client(url)
+        context = client("Target.createBrowserContext")["browserContextId"]
+        target = client("Target.createTarget", url="about:blank", browserContextId=context)["targetId"]
+        with Client(f"ws://{server.address}/devtools/page/{target}") as page:
+            page.evaluate(None, "globalThis.kept = 42")
+        for disconnect in (Client.close, Client.reset):
+            disconnect(client)
+            # The session still takes its slot.
+            self.assertEqual(self.status("/"), 429)
+            client = self.client(url)
+            page = client("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+            self.assertEqual(client.evaluate(page, "kept"), 42)
+        self.assertEqual(client("Target.getBrowserContexts")["browserContextIds"], [context])
 
-                # Shutdown does not wait for a session that has no client.
-                client.close()
-                server.process.terminate()
-                self.assertEqual(server.process.wait(TIMEOUT), 0)
-                self.assertEqual((server.processes(), server.files()), ([], []))
+        # Shutdown does not wait for a session that has no client.
+        client.close()
+        server.process.terminate()
+        self.assertEqual(server.process.wait(TIMEOUT), 0)
+        self.assertEqual((server.processes(), server.files()), ([], []))
 
     def test_the_session_ends_after_the_timeout(self):
-        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "limits.json")
-        file.write_text('{"reconnectTimeout": "1h"}')
-        server = self.start("--isolation", "context", "--limits-file", file, "--allow-private-networks")
+        server = self.start("--reconnect-timeout", "1s", "--allow-private-networks")
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
         listener.settimeout(TIMEOUT)
         url = server.browser_url
@@ -75,16 +73,17 @@ class Reconnect(ReconnectCase):
             client.send("Page.navigate", page, url=f"http://127.0.0.1:{listener.getsockname()[1]}/")
             connection = self.enterContext(listener.accept()[0])
             old = targets(client)
-        self.assertEqual(server.sessions, 1)
-        file.write_text('{"reconnectTimeout": "200ms"}')
+            left = time.monotonic()
         until(lambda: server.sessions == 0, "the session has ended")
+        self.assertGreaterEqual(time.monotonic() - left, 1)
         connection.settimeout(TIMEOUT)
-        while connection.recv(1 << 16):
-            pass
+        with contextlib.suppress(ConnectionError):
+            while connection.recv(1 << 16):
+                pass
         self.assertFalse(old & targets(self.client(url)))
 
     def test_without_the_timeout_an_immediate_reconnect_is_not_refused(self):
-        server = self.start("--isolation", "context", "--concurrency", "1", "--queue", "0")
+        server = self.start("--concurrency", "1", "--queue", "0")
         url = server.browser_url
         for _ in range(size(4, 50)):
             with Client(url) as client:
@@ -97,8 +96,7 @@ class SecondConnections(ReconnectCase):
         tokens = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()), "tokens")
         tokens.write_text("first\nsecond\n")
         cls.server = cls.enterClassContext(Stack()).start(Server(
-            "--isolation", "context", "--token-file", tokens, "--reconnect-timeout", "1h",
-            "--concurrency", "20"))
+            "--token-file", tokens, "--reconnect-timeout", "1h", "--concurrency", "20"))
 
     def setUp(self):
         self.query = f"?session={uuid.uuid4()}&token=first"
@@ -142,18 +140,6 @@ class SecondConnections(ReconnectCase):
                 [page] = browser.contexts[0].pages
                 self.assertEqual(page.evaluate("globalThis.visits = (globalThis.visits ?? 0) + 1"), visit)
                 browser.close()
-
-
-class SessionPerIP(ReconnectCase):
-    def test_the_client_address_selects_the_session(self):
-        server = self.start("--isolation", "context", "--session-per-ip", "--trust-forwarded")
-        pages = targets(self.client(server.browser_url))
-        # Selenium requests /json/version again for its second connection.
-        self.assertEqual(targets(self.client(server.browser_url)), pages)
-        self.assertEqual({page["id"] for page in server.discover("/json/list")}, pages)
-        other = socket.create_connection(("127.0.0.1", server.port), source_address=("127.0.0.2", 0))
-        self.assertFalse(targets(self.client("/", sock=other)) & pages)
-        self.assertFalse(targets(self.client("/", headers={"X-Forwarded-For": "192.0.2.1"})) & pages)
 
 
 if __name__ == "__main__":

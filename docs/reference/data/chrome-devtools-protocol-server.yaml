@@ -8,7 +8,7 @@ metrics:
   chromium_crashes_total: "Browsers that crashed or failed to start."
   chromium_leaked_processes: "Browser processes that could not be killed. This should be 0."
   chromium_memory_bytes: "Proportional set size (PSS) of all browser processes."
-  chromium_session_memory_bytes: "Memory of a session's browser when the session ends, with `--isolation browser`."
+  chromium_session_memory_bytes: "Memory of a session's browser when the session ends."
   chromium_refused_clients_total{reason}: "Rejected requests. `reason` is `queue_full` or `queue_timeout` (429), `unauthorized` (401), `origin` (403), `browser` or `stopping` (503), or `request` (a wrong path or method)."
   chromium_refused_commands_total: "Client commands that the server rejected."
   chromium_refused_connections_total: "Connections that the SSRF filter blocked, from pages or to a context's proxy."
@@ -21,7 +21,7 @@ tables:
       pyppeteer: ['`connect(browserURL="http://HOST:59222")`', "Uploads need `--shared-dir`."]
       nodriver: ['`start(host="HOST", port=59222)`', "Cannot send a token."]
       pydoll: ['`Chrome().connect("ws://HOST:59222/")`', "Uploads and downloads need `--shared-dir`."]
-      Selenium: ['`options.debugger_address = "HOST:59222"`', "Cannot send a token. `start_devtools()` needs `--session-per-ip`, and uploads need `--shared-dir`. `enable_bidi` fails with \"Failed to initialize BiDi Mapper\"."]
+      Selenium: ['`options.debugger_address = "HOST:59222"`', "Cannot send a token. Uploads need `--shared-dir`. `start_devtools()` does not work, because its connection gets another session. `enable_bidi` fails with \"Failed to initialize BiDi Mapper\"."]
   Endpoints:
     note: Add `?session=NAME`, with 16 to 128 characters, to name a session.
     columns: [Request, Result]
@@ -44,17 +44,5 @@ tables:
       "1001": "A session timeout expired, or the server is shutting down. The close reason says which."
       "1002": "The client violated the WebSocket protocol."
       "1003": "The client sent a binary message."
-      "1008": "With `--isolation context`, the client did not read for 5 seconds and blocked other clients."
       "1009": "A message exceeded 16 GiB."
       "1011": "The browser crashed or sent an invalid message. Connect again to get a new browser."
-  Limits file:
-    note: "`--limits-file` is a JSON object. Changes also apply to open sessions, but a lower `concurrency` ends none. An invalid file is logged and ignored on reload."
-    columns: [Key, Overrides]
-    rows:
-      "`concurrency`": "`--concurrency`"
-      "`queue`": "`--queue`"
-      "`queueTimeout`": "`--queue-timeout`"
-      "`sessionTimeout`": "`--session-timeout`"
-      "`idleTimeout`": "`--idle-timeout`"
-      "`connectTimeout`": "`--connect-timeout`"
-      "`reconnectTimeout`": "`--reconnect-timeout`"

@@ -12,7 +12,6 @@ struct BrowserControl: Sendable {
     let type: String
     let title: String
     let url: String
-    let context: String?
   }
 
   let address: DevToolsAddress
@@ -74,11 +73,8 @@ struct BrowserControl: Sendable {
   }
 
   /// Opens a page and returns its target ID.
-  func newPage(_ url: String, in context: String?) async throws -> String {
-    var parameters = JSONObject()
-    parameters["url"] = .string(url)
-    if let context { parameters["browserContextId"] = .string(context) }
-    let result = try await client.call("Target.createTarget", .object(parameters))
+  func newPage(_ url: String) async throws -> String {
+    let result = try await client.call("Target.createTarget", ["url": .string(url)])
     guard let id = result["targetId"]?.string else {
       throw BrowserError("Target.createTarget returned no target ID")
     }
@@ -92,22 +88,6 @@ struct BrowserControl: Sendable {
   func close(_ target: String) async throws {
     _ = try await client.call("Target.closeTarget", ["targetId": .string(target)])
   }
-
-  /// Creates a browser context, with its own in-memory cookies, storage and cache, and returns its
-  /// ID.
-  func newContext(_ parameters: JSONValue = .object(JSONObject())) async throws -> String {
-    let result = try await client.call("Target.createBrowserContext", parameters)
-    guard let id = result["browserContextId"]?.string else {
-      throw BrowserError("Target.createBrowserContext returned no context ID")
-    }
-    return id
-  }
-
-  /// Disposes of a context and closes its pages.
-  func dispose(of context: String) async throws {
-    _ = try await client.call(
-      "Target.disposeBrowserContext", ["browserContextId": .string(context)])
-  }
 }
 
 extension BrowserControl.Target {
@@ -118,6 +98,5 @@ extension BrowserControl.Target {
     type = information["type"]?.string ?? ""
     title = information["title"]?.string ?? ""
     url = information["url"]?.string ?? ""
-    context = information["browserContextId"]?.string
   }
 }

@@ -13,8 +13,6 @@ final class BrowserPool: Service, CustomStringConvertible {
   private struct State {
     /// Launched, but not yet assigned to a session.
     var prewarmed: [Browser] = []
-    /// The browser that all sessions share with `--isolation context`.
-    var shared: Browser?
     var running: [String: Browser] = [:]
     var leaked = 0
     /// The number of consecutive failed launches.
@@ -65,7 +63,7 @@ final class BrowserPool: Service, CustomStringConvertible {
     }
   }
 
-  /// Returns a dedicated browser, which may still be starting. The caller must stop it.
+  /// Returns an unused browser, which may still be starting. The caller must stop it.
   func take() throws(SessionError) -> Browser {
     let browser = state.withLock { state -> Browser? in
       if state.isStopping { return nil }
@@ -78,20 +76,6 @@ final class BrowserPool: Service, CustomStringConvertible {
     }
     guard let browser else { throw .stopping }
     replenish()
-    return browser
-  }
-
-  /// Returns the shared browser, which may still be starting. The caller must not stop it.
-  func share() throws(SessionError) -> Browser {
-    let browser = state.withLock { state -> Browser? in
-      if state.isStopping { return nil }
-      if let shared = state.shared, shared.end == nil { return shared }
-      let candidate = state.prewarmed.firstIndex { $0.end == nil }
-      let browser = candidate.map { state.prewarmed.remove(at: $0) } ?? start(&state)
-      state.shared = browser
-      return browser
-    }
-    guard let browser else { throw .stopping }
     return browser
   }
 
@@ -181,7 +165,6 @@ final class BrowserPool: Service, CustomStringConvertible {
       state.leaked += survivors
       let wasPrewarmed = state.prewarmed.contains { $0 === browser }
       state.prewarmed.removeAll { $0 === browser }
-      if state.shared === browser { state.shared = nil }
       return (wasPrewarmed, Self.restartBackoff.delay(forRetry: state.failures))
     }
     metrics.leaked.record(leaked)

@@ -2,20 +2,17 @@ import JSON
 
 /// A command of the Chrome DevTools Protocol: an object with `id`, `method`, `params` and
 /// `sessionId` (https://chromedevtools.github.io/devtools-protocol/).
-struct Command: Sendable {
+struct Command {
   /// The depth limit is Chromium's. `--max-command-bytes` limits the size before parsing.
-  static var limits: JSONDocument.Limits { .init(bytes: .max, depth: 300, values: 1 << 23) }
+  private static var limits: JSONDocument.Limits { .init(bytes: .max, depth: 300, values: 1 << 23) }
 
-  let bytes: [UInt8]
   let id: Int?
   /// The DevTools `sessionId`, which selects the attached page that receives the command.
   let session: String?
   let method: String
   let parameters: JSONNode?
+  private let bytes: [UInt8]
   private let root: JSONNode
-
-  /// The part of the method before the dot.
-  var domain: Substring { method.prefix { $0 != "." } }
 
   /// Parses a whole message.
   ///
@@ -53,69 +50,45 @@ struct Command: Sendable {
       id: id, session: session, code: -32000, reason: "\(method.prefix(128)): \(reason)")
   }
 
-  /// Returns the reply for success, with these fields as its result.
-  func reply(_ result: [String: String] = [:]) -> String {
+  /// Returns the reply for success, with an empty result.
+  func reply() -> String {
     var writer = JSONWriter()
     writer.object { writer in
       if let id { writer.field("id", id) }
-      writer.object("result") { writer in
-        for (name, value) in result { writer.field(name, value) }
-      }
+      writer.object("result") { _ in }
       if let session { writer.field("sessionId", session) }
     }
     return writer.string
   }
 
-  /// Returns the command with a parameter set.
-  ///
-  /// - Parameter value: Encoded JSON.
-  func setting(_ name: String, to value: [UInt8]) throws(JSONError) -> [UInt8] {
+  /// Returns the command with a parameter set to a string.
+  func setting(_ name: String, to text: String) throws(JSONError) -> [UInt8] {
     if let old = try parameters?.field(name) {
-      return Self.splice(bytes, old.rawBytes.startIndex..<old.rawBytes.endIndex, value)
+      var value = JSONWriter()
+      value.string(text)
+      return replacing(old.rawBytes.startIndex..<old.rawBytes.endIndex, with: value.bytes)
     }
     var member = JSONWriter()
-    member.object { writer in
-      writer.key(name)
-      writer.raw(value)
-    }
+    member.object { writer in writer.field(name, text) }
     let pair = member.bytes.dropFirst().dropLast()
     if let parameters, parameters.isObject {
       let start = parameters.rawBytes.startIndex + 1
       let rest: [UInt8] = parameters.members.isEmpty ? [] : [UInt8(ascii: ",")]
-      return Self.splice(bytes, start..<start, pair + rest)
+      return replacing(start..<start, with: pair + rest)
     }
     if let parameters {
-      return Self.splice(
-        bytes, parameters.rawBytes.startIndex..<parameters.rawBytes.endIndex, member.bytes)
+      return replacing(
+        parameters.rawBytes.startIndex..<parameters.rawBytes.endIndex, with: member.bytes)
     }
     let whole = Array("\"params\":{".utf8) + pair + Array("},".utf8)
     let start = root.rawBytes.startIndex + 1
-    return Self.splice(bytes, start..<start, whole)
+    return replacing(start..<start, with: whole)
   }
 
-  func setting(_ name: String, to text: String) throws(JSONError) -> [UInt8] {
-    var writer = JSONWriter()
-    writer.string(text)
-    return try setting(name, to: writer.bytes)
-  }
-
-  /// Returns a message with its `id` replaced.
-  static func renumbering(
-    _ message: [UInt8], to id: Int, _ limits: JSONDocument.Limits = Command.limits
-  ) throws(JSONError) -> [UInt8] {
-    guard let old = try JSONDocument(parsing: message, limits: limits).root.field("id") else {
-      return message
-    }
-    return splice(
-      message, old.rawBytes.startIndex..<old.rawBytes.endIndex, Array("\(id)".utf8))
-  }
-
-  private static func splice(
-    _ bytes: [UInt8], _ range: Range<Int>, _ replacement: some Collection<UInt8>
-  ) -> [UInt8] {
-    var bytes = bytes
-    bytes.replaceSubrange(range, with: replacement)
-    return bytes
+  private func replacing(_ range: Range<Int>, with replacement: some Collection<UInt8>) -> [UInt8] {
+    var changed = bytes
+    changed.replaceSubrange(range, with: replacement)
+    return changed
   }
 }
 
@@ -128,8 +101,6 @@ enum CommandDecision {
   /// A command inside `Target.sendMessageToTarget` is refused. This message, with a placeholder
   /// for that command, goes to the browser, and the placeholder's reply is replaced by the error.
   case rejectInTarget([UInt8])
-  /// The server creates the browser context itself, so that it survives a client's reconnect.
-  case createContext(Command)
   /// End the client's use of the browser with this reply. Nothing is sent to the browser.
   case endSession(reply: String)
 }

@@ -15,23 +15,14 @@ struct CommandRules {
   private let downloads: String
   /// Where clients may name files to upload or download. Nil allows none.
   private let sharedDirectory: SharedDirectory?
-  /// Confines the client to its own browser contexts. Nil unless clients share one browser.
-  private var context: ContextRules?
-  private let replies: PendingReplies
+  /// The errors for refused nested commands, which ``ReplyFilter`` delivers.
+  let refusals = PendingRefusals()
 
-  init(
-    forwarder: PortForwarder?, downloads: String, sharedDirectory: SharedDirectory?,
-    context: ContextRules? = nil
-  ) {
+  init(forwarder: PortForwarder?, downloads: String, sharedDirectory: SharedDirectory?) {
     self.forwarder = forwarder
     self.downloads = downloads
     self.sharedDirectory = sharedDirectory
-    self.context = context
-    replies = context?.view.replies ?? PendingReplies()
   }
-
-  /// The filter for the browser's messages on the same connection.
-  var filter: MessageFilter { MessageFilter(replies: replies, view: context?.view) }
 
   /// Whether a method's domain can open the host's files, or install something that can.
   private static func accessesHost(_ method: String) -> Bool {
@@ -53,9 +44,7 @@ struct CommandRules {
         return try wrapperDecision(on: command, inner, depth: depth, failure: failure)
       }
       if let failure { return .reject(command.refused(failure)) }
-      let decision = try serverDecision(on: command)
-      guard case .forward = decision, let context else { return decision }
-      return try context.decision(on: command)
+      return try methodDecision(on: command)
     }
   }
 
@@ -80,7 +69,7 @@ struct CommandRules {
     }
   }
 
-  private func serverDecision(on command: Command) throws(JSONError) -> CommandDecision {
+  private func methodDecision(on command: Command) throws(JSONError) -> CommandDecision {
     switch command.method {
     case let method where Self.accessesHost(method):
       return .reject(command.refused("not allowed on this server"))
@@ -99,9 +88,7 @@ struct CommandRules {
     case "Browser.setDownloadBehavior", "Page.setDownloadBehavior":
       guard let path = try command.parameters?.field("downloadPath") else { return .forward }
       if let path = path.string, sharedDirectory?.contains(path) == true { return .forward }
-      let changed = try command.setting("downloadPath", to: downloads)
-      // In a shared browser, the context must be set too.
-      return decisionInContext(on: changed)
+      return .rewrite(try command.setting("downloadPath", to: downloads))
     case "DOM.setFileInputFiles":
       return try fileDecision(on: command, try command.parameters?.field("files"))
     case "Input.dispatchDragEvent":
@@ -131,17 +118,7 @@ struct CommandRules {
     }
     let changed = try command.setting("proxyServer", to: "\(proxy.scheme)://127.0.0.1:\(port)")
     return parseAndDecide(changed) { command throws(JSONError) in
-      let message = try command.setting("proxyBypassList", to: ContextProxy.noBypass)
-      return decisionInContext(on: message)
-    }
-  }
-
-  private func decisionInContext(on message: [UInt8]) -> CommandDecision {
-    guard let context else { return .rewrite(message) }
-    return parseAndDecide(message) { command throws(JSONError) in
-      let decision = try context.decision(on: command)
-      if case .forward = decision { return .rewrite(message) }
-      return decision
+      CommandDecision.rewrite(try command.setting("proxyBypassList", to: ContextProxy.noBypass))
     }
   }
 
@@ -164,20 +141,12 @@ struct CommandRules {
     guard depth < Self.maximumDepth else {
       return .reject(command.refused("nested more than \(Self.maximumDepth) deep"))
     }
-    var rules = self
-    if let context {
-      let decision = try context.decision(on: command)
-      guard case .forward = decision else { return decision }
-      // The context's rules allow only pages as recipients.
-      rules.context?.isBrowserTarget = false
-    }
     func wrapping(_ inner: [UInt8]) throws(JSONError) -> [UInt8] {
       try command.setting("message", to: String(decoding: inner, as: UTF8.self))
     }
-    switch rules.decision(on: Array(message.utf8), depth: depth + 1, failure: failure) {
+    switch decision(on: Array(message.utf8), depth: depth + 1, failure: failure) {
     case .forward: return .forward
     case .endSession: return .endSession(reply: command.reply())
-    case .createContext: return .reject(command.refused("Not allowed"))
     case .rewrite(let inner): return .rewrite(try wrapping(inner))
     case .rejectInTarget(let inner): return .rejectInTarget(try wrapping(inner))
     case .reject(let rejection):
@@ -192,9 +161,7 @@ struct CommandRules {
   ///
   /// Chromium then checks the recipient and wraps the reply exactly as it wraps its own errors.
   private func placeholder(for rejection: CommandError) -> [UInt8]? {
-    let reason = String(decoding: rejection.reason.utf8.prefix(512), as: UTF8.self)
-    guard let id = replies.add(.refusal(code: rejection.code, reason: reason), client: rejection.id)
-    else { return nil }
+    guard let id = refusals.add(rejection) else { return nil }
     var writer = JSONWriter()
     writer.object { writer in
       writer.field("id", id)

@@ -19,8 +19,6 @@ struct ChromiumService: Sendable {
   let tokens: ReloadingFile<TokenList>?
   let rules: CommandPolicy
   let trustsForwarded: Bool
-  /// Whether requests without a session name are assigned to a session by client IP address.
-  let hasSessionPerIP: Bool
   /// The listen address, used when a request has no valid `Host` header.
   let authority: String
   let metrics: SessionMetrics
@@ -29,22 +27,18 @@ struct ChromiumService: Sendable {
   /// The sender of a request.
   private struct Caller {
     let owner: SessionOwner
-    /// The session selected by the `session` query parameter or the client's IP address, if any.
+    /// The session selected by the `session` query parameter, if any.
     var sessionID: String?
   }
 
   func respond(_ exchange: HTTPExchange) async throws {
     let target = RequestTarget(exchange.request.uri)
     do throws(RequestError) {
-      let address = PublicAddress(
-        exchange.request.headers, trustsForwarded: trustsForwarded, fallback: authority)
-      let caller = try identify(
-        exchange.request.headers, target,
-        ip: address.forwardedClient ?? exchange.channel.remoteAddress?.ipAddress)
+      let caller = try identify(exchange.request.headers, target)
       if WebSocketUpgradeRequest.isRequested(exchange.request.headers) {
         try await connect(exchange, target, caller)
       } else {
-        let content = try await content(exchange.request, target, caller, address)
+        let content = try await content(exchange.request, target, caller)
         try await send(content, exchange)
       }
     } catch {
@@ -56,7 +50,7 @@ struct ChromiumService: Sendable {
   }
 
   private func identify(
-    _ headers: HTTPHeaders, _ target: RequestTarget, ip: String?
+    _ headers: HTTPHeaders, _ target: RequestTarget
   ) throws(RequestError) -> Caller {
     var caller = Caller(owner: SessionOwner(token: try authenticate(headers, target)))
     if let name = target.sessionName {
@@ -65,9 +59,7 @@ struct ChromiumService: Sendable {
         throw RequestError(
           .badRequest, "session must have 16 to 128 characters, such as a random UUID")
       }
-      caller.sessionID = idSigner.browser(named: "name \(name)", owner: caller.owner)
-    } else if hasSessionPerIP, let ip {
-      caller.sessionID = idSigner.browser(named: "ip \(ip)", owner: caller.owner)
+      caller.sessionID = idSigner.browser(named: name, owner: caller.owner)
     }
     return caller
   }
@@ -116,8 +108,10 @@ struct ChromiumService: Sendable {
   }
 
   private func content(
-    _ request: HTTPRequestHead, _ target: RequestTarget, _ caller: Caller, _ address: PublicAddress
+    _ request: HTTPRequestHead, _ target: RequestTarget, _ caller: Caller
   ) async throws(RequestError) -> Content {
+    let address = PublicAddress(
+      request.headers, trustsForwarded: trustsForwarded, fallback: authority)
     let listing = DiscoveryListing(
       address: address, token: target.token, sessionName: target.sessionName)
     switch target.parts.first == "json" ? target.parts.dropFirst().first ?? "list" : nil {
@@ -196,7 +190,7 @@ struct ChromiumService: Sendable {
     }
     let session = try await findOrStart(caller.sessionID ?? idSigner.new(.browser), caller)
     do {
-      let id = try await session.allocation.newPage(url)
+      let id = try await session.allocation.control().newPage(url)
       return DiscoveryListing.Page(id: id, url: url)
     } catch {
       if caller.sessionID == nil { session.end(.left) }
@@ -209,10 +203,7 @@ struct ChromiumService: Sendable {
   ) async throws(RequestError) {
     let session = try await self.session(ofPage: id, caller)
     do {
-      guard let control = session.allocation.browser.control else {
-        throw BrowserError("the browser has ended")
-      }
-      try await body(control, id)
+      try await body(session.allocation.control(), id)
     } catch {
       throw RequestError(.serviceUnavailable, "the browser command failed: \(error)")
     }
@@ -275,8 +266,7 @@ struct ChromiumService: Sendable {
     let session = destination.session
     let relay = Relay(
       session: session, isBrowserTarget: destination.isBrowserTarget,
-      rules: rules.rules(for: session.allocation, isBrowserTarget: destination.isBrowserTarget),
-      eventLoop: exchange.channel.eventLoop,
+      rules: rules.rules(for: session.allocation),
       onRejectedCommand: { [metrics] in metrics.refusedCommands.increment() })
     let eventLoop = exchange.channel.eventLoop
     let bound = NIOLoopBound(relay, eventLoop: eventLoop)

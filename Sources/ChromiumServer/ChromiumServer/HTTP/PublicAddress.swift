@@ -7,8 +7,6 @@ struct PublicAddress: Hashable {
   var authority: String
   /// The path prefix, without a trailing slash.
   var prefix = ""
-  /// The client's address according to a trusted proxy.
-  var forwardedClient: String?
 
   /// - Parameter trustsForwarded: Whether to trust `Forwarded` (RFC 7239) and `X-Forwarded-*`.
   ///   Clients can forge them unless a proxy overwrites them.
@@ -22,12 +20,10 @@ struct PublicAddress: Hashable {
     }
     var scheme = first("x-forwarded-proto")
     var host = first("x-forwarded-host")
-    forwardedClient = first("x-forwarded-for")
     for (name, value) in Self.pairs(headers.first(name: "forwarded") ?? "") {
       switch name {
       case "proto": scheme = value
       case "host": host = value
-      case "for": forwardedClient = value
       default: break
       }
     }

@@ -32,24 +32,8 @@ package struct ChromiumOptions: ParsableArguments, Sendable {
     help: "A directory shared with clients, for uploads and downloads (default: none).")
   var sharedDirectory: String?
 
-  @Option(
-    "isolation", .choice,
-    help: """
-      How sessions are isolated: browser (a process and a profile each) or context (a context in \
-      one shared browser).
-      """)
-  var isolation = SessionManager.Isolation.browser
-
   @Option("prewarm", .integer(in: 0...100), help: "The number of idle browsers to keep ready.")
   var prewarm = 1
-
-  @Flag(
-    "session-per-ip",
-    help: """
-      Give all requests with the same client IP address and token the same session. Use it only \
-      if no two clients share an address.
-      """)
-  var hasSessionPerIP = false
 
   // Chromium closes the connection at 100 MiB.
   @Option(
@@ -123,7 +107,7 @@ package struct ChromiumOptions: ParsableArguments, Sendable {
     help: "How long sessions may continue after SIGTERM.")
   var gracePeriod = Duration.seconds(25)
 
-  @OptionGroup(title: "Limits") var limits: LimitOptions
+  @OptionGroup(title: "Limits") var limits: SessionLimits
 
   package init() {}
 

@@ -12,20 +12,17 @@ package struct ChromiumProcess: Sendable {
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
   private let runner: ServiceRunner
-  private let options: ChromiumOptions
   private let logger: Logger
 
   /// The end of the grace period that is reserved for stopping browsers.
   private static let shutdownMargin = Duration.seconds(3)
 
-  /// Binds the addresses, reads the configured files, and cleans up after a previous run.
+  /// Binds the addresses, reads the token file, and cleans up after a previous run.
   package init(
     options: ChromiumOptions, eventLoopGroup: any EventLoopGroup,
     telemetry: Telemetry
   ) async throws {
     let logger = telemetry.logger
-    let limits = Observed(options.limits.base)
-    let limitsFile = try Self.limitsFile(options, limits, logger)
     let tokens = try options.tokenFile.map { path throws(FatalError) in
       try ReloadingFile(
         "tokens file", path: path, limit: TokenList.maximumBytes, logger: logger,
@@ -49,9 +46,8 @@ package struct ChromiumProcess: Sendable {
       prewarm: options.prewarm, leaked: survivors, metrics: browserMetrics, logger: logger)
     let sessionMetrics = SessionMetrics()
     let sessions = SessionManager(
-      limits: limits, pool: pool, isolation: options.isolation,
-      maximumCommandBytes: options.maximumCommandBytes, metrics: sessionMetrics,
-      logger: logger)
+      limits: options.limits, pool: pool, maximumCommandBytes: options.maximumCommandBytes,
+      metrics: sessionMetrics, logger: logger)
     let check = BrowserHealthCheck(pool, browserMetrics)
     let readiness = Readiness(checks: [check.check])
     var routes = MonitorRoutes()
@@ -67,8 +63,7 @@ package struct ChromiumProcess: Sendable {
       rules: CommandPolicy(
         proxy: proxy,
         sharedDirectory: options.sharedDirectory.map { SharedDirectory(path: $0) }),
-      trustsForwarded: options.trustsForwarded,
-      hasSessionPerIP: options.hasSessionPerIP, authority: "\(socket.address)",
+      trustsForwarded: options.trustsForwarded, authority: "\(socket.address)",
       metrics: sessionMetrics, logger: logger)
     let descriptor = try socket.takeDescriptor()
     let server = HTTPServer(
@@ -78,13 +73,6 @@ package struct ChromiumProcess: Sendable {
     var services: [ServiceRunner.Entry] = [.init(reaper)]
     if let proxy { services.append(.init(proxy, name: "filtering proxy")) }
     if let tokens { services.append(.init(tokens)) }
-    if let limitsFile { services.append(.init(limitsFile)) }
-    services.append(
-      .init(
-        ReloadOnSignal {
-          tokens?.refresh()
-          limitsFile?.refresh()
-        }))
     services += [.init(monitor), .init(pool), .init(check), .init(sessions)]
     services.append(
       .init(
@@ -96,18 +84,12 @@ package struct ChromiumProcess: Sendable {
       grace: options.gracePeriod, logger: logger)
     address = socket.address
     monitorAddress = monitor.address
-    self.options = options
     self.logger = logger
   }
 
   /// Runs until SIGTERM or until a service fails.
   package func run() async throws {
-    logger.notice(
-      "Serving",
-      metadata: [
-        "address": "\(address)", "monitor": "\(monitorAddress)",
-        "isolation": "\(options.isolation.rawValue)",
-      ])
+    logger.notice("Serving", metadata: ["address": "\(address)", "monitor": "\(monitorAddress)"])
     try await runner.run()
   }
 
@@ -121,19 +103,6 @@ package struct ChromiumProcess: Sendable {
     // Chromium accepts them, and nodriver sends them.
     limits.acceptsLowercaseMethods = true
     return limits
-  }
-
-  private static func limitsFile(
-    _ options: ChromiumOptions, _ limits: Observed<SessionLimits>, _ logger: Logger
-  ) throws(FatalError) -> ReloadingFile<SessionLimits>? {
-    guard let path = options.limits.file else { return nil }
-    let base = options.limits.base
-    let file = try ReloadingFile(
-      "limits file", path: path, limit: LimitsFile.maximumBytes, logger: logger,
-      onChange: { new in limits.update { $0 = new } },
-      parse: { try LimitsFile.parse($0, base: base) })
-    limits.update { $0 = file.value }
-    return file
   }
 
   /// Starts the filtering proxy. Returns nil if private networks are allowed.

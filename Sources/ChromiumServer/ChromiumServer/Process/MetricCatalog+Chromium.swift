@@ -24,7 +24,7 @@ extension MetricCatalog {
     "chromium_memory_bytes":
       "Proportional set size (PSS) of all browser processes.",
     "chromium_session_memory_bytes":
-      "Memory of a session's browser at the end of the session (--isolation browser).",
+      "Memory of a session's browser at the end of the session.",
     "chromium_refused_clients_total": "Rejected client requests, by reason.",
     "chromium_refused_commands_total": "Client commands that the server rejected.",
     "chromium_refused_connections_total":

@@ -15,8 +15,6 @@ struct CommandFilter {
     case reply(CommandError)
     /// A nested command was refused: send this placeholder to the browser.
     case substitute(ByteBuffer)
-    /// Create a context that outlives the connection, and reply to the client.
-    case createContext(Command)
     /// Send this reply to the client, then end the session.
     case endSession(reply: String)
   }
@@ -104,7 +102,6 @@ struct CommandFilter {
     case .rewrite(let changed): step = .pass(.textFrame(changed, sentBy: .client))
     case .reject(let rejection): step = .reply(rejection)
     case .rejectInTarget(let changed): step = .substitute(.textFrame(changed, sentBy: .client))
-    case .createContext(let command): step = .createContext(command)
     case .endSession(let reply): step = .endSession(reply: reply)
     }
     guard message.count > Self.smallCommandBytes else { return step }

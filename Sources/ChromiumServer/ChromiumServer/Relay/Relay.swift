@@ -18,7 +18,6 @@ final class Relay: WebSocketRelay {
   private let session: Session
   /// Whether the connection is to the browser target rather than to a page.
   private let isBrowserTarget: Bool
-  private let eventLoop: any EventLoop
   private let onRejectedCommand: () -> Void
   private var client: RelayChannel?
   private var browser: RelayChannel?
@@ -28,7 +27,7 @@ final class Relay: WebSocketRelay {
   private var fromBrowser = WebSocketFrameScanner(
     sentBy: .server, maximumMessageBytes: maximumMessageBytes)
   private var commands: CommandFilter
-  private var events: EventFilter
+  private var replies: ReplyFilter
   private var unreadFromClient = ByteBuffer()
   private var unreadFromBrowser = ByteBuffer()
   /// Whether a peer has disconnected or the relay has started to close.
@@ -36,19 +35,16 @@ final class Relay: WebSocketRelay {
   /// The server's own replies, held until the browser's current message is complete.
   private var pendingReplies: [ByteBuffer] = []
   private var detach: (() -> Void)?
-  /// Runs while a client of a shared browser is not reading.
-  private var stallTimer = StallTimer()
 
   init(
-    session: Session, isBrowserTarget: Bool, rules: CommandRules, eventLoop: any EventLoop,
+    session: Session, isBrowserTarget: Bool, rules: CommandRules,
     onRejectedCommand: @escaping () -> Void
   ) {
     self.session = session
     self.isBrowserTarget = isBrowserTarget
-    self.eventLoop = eventLoop
     self.onRejectedCommand = onRejectedCommand
     commands = CommandFilter(rules, budget: session.commandBudget)
-    events = EventFilter(rules.filter)
+    replies = ReplyFilter(rules.refusals)
   }
 
   /// Creates the handlers of the two channels. Neither reads before ``start(detach:)``.
@@ -69,13 +65,6 @@ final class Relay: WebSocketRelay {
 
   func writabilityChanged() {
     if browser?.isWritable == true { commands.browserDidRead() }
-    if session.allocation.context != nil, client?.isWritable == false {
-      stallTimer.begin(on: client) { [self] in
-        close(1008, "the client reads too slowly and blocks other clients of the browser")
-      }
-    } else {
-      stallTimer.end()
-    }
     client?.resumeReading()
     browser?.resumeReading()
   }
@@ -134,20 +123,9 @@ final class Relay: WebSocketRelay {
     case .substitute(let bytes):
       onRejectedCommand()
       browser?.write(bytes)
-    case .createContext(let command): createContext(command)
     case .endSession(let reply):
       sendReply(reply)
       session.end(.left)
-    }
-  }
-
-  private func createContext(_ command: Command) {
-    let bound = NIOLoopBound(self, eventLoop: eventLoop)
-    session.contextQueue.submit(command) { [eventLoop] reply in
-      eventLoop.execute {
-        bound.value.sendReply(reply)
-        bound.value.flush()
-      }
     }
   }
 
@@ -168,25 +146,18 @@ final class Relay: WebSocketRelay {
     guard !isClosing else { return }
     unreadFromBrowser.append(bytes)
     do throws(WebSocketProtocolError) {
-      while let chunk = try fromBrowser.next(&unreadFromBrowser) { try forward(chunk) }
+      while let chunk = try fromBrowser.next(&unreadFromBrowser) { forward(chunk) }
     } catch {
       close(1011, "the browser violated the protocol: \(error.description)")
     }
   }
 
-  private func forward(_ chunk: WebSocketFrameScanner.Chunk) throws(WebSocketProtocolError) {
+  private func forward(_ chunk: WebSocketFrameScanner.Chunk) {
     if fromBrowser.opcode?.isControl == false { session.recordActivity() }
-    for step in try events.take(chunk) { handle(step) }
+    if let bytes = replies.take(chunk) { client?.write(bytes) }
     guard fromBrowser.isBetweenMessages, !pendingReplies.isEmpty else { return }
     for reply in pendingReplies { client?.write(reply) }
     pendingReplies = []
-  }
-
-  private func handle(_ step: EventFilter.Step) {
-    switch step {
-    case .pass(let bytes): client?.write(bytes)
-    case .command(let text): browser?.write(.textFrame(Array(text.utf8), sentBy: .client))
-    }
   }
 
   // MARK: Closing
@@ -204,7 +175,6 @@ final class Relay: WebSocketRelay {
 
   private func clientEnded() {
     isClosing = true
-    stallTimer.end()
     browser?.close()
     detach?()
     detach = nil

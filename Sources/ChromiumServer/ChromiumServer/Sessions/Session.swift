@@ -24,7 +24,6 @@ final class Session: Sendable {
   let allocation: BrowserAllocation
   /// The memory that large DevTools commands may hold, across all connections.
   let commandBudget: ByteBudget
-  let contextQueue = ContextCreationQueue()
   let startTime = ContinuousClock.now
   private let state = Observed(State())
   /// When the last message came, from either side, in nanoseconds since `startTime`.
@@ -99,14 +98,11 @@ final class Session: Sendable {
 
   /// Enforces the timeouts until the session ends, then closes its connections and returns the
   /// reason.
-  ///
-  /// - Parameter limits: Changes apply to the running session.
-  func supervise(_ limits: Observed<SessionLimits>) async -> SessionEndReason {
+  func supervise(_ limits: SessionLimits) async -> SessionEndReason {
     while end == nil {
-      let currentLimits = limits.current
       // Decided under the lock, so that a client that returns at the last moment is not cut off.
       let (deadline, snapshot) = state.update { [self] state -> (ContinuousClock.Instant, State) in
-        let (deadline, reason) = nextDeadline(state, currentLimits)
+        let (deadline, reason) = nextDeadline(state, limits)
         if deadline <= .now, state.end == nil { state.end = reason }
         return (deadline, state)
       }
@@ -118,7 +114,6 @@ final class Session: Sendable {
             state.end != nil || state.lastChange != snapshot.lastChange ? true : nil
           }
         }
-        group.addTask { _ = try? await limits.first { $0 == currentLimits ? nil : $0 } }
         group.addTask { [self] in await waitForCrash() }
         await group.next()
         group.cancelAll()
@@ -126,7 +121,7 @@ final class Session: Sendable {
       if Task.isCancelled { end(.stopping) }
     }
     let end = end ?? .stopping
-    let status = end.closeStatus(limits.current)
+    let status = end.closeStatus(limits)
     let connections = state.update { state in
       defer { state.connections = [:] }
       return state.connections

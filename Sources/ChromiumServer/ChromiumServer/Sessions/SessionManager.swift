@@ -4,16 +4,8 @@ import Logging
 import Metrics
 import ServiceLifecycle
 
-/// Starts, finds and ends sessions. A session is one client's use of a browser: it holds a
-/// ``BrowserAllocation`` for a whole browser, or for a context (an incognito-like profile) in a
-/// shared one.
+/// Starts, finds and ends sessions. A session is one client's use of a browser of its own.
 final class SessionManager: Service, CustomStringConvertible {
-  /// Whether a session gets its own browser, or its own context in a shared browser.
-  enum Isolation: String, CaseIterable, Sendable {
-    case browser
-    case context
-  }
-
   private struct State: Sendable {
     var sessions: [String: Session] = [:]
     /// The IDs of sessions that are queued or waiting for a browser.
@@ -21,10 +13,9 @@ final class SessionManager: Service, CustomStringConvertible {
     var isStopping = false
   }
 
-  let limits: Observed<SessionLimits>
-  let limiter: AsyncSemaphore
+  private let limits: SessionLimits
+  private let limiter: AsyncSemaphore
   private let pool: BrowserPool
-  private let isolation: Isolation
   private let maximumCommandBytes: Int
   private let metrics: SessionMetrics
   private let logger: Logger
@@ -33,17 +24,15 @@ final class SessionManager: Service, CustomStringConvertible {
   private let startContinuation: AsyncStream<Session>.Continuation
 
   init(
-    limits: Observed<SessionLimits>, pool: BrowserPool, isolation: Isolation,
-    maximumCommandBytes: Int, metrics: SessionMetrics, logger: Logger
+    limits: SessionLimits, pool: BrowserPool, maximumCommandBytes: Int, metrics: SessionMetrics,
+    logger: Logger
   ) {
     self.limits = limits
     self.pool = pool
-    self.isolation = isolation
     self.maximumCommandBytes = maximumCommandBytes
     self.metrics = metrics
     self.logger = logger
-    let current = limits.current
-    limiter = AsyncSemaphore(concurrency: current.concurrency, queue: current.queue) {
+    limiter = AsyncSemaphore(concurrency: limits.concurrency, queue: limits.queue) {
       metrics.queue.record($0)
     }
     // Bounded by the limiter.
@@ -55,7 +44,6 @@ final class SessionManager: Service, CustomStringConvertible {
   /// Runs sessions until graceful shutdown, which ends them.
   func run() async throws {
     await withDiscardingTaskGroup { group in
-      group.addTask { [self] in await followLimits() }
       await withTaskCancellationOrGracefulShutdownHandler {
         for await session in startQueue { group.addTask { await self.run(session) } }
       } onCancelOrGracefulShutdown: { [self] in
@@ -63,14 +51,6 @@ final class SessionManager: Service, CustomStringConvertible {
         startContinuation.finish()
       }
       group.cancelAll()
-    }
-  }
-
-  private func followLimits() async {
-    var applied = limits.current
-    while let new = try? await limits.first(where: { [applied] in $0 == applied ? nil : $0 }) {
-      limiter.update(concurrency: new.concurrency, queue: new.queue)
-      applied = new
     }
   }
 
@@ -89,8 +69,6 @@ final class SessionManager: Service, CustomStringConvertible {
     }
     for session in sessions { session.end(.stopping) }
   }
-
-  var count: Int { state.current.sessions.count }
 
   // MARK: Starting and running sessions
 
@@ -114,7 +92,7 @@ final class SessionManager: Service, CustomStringConvertible {
       }
       // Another request is starting the session, or its predecessor is being cleaned up.
       do {
-        _ = try await withDeadline(start + limits.current.queueTimeout + .seconds(30)) { [state] in
+        _ = try await withDeadline(start + limits.queueTimeout + .seconds(30)) { [state] in
           try await state.first { state -> Bool? in
             state.starting.contains(id) || state.sessions[id]?.end != nil ? nil : true
           }
@@ -129,7 +107,7 @@ final class SessionManager: Service, CustomStringConvertible {
     id: String, owner: SessionOwner, queuedAt start: ContinuousClock.Instant
   ) async throws(SessionError) -> Session {
     do {
-      try await limiter.acquire(until: start + limits.current.queueTimeout)
+      try await limiter.acquire(until: start + limits.queueTimeout)
     } catch {
       throw SessionError(error)
     }
@@ -172,13 +150,8 @@ final class SessionManager: Service, CustomStringConvertible {
   private func run(_ session: Session) async {
     logger.info(
       "A session started", metadata: ["browser": "\(session.allocation.browser.name)"])
-    async let contexts: Void = session.contextQueue.run(in: session.allocation) {
-      session.end != nil
-    }
     let end = await session.supervise(limits)
-    session.contextQueue.finish()
-    await contexts
-    if isolation == .browser { metrics.memory.record(session.allocation.browser.memory()) }
+    metrics.memory.record(session.allocation.browser.memory())
     // Wait for the crashed browser's exit status. Stopping it now would hide the reason.
     if case .crashed = end { _ = await exitsShortly(session.allocation.browser) }
     // If this task is cancelled, the pool's shutdown finishes the cleanup.
@@ -202,20 +175,15 @@ final class SessionManager: Service, CustomStringConvertible {
   // MARK: Browsers
 
   private func allocate() async throws(SessionError) -> BrowserAllocation {
-    let browser = try acquireBrowser()
+    let browser = try pool.take()
     let wasReady = browser.details != nil
     do throws(SessionError) {
       return try await allocate(in: browser)
     } catch {
       // Retry once if the browser had died unnoticed. A failed launch is not retried.
-      guard wasReady || isolation == .context, case .noBrowser = error, await exitsShortly(browser)
-      else { throw error }
-      return try await allocate(in: acquireBrowser())
+      guard wasReady, case .noBrowser = error, await exitsShortly(browser) else { throw error }
+      return try await allocate(in: pool.take())
     }
-  }
-
-  private func acquireBrowser() throws(SessionError) -> Browser {
-    isolation == .browser ? try pool.take() : try pool.share()
   }
 
   /// Waits up to one second for the browser to exit, and returns whether it did.
@@ -228,11 +196,11 @@ final class SessionManager: Service, CustomStringConvertible {
     do {
       if let control = browser.control { _ = try await control.version() }
       let details = try await browser.waitUntilReady()
-      let allocation = BrowserAllocation(
-        browser: browser, details: details, temporary: pool.directories(of: browser).temporary)
-      return isolation == .context ? try await Self.addingContext(allocation) : allocation
+      let temporary = pool.directories(of: browser).temporary
+      return BrowserAllocation(
+        browser: browser, details: details, downloads: "\(temporary)/downloads")
     } catch {
-      if isolation == .browser { browser.stop() }
+      browser.stop()
       switch error {
       case let failure as BrowserError: throw .noBrowser(failure)
       case is CancellationError: throw .cancelled
@@ -241,28 +209,10 @@ final class SessionManager: Service, CustomStringConvertible {
     }
   }
 
-  /// Creates the main context in an unstructured task, so that cancellation cannot leak it.
-  private static func addingContext(_ allocation: BrowserAllocation) async throws
-    -> BrowserAllocation
-  {
-    let updated = try await Task {
-      var allocation = allocation
-      try await allocation.createMainContext()
-      return allocation
-    }.value
-    guard Task.isCancelled else { return updated }
-    await Task { await updated.disposeOfContexts() }.value
-    throw CancellationError()
-  }
-
-  /// Disposes of the allocation's contexts or stops its browser, and waits for the cleanup.
+  /// Stops the allocation's browser, and waits for the cleanup.
   private func release(_ allocation: BrowserAllocation) async {
-    if isolation == .context {
-      await allocation.disposeOfContexts()
-    } else {
-      allocation.browser.stop()
-      _ = try? await allocation.browser.waitUntilCleanedUp()
-    }
+    allocation.browser.stop()
+    _ = try? await allocation.browser.waitUntilCleanedUp()
     allocation.forwardedPorts.close()
   }
 }

@@ -132,6 +132,16 @@ import Testing
     #expect(reason(message)?.hasPrefix("Message must be a valid JSON object") == true)
   }
 
+  @Test(arguments: [
+    #"{"id":1,"\u006dethod":"Page.navigate","params":{"url":"file:///"}}"#,
+    #"{"id":1,"method":"Page.\u006eavigate","params":{"url":"file:///"}}"#,
+    " \n" + #"{"params":{"url":"file:///"},"method":"Page.navigate","id":1}"#,
+    "\u{feff}" + #"{"id":1,"method":"Page.navigate","params":{"url":"file:///"}}"#,
+  ])
+  func otherSpellingsOfACommandAreChecked(_ message: String) {
+    #expect(reason(message) != nil)
+  }
+
   @Test func theReplyNamesTheCommand() throws {
     let message = command("Target.exposeDevToolsProtocol")
     guard case .reject(let refusal) = rules().decision(on: Array(message.utf8)) else {

@@ -31,9 +31,7 @@ import Testing
     #expect(throws: JSONError.self) { try setting(message) }
   }
 
-  @Test func theDomainPrecedesTheDot() throws {
-    let command = try #require(try Command(parsing: Array(#"{"method":"A.b"}"#.utf8)))
-    #expect(command.domain == "A")
+  @Test func aMessageWithoutAMethodIsNoCommand() throws {
     let other = try Command(parsing: Array(#"{"id":1}"#.utf8))
     #expect(other?.method == nil)
   }

@@ -48,7 +48,7 @@ import WebSocket
           case .pass(let bytes)?: outcome.passed.writeImmutableBuffer(bytes)
           case .reply(let refusal)?: outcome.replies.append(refusal)
           case .endSession?: outcome.hasEnded = true
-          case .substitute?, .createContext?, nil: break
+          case .substitute?, nil: break
           }
         }
       }

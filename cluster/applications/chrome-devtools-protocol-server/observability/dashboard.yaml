@@ -44,7 +44,7 @@ rows:
           "browsers: {{pod}}": sum by (pod) (chromium_memory_bytes{namespace=~"$namespace"})
           "server: {{pod}}": sum by (pod) (process_resident_memory_bytes{namespace=~"$namespace"} and on (instance) chromium_sessions)
       - title: Memory per session
-        about: The median and 95th percentile at the end of a session, for sessions with their own browser.
+        about: The median and 95th percentile at the end of a session.
         unit: bytes
         queries:
           median: histogram_quantile(0.5, sum by (le) (rate(chromium_session_memory_bytes_bucket{namespace=~"$namespace"}[$__rate_interval])))
