@@ -67,7 +67,8 @@ test-dist: $(DIST_BUILDS) dist-provider-constant build-tests ## Run the tests th
 
 # The unit tests of all modules that use threads or tasks.
 CONCURRENT_TESTS := $(filter-out %IntegrationTests Tests/Fuzzing/% Tests/Support/% \
-  $(addprefix %/,GzipTests JSONTests LLMProtocolsTests PrometheusTests),$(wildcard Tests/*/*Tests))
+  $(addprefix %/,ExpositionFormatsTests GzipTests JSONTests LLMProtocolsTests PrometheusTests), \
+  $(wildcard Tests/*/*Tests))
 
 .PHONY: test-races
 test-races: dependencies ## Run the unit tests of the concurrent modules under ThreadSanitizer; ONLY=… selects

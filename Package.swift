@@ -39,7 +39,7 @@ let shared: [Target] = [
 
   tests("Shared/Core"),
   tests("Shared/JSON", ["JSONPatchSupport", .yams]),
-  tests("Shared/Prometheus", fixtures: true),
+  tests("Shared/Prometheus"),
   tests("Shared/Gzip"),
   tests("Shared/ServiceKit"),
   tests("Shared/TLS", [.asyncHTTPClient]),
@@ -137,11 +137,15 @@ let redisProxy: [Target] = [
 ]
 
 let exporterMerger: [Target] = [
-  library("ExporterMerger/ExporterMerger", ["Gzip", "HTTPClient", "HTTPServer", "ServiceKit"]),
+  library("ExporterMerger/ExpositionFormats", ["Prometheus"]),
+  library(
+    "ExporterMerger/ExporterMerger",
+    ["ExpositionFormats", "Gzip", "HTTPClient", "HTTPServer", "ServiceKit"]),
   executable("ExporterMerger/exporter-merger", ["ExporterMerger"]),
 
+  tests("ExporterMerger/ExpositionFormats", fixtures: true),
   tests("ExporterMerger/ExporterMerger"),
-  integrationTests("ExporterMerger/MergerIntegrationTests", ["Prometheus"]),
+  integrationTests("ExporterMerger/MergerIntegrationTests", ["ExpositionFormats"]),
 ]
 
 let chromiumServer: [Target] = [
@@ -176,7 +180,7 @@ let support: [Target] = [
     ]).map { .target(name: $0) }),
 
   tool("Benchmarks/admission-constant", ["HTTPServer", "TLS", .unixSignals]),
-  tool("Benchmarks/exposition-parse", ["Prometheus"]),
+  tool("Benchmarks/exposition-parse", ["ExpositionFormats"]),
   tool("Benchmarks/provider-constant", [.nioCore, .nioPosix]),
   tool("Benchmarks/s3-constant", [.nioCore, .nioPosix]),
 ]
@@ -195,7 +199,10 @@ let testable: [Target] = [
 
   .target(
     name: "FuzzTargets",
-    dependencies: ["Gateway", "HookTestSupport", "HookWebhook", "JSONPatchSupport", .nioEmbedded],
+    dependencies: [
+      "ExpositionFormats", "Gateway", "HookTestSupport", "HookWebhook", "JSONPatchSupport",
+      .nioEmbedded,
+    ],
     path: "Tests/Fuzzing/FuzzTargets", swiftSettings: settings()),
   .systemLibrary(name: "CLibFuzzer", path: "Tests/Fuzzing/CLibFuzzer"),
   withSanitizerRuntimes(tool("Tests/Fuzzing/fuzzer", ["CLibFuzzer", "FuzzTargets"])),

@@ -1,5 +1,5 @@
+import ExpositionFormats
 import Glibc
-import Prometheus
 
 /// Parses a file repeatedly on one thread and prints the throughput per CPU second.
 ///

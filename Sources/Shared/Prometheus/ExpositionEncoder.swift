@@ -20,7 +20,7 @@ package struct ExpositionEncoder: Sendable {
   package mutating func append(_ family: MetricFamily) {
     if !family.help.isEmpty {
       write("# HELP ", family.name.text, " ")
-      write(escaping: family.help, quotes: false)
+      write(Self.escaped(family.help, quotes: false))
       write("\n")
     }
     write("# TYPE ", family.name.text, " ", family.kind.rawValue, "\n")
@@ -33,7 +33,7 @@ package struct ExpositionEncoder: Sendable {
       write("{")
       for (index, label) in sample.labels.enumerated() {
         write(index == 0 ? "" : ",", label.name, "=\"")
-        write(escaping: label.value, quotes: true)
+        write(Self.escaped(label.value, quotes: true))
         write("\"")
       }
       write("}")
@@ -51,11 +51,25 @@ package struct ExpositionEncoder: Sendable {
     return value.description
   }
 
-  private mutating func write(_ parts: String...) {
-    for part in parts { bytes.append(contentsOf: part.utf8) }
+  /// Escapes backslashes, line feeds and quotes as `\\`, `\n` and `\"`.
+  ///
+  /// Pass `quotes: false` where quotes are not escaped, as in the help text of format 0.0.4.
+  package static func escaped(_ text: String, quotes: Bool) -> String {
+    let backslash = UInt8(ascii: "\\")
+    let lineFeed = UInt8(ascii: "\n")
+    func needsEscape(_ byte: UInt8) -> Bool {
+      byte == backslash || byte == lineFeed || (quotes && byte == UInt8(ascii: "\""))
+    }
+    guard text.utf8.contains(where: needsEscape) else { return text }
+    var result: [UInt8] = []
+    for byte in text.utf8 {
+      if needsEscape(byte) { result.append(backslash) }
+      result.append(byte == lineFeed ? UInt8(ascii: "n") : byte)
+    }
+    return String(decoding: result, as: UTF8.self)
   }
 
-  private mutating func write(escaping text: String, quotes: Bool) {
-    TextEscapes.escape(text, quotes: quotes) { bytes.append($0) }
+  private mutating func write(_ parts: String...) {
+    for part in parts { bytes.append(contentsOf: part.utf8) }
   }
 }

@@ -54,7 +54,7 @@ private struct NameSyntax {
   let allowsColon: Bool
 
   func accepts(_ text: String) -> Bool {
-    LegacyName.accepts(text.utf8, allowsColon: allowsColon)
+    LegacyName.accepts(text, allowsColon: allowsColon)
   }
 
   func sanitized(_ text: String) -> String {

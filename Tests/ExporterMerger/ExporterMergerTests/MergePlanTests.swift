@@ -1,5 +1,5 @@
 import ExporterMerger
-import Prometheus
+import ExpositionFormats
 import Testing
 
 @Suite struct MergePlanTests {

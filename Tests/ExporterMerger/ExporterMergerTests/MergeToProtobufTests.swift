@@ -1,5 +1,5 @@
 import ExporterMerger
-import Prometheus
+import ExpositionFormats
 import Testing
 
 /// Merging with protobuf as the input or output format.

@@ -1,7 +1,7 @@
 import Core
 import ExporterMerger
+import ExpositionFormats
 import Logging
-import Prometheus
 import Synchronization
 import Testing
 

@@ -1,6 +1,6 @@
+import ExpositionFormats
 import LocalServers
 import NIOHTTP1
-import Prometheus
 import TestSupport
 import Testing
 

@@ -1,7 +1,7 @@
+import ExpositionFormats
 import LocalServers
 import NIOCore
 import NIOHTTP1
-import Prometheus
 import TestSupport
 import Testing
 

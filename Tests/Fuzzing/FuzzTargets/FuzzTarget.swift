@@ -1,4 +1,4 @@
-import Prometheus
+import ExpositionFormats
 
 /// A parser of network input, with the properties that its results must have for any input.
 ///

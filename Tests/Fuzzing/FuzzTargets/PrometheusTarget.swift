@@ -1,4 +1,4 @@
-import Prometheus
+import ExpositionFormats
 
 /// A scrape response that is accepted can be written in every format, and that output is accepted.
 enum PrometheusTarget {

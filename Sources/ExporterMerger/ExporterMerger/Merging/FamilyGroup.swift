@@ -1,4 +1,4 @@
-import Prometheus
+import ExpositionFormats
 
 /// Samples from one scraped Prometheus exporter that belong to one metric family of the merged
 /// response.

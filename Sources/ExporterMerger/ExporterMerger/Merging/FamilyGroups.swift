@@ -1,4 +1,4 @@
-import Prometheus
+import ExpositionFormats
 
 /// Sorts the samples of several sources (scraped Prometheus exporters) into the metric families of
 /// the merged response. No sample is dropped or renamed: where types or names collide, the samples

@@ -1,5 +1,5 @@
 package import Core
-package import Prometheus
+package import ExpositionFormats
 
 /// The parsed metrics of one scraped Prometheus exporter, as input to a ``MergePlan``.
 package struct MergeInput: Sendable {

@@ -1,5 +1,5 @@
 import Core
-package import Prometheus
+package import ExpositionFormats
 
 /// The metric families of the merged response, in order, and the samples that each takes from the
 /// inputs. An input is the parsed metrics of one source (a scraped Prometheus exporter).

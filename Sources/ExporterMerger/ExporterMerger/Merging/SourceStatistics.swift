@@ -1,3 +1,4 @@
+import ExpositionFormats
 package import Prometheus
 import Synchronization
 

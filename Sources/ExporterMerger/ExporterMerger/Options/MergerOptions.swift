@@ -1,4 +1,5 @@
 package import ArgumentParser
+import ExpositionFormats
 import Prometheus
 package import ServiceKit
 

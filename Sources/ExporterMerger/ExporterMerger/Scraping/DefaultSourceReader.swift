@@ -1,11 +1,11 @@
 import Core
+import ExpositionFormats
 import FoundationEssentials
 import Gzip
 import HTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import Prometheus
 import ServiceKit
 
 /// Fetches the metrics of a source (a Prometheus exporter to merge) over HTTP or from a file.

@@ -1,5 +1,5 @@
+import ExpositionFormats
 import Glibc
-import Prometheus
 import ServiceKit
 
 /// Reads Prometheus metrics from a local file, for a scrape target (source) with a `file:` URL.

@@ -1,5 +1,5 @@
 import Core
-import Prometheus
+import ExpositionFormats
 import ServiceKit
 
 /// Fetches and parses the metrics of all sources (the Prometheus exporters to merge) concurrently.

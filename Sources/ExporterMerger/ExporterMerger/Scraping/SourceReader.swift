@@ -1,5 +1,5 @@
 import Core
-package import Prometheus
+package import ExpositionFormats
 
 /// The parameters for scraping one source (a Prometheus exporter to merge) once.
 package struct SourceRequest: Sendable {

@@ -1,6 +1,6 @@
+import ExpositionFormats
 import Gzip
 import NIOCore
-import Prometheus
 
 /// The merged metrics of several exporters, encoded chunk by chunk as Prometheus reads them.
 actor MergedResponse {

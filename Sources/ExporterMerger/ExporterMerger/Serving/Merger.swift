@@ -1,6 +1,7 @@
 package import Core
+package import ExpositionFormats
 package import Logging
-package import Prometheus
+import Prometheus
 import ServiceKit
 
 /// Scrapes several Prometheus exporters (the sources) and merges their metrics into one response.

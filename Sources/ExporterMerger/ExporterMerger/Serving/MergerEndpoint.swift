@@ -1,9 +1,9 @@
+import ExpositionFormats
 import Gzip
 package import HTTPServer
 package import Logging
 import NIOCore
 import NIOHTTP1
-import Prometheus
 import Synchronization
 
 /// Serves `GET /healthz`, and `GET /metrics` with the merged metrics of all sources (the Prometheus

@@ -1,5 +1,5 @@
 import ExporterMerger
-import Prometheus
+import ExpositionFormats
 import Testing
 
 typealias Merged = (text: String, conflicts: [Int])

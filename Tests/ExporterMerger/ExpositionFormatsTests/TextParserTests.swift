@@ -1,4 +1,4 @@
-import Prometheus
+import ExpositionFormats
 import TestSupport
 import Testing
 

@@ -1,5 +1,5 @@
+import ExpositionFormats
 import Foundation
-import Prometheus
 import Testing
 
 /// A scrape response in the fixtures folder.

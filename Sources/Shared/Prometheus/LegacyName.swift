@@ -1,16 +1,16 @@
 /// Validates metric and label names by the syntax before Prometheus 3 allowed UTF-8:
 /// `[a-zA-Z_:][a-zA-Z0-9_:]*`. Label names may not contain `:`.
-enum LegacyName {
-  static func accepts(_ name: some Sequence<UInt8>, allowsColon: Bool) -> Bool {
+package enum LegacyName {
+  package static func accepts(_ name: String, allowsColon: Bool) -> Bool {
     var isFirst = true
-    for byte in name {
+    for byte in name.utf8 {
       guard accepts(byte, isFirst: isFirst, allowsColon: allowsColon) else { return false }
       isFirst = false
     }
     return !isFirst
   }
 
-  static func accepts(_ byte: UInt8, isFirst: Bool, allowsColon: Bool) -> Bool {
+  package static func accepts(_ byte: UInt8, isFirst: Bool, allowsColon: Bool) -> Bool {
     switch byte {
     case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
       UInt8(ascii: "_"):

@@ -1,3 +1,5 @@
+import Prometheus
+
 /// Computes the labels with which a scraped sample is written to a merged response.
 ///
 /// The source label, which identifies the scrape target, comes first. An existing label with that
@@ -39,7 +41,7 @@ struct LabelRules {
   }
 
   private func isUnchanged(_ name: String, sourceLabel: SeriesLabel?) -> Bool {
-    (escaping == .allowUTF8 || LegacyName.accepts(name.utf8, allowsColon: false))
+    (escaping == .allowUTF8 || LegacyName.accepts(name, allowsColon: false))
       && sourceLabel.map { ByteExactString($0.name) != ByteExactString(name) } ?? true
   }
 

@@ -1,3 +1,5 @@
+import Prometheus
+
 /// Writes scraped samples in the Prometheus text format 0.0.4 or OpenMetrics 1.0.
 ///
 /// The input is a parsed scrape response (`exposition`). A `part` is a run of its samples of one
@@ -79,7 +81,7 @@ struct TextWriter {
     for label in labels {
       if !isFirst { sink.append(UInt8(ascii: ",")) }
       isFirst = false
-      if LegacyName.accepts(label.name.utf8, allowsColon: false) {
+      if LegacyName.accepts(label.name, allowsColon: false) {
         sink.append(label.name)
       } else {
         writeQuoted(label.name)
@@ -98,7 +100,7 @@ struct TextWriter {
   }
 
   private func isLegacy(_ name: String) -> Bool {
-    LegacyName.accepts(name.utf8, allowsColon: true)
+    LegacyName.accepts(name, allowsColon: true)
   }
 
   private func writeQuoted(_ text: String) {
@@ -108,7 +110,7 @@ struct TextWriter {
   }
 
   private func writeEscaped(_ text: String, quotes: Bool) {
-    TextEscapes.escape(text, quotes: quotes) { sink.append($0) }
+    sink.append(ExpositionEncoder.escaped(text, quotes: quotes))
   }
 
   /// Writes samples until the sink holds `limit` bytes, and returns the index to resume at.

@@ -1,23 +1,7 @@
-/// The escapes `\\`, `\"` and `\n` of Prometheus' text formats. Any other backslash is literal.
+/// Reads the escapes `\\`, `\"` and `\n` of Prometheus' text formats. Any other backslash is literal.
 ///
 /// Pass `quotes: false` where quotes are not escaped, as in the help text of format 0.0.4.
 enum TextEscapes {
-  /// Passes each byte of the escaped text to `append`.
-  static func escape(_ text: String, quotes: Bool, to append: (UInt8) -> Void) {
-    for byte in text.utf8 {
-      switch byte {
-      case UInt8(ascii: "\\"): append(UInt8(ascii: "\\"))
-      case UInt8(ascii: "\n"):
-        append(UInt8(ascii: "\\"))
-        append(UInt8(ascii: "n"))
-        continue
-      case UInt8(ascii: "\"") where quotes: append(UInt8(ascii: "\\"))
-      default: break
-      }
-      append(byte)
-    }
-  }
-
   /// Returns the unescaped text. `bytes` must be valid UTF-8.
   static func unescape(_ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true) -> String {
     guard bytes.contains(UInt8(ascii: "\\")) else { return String(decoding: bytes, as: UTF8.self) }

@@ -1,3 +1,5 @@
+import Prometheus
+
 /// Parses and formats bounds: the `le` label of histogram buckets and the `quantile` label of
 /// summaries.
 ///

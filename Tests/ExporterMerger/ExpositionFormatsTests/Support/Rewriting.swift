@@ -1,4 +1,4 @@
-import Prometheus
+import ExpositionFormats
 
 /// Parses an exposition and encodes it again, keeping the order of its families.
 func rewrite(

@@ -1,3 +1,5 @@
+import Prometheus
+
 /// Parses and validates a protobuf scrape response: length-delimited `MetricFamily` messages.
 ///
 /// The result has a record (location and hash) for each `Metric` message, and a part for each run
@@ -131,7 +133,7 @@ struct ProtobufParser {
     _ point: MetricPoint, _ range: Range<Int>, of family: Family, nameHash: UInt64
   ) throws(ProtobufError) {
     var flags: SampleRecord.Flags = []
-    if !LegacyName.accepts(family.name.utf8, allowsColon: true) { flags.insert(.quotedNames) }
+    if !LegacyName.accepts(family.name, allowsColon: true) { flags.insert(.quotedNames) }
     try check(point.labels, &flags)
     for exemplar in point.exemplars {
       var exemplarFlags = SampleRecord.Flags()
@@ -169,7 +171,7 @@ struct ProtobufParser {
       guard names.insert(ByteExactString(label.name)).inserted else {
         throw ProtobufError(reason: "a label name is repeated")
       }
-      if !LegacyName.accepts(label.name.utf8, allowsColon: false) { flags.insert(.quotedNames) }
+      if !LegacyName.accepts(label.name, allowsColon: false) { flags.insert(.quotedNames) }
     }
   }
 }

@@ -1,4 +1,4 @@
-import Prometheus
+import ExpositionFormats
 import Testing
 
 /// An invalid native histogram would fail the whole scrape.

@@ -1,3 +1,4 @@
+import ExpositionFormats
 import Prometheus
 import TestSupport
 import Testing

@@ -1,3 +1,5 @@
+import Prometheus
+
 /// Reads the tokens of a Prometheus text response: names, numbers, timestamps and help text.
 ///
 /// Reads are not bounds-checked. Every loop stops at a newline, and the input must be followed by
@@ -52,7 +54,7 @@ struct TextScanner {
       return name
     }
     let name = readWord(until: lineEnd)
-    guard LegacyName.accepts(name.utf8, allowsColon: true), name.utf8.count <= limits.nameBytes
+    guard LegacyName.accepts(name, allowsColon: true), name.utf8.count <= limits.nameBytes
     else { throw error("expected the name of a metric") }
     return name
   }

@@ -1,3 +1,5 @@
+import Prometheus
+
 /// How names with characters other than letters, digits, `_` and `:` are escaped for a scraper.
 ///
 /// See https://prometheus.io/docs/instrumenting/escaping_schemes/.
@@ -14,7 +16,7 @@ package enum EscapingScheme: String, Hashable, Sendable, CaseIterable {
   package func escape(label name: String) -> String { escape(name, allowsColon: false) }
 
   private func escape(_ name: String, allowsColon: Bool) -> String {
-    if self == .allowUTF8 || LegacyName.accepts(name.utf8, allowsColon: allowsColon) { return name }
+    if self == .allowUTF8 || LegacyName.accepts(name, allowsColon: allowsColon) { return name }
     var result = self == .values ? "U__" : ""
     var isFirst = true
     for scalar in name.unicodeScalars {
