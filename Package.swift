@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// A component imports Shared and its own folder, never another component; `make lint` checks this.
+// The diagram in docs/concepts/architecture.md says what a module may import; `make lint` checks it.
 // A target's first argument is its folder in Sources/ or Tests/.
 
 /// The released programs that have an image.
