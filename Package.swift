@@ -38,7 +38,7 @@ let shared: [Target] = [
   library("Shared/ChromeDevTools", ["JSON", "WebSocket"]),
 
   tests("Shared/Core"),
-  tests("Shared/JSON", ["JSONPatchSupport", .yams]),
+  tests("Shared/JSON", ["JSONPatchSupport"]),
   tests("Shared/Prometheus"),
   tests("Shared/Gzip"),
   tests("Shared/ServiceKit"),

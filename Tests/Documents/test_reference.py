@@ -22,7 +22,7 @@ class Reference(unittest.TestCase):
         for command, completion in (
             ("exactly-one-pod-hook st", "status"),
             ("exactly-one-pod-hook status --redis-ad", "--redis-addresses"),
-            ("exactly-one-pod-hook status --output y", "yaml"),
+            ("exactly-one-pod-hook status --output j", "json"),
             ("http-kvs --log-level not", "notice"),
         ):
             with self.subTest(command):

@@ -7,8 +7,8 @@ struct Status: AsyncParsableCommand {
     abstract: "Shows the permit holders of one semaphore or of all semaphores.",
     discussion: """
       LENGTH is the number of permits. STALE counts holders whose heartbeats are overdue, and \
-      RECLAIMED the permits that were taken from such holders. In JSON and YAML, FREE is `queue` \
-      and IN USE is `inFlight`.
+      RECLAIMED the permits that were taken from such holders. In JSON, FREE is `queue` and \
+      IN USE is `inFlight`.
       """)
 
   @OptionGroup var status: StatusOptions

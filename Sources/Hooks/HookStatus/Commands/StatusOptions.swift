@@ -11,7 +11,7 @@ package struct StatusOptions: ParsableArguments, Sendable {
   private var key: KeySelector?
 
   @Option(
-    name: .shortAndLong, help: "The format: table, wide, json, yaml or name (default: table).",
+    name: .shortAndLong, help: "The format: table, wide, json or name (default: table).",
     completion: .list(OutputFormat.allCases.map(\.rawValue)), transform: Self.format)
   private var output = OutputFormat.table
 

@@ -34,7 +34,7 @@ package struct StatusPrinter: Sendable {
   ) async throws {
     guard isWatching else {
       let result = try await fetch()
-      _ = try print(result.reports)
+      _ = print(result.reports)
       warnings(result).forEach(output.warn)
       return
     }
@@ -42,14 +42,14 @@ package struct StatusPrinter: Sendable {
   }
 
   /// - Returns: `false` if standard output is closed.
-  private func print<Report: StatusReport>(_ reports: [Report]) throws -> Bool {
-    let isWritten = output.write(try text(reports))
+  private func print<Report: StatusReport>(_ reports: [Report]) -> Bool {
+    let isWritten = output.write(text(reports))
     if reports.isEmpty, format.isTable { output.warn(Report.emptyMessage) }
     return isWritten
   }
 
-  private func text<Report: StatusReport>(_ reports: [Report]) throws -> String {
-    try format.text(reports, now: time.unixSeconds, isColored: output.isColored)
+  private func text<Report: StatusReport>(_ reports: [Report]) -> String {
+    format.text(reports, now: time.unixSeconds, isColored: output.isColored)
   }
 
   private func warnings<Report: StatusReport>(_ result: StatusResult<Report>) -> [String] {
@@ -75,13 +75,14 @@ package struct StatusPrinter: Sendable {
       if isInPlace {
         // Redraw even without changes, because ages advance.
         let notes = (result.reports.isEmpty ? [Report.emptyMessage] : []) + warnings
-        let text = try text(result.reports) + notes.map { $0 + "\n" }.joined()
-        guard output.write(screen.next(text, height: output.height())) else { return }
+        let frame = text(result.reports) + notes.map { $0 + "\n" }.joined()
+        guard output.write(screen.next(frame, height: output.height())) else { return }
       } else {
         let states = result.reports.map(\.state)
         if states != shown {
-          if shown != nil, let separator { _ = output.write(separator) }
-          guard try print(result.reports) else { return }
+          // JSON has one line per output. The other formats get an empty line in between.
+          if shown != nil, format != .json { _ = output.write("\n") }
+          guard print(result.reports) else { return }
         }
         shown = states
         for warning in warnings where !printedWarnings.contains(warning) { output.warn(warning) }
@@ -96,15 +97,6 @@ package struct StatusPrinter: Sendable {
         outage =
           outage ?? "warning: \(TextTable.printable("\(error)")); retrying"
       }
-    }
-  }
-
-  /// The text between two consecutive outputs.
-  private var separator: String? {
-    switch format {
-    case .table, .wide, .name: "\n"
-    case .yaml: "---\n"
-    case .json: nil
     }
   }
 }

@@ -38,7 +38,6 @@ package enum OutputFormat: String, CaseIterable, Sendable {
   case table
   case wide
   case json
-  case yaml
   case name
 
   var isTable: Bool { self == .table || self == .wide }
@@ -46,7 +45,7 @@ package enum OutputFormat: String, CaseIterable, Sendable {
   /// Formats the reports. `now` is Unix time in seconds.
   func text<Report: StatusReport>(
     _ reports: [Report], now: Int, isColored: Bool = false
-  ) throws -> String {
+  ) -> String {
     switch self {
     case .table, .wide:
       return Report.table(
@@ -56,7 +55,6 @@ package enum OutputFormat: String, CaseIterable, Sendable {
       return Report.json(reports, now: now).unicodeScalars.lazy.map {
         (0x7f...0x9f).contains($0.value) ? "\\u00\(String($0.value, radix: 16))" : String($0)
       }.joined()
-    case .yaml: return try JSONValue(parsing: Report.json(reports, now: now)).yaml
     case .name:
       // Scripts pass each line to `release`, so omit keys that could forge a line.
       return reports.filter(\.hasPlainKey).map { $0.key.description + "\n" }.joined()

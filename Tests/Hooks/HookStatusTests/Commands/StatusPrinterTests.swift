@@ -82,9 +82,8 @@ import Testing
     #expect(written == ["KEY   POD   NODE   AGE   TIME LEFT   FENCING TOKEN\n"])
     #expect(warnings == ["No locks are held."])
     try await printer(.json).run(script.read)
-    try await printer(.yaml).run(script.read)
     try await printer(.name).run(script.read)
-    #expect(written.dropFirst() == ["[]\n", "[]\n", ""])
+    #expect(written.dropFirst() == ["[]\n", ""])
     #expect(warnings.count == 1)
   }
 
