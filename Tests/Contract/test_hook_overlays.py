@@ -173,7 +173,7 @@ class Cluster(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             for _ in range(2):
                 replicas.append(Hook(hook.removesuffix("-hook"), "--kubeconfig", self.cluster.folder / hook, ready=False,
-                                     ENABLE_SECRET_PATH="true", LOCK_MODE="memory", QUEUE_MODE="memory"))
+                                     ENABLE_SECRET_PATH="true", LOCK_MODE="memory"))
                 stack.callback(replicas[-1].stop)
             for replica in replicas:
                 replica.wait_until_ready()
@@ -195,7 +195,7 @@ class Cluster(unittest.TestCase):
             folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
             certificate, guard = self_signed_certificate(folder, "127.0.0.1"), hook.removesuffix("-hook")
             variables = {entry["name"]: entry["value"] for entry in webhook["env"] if "SIDECAR" in entry["name"]}
-            process = Hook(guard, "--certDir", folder, LOCK_MODE="memory", QUEUE_MODE="memory", **variables)
+            process = Hook(guard, "--certDir", folder, LOCK_MODE="memory", **variables)
             stack.callback(process.stop)
             path = f"{ADMISSION}/mutatingwebhookconfigurations/{hook}"
             configuration = self.cluster.request("GET", path)[1]

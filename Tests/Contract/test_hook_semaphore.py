@@ -8,7 +8,7 @@ import unittest
 import redis
 
 from local_process import Process
-from testbed import PROGRAMS, eventually, free_port
+from testbed import PROGRAMS, TIMEOUT, eventually, free_port
 from webhook_process import Hook
 
 PROGRAM = PROGRAMS / "at-least-semaphore-pod-hook"
@@ -43,6 +43,12 @@ class Semaphore(unittest.TestCase):
                    "--advertise-client-urls", f"http://{address}",
                    "--listen-peer-urls", f"http://127.0.0.1:{free_port()}")
         self.check_permits("--lock-mode", "etcd", "--etcd-addresses", address, "--etcd-timeout", "30s")
+
+    def test_etcd_needs_a_queue_in_redis(self):
+        for command in (["webhook"], ["sidecar", "team-a/licence", "token"], ["status"]):
+            done = subprocess.run([PROGRAM, *command, "--lock-mode", "etcd"], capture_output=True, text=True, timeout=TIMEOUT)
+            self.assertEqual(done.returncode, 64)
+            self.assertRegex(done.stderr, "--queue-redis-address.*--lock-mode etcd stores only locks")
 
     def check_permits(self, *lock):
         queue, address = self.start_redis()

@@ -45,7 +45,8 @@ etcdctl user add root:ROOT
 etcdctl auth enable
 export ETCD_USERNAME=team-a ETCD_PASSWORD=PASSWORD
 hook=exactly-one-pod-hook take_turns --lock-mode etcd
-hook=at-least-semaphore-pod-hook take_turns --lock-mode etcd --queue-mode etcd --key-prefix _semaphore/
+hook=at-least-semaphore-pod-hook take_turns --lock-mode etcd --key-prefix _semaphore/ \\
+  --queue-redis-address redis://127.0.0.1:6379/1
 # Every granted prefix names the namespace, so that tenants share no keys.
 etcdctl --user root:ROOT role get team-a | grep -o '(prefix .*)' >"$SCRATCH/grants"
 grep -F '(prefix team-a/)' "$SCRATCH/grants"

@@ -295,7 +295,7 @@ class Installation(unittest.TestCase):
 
         endpoint = self.endpoint()
         self.refuse("Pod default/writer.*LOCK_MODE would change from 'kubernetes' to 'etcd'",
-                    *install, "SET=store.type=etcd store.addresses={a:1}")
+                    *install, "SET=store.type=etcd store.addresses={a:1} store.queueAddress=b:2")
         self.api.create(f"/api/v1/namespaces/{SEMAPHORE}/secrets", {"metadata": {"name": "pull"}})
         self.add_pod(SEMAPHORE, {"name": "redis"})
         self.assertRegex(self.succeed(*install, "TAG=2", "SET=semaphore.enabled=false"),

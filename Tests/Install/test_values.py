@@ -74,6 +74,16 @@ class Values(unittest.TestCase):
         _, semaphore = self.webhooks(SET="store.type=redis store.addresses={rediss://app@a:1/0?ca-file=/ca/2}")
         self.assertEqual(semaphore["QUEUE_REDIS_ADDRESS"], "rediss://app@a:1/1?ca-file=/ca/2")
 
+    def test_with_etcd_the_permits_are_in_redis(self):
+        etcd = "store.type=etcd store.addresses={https://a:1} store.credentialsSecret=login"
+        lock, semaphore = self.webhooks(SET=f"{etcd} store.queueAddress=rediss://q:2/3")
+        for webhook in (lock, semaphore):
+            self.assertEqual((webhook["LOCK_MODE"], webhook["ETCD_ADDRESSES"]), ("etcd", "https://a:1"))
+        self.assertEqual(semaphore["QUEUE_REDIS_ADDRESS"], "rediss://q:2/3")
+        self.assertEqual(semaphore["REDIS_CREDENTIALS_DIRECTORY"], semaphore["ETCD_CREDENTIALS_DIRECTORY"])
+        self.assertEqual([name for name in lock if "REDIS" in name], [])
+        self.assertEqual(self.webhooks(SET=f"{etcd} semaphore.enabled=false"), [lock])
+
     def test_guards_and_limits_come_first(self):
         kinds = [item["kind"] for item in self.render()]
         self.assertEqual(kinds[:2], ["MutatingWebhookConfiguration"] * 2)
@@ -144,6 +154,9 @@ class Values(unittest.TestCase):
             self.assertEqual(ports(policy["spec"]["egress"]), [7000, 7001, 6379, 7002, 5000, 80])
         self.assertCountEqual([ports(policy["spec"].get("ingress", [])) for policy in policies],
                               [[10250, 8080], []] * 2)
+        for policy in self.template("NetworkPolicy", networkPolicy={"enabled": True, "egress": []},
+                                    store={"type": "etcd", "addresses": ["a"], "queueAddress": "q"}):
+            self.assertEqual(ports(policy["spec"]["egress"]), [2379, 6379])
         # With Leases, sidecars connect to the webhook.
         policy = self.template("NetworkPolicy", networkPolicy={"enabled": True, "metricsFrom": []})[0]
         self.assertEqual(policy["spec"]["ingress"],
@@ -180,6 +193,8 @@ class Values(unittest.TestCase):
             "store.type=mysql": "kubernetes.*redis.*etcd",
             "store.type=redis": "needs store.addresses",
             "store.addresses={a:1}": "need store.type redis or etcd",
+            "store.queueAddress=a:1": "store.queueAddress needs store.type redis or etcd",
+            "store.type=etcd store.addresses={a:1}": "set store.queueAddress.*or set semaphore.enabled=false",
             "semaphore.env.LOCK_MODE=memory": "semaphore.env.LOCK_MODE is not allowed",
             "ports.webhook=443": "ports/webhook.*1,?024",
             "ports.store=9443": "ports.webhook is 9443, which ports.store uses too",

@@ -8,7 +8,8 @@ from .render import RenderError
 
 DIRECTORY = pathlib.Path("cluster/charts/hippocampus")
 VARIANTS = ("replicas=2", "certificates=cert-manager,store.type=redis,store.addresses={redis.example:6379}",
-            "store.type=etcd,store.addresses={etcd.example:2379},readPullSecrets=true,ports.webhook=10250,"
+            "store.type=etcd,store.addresses={etcd.example:2379},store.queueAddress=redis.example:6379,"
+            "readPullSecrets=true,ports.webhook=10250,"
             "networkPolicy.enabled=true,registries.caConfigMap=ca,commonAnnotations.a=b,"
             "podMonitor.enabled=true,prometheusRule.enabled=true")
 

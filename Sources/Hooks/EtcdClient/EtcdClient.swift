@@ -183,18 +183,16 @@ package final class EtcdClient: Service, Sendable {
 
   /// Reads a lease's remaining TTL without renewing it.
   ///
-  /// - Returns: A state whose `timeLeft` is nil if the lease no longer exists.
+  /// - Returns: Whole seconds, or nil if the lease no longer exists.
   package func timeToLive(
     of lease: EtcdLease, timeout: Duration
-  ) async throws(EtcdError) -> EtcdLeaseState {
+  ) async throws(EtcdError) -> Duration? {
     var request = Etcdserverpb_LeaseTimeToLiveRequest()
     request.id = lease.id
     let response: Etcdserverpb_LeaseTimeToLiveResponse = try await cluster.call(
       Etcdserverpb_Lease.Method.LeaseTimeToLive.descriptor, request, timeout: timeout
     ).response
-    return EtcdLeaseState(
-      timeLeft: response.ttl >= 0 ? .seconds(response.ttl) : nil,
-      grantedTTL: .seconds(max(0, response.grantedTtl)))
+    return response.ttl >= 0 ? .seconds(response.ttl) : nil
   }
 
   // MARK: Maintenance

@@ -3,7 +3,7 @@ import Core
 package import PodContract
 import Synchronization
 
-/// The semaphore store of a sidecar with `--queue-mode kubernetes`, which is the webhook's store
+/// The semaphore store of a sidecar with `--lock-mode kubernetes`, which is the webhook's store
 /// API. It lists only this Pod's permits, and its counts have no cumulative counters.
 ///
 /// A failed `pop` may have taken a permit whose token never arrived. That permit is released before

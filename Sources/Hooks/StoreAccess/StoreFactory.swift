@@ -64,9 +64,10 @@ package struct StoreFactory: Sendable {
         client: try leaseClient(), configuration: leaseConfiguration(options), time: time,
         logger: logger)
     case .etcd:
+      let client = EtcdClient.withMetrics(
+        configuration: options.etcd.configuration, eventLoopGroup: eventLoopGroup, logger: logger)
       return EtcdLockStore(
-        client: etcdClient(options.etcd), keyPrefix: options.keyPrefix ?? "", time: time,
-        logger: logger)
+        client: client, keyPrefix: options.keyPrefix ?? "", time: time, logger: logger)
     case .redlock:
       let clients = eventLoopGroup.makeIterator().map { eventLoop in
         (
@@ -89,17 +90,13 @@ package struct StoreFactory: Sendable {
   /// - Throws: If the options select Leases, but there is no access to the API server.
   package func makePermitStore(_ queue: QueueOptions) throws(UsageError) -> any SemaphoreStore {
     let options = queue.locks
-    switch queue.mode {
+    switch options.mode {
     case .memory: return MemorySemaphoreStore(staleAfter: queue.staleAfter, time: time)
     case .kubernetes:
       return LeaseSemaphoreStore(
         client: try leaseClient(), configuration: leaseConfiguration(options),
         staleAfter: queue.staleAfter, time: time, logger: logger)
-    case .etcd:
-      return EtcdSemaphoreStore(
-        client: etcdClient(options.etcd), keyPrefix: options.keyPrefix ?? "",
-        staleAfter: queue.staleAfter, time: time, logger: logger)
-    case .redis:
+    case .redlock, .etcd:
       let clients = eventLoopGroup.makeIterator().map { eventLoop in
         (
           eventLoop,
@@ -128,7 +125,7 @@ package struct StoreFactory: Sendable {
     over permits: any PermitHolderStore, _ queue: QueueOptions, name: String
   ) throws(UsageError) -> Semaphore {
     // No permit depends on this lock, because each change of a queue is atomic.
-    let locks = queue.needsLock ? try makeLockStore(queue.locks, followsFailovers: true) : nil
+    let locks = queue.usesRedis ? try makeLockStore(queue.locks, followsFailovers: true) : nil
     return Semaphore(store: permits, locks: locks, name: name, time: time)
   }
 
@@ -145,11 +142,6 @@ package struct StoreFactory: Sendable {
     configuration.keyPrefix = options.keyPrefix ?? ""
     configuration.isOneShot = isOneShot
     return configuration
-  }
-
-  private func etcdClient(_ options: EtcdOptions) -> EtcdClient {
-    .withMetrics(
-      configuration: options.configuration, eventLoopGroup: eventLoopGroup, logger: logger)
   }
 
   private func redisClient(

@@ -34,7 +34,7 @@ struct Resize: AsyncParsableCommand {
       throw UsageError(
         argument: "LENGTH", value: String(length),
         allowed: "at most \(LeaseStoreConfiguration.maximumPermits) with Leases; for more "
-          + "permits, run the hook with Redis or etcd")
+          + "permits, run the hook with Redis")
     }
     let counts = try await semaphores.withInspection { [key, length] inspection in
       try await inspection.resize(key, to: length)

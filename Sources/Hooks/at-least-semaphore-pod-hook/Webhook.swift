@@ -26,7 +26,7 @@ struct Webhook: AsyncParsableCommand {
     let gauges = SemaphoreGauges(store: permits, logger: process.logger)
     let claims = PermitClaimProvider(
       semaphore: Semaphore(
-        store: permits, locks: queue.needsLock ? locks : nil, name: identity.hookName),
+        store: permits, locks: queue.usesRedis ? locks : nil, name: identity.hookName),
       stores: [locks, permits], claimTTL: webhook.claimTTL,
       heartbeatInterval: permit.heartbeatInterval, gauges: gauges,
       usesLeases: queue.locks.usesLeases)

@@ -158,7 +158,7 @@ class RefusedPodsOnEtcd(Case):
             self.addCleanup(self.fixture.wait_for, hook)
             self.addCleanup(hook.serve)
             hook.serve(variables={
-                "LOCK_MODE": "etcd", "QUEUE_MODE": "etcd", "ETCD_ADDRESSES": self.cluster.control_plane.etcd_address,
+                "LOCK_MODE": "etcd", "ETCD_ADDRESSES": self.cluster.control_plane.etcd_address,
                 "ETCD_TIMEOUT": "30s", "KEY_PREFIX": f"{hook.name}/"})
             self.fixture.wait_for(hook)
         annotations = guards((LOCK, SEMAPHORE), self.unique("key"))

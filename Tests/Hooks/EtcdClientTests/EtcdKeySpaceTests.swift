@@ -37,7 +37,6 @@ import Testing
         try #require(real.succeeded == modelled.succeeded && real.header.revision == model.revision)
         for index in response.responses.indices {
           try #require(real.keyValues(at: index) == modelled.keyValues(at: index))
-          try #require(real.range(at: index)?.count == modelled.range(at: index)?.count)
           try #require(real.range(at: index)?.hasMore == modelled.range(at: index)?.hasMore)
         }
       }
@@ -73,9 +72,7 @@ private struct TransactionGenerator {
 
   private mutating func condition() -> EtcdCompare {
     let recent = pick([0, revision, revision - 1, revision - 3])
-    let targets: [EtcdCompare.Target] = [
-      .createRevision(recent), .modRevision(recent), .value([2]),
-    ]
+    let targets: [EtcdCompare.Target] = [.createRevision(recent), .value([2])]
     return EtcdCompare(range(), pick([.equal, .less, .greater]), pick(targets))
   }
 
@@ -83,7 +80,7 @@ private struct TransactionGenerator {
     .range(
       EtcdRange(
         range(), limit: pick([0, 1, 2]), order: pick([.key, .createRevision]),
-        keysOnly: pick([false, true]), countOnly: pick([false, false, true])))
+        keysOnly: pick([false, true])))
   }
 
   private mutating func write() -> EtcdTransaction.Operation {

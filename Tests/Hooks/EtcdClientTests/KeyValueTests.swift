@@ -42,7 +42,7 @@ import Testing
   }
 
   @Test(arguments: EtcdVersion.allCases)
-  func rangesAreSortedLimitedAndCounted(version: EtcdVersion) async throws {
+  func rangesAreSortedAndLimited(version: EtcdVersion) async throws {
     try await withCluster(1, version) { _, client in
       for key in ["p/c", "p/a", "p/b", "q"] { try await client.put(key, "of \(key)") }
       let byKey = try await client.range(EtcdRange(.prefix("p/")), timeout: testTimeout)
@@ -50,16 +50,15 @@ import Testing
       let byAge = try await client.range(
         EtcdRange(.prefix("p/"), limit: 2, order: .createRevision), timeout: testTimeout)
       #expect(byAge.keyValues.map(\.keyText) == ["p/c", "p/a"])
-      #expect(byAge.hasMore && byAge.count == 3)
+      #expect(byAge.hasMore)
       let oldest = try await client.range(
         EtcdRange(
           .prefix("p/"), limit: 1, order: .createRevision, keysOnly: true),
         timeout: testTimeout)
       #expect(oldest.keyValues.map(\.keyText) == ["p/c"])
       #expect(oldest.keyValues.first?.value.isEmpty == true)
-      let count = try await client.range(
-        EtcdRange(.prefix(""), countOnly: true), timeout: testTimeout)
-      #expect(count.count == 4 && count.keyValues.isEmpty)
+      let all = try await client.range(EtcdRange(.prefix("")), timeout: testTimeout)
+      #expect(all.keyValues.count == 4)
       let page = try await client.range(
         EtcdRange(.prefix("p/", after: Array("p/a".utf8))), timeout: testTimeout)
       #expect(page.keyValues.map(\.keyText) == ["p/b", "p/c"])
@@ -121,9 +120,8 @@ import Testing
         for number in 0..<calls { group.addTask { try await client.put("many/\(number)", "") } }
         try await group.waitForAll()
       }
-      let count = try await client.range(
-        EtcdRange(.prefix("many/"), countOnly: true), timeout: testTimeout)
-      #expect(count.count == calls)
+      let all = try await client.range(EtcdRange(.prefix("many/")), timeout: testTimeout)
+      #expect(all.keyValues.count == calls)
     }
   }
 

@@ -11,9 +11,8 @@ import Testing
       #expect(grant.ttl == .seconds(60))
       try await client.put("leased", "1", lease: grant.lease)
       #expect(try await client.get("leased", timeout: testTimeout)?.lease == grant.lease)
-      let state = try await client.timeToLive(of: grant.lease, timeout: testTimeout)
-      #expect(state.grantedTTL == .seconds(60))
-      #expect(try #require(state.timeLeft) <= .seconds(60))
+      let timeLeft = try await client.timeToLive(of: grant.lease, timeout: testTimeout)
+      #expect(try #require(timeLeft) <= .seconds(60))
       let kept = try await client.keepAlive(grant.lease, timeout: testTimeout)
       #expect(kept.ttl == .seconds(60))
       #expect(kept.header.raftTerm > 0)
@@ -22,7 +21,7 @@ import Testing
       #expect(try await client.get("leased", timeout: testTimeout) == nil)
       #expect(try await !client.revoke(grant.lease, timeout: testTimeout))
       #expect(try await client.keepAlive(grant.lease, timeout: testTimeout).ttl == nil)
-      #expect(try await client.timeToLive(of: grant.lease, timeout: testTimeout).timeLeft == nil)
+      #expect(try await client.timeToLive(of: grant.lease, timeout: testTimeout) == nil)
     }
   }
 

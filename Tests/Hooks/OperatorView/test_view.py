@@ -95,7 +95,7 @@ class View(unittest.TestCase):
         self.assertEqual(json.loads(hook.get("/api/v1/locks")[2])[0]["key"], f"team-a/{EVIL}")
 
     def test_permits(self):
-        hook = self.start("at-least-semaphore-pod", "--queue-mode", "memory")
+        hook = self.start("at-least-semaphore-pod")
         for number in range(2):
             self.assertTrue(hook.admit(f"worker-{number}", "gpu", length="3"))
         expect(self.open(hook).get_by_role("table", name="Semaphores")).to_contain_text("2 of 3 permits in use")

@@ -197,7 +197,7 @@ class Cluster(abc.ABC):
         The default is all routes to the store. It waits for the Pod's sandbox. A hostNetwork Pod is cut off with all
         other hostNetwork Pods of its node.
         """
-        ports = ports or (self.hooks.store_port, *self.hooks.fallback_ports)
+        ports = ports or (self.hooks.store_port, *self.hooks.fallback_ports, *self.hooks.queue_ports)
         sandbox = wait_until(f"the sandbox of {pod['metadata']['name']}", lambda: self._sandbox(pod))
         try:
             for port in ports:

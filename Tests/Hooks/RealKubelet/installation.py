@@ -15,6 +15,8 @@ from commands import run, wait_until
 LOCK, SEMAPHORE = HOOKS = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook")
 # The namespace, the StatefulSet and the Service of the etcd example.
 ETCD = "hippocampus-etcd"
+# The namespace and the Pod of the Redis server that stores the permits when the locks are in etcd.
+QUEUE, QUEUE_POD = "hippocampus-queue", f"{LOCK}-redis-0"
 # By default a permit is stale after two minutes.
 STALE_SECONDS = 12
 # Of the Service `kubernetes`.
@@ -30,6 +32,8 @@ class Installation(abc.ABC):
     store_port: int
     #: The TCP ports of other routes on which a lock can be renewed.
     fallback_ports = ()
+    #: The TCP ports at which sidecars reach the permits, if those are in another store.
+    queue_ports = ()
 
     def __init__(self, cluster, programs, checkout):
         self.cluster = cluster
@@ -127,12 +131,15 @@ class LeaseInstallation(ChartInstallation):
 
 
 class EtcdInstallation(ChartInstallation):
-    """Both hooks share the three members of the example, without its network policy."""
+    """Both hooks share the three members of the example, without its network policy. The permits are in Redis."""
 
     store = "etcd"
     store_port = 2379
-    store_values = {"type": "etcd", "addresses": [
-        f"{ETCD}-{number}.{ETCD}.{ETCD}.svc.cluster.local:2379" for number in range(3)]}
+    queue_ports = (6379,)
+    store_values = {
+        "type": "etcd",
+        "addresses": [f"{ETCD}-{number}.{ETCD}.{ETCD}.svc.cluster.local:2379" for number in range(3)],
+        "queueAddress": f"{QUEUE_POD}.{LOCK}-redis.{QUEUE}.svc.cluster.local:6379"}
 
     def members(self):
         """Returns the Pods of etcd, the leader first. Waits until all are ready and one leads."""
@@ -148,8 +155,9 @@ class EtcdInstallation(ChartInstallation):
         return "etcd_server_is_leader 1" in metrics.splitlines()
 
     def _apply(self, variables):
-        self.cluster.apply(*etcd_example(self.checkout))
+        self.cluster.apply(*etcd_example(self.checkout), *redis_servers(self.checkout, QUEUE, count=1))
         self.members()
+        wait_until("the Redis server of the permits to be ready", lambda: _is_rolled_out(self.cluster, QUEUE), 300, interval=1)
         super()._apply(variables)
 
 
@@ -175,12 +183,14 @@ class RedisInstallation(Installation):
 STORES = {kind.store: kind for kind in (LeaseInstallation, RedisInstallation, EtcdInstallation)}
 
 
-def redis_servers(checkout, namespace):
-    """Returns a namespace and, in it, the three Redis servers of a dev overlay, with this machine's Redis."""
+def redis_servers(checkout, namespace, count=3):
+    """Returns a namespace and, in it, `count` Redis servers of a dev overlay, with this machine's Redis."""
     manifest = checkout / "cluster/manifests" / LOCK / "overlays/dev/redis.yaml"
     objects = list(yaml.safe_load_all(manifest.read_text()))
     for item in objects:
         item["metadata"]["namespace"] = namespace
+        if item["kind"] == "StatefulSet":
+            item["spec"]["replicas"] = count
     _container(objects, "StatefulSet")["image"] = images.REDIS
     return [_restricted_namespace(namespace), *objects]
 

@@ -2,7 +2,7 @@
 
     make e2e                                   everything, with Leases as the store
     make e2e STORE=redis                       everything that does not need another store
-    make e2e STORE=etcd                        the same with etcd
+    make e2e STORE=etcd                        the same with the locks in etcd and the permits in Redis
     make e2e SKIP=chaos                        everything but ten minutes of random faults
     make e2e ONLY="rollouts cut-off/plain"     groups or single scenarios
     make e2e ONLY=cortex-api                   the Pod of cortex-api, whose four programs are built only for this group
@@ -137,7 +137,7 @@ def main():
         runner.run_all(selected)
         failed = [scenario.name for scenario in selected if scenario not in runner.passed]
         if failed:
-            cluster.collect_diagnostics(LOGS / "cluster", [*installation.HOOKS, installation.ETCD])
+            cluster.collect_diagnostics(LOGS / "cluster", [*installation.HOOKS, installation.ETCD, installation.QUEUE])
             for node in cluster.nodes:
                 (LOGS / "cluster" / f"{node}.log").write_text(cluster.node_log(node))
     print(f"{len(runner.passed)} of {len(selected)} scenarios passed in {time.monotonic() - started:.0f} s")

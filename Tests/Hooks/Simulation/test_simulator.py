@@ -7,7 +7,7 @@ import unittest
 
 from testbed import PROGRAMS, size
 
-KINDS = [f"{hook}/{store}" for hook in ("lock", "semaphore") for store in ("leases", "redis", "etcd")]
+KINDS = ["lock/leases", "lock/redis", "lock/etcd", "semaphore/leases", "semaphore/redis"]
 
 
 def simulate(*arguments):
@@ -16,7 +16,7 @@ def simulate(*arguments):
 
 class Simulator(unittest.TestCase):
     def test_the_invariants_hold_for_every_hook_and_store(self):
-        done = simulate("--seed", 0, "--count", size(6, 600))
+        done = simulate("--seed", 0, "--count", size(5, 500))
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         # A run without faults or handovers would prove nothing.
         summaries = re.findall(r"(?m)^(\S+): \d+ seeds, (\d+) faults, .* (\d+) application starts", done.stdout)
@@ -26,7 +26,7 @@ class Simulator(unittest.TestCase):
             self.assertGreater(int(starts), 3, kind)
 
     def test_a_seed_has_the_same_trace_alone_and_after_others(self):
-        seeds = range(6, 6 + size(6, 60))
+        seeds = range(5, 5 + size(5, 50))
         with concurrent.futures.ThreadPoolExecutor() as pool:
             together = pool.submit(simulate, "--trace", "--seed", seeds[0], "--count", len(seeds))
             alone = list(pool.map(lambda seed: simulate("--trace", "--seed", seed), seeds))

@@ -1,14 +1,30 @@
 """Assertions about what a webhook logs and reports about its store."""
 
 import json
+import subprocess
 import unittest
 
-from testbed import eventually
+from local_process import Process
+from testbed import eventually, free_port
 from webhook_process import Hook
 
 LOCKS, PERMITS = "exactly-one-pod", "at-least-semaphore-pod"
 UNSAFE, UNUSABLE = "store is not set up safely", "store cannot be used"
 UNCHECKED = "store could not be checked"
+DURABLE = ("--appendonly", "yes", "--appendfsync", "always")
+
+
+def start_etcd(*options):
+    """Returns the process of a one-member cluster that serves requests at its `address`."""
+    address, peer = f"127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}"
+    server = Process(
+        "etcd", "--listen-client-urls", f"http://{address}", "--advertise-client-urls", f"http://{address}",
+        "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+        "--initial-cluster", f"default={peer}", *options)
+    server.address = address
+    read = ["etcdctl", "--endpoints", address, "get", "x"]
+    server.wait_until(lambda: subprocess.run(read, capture_output=True).returncode == 0, "etcd starts")
+    return server
 
 
 def events(hook):

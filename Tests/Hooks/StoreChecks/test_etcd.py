@@ -3,33 +3,31 @@
 import json
 import subprocess
 
-from findings import LOCKS, PERMITS, Case
+from findings import DURABLE, LOCKS, PERMITS, Case, start_etcd
 from local_process import Process
 from testbed import TIMEOUT, free_port
 
 
 class Etcd(Case):
     def server(self, *options):
-        self.address, peer = f"127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}"
-        url = f"http://{self.address}"
-        server = Process(
-            "etcd", "--listen-client-urls", url, "--advertise-client-urls", url,
-            "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-            "--initial-cluster", f"default={peer}", "--bcrypt-cost", "4", *options)
+        server = start_etcd("--bcrypt-cost", "4", *options)
         self.addCleanup(server.stop)
-        server.wait_until(lambda: self.etcdctl("get", "x", check=False), "etcd starts")
+        self.address = server.address
 
-    def etcdctl(self, *words, check=True):
-        """Returns the JSON output, or None if the command failed."""
-        result = subprocess.run(
+    def etcdctl(self, *words):
+        """Returns the JSON output."""
+        return subprocess.run(
             ["etcdctl", "--endpoints", self.address, "--command-timeout", f"{TIMEOUT}s", "-w", "json",
-             *words], capture_output=True, text=True, check=check)
-        return result.stdout if result.returncode == 0 else None
+             *words], capture_output=True, text=True, check=True).stdout
 
     def hooks(self, **variables):
-        etcd = ("--etcd-addresses", self.address)
-        return [self.start(LOCKS, "--lock-mode", "etcd", *etcd, **variables),
-                self.start(PERMITS, "--lock-mode", "memory", "--queue-mode", "etcd", *etcd,
+        port = free_port()
+        queue = Process("redis-8-server", "--port", port, "--bind", "127.0.0.1", *DURABLE)
+        self.addCleanup(queue.stop)
+        queue.wait_until(lambda: "Ready to accept" in queue.output, "Redis starts")
+        etcd = ("--lock-mode", "etcd", "--etcd-addresses", self.address)
+        return [self.start(LOCKS, *etcd, **variables),
+                self.start(PERMITS, *etcd, "--queue-redis-address", f"127.0.0.1:{port}", "--redis-timeout", "30s",
                            **variables)]
 
     def test_the_check_does_not_raise_the_revision(self):

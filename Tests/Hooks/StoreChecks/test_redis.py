@@ -7,11 +7,10 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from findings import LOCKS, PERMITS, UNCHECKED, UNSAFE, UNUSABLE, Case, findings
+from findings import DURABLE, LOCKS, PERMITS, UNCHECKED, UNSAFE, UNUSABLE, Case, findings, start_etcd
 from local_process import Process
 from testbed import ROOT, TIMEOUT, eventually, free_port
 
-DURABLE = ("--appendonly", "yes", "--appendfsync", "always")
 NO_CONFIG = ("--rename-command", "CONFIG", "")
 NO_INFO = ("--rename-command", "INFO", "")
 LOGIN = {"REDIS_USERNAME": "hook", "REDIS_PASSWORD": "the-password"}
@@ -19,6 +18,12 @@ LOGIN = {"REDIS_USERNAME": "hook", "REDIS_PASSWORD": "the-password"}
 
 class Redis8(Case):
     program = "redis-8-server"
+
+    @classmethod
+    def setUpClass(cls):
+        # Stores the semaphore's locks, so that its findings about Redis come from the permits alone.
+        cls.etcd = start_etcd()
+        cls.addClassCleanup(cls.etcd.stop)
 
     def server(self, *options, port=None):
         port = port or free_port()
@@ -35,8 +40,8 @@ class Redis8(Case):
         """Starts a hook with its locks at `address`, and one with only its permits there."""
         options = ("--redis-timeout", "30s", *options)
         return [self.start(LOCKS, "--redis-addresses", address, *options, **variables),
-                self.start(PERMITS, "--lock-mode", "memory", "--queue-redis-address", address,
-                           *options, **variables)]
+                self.start(PERMITS, "--lock-mode", "etcd", "--etcd-addresses", self.etcd.address,
+                           "--etcd-timeout", "30s", "--queue-redis-address", address, *options, **variables)]
 
     def user(self, server, rules):
         server.client.execute_command("ACL", "SETUSER", "hook", "on", ">the-password", *rules.split())

@@ -2,7 +2,7 @@ import PodContract
 
 /// The installation and the workload of one simulation. The seed decides all of it.
 struct Scenario: CustomStringConvertible {
-  enum Hook: String, CaseIterable {
+  enum Hook: String {
     case lock, semaphore
   }
 
@@ -12,9 +12,10 @@ struct Scenario: CustomStringConvertible {
 
   /// Consecutive seeds take turns with the hooks and stores.
   struct Kind: Hashable, CustomStringConvertible {
-    static let all = Hook.allCases.flatMap { hook in
-      Store.allCases.map { Kind(hook: hook, store: $0) }
-    }
+    /// etcd stores only locks.
+    static let all =
+      Store.allCases.map { Kind(hook: .lock, store: $0) }
+      + [Kind(hook: .semaphore, store: .leases), Kind(hook: .semaphore, store: .redis)]
 
     let hook: Hook
     let store: Store

@@ -185,11 +185,7 @@ final class Simulation: @unchecked Sendable {
       ? scenario.lifetime * 2
       : Self.toleratedOutages[scenario.lifetime, default: .zero]
     let duration = longest * oneOf(1, .random(in: 0...1))
-    // An etcd cluster that freezes as a whole keeps its leader, which then expires the leases.
-    let isCrash =
-      .random()
-      || duration > scenario.lifetime * 0.7
-        && scenario.kind == .init(hook: .semaphore, store: .etcd)
+    let isCrash = Bool.random()
     for host in cluster.stores.hosts {
       if isCrash {
         nemesis.crash(host, for: duration)

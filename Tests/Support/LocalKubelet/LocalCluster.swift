@@ -5,7 +5,7 @@ package import LocalServers
 package struct LocalCluster: Sendable {
   package let processes: LocalProcesses
   package let redis: [RedisServer]
-  /// The members of one cluster; none if the stores are on Redis.
+  /// The members of one cluster; none unless the locks are in etcd.
   package let etcd: [EtcdServer]
   /// Nil unless the stores are Leases.
   package let apiServer: KubernetesServer?
@@ -18,7 +18,7 @@ package struct LocalCluster: Sendable {
     /// The number of independent Redis masters.
     package var redisCount = 3
     package var redis = RedisServer.Settings()
-    /// The number of etcd members. With any, all stores are on etcd, and no Redis is needed.
+    /// The number of etcd members. With any, the locks are in etcd, and only permits need Redis.
     package var etcdCount = 0
     /// Whether all stores are Leases. A sidecar then uses the replica that admitted its Pod.
     package var usesLeases = false
@@ -65,8 +65,8 @@ package struct LocalCluster: Sendable {
       }
       guard program == .atLeastSemaphore else { return arguments }
       if !keyPrefix.isEmpty { arguments += ["--key-prefix", keyPrefix] }
-      if let queue = redis.first { return arguments + ["--queue-redis-address", queue] }
-      return arguments + ["--queue-mode", etcd.isEmpty ? "kubernetes" : "etcd"]
+      if let queue = redis.first { arguments += ["--queue-redis-address", queue] }
+      return arguments
     }
   }
 

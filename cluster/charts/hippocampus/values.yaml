@@ -27,9 +27,11 @@ store:
   type: kubernetes
   # Independent Redis masters, or etcd members. Sidecars in all namespaces use these addresses too.
   addresses: []
-  # The Redis server for permits. The default is database 1 of the first address, apart from the locks.
+  # The Redis server for permits. With redis, the default is database 1 of the first address, apart from
+  # the locks. etcd stores only locks, so the semaphore then needs this address.
   queueAddress: ""
   # A Secret in each hook's namespace with any of username, password, ca.crt, tls.crt and tls.key.
+  # With etcd, the semaphore uses it for etcd and for Redis.
   credentialsSecret: ""
   # Lets `helm upgrade` change the store while guarded Pods exist. Two Pods can then hold one key.
   allowChange: false

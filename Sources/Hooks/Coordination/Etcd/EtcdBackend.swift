@@ -4,7 +4,7 @@ import Logging
 import PodContract
 import ServiceLifecycle
 
-/// The etcd operations that the lock store and the semaphore store share.
+/// The etcd operations of ``EtcdLockStore`` and its parts.
 ///
 /// It wraps `EtcdClient` with deadlines instead of timeouts, converts its errors to ``StoreError``
 /// and runs background releases.
@@ -13,7 +13,7 @@ final class EtcdBackend: Sendable {
   /// The prefix of every key that the store writes.
   let keyPrefix: String
   let time: any TimeSource
-  let logger: Logger
+  private let logger: Logger
   private let releaser = BackgroundReleaser(concurrency: 64)
 
   init(client: EtcdClient, keyPrefix: String, time: any TimeSource, logger: Logger) {
@@ -61,19 +61,14 @@ final class EtcdBackend: Sendable {
     try await client.get(etcdKey, timeout: timeout(until: deadline))
   }
 
-  /// Calls `body` for every key with the prefix, reading one page at a time.
-  ///
-  /// - Parameter resumeAfter: Maps the last key of a page to the key after which the next starts.
-  func scan(
-    _ prefix: String, keysOnly: Bool, resumeAfter: ([UInt8]) -> [UInt8] = { $0 },
-    deadline: Duration, _ body: (EtcdKeyValue) -> Void
-  ) async throws(EtcdError) {
-    var request = EtcdRange(.prefix(prefix), limit: 1000, keysOnly: keysOnly)
+  /// Calls `body` for every key with ``keyPrefix``, reading one page at a time.
+  func scanKeys(deadline: Duration, _ body: ([UInt8]) -> Void) async throws(EtcdError) {
+    var request = EtcdRange(.prefix(keyPrefix), limit: 1000, keysOnly: true)
     while true {
       let page = try await range(request, deadline: deadline)
-      for keyValue in page.keyValues { body(keyValue) }
+      for keyValue in page.keyValues { body(keyValue.key) }
       guard page.hasMore, let last = page.keyValues.last else { return }
-      request.range = .prefix(prefix, after: resumeAfter(last.key))
+      request.range = .prefix(keyPrefix, after: last.key)
     }
   }
 
@@ -89,9 +84,7 @@ final class EtcdBackend: Sendable {
     try await client.revoke(lease, timeout: timeout(until: deadline))
   }
 
-  func timeToLive(
-    of lease: EtcdLease, deadline: Duration
-  ) async throws(EtcdError) -> EtcdLeaseState {
+  func timeToLive(of lease: EtcdLease, deadline: Duration) async throws(EtcdError) -> Duration? {
     try await client.timeToLive(of: lease, timeout: timeout(until: deadline))
   }
 
@@ -179,6 +172,6 @@ extension EtcdError {
 }
 
 extension EtcdKeyValue {
-  /// The Pod that the value of a permit's or a waiter's key names.
+  /// The Pod that the value of a waiter's key names.
   var holder: Holder? { valueText.flatMap { Holder(parsing: $0) } }
 }

@@ -4,7 +4,7 @@ import PodContract
 import Synchronization
 
 /// Shares one etcd lease among the claims that are made within a second, which saves a write per
-/// claim. A claim is a lock or semaphore permit that the admission webhook takes for a new Pod.
+/// claim. A claim is a lock that the admission webhook takes for a new Pod.
 ///
 /// A lock's token is derived from its lease and must be unique, so a lease is handed out at most
 /// once for each lock.
@@ -56,7 +56,7 @@ final class EtcdLeasePool: Sendable {
   func lease(
     for key: NamespacedKey, ttl: Duration, deadline: Duration
   ) async throws(EtcdError) -> TimedEtcdLease? {
-    let lease = try await lease(ttl: ttl, deadline: deadline)
+    let lease = try await currentLease(ttl: ttl, deadline: deadline)
     // Mutate in place. Copying the set for each claim would cost more than the claim.
     let isNew = state.withLock { state in
       guard state.current[ttl]?.lease.id == lease.id else { return false }
@@ -66,7 +66,9 @@ final class EtcdLeasePool: Sendable {
   }
 
   /// Returns a shared lease. It has at least `ttl` left, unless etcd was slow to grant it.
-  func lease(ttl: Duration, deadline: Duration) async throws(EtcdError) -> TimedEtcdLease {
+  private func currentLease(
+    ttl: Duration, deadline: Duration
+  ) async throws(EtcdError) -> TimedEtcdLease {
     while true {
       let now = time.now
       enum Next {

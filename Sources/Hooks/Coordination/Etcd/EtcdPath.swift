@@ -1,7 +1,7 @@
 import Core
 import PodContract
 
-/// The part of an etcd key that names a lock or a semaphore: `<namespace>/<encoded key>`.
+/// The part of an etcd key that names a lock: `<namespace>/<encoded key>`.
 ///
 /// The key is percent-encoded, so `a` and `a/b` never overlap and no name contains whitespace.
 enum EtcdPath {

@@ -1,11 +1,9 @@
 import EtcdClient
+import PodContract
 
-/// Checks whether an etcd cluster can keep locks or semaphore permits, without changing any data.
+/// Checks whether an etcd cluster can keep locks, without changing any data.
 struct EtcdStoreCheck {
   let etcd: EtcdBackend
-  /// One key of each kind that the lock store or semaphore store writes, built from
-  /// `NamespacedKey.probe`.
-  let probeKeys: [String]
 
   private static let noSpaceAdvice =
     "etcd has used up its space quota (alarm NOSPACE) and refuses writes: compact and defragment"
@@ -51,6 +49,9 @@ struct EtcdStoreCheck {
   /// etcd checks permissions and the space quota for both branches, so it refuses the transaction
   /// like a real write. The revision, and with it the next fencing token, stays the same.
   private func probe(deadline: Duration) async -> EtcdError? {
+    // One key of each kind that the store writes.
+    let keys = EtcdLockKeys(prefix: etcd.keyPrefix, key: .probe)
+    let probeKeys = [keys.contenders, keys.waitQueue, keys.voidMarker(nonce: Token("_check"))]
     do throws(EtcdError) {
       try await etcd.transact(
         if: probeKeys.map { EtcdCompare(.key($0), .less, .createRevision(0)) },

@@ -2,8 +2,7 @@ import Core
 import EtcdClient
 import Synchronization
 
-/// Manages this process's entries in the etcd queues in which Pods wait for a lock or a semaphore
-/// permit.
+/// Manages this process's entries in the etcd queues in which Pods wait for a lock.
 ///
 /// Each waiter has a key under the queue's prefix, with a lease of ``Waiter/lifetime``. The keys'
 /// create revisions give the exact arrival order.
@@ -14,27 +13,24 @@ final class EtcdWaitQueue: Sendable {
 
   init(_ etcd: EtcdBackend) { self.etcd = etcd }
 
-  /// The operation that reads the first `limit` waiters, in order.
-  static func readWaiters(_ prefix: String, limit: Int) -> EtcdTransaction.Operation {
-    .range(EtcdRange(.prefix(prefix), limit: limit, order: .createRevision))
-  }
-
   /// Joins the queue or renews the waiter's entry, then reads its position.
   ///
-  /// - Parameter reads: Operations to run in the transaction that reads the position.
+  /// - Returns: The position, and the lock's owner and the first waiter at the same revision.
   func join(
-    _ prefix: String, _ waiter: Waiter, as holder: Holder,
-    reading reads: [EtcdTransaction.Operation], deadline: Duration
-  ) async throws(EtcdError) -> (position: QueuePosition, result: EtcdTransactionResult) {
-    let etcdKey = prefix + waiter.id
-    let queue = EtcdRange(.prefix(prefix), order: .createRevision, keysOnly: true)
+    _ keys: EtcdLockKeys, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(EtcdError) -> (position: QueuePosition, owner: EtcdKeyValue?, first: Holder?) {
+    let etcdKey = keys.waiter(waiter)
+    let queue = EtcdRange(.prefix(keys.waitQueue), order: .createRevision, keysOnly: true)
     while true {
       try await renewOrCreate(etcdKey, holder, deadline: deadline)
-      let result = try await etcd.transact(then: reads + [.range(queue)], deadline: deadline)
-      let entries = result.keyValues(at: reads.count)
+      let result = try await etcd.transact(
+        then: [.range(keys.ownerRange), .range(keys.waitersRange(limit: 1)), .range(queue)],
+        deadline: deadline)
+      let entries = result.keyValues(at: 2)
       if let ahead = entries.firstIndex(where: { $0.key.elementsEqual(etcdKey.utf8) }) {
         let arrival = UInt64(clamping: entries[ahead].createRevision)
-        return (QueuePosition(ahead: ahead, arrival: arrival), result)
+        let position = QueuePosition(ahead: ahead, arrival: arrival)
+        return (position, result.keyValues(at: 0).first, result.keyValues(at: 1).first?.holder)
       }
       // The lease expired between the two requests.
       forget(etcdKey)
@@ -64,16 +60,13 @@ final class EtcdWaitQueue: Sendable {
     try await etcd.transact(then: [.delete(.key(etcdKey))], deadline: deadline)
   }
 
-  /// Calls `onWakeup` for matching changes under `prefix`, until the task is cancelled. Also calls
-  /// it whenever the watch starts, because earlier changes are not reported.
-  func watch(
-    _ prefix: String, for matches: @escaping @Sendable (EtcdEvent) -> Bool,
-    onWakeup: @escaping @Sendable () -> Void
-  ) async {
+  /// Calls `onWakeup` when a contender of the lock is deleted, until the task is cancelled. Also
+  /// calls it whenever the watch starts, because earlier changes are not reported.
+  func watch(_ keys: EtcdLockKeys, onWakeup: @escaping @Sendable () -> Void) async {
     while !Task.isCancelled {
       // Waiters also poll, so a failed watch is simply restarted.
-      try? await etcd.client.watch(.prefix(prefix), onStart: onWakeup) { events in
-        if events.contains(where: matches) { onWakeup() }
+      try? await etcd.client.watch(.prefix(keys.contenders), onStart: onWakeup) { events in
+        if events.contains(where: \.isDeletion) { onWakeup() }
         return true
       }
       try? await etcd.time.sleep(for: .seconds(1))

@@ -11,7 +11,6 @@ package struct EtcdCompare: Sendable, Hashable {
   /// comparison of its value fails.
   package enum Target: Sendable, Hashable {
     case createRevision(Int64)
-    case modRevision(Int64)
     case value([UInt8])
   }
 
@@ -51,9 +50,6 @@ package struct EtcdCompare: Sendable, Hashable {
     case .createRevision(let revision):
       message.target = .create
       message.createRevision = revision
-    case .modRevision(let revision):
-      message.target = .mod
-      message.modRevision = revision
     case .value(let value):
       message.target = .value
       message.value = Data(value)

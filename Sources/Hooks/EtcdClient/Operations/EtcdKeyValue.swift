@@ -4,8 +4,6 @@ package struct EtcdKeyValue: Sendable, Hashable {
   package let value: [UInt8]
   /// The revision at which the key was created. Updates do not change it.
   package let createRevision: Int64
-  /// The revision of the key's last change.
-  package let modRevision: Int64
   package let lease: EtcdLease?
 
   /// Nil if it is not UTF-8.
@@ -18,7 +16,7 @@ extension EtcdKeyValue {
   init(_ message: Mvccpb_KeyValue) {
     self.init(
       key: Array(message.key), value: Array(message.value),
-      createRevision: message.createRevision, modRevision: message.modRevision,
+      createRevision: message.createRevision,
       lease: message.lease == 0 ? nil : EtcdLease(message.lease))
   }
 }

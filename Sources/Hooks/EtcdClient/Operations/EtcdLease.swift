@@ -17,13 +17,6 @@ package struct EtcdLeaseGrant: Sendable, Hashable {
   package let raftTerm: UInt64
 }
 
-/// The remaining and the original TTL of a lease.
-package struct EtcdLeaseState: Sendable, Hashable {
-  /// The remaining TTL in whole seconds, or nil if the lease has expired.
-  package let timeLeft: Duration?
-  package let grantedTTL: Duration
-}
-
 /// The response to a lease renewal.
 package struct EtcdKeepAlive: Sendable, Hashable {
   /// The new TTL, counted from when the server received the request. Nil if the lease has expired.

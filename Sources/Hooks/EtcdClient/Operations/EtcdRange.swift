@@ -12,19 +12,15 @@ package struct EtcdRange: Sendable {
   package var limit: Int
   package var order: Order
   package var keysOnly: Bool
-  /// Whether to return only ``EtcdRangeResult/count``.
-  package var countOnly: Bool
 
   /// Creates a read. A `limit` of 0 returns all keys, and `keysOnly` omits their values.
   package init(
-    _ range: EtcdKeyRange, limit: Int = 0, order: Order = .key,
-    keysOnly: Bool = false, countOnly: Bool = false
+    _ range: EtcdKeyRange, limit: Int = 0, order: Order = .key, keysOnly: Bool = false
   ) {
     self.range = range
     self.limit = limit
     self.order = order
     self.keysOnly = keysOnly
-    self.countOnly = countOnly
   }
 
   var message: Etcdserverpb_RangeRequest {
@@ -37,7 +33,6 @@ package struct EtcdRange: Sendable {
       message.sortTarget = .create
     }
     message.keysOnly = keysOnly
-    message.countOnly = countOnly
     return message
   }
 }
@@ -47,14 +42,11 @@ package struct EtcdRangeResult: Sendable {
   package let keyValues: [EtcdKeyValue]
   /// Whether the limit excluded any keys.
   package let hasMore: Bool
-  /// The number of keys in the range, regardless of the limit.
-  package let count: Int
   package let header: EtcdResponseHeader
 
   init(_ message: Etcdserverpb_RangeResponse) {
     keyValues = message.kvs.map(EtcdKeyValue.init)
     hasMore = message.more
-    count = Int(message.count)
     header = EtcdResponseHeader(message.header)
   }
 }

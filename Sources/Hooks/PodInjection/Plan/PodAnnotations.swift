@@ -77,7 +77,7 @@ package struct PodAnnotations: Sendable, Hashable {
         throw PodRefusal(
           .invalidLength,
           "length \(number) is more than the \(maximum) permits "
-            + "that a Lease can store: lower it, or run the hook with Redis or etcd")
+            + "that a Lease can store: lower it, or run the hook with Redis")
       }
       length = number
     }

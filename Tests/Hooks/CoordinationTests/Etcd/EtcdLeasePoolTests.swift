@@ -30,15 +30,14 @@ import Testing
     let pool = pool(delay: .zero, clock, granted)
     let ttl = Duration.seconds(60)
     let key = NamespacedKey(namespace: "team", key: "a")
-    let first = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
+    let deadline = clock.now + .seconds(60)
+    let first = try #require(try await pool.lease(for: key, ttl: ttl, deadline: deadline))
     #expect(first.ttl == ttl + EtcdLeasePool.sharingWindow)
-    for _ in 0..<3 {
-      let next = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-      #expect(next.id == first.id)
+    for name in ["b", "c", "d"] {
+      let other = NamespacedKey(namespace: "team", key: name)
+      #expect(try await pool.lease(for: other, ttl: ttl, deadline: deadline)?.id == first.id)
     }
     // A lock gets the shared lease only once.
-    let deadline = clock.now + .seconds(60)
-    #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline)?.id == first.id)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline) == nil)
     clock.advance(by: EtcdLeasePool.sharingWindow)
     let later = clock.now + .seconds(60)
@@ -52,11 +51,11 @@ import Testing
     let granted = Observed(0)
     let pool = pool(delay: EtcdLeasePool.sharingWindow * 3, clock, granted)
     let ttl = Duration.seconds(60)
-    let lease = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(lease.id == EtcdLease(1))
     let key = NamespacedKey(namespace: "team", key: "a")
-    let keyed = try await pool.lease(for: key, ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(keyed?.id == EtcdLease(2))
+    for number: Int64 in [1, 2] {
+      let lease = try await pool.lease(for: key, ttl: ttl, deadline: clock.now + .seconds(60))
+      #expect(lease?.id == EtcdLease(number))
+    }
     #expect(granted.current == 2)
   }
 }

@@ -19,7 +19,7 @@ import Testing
   }
 
   private static let stores = [
-    "--queue-mode", "--queue-redis-address", "--stale-threshold-seconds", "--lock-mode",
+    "--queue-redis-address", "--stale-threshold-seconds", "--lock-mode",
     "--redis-addresses", "--key-prefix", "--redis-timeout", "--redis-credentials-directory",
     "--etcd-addresses",
   ]
@@ -70,14 +70,14 @@ import Testing
       arguments: ["webhook", "--heartbeat-interval-seconds", "0"],
       mentions: ["--heartbeat-interval-seconds", "'0'", "1 to 3600"]),
     InvalidOptionCase(
-      arguments: ["webhook", "--queue-mode", "paper"],
-      mentions: ["--queue-mode", "'paper'", "redis", "memory"]),
+      arguments: ["webhook", "--lock-mode", "etcd"],
+      mentions: ["--queue-redis-address", "--lock-mode etcd stores only locks"]),
     InvalidOptionCase(
       arguments: ["webhook", "--queue-redis-address", "a:1,b:2"],
       mentions: ["--queue-redis-address", "'a:1,b:2'", "one server"]),
     InvalidOptionCase(
-      arguments: ["webhook"], mentions: ["--queue-mode", "QUEUE_MODE", "'paper'"],
-      environment: ["QUEUE_MODE": "paper"]),
+      arguments: ["webhook"], mentions: ["--lock-mode", "LOCK_MODE", "'paper'"],
+      environment: ["LOCK_MODE": "paper"]),
     InvalidOptionCase(
       arguments: ["status", "key-without-namespace"],
       mentions: ["KEY", "'key-without-namespace'", "<namespace>/<key>"]),

@@ -114,6 +114,6 @@ import Testing
     #expect(try read("3600") == [])
     #expect(try read("60") + read("10", length: "200") == [])
     let refusal = #expect(throws: PodRefusal.self) { try read("60", length: "201") }
-    #expect(refusal?.message.contains("Redis or etcd") == true)
+    #expect(refusal?.message.contains("run the hook with Redis") == true)
   }
 }

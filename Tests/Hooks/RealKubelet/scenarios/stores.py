@@ -4,7 +4,7 @@ import re
 import shlex
 
 from case import is_ready, require, scenario
-from installation import ETCD, HOOKS, LOCK, EtcdInstallation, etcd_example, redis_servers
+from installation import ETCD, HOOKS, LOCK, QUEUE, EtcdInstallation, etcd_example, redis_servers
 from scenarios.documents import pages
 from workloads import KEY, application, lock, permit
 
@@ -23,11 +23,31 @@ def bash(case, script):
     return case.cluster.client("bash", "-euo", "pipefail", "-c", script).stdout
 
 
-def start_servers(case, namespace, objects):
+def start_servers(case, namespace, objects, count=3):
     case.cleanup.callback(case.cluster.kubectl, "delete", "namespace", namespace, timeout=300)
     case.diagnosed.append(namespace)
     case.cluster.apply(*objects)
-    case.wait("three servers", lambda: sum(map(is_ready, case.cluster.list("pods", namespace))) == 3, 240)
+    case.wait(f"the servers in {namespace}", lambda: sum(map(is_ready, case.cluster.list("pods", namespace))) == count, 240)
+
+
+def on_redis(case, namespace, number, script):
+    """Runs a script in which `redis-cli` talks to one Redis server."""
+    pod = f"{LOCK}-redis-{number}"
+    return bash(case, f'redis-cli() {{ kubectl -n {namespace} exec -i {pod} -- redis-cli "$@"; }}\n{script}')
+
+
+def require_redis_logins(case, namespace, number):
+    tenant = page_command(case, "echo ACL")
+    webhooks = tenant.replace(case.namespace, "webhooks", 1).replace("| redis-cli", "'~*' +scan '+config|get' | redis-cli")
+    # The readiness probe needs PING.
+    output = on_redis(case, namespace, number, f"{tenant}\n{webhooks}\nredis-cli ACL SETUSER default resetkeys -@all +ping")
+    require(output.split() == ["OK"] * 3, f"Redis refused the users: {output}")
+
+
+def redis_keys(case, namespace, needs_login):
+    """Returns the keys of the first Redis server."""
+    login = "--user webhooks --pass PASSWORD" if needs_login else ""
+    return on_redis(case, namespace, 0, f"for n in 0 1; do redis-cli {login} -n $n --scan; done").split()
 
 
 def hand_over(case, list_keys):
@@ -52,10 +72,11 @@ def hand_over(case, list_keys):
     return ", ".join(figures)
 
 
-def install_both_ways(case, store, addresses, require_logins, list_keys):
+def install_both_ways(case, store, addresses, require_logins, list_keys, queue=None):
     """Installs with `make install` while the store is open, and then with Helm and one user for each tenant.
 
     `require_logins` creates the users `webhooks` and NAMESPACE, whose password is PASSWORD, and shuts out all others.
+    `list_keys` is told whether that has happened. `queue` is the address of a separate Redis server for the permits.
     """
     cluster, hooks = case.cluster, case.cluster.hooks
     case.cleanup.callback(hooks.install)
@@ -68,9 +89,11 @@ def install_both_ways(case, store, addresses, require_logins, list_keys):
 
     settings = shlex.split(page_command(case, "make install"))[-1].replace("type=redis", f"type={store}")
     settings = re.sub(r"{.*}", "{" + ",".join(addresses) + "}", settings)
+    if queue:
+        settings += f" store.queueAddress={queue}"
     case.note(f"make install {settings}")
     hooks.make("install", settings)
-    plain = hand_over(case, list_keys)
+    plain = hand_over(case, lambda: list_keys(needs_login=False))
     hooks.make("uninstall")
 
     require_logins()
@@ -83,7 +106,7 @@ def install_both_ways(case, store, addresses, require_logins, list_keys):
     case.note(f"helm install {values}")
     cluster.client("helm", "install", "hippocampus", hooks.checkout / "cluster/charts/hippocampus", "--wait",
                    *(f"--set={value}" for value in values.split()))
-    with_logins = hand_over(case, list_keys)
+    with_logins = hand_over(case, lambda: list_keys(needs_login=True))
     cluster.client("helm", "uninstall", "hippocampus", "--wait")
     return f"overlap 0; gaps with make install: {plain}; with Helm and logins: {with_logins}"
 
@@ -93,32 +116,22 @@ def redis(case):
     name, namespace = f"{LOCK}-redis", "redis"
     start_servers(case, namespace, redis_servers(case.cluster.hooks.checkout, namespace))
 
-    def on_server(number, script):
-        return bash(case, f'redis-cli() {{ kubectl -n {namespace} exec -i {name}-{number} -- redis-cli "$@"; }}\n{script}')
-
-    tenant = page_command(case, "echo ACL")
-    webhooks = tenant.replace(case.namespace, "webhooks", 1).replace("| redis-cli", "'~*' +scan '+config|get' | redis-cli")
-    login = []
-
     def require_logins():
         for number in range(3):
-            # The readiness probe needs PING.
-            output = on_server(number, f"{tenant}\n{webhooks}\nredis-cli ACL SETUSER default resetkeys -@all +ping")
-            require(output.split() == ["OK"] * 3, f"Redis refused the users: {output}")
-        login.append("--user webhooks --pass PASSWORD")
+            require_redis_logins(case, namespace, number)
 
     return install_both_ways(
         case, "redis", [f"{name}-{number}.{name}.{namespace}.svc.cluster.local:6379" for number in range(3)],
-        require_logins, lambda: on_server(0, f"for n in 0 1; do redis-cli {' '.join(login)} -n $n --scan; done").split())
+        require_logins, lambda needs_login: redis_keys(case, namespace, needs_login))
 
 
 @scenario(alone=True, store="leases", limit=900)
 def etcd(case):
     start_servers(case, ETCD, etcd_example(case.cluster.hooks.checkout))
-    login = []
+    start_servers(case, QUEUE, redis_servers(case.cluster.hooks.checkout, QUEUE, count=1), count=1)
 
     def on_member(script):
-        return bash(case, f'etcdctl() {{ kubectl -n {ETCD} exec {ETCD}-0 -- etcdctl {" ".join(login)} "$@"; }}\n{script}')
+        return bash(case, f'etcdctl() {{ kubectl -n {ETCD} exec {ETCD}-0 -- etcdctl "$@"; }}\n{script}')
 
     def require_logins():
         on_member(f"""
@@ -130,7 +143,11 @@ def etcd(case):
               etcdctl user grant-role $user $user
             done
             etcdctl auth enable""")
-        login.append("--user root:PASSWORD")
+        require_redis_logins(case, QUEUE, 0)
 
-    return install_both_ways(case, "etcd", EtcdInstallation.store_values["addresses"], require_logins,
-                             lambda: on_member("etcdctl get --prefix '' --keys-only").split())
+    def list_keys(needs_login):
+        login = "--user root:PASSWORD" if needs_login else ""
+        return on_member(f"etcdctl {login} get --prefix '' --keys-only").split() + redis_keys(case, QUEUE, needs_login)
+
+    values = EtcdInstallation.store_values
+    return install_both_ways(case, "etcd", values["addresses"], require_logins, list_keys, queue=values["queueAddress"])

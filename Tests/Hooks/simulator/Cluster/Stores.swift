@@ -47,11 +47,6 @@ final class Stores: @unchecked Sendable {
 
   func makePermitStore(for process: SimulatedProcess) -> any SemaphoreStore {
     let logger = process.logger
-    if let etcd {
-      return EtcdSemaphoreStore(
-        client: client(of: etcd, for: process), staleAfter: scenario.lifetime, time: process,
-        logger: logger)
-    }
     guard let server = redis.first else {
       return LeaseSemaphoreStore(
         client: api.makeClient(for: process), configuration: leaseConfiguration,

@@ -18,8 +18,6 @@ struct EtcdKeySpace {
   func range(_ request: Etcdserverpb_RangeRequest) -> Etcdserverpb_RangeResponse {
     var found = find(request.key, request.rangeEnd)
     var response = Etcdserverpb_RangeResponse()
-    response.count = Int64(found.count)
-    if request.countOnly { return response }
     if request.sortTarget == .create { found.sort { $0.createRevision < $1.createRevision } }
     response.more = request.limit > 0 && found.count > request.limit
     response.kvs = response.more ? Array(found.prefix(Int(request.limit))) : found
@@ -71,7 +69,6 @@ struct EtcdKeySpace {
       let difference: Int64 =
         switch condition.target {
         case .create: keyValue.createRevision - condition.createRevision
-        case .mod: keyValue.modRevision - condition.modRevision
         default:
           keyValue.value == condition.value ? 0 : keyValue.value.precedes(condition.value) ? -1 : 1
         }
@@ -109,7 +106,6 @@ struct EtcdKeySpace {
     keyValues[index].value = request.value
     keyValues[index].lease = request.lease
     record(.put, keyValues[index])
-    keyValues[index].modRevision = revision + 1
   }
 
   private mutating func delete(where matches: (Mvccpb_KeyValue) -> Bool) {

@@ -159,7 +159,6 @@ final class EtcdServers: @unchecked Sendable {
       var response = Etcdserverpb_LeaseTimeToLiveResponse()
       let lease = leases[request.id]
       response.ttl = lease.map { ($0.expiresAt - leader.now).components.seconds } ?? -1
-      response.grantedTtl = lease?.ttl ?? 0
       return .success(response)
     case let request as Etcdserverpb_LeaseGrantRequest:
       var response = Etcdserverpb_LeaseGrantResponse()

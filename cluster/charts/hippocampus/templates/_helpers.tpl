@@ -118,9 +118,6 @@ annotations: {{- . | nindent 2 }}
 {{- $_ := set $env "CERTIFICATE_MODE" (eq .Values.certificates "self-managed" | ternary "self-managed" "files") }}
 {{- $_ = set $env "ENABLE_SECRET_PATH" "true" }}
 {{- $_ = set $env "LOCK_MODE" (eq $store.type "redis" | ternary "redlock" $store.type) }}
-{{- if eq .key "semaphore" }}
-  {{- $_ = set $env "QUEUE_MODE" $store.type }}
-{{- end }}
 {{- $defaults := dict "ENABLE_REAPER" "true" }}
 {{- if ne $store.type "kubernetes" }}
   {{- $_ = set $env (print (upper $store.type) "_ADDRESSES") (join "," $store.addresses) }}
@@ -135,6 +132,12 @@ annotations: {{- . | nindent 2 }}
       {{- $server := regexReplaceAll "/[0-9]*$" (trimSuffix $query $url) "" }}
       {{- $server = contains "://" $server | ternary $server (print "redis://" $server) }}
       {{- $_ = set $env "QUEUE_REDIS_ADDRESS" ($store.queueAddress | default (print $server "/1" $query)) }}
+    {{- else }}
+      {{- /* etcd stores only the locks. One Secret serves both stores, as it does in a sidecar. */}}
+      {{- $_ = set $env "QUEUE_REDIS_ADDRESS" $store.queueAddress }}
+      {{- if $store.credentialsSecret }}
+        {{- $_ = set $env "REDIS_CREDENTIALS_DIRECTORY" "/var/run/secrets/store" }}
+      {{- end }}
     {{- end }}
   {{- end }}
 {{- end }}

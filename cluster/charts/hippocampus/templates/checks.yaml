@@ -6,8 +6,10 @@
   {{- fail "store.addresses and store.credentialsSecret need store.type redis or etcd" }}
 {{- else if and (ne $store.type "kubernetes") (not $store.addresses) }}
   {{- fail (printf "store.type %s needs store.addresses, a list of host:port" $store.type) }}
-{{- else if and (ne $store.type "redis") $store.queueAddress }}
-  {{- fail "store.queueAddress needs store.type redis" }}
+{{- else if and (eq $store.type "kubernetes") $store.queueAddress }}
+  {{- fail "store.queueAddress needs store.type redis or etcd" }}
+{{- else if and (eq $store.type "etcd") .Values.semaphore.enabled (not $store.queueAddress) }}
+  {{- fail "etcd stores only locks: set store.queueAddress to the host:port of a Redis server for the semaphore's permits, or set semaphore.enabled=false" }}
 {{- end }}
 
 {{- /* With hostNetwork, the hooks share their ports with each other and with the node. */}}
@@ -68,7 +70,7 @@
   {{- range (first $installed.spec.template.spec.containers).env }}
     {{- $_ := set $old .name (.value | default "") }}
   {{- end }}
-  {{- range $name := list "LOCK_MODE" "QUEUE_MODE" "KEY_PREFIX" "REDIS_ADDRESSES" "QUEUE_REDIS_ADDRESS" "ETCD_ADDRESSES" }}
+  {{- range $name := list "LOCK_MODE" "KEY_PREFIX" "REDIS_ADDRESSES" "QUEUE_REDIS_ADDRESS" "ETCD_ADDRESSES" }}
     {{- if ne (get $old $name) (get $new $name) }}
       {{- range (lookup "v1" "Pod" "" "").items }}
         {{- if and (hasKey (.metadata.labels | default dict) (print $.name ".kaidotio.github.io/managed")) (not (has .status.phase (list "Succeeded" "Failed"))) }}

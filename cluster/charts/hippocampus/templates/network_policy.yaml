@@ -40,8 +40,15 @@ spec:
 {{- define "hippocampus.egress" -}}
 {{- $store := .Values.store }}
 {{- $ports := list }}
-{{- range append ($store.addresses | default list) $store.queueAddress | compact }}
-  {{- $ports = append $ports (regexReplaceAll "/[0-9]*$" (splitList "?" . | first) "" | regexFind ":[0-9]+$" | default (eq $store.type "redis" | ternary ":6379" ":2379")) }}
+{{- $servers := list }}
+{{- range $store.addresses }}
+  {{- $servers = append $servers (dict "address" . "port" (eq $store.type "redis" | ternary ":6379" ":2379")) }}
+{{- end }}
+{{- with $store.queueAddress }}
+  {{- $servers = append $servers (dict "address" . "port" ":6379") }}
+{{- end }}
+{{- range $servers }}
+  {{- $ports = append $ports (regexReplaceAll "/[0-9]*$" (splitList "?" .address | first) "" | regexFind ":[0-9]+$" | default .port) }}
 {{- end }}
 {{- range .Values.registries.private }}
   {{- $ports = append $ports (regexFind ":[0-9]+$" . | default (hasPrefix "http://" . | ternary ":80" ":443")) }}

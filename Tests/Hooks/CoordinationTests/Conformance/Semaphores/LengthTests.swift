@@ -68,9 +68,8 @@ extension StoreContractTests {
     func thousandsOfPermitsAreSupported(kind: SemaphoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "long")
-      // More than one etcd transaction writes (1,000), and more than Lua's `unpack` returns (8,000).
-      let most =
-        kind.usesEtcdLeases ? Soak.size(2100, soaking: 10_000) : Soak.size(10_000, soaking: 100_000)
+      // More than Lua's `unpack` returns (8,000).
+      let most = Soak.size(10_000, soaking: 100_000)
       #expect(try await store.reconcile(key, most).numbers == [most, most, 0])
       let token = try #require(try await store.pop(key, most))
       #expect(try await store.reconcile(key, most).numbers == [most, most - 1, 1])

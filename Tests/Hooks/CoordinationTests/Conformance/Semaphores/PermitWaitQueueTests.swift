@@ -37,7 +37,7 @@ extension StoreContractTests {
       let key = NamespacedKey(namespace: "team", key: "wakeup-\(order)")
       let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
       let waiter = try await store.join(key, "a1", expecting: 0)
-      try await expectWakeup(order, initialWakeups: kind == .etcd ? 1 : 0) {
+      try await expectWakeup(order, initialWakeups: 0) {
         await store.watchWaitQueue(key, waiter, onWakeup: $0)
       } release: {
         let isReleased = try await store.release(key, token, "x")

@@ -34,18 +34,12 @@ extension StoreContractTests {
         tokens.append(try await store.permit(key, of: 9, as: .pod("p\(pod)", uid: "p\(pod)")))
         try await subject.advanceTime(store.staleAfter * 0.1, key)
       }
-      // etcd measures heartbeat age in whole seconds on its own clock, so the order changes with a
-      // delay.
-      let permits = try await eventually("the last heartbeat is listed last") {
-        [tokens] () -> [Permit]? in
-        if kind.usesEtcdLeases { try await Task.sleep(for: .milliseconds(250)) }
-        _ = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
-        let permits = try await store.permits(key)
-        return permits.map(\.token) == [tokens[0], tokens[2], tokens[3], tokens[1]] ? permits : nil
-      }
+      _ = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
+      let permits = try await store.permits(key)
+      #expect(permits.map(\.token) == [tokens[0], tokens[2], tokens[3], tokens[1]])
       #expect(permits.map { $0.holder?.pod } == ["p0", "p2", "p3", "p1"])
       let first = try #require(permits.first)
-      #expect(first.heartbeatAge >= (kind.usesEtcdLeases ? .seconds(1) : store.staleAfter * 0.4))
+      #expect(first.heartbeatAge >= store.staleAfter * 0.4)
       #expect(first.heartbeatAge < store.staleAfter * 0.9)
       #expect(try #require(permits.last).heartbeatAge < store.staleAfter * 0.1)
       let counts = try await store.counts(key)
@@ -70,10 +64,8 @@ extension StoreContractTests {
     func holdersAreListedAcrossPages(kind: SemaphoreKind) async throws {
       let store = try store(kind)
       let key = NamespacedKey(namespace: "team", key: "many")
-      // A page has 1,000 entries. `EtcdSemaphoreLayoutTests` fills etcd's pages more cheaply.
-      let most =
-        kind == .kubernetes
-        ? LeaseStoreConfiguration.maximumPermits : kind.usesEtcdLeases ? 1100 : 2500
+      // A page has 1,000 entries.
+      let most = kind == .kubernetes ? LeaseStoreConfiguration.maximumPermits : 2500
       let count = Soak.size(kind == .redis ? 1100 : 32, soaking: most)
       _ = try await store.reconcile(key, count)
       let tokens = try await withThrowingTaskGroup(of: [Token?].self) { group in
@@ -103,7 +95,7 @@ extension StoreContractTests {
     @Test(arguments: SemaphoreKind.allCases)
     func manyKeysAreListedInOrder(kind: SemaphoreKind) async throws {
       let store = try store(kind)
-      let keys = (1000..<Soak.size(1021, soaking: kind.usesEtcdLeases ? 1060 : 1300)).map {
+      let keys = (1000..<Soak.size(1021, soaking: 1300)).map {
         NamespacedKey(namespace: "listed", key: "\($0)")
       }
       for (index, key) in keys.enumerated().shuffled() {

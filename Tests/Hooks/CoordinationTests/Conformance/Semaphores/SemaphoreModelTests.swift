@@ -97,7 +97,7 @@ extension StoreContractTests {
       #expect(abs((left - right) / .seconds(1)) < 60, "step \(step): \(left) \(right)")
     }
 
-    /// Uses many concurrent clients and a clock that jumps. `EtcdSemaphoreModelTests` covers etcd.
+    /// Uses many concurrent clients and a clock that jumps.
     @Test(
       arguments: [.memory, .kubernetes] + SemaphoreKind.redisVersions,
       [UInt64.random(in: 0 ... .max)])

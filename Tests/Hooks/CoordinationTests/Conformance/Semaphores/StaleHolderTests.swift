@@ -18,11 +18,9 @@ extension StoreContractTests {
       let other = try await store.permit(key, of: 2, as: next)
       try await subject.advanceTime(store.staleAfter * 0.6, key)
       let before = try await store.counts(key)
-      if !kind.usesEtcdLeases {
-        #expect(before.numbers == [2, 0, 2])
-        #expect(before.stale == 1)
-        #expect(before.oldest?.token == token)
-      }
+      #expect(before.numbers == [2, 0, 2])
+      #expect(before.stale == 1)
+      #expect(before.oldest?.token == token)
       #expect(try await store.pop(key, 2) == nil)
 
       let reconciled = try await store.reconcile(key, 2)
@@ -44,7 +42,6 @@ extension StoreContractTests {
         #expect(try await store.heartbeat(key, token, as: holder) == .alive)
         #expect(try await store.reconcile(key, 1).reclaimed == 0)
       }
-      if kind.usesEtcdLeases { return }
       try await subject.advanceTime(store.staleAfter * 1.5, key)
       #expect(try await store.counts(key).stale == 1)
       #expect(try await store.heartbeat(key, token, as: holder) == .alive)
@@ -151,10 +148,7 @@ extension StoreContractTests {
       try await subject.advanceTime(store.staleAfter * 0.1, key)
       let overLength = try await store.heartbeat(key, tokens[0], as: .pod("p0", uid: "p0"))
         .overLength
-      // On etcd the slot's previous owner is unknown. One is free, so it counts as this holder's.
-      #expect(
-        kind.usesEtcdLeases
-          ? overLength == .zero : try #require(overLength) >= store.staleAfter * 0.1)
+      #expect(try #require(overLength) >= store.staleAfter * 0.1)
       let other = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
       #expect(other == .lost(overLength: .zero))
       #expect(try await store.heartbeat(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)

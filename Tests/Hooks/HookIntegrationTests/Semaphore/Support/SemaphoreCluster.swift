@@ -6,18 +6,14 @@ import TestSupport
 import Testing
 
 extension LocalCluster.Settings {
-  /// Configures only the semaphore webhook, with one Redis server or an etcd cluster.
+  /// Configures only the semaphore webhook, with one Redis server.
   ///
-  /// - Parameters:
-  ///   - staleAfter: A busy machine can delay a heartbeat by seconds, so use a short value only if
-  ///     the test needs a reclaim.
-  ///   - etcdMembers: 0 selects Redis.
+  /// - Parameter staleAfter: A busy machine can delay a heartbeat by seconds, so use a short value
+  ///   only if the test needs a reclaim.
   mutating func guardWithPermits(
-    heartbeat: Int = 1, staleAfter: Int = 600, replicas: Int = 1, etcdMembers: Int = 0,
-    _ arguments: [String] = []
+    heartbeat: Int = 1, staleAfter: Int = 600, replicas: Int = 1, _ arguments: [String] = []
   ) {
-    redisCount = etcdMembers > 0 ? 0 : 1
-    etcdCount = etcdMembers
+    redisCount = 1
     let times = [
       "--heartbeat-interval-seconds", "\(heartbeat)", "--stale-threshold-seconds", "\(staleAfter)",
       // A shorter claim would be backdated, and look stale to a command with the default threshold.
@@ -58,11 +54,6 @@ extension LocalCluster {
   func rawCounts(
     _ key: String, prefix: String = LocalCluster.semaphorePrefix
   ) async throws -> RawCounts {
-    if !etcd.isEmpty {
-      return RawCounts(
-        queue: try await etcdEntries("_queue", of: key, prefix: prefix).count,
-        inFlight: try await etcdPermits(key, prefix: prefix).count)
-    }
     let result = try await redisCLI(
       queue, "EVAL", "return {redis.call('LLEN', KEYS[1]), redis.call('ZCARD', KEYS[2])}", "2",
       "\(prefix)queue/team-a/\(key)", "\(prefix)heartbeat/team-a/\(key)")
@@ -103,15 +94,8 @@ extension LocalCluster {
 
   /// The store arguments for a command.
   private var stores: [String] {
-    if etcd.isEmpty {
-      let addresses = redis.map(\.address).joined(separator: ",")
-      return [
-        "--queue-redis-address", queue.address, "--redis-addresses",
-        addresses,
-      ]
-    }
-    let addresses = etcd.map(\.address).joined(separator: ",")
-    return ["--lock-mode", "etcd", "--queue-mode", "etcd", "--etcd-addresses", addresses]
+    let addresses = redis.map(\.address).joined(separator: ",")
+    return ["--queue-redis-address", queue.address, "--redis-addresses", addresses]
   }
 
   /// The `status` output for `team-a/<key>`.

@@ -17,13 +17,13 @@ import Testing
       read.permit.heartbeatInterval == .seconds(30) && read.permit.queue.staleAfter == .seconds(120)
     )
     #expect(read.template.probePort == 65530)
-    #expect(read.permit.queue.mode == .redis && read.permit.queue.locks.mode == .redlock)
+    #expect(read.permit.queue.locks.mode == .redlock)
     #expect(read.permit.queue.address.host == "127.0.0.1" && read.permit.queue.address.port == 6379)
     #expect(
       read.template.storeArguments
         == [
-          "--lock-mode", "redlock", "--redis-addresses", "127.0.0.1:6379", "--queue-mode",
-          "redis", "--queue-redis-address", "127.0.0.1:6379",
+          "--lock-mode", "redlock", "--redis-addresses", "127.0.0.1:6379",
+          "--queue-redis-address", "127.0.0.1:6379",
         ])
     #expect(read.template.storePorts == [6379])
   }
@@ -46,7 +46,6 @@ import Testing
     InvalidOption("stale-threshold-seconds", "0", "1 to 86400"),
     InvalidOption("stale-threshold-seconds", "86401", "1 to 86400"),
     InvalidOption("stale-threshold-seconds", "60", "more than twice --heartbeat-interval-seconds"),
-    InvalidOption("queue-mode", "list", "redis"), InvalidOption("queue-mode", "Redis", "redis"),
     InvalidOption("queue-redis-address", "a:1,b:1", "one server"),
     InvalidOption("queue-redis-address", "a:1,a:1", "different servers"),
     InvalidOption("queue-redis-address", "a:0", "host:port"),
@@ -108,7 +107,7 @@ import Testing
 
   @Test func allErrorsAreReportedTogether() throws {
     let faults = try PermitSidecarOptions.faults(
-      ["k", "", "--length", "0", "--queue-mode", "x", "--lock-mode", "y"], ["POD_UID": ""]
+      ["k", "", "--length", "0", "--lock-seconds", "x", "--lock-mode", "y"], ["POD_UID": ""]
     )
     #expect(faults.count == 6)
   }

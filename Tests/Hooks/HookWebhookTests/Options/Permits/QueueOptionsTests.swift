@@ -15,17 +15,15 @@ import Testing
     ["--queue-redis-address", "q:7000"], ["--queue-redis-address", "rediss://q/3"],
     ["--queue-redis-address", "[::1]:5", "--redis-addresses", "a,b:1,c"],
     ["--key-prefix", "team:"], ["--redis-timeout", "1500ms"],
-    ["--lock-mode", "memory", "--queue-redis-address", "q:1", "--redis-timeout", "2s"],
-    ["--lock-mode", "etcd", "--etcd-addresses", "https://e:1,https://f:2", "--etcd-timeout", "2s"],
-    ["--lock-mode", "etcd", "--redis-timeout", "2s", "--key-prefix", "team:"],
-    ["--queue-mode", "memory", "--lock-mode", "memory"],
-    ["--queue-mode", "etcd", "--lock-mode", "etcd", "--etcd-addresses", "e:1,f:2"],
-    ["--queue-mode", "etcd", "--etcd-addresses", "e:1", "--etcd-timeout", "2s"],
+    ["--lock-mode", "memory"], ["--lock-mode", "kubernetes"],
+    ["--lock-mode=etcd", "--queue-redis-address=q:1", "--etcd-addresses=https://e:1,https://f:2"],
+    ["--lock-mode=etcd", "--queue-redis-address=q:1", "--etcd-timeout=2s", "--redis-timeout=3s"],
+    ["--lock-mode=etcd", "--queue-redis-address=rediss://q/3", "--key-prefix=team:"],
   ])
   func theSidecarsArgumentsReadBackAsTheSameStores(arguments: [String]) throws {
     let webhook = try QueueOptions.read(arguments)
     let sidecar = try QueueOptions.read(webhook.sidecarAccess.arguments)
-    #expect(sidecar.mode == webhook.mode && sidecar.locks.mode == webhook.locks.mode)
+    #expect(sidecar.locks.mode == webhook.locks.mode)
     #expect(sidecar.locks.keyPrefix == webhook.locks.keyPrefix)
     #expect(sidecar.address == webhook.address)
     #expect(sidecar.locks.redis.addresses == webhook.locks.redis.addresses)
@@ -34,14 +32,17 @@ import Testing
     #expect(sidecar.locks.etcd.timeout == webhook.locks.etcd.timeout)
   }
 
-  @Test(arguments: [
-    ("kubernetes", "", true), ("kubernetes", "redis", false), ("redlock", "kubernetes", false),
-  ])
-  func leasesStoreBothOrNeither(lockMode: String, queueMode: String, isValid: Bool) throws {
-    let variables = ["LOCK_MODE": lockMode, "QUEUE_MODE": queueMode]
-    #expect(
-      try QueueOptions.faults([], variables).map(\.option) == (isValid ? [] : ["--queue-mode"]))
-    if isValid { #expect(try QueueOptions.read([], variables).mode == .kubernetes) }
+  @Test(arguments: [("redlock", true), ("etcd", true), ("kubernetes", false), ("memory", false)])
+  func theLockModeDecidesWhereTheQueueIs(lockMode: String, usesRedis: Bool) throws {
+    let read = try QueueOptions.read(["--lock-mode", lockMode], ["QUEUE_REDIS_ADDRESS": "q:1"])
+    #expect(read.usesRedis == usesRedis)
+    #expect(read.sidecarAccess.arguments.contains("--queue-redis-address") == usesRedis)
+  }
+
+  @Test func etcdNeedsTheAddressOfTheQueue() throws {
+    let faults = try QueueOptions.faults(["--lock-mode", "etcd"])
+    #expect(faults.map(\.option) == ["--queue-redis-address"])
+    #expect(faults.first?.description.contains("--lock-mode etcd stores only locks") == true)
   }
 
   @Test(arguments: [
@@ -62,16 +63,17 @@ import Testing
 
   @Test func theFlagWinsOverTheVariable() throws {
     let variables = [
-      "QUEUE_REDIS_ADDRESS": "env:1", "QUEUE_MODE": "memory", "STALE_THRESHOLD_SECONDS": "300",
+      "QUEUE_REDIS_ADDRESS": "env:1", "LOCK_MODE": "etcd", "STALE_THRESHOLD_SECONDS": "300",
       "HEARTBEAT_INTERVAL_SECONDS": "100",
     ]
-    let read = try PermitOptions.read(["--queue-mode", "redis"], variables)
-    #expect(read.queue.mode == .redis && read.queue.address.host == "env")
+    let read = try PermitOptions.read(["--lock-mode", "redlock"], variables)
+    #expect(read.queue.locks.mode == .redlock && read.queue.address.host == "env")
     #expect(read.queue.staleAfter == .seconds(300) && read.heartbeatInterval == .seconds(100))
     let sidecar = try PermitSidecarOptions.read(
       ["demo/k", "t", "--queue-redis-address", "flag:2"],
       variables)
-    #expect(sidecar.permit.queue.address.host == "flag" && sidecar.permit.queue.mode == .memory)
+    #expect(sidecar.permit.queue.address.host == "flag")
+    #expect(sidecar.permit.queue.locks.mode == .etcd)
     #expect(sidecar.settings.heartbeatInterval == .seconds(100))
   }
 
@@ -91,7 +93,8 @@ import Testing
 
   @Test func withLocksInEtcdTheSecretServesBoth() throws {
     let read = try PermitWebhookCommand.read(
-      ["--lock-mode", "etcd", "--etcd-addresses", "e:3"], ["REDIS_PASSWORD": "hunter2"])
+      ["--lock-mode", "etcd", "--etcd-addresses", "e:3", "--queue-redis-address", "q"],
+      ["REDIS_PASSWORD": "hunter2"])
     #expect(read.template.needsSecret)
     let directory = "/var/run/secrets/hippocampus"
     #expect(
@@ -112,7 +115,7 @@ import Testing
 
   @Test func memoryQueueCausesAWarningAndHasNoPort() throws {
     let logs = LogCapture()
-    let read = try QueueOptions.read(["--queue-mode", "memory", "--lock-mode", "memory"])
+    let read = try QueueOptions.read(["--lock-mode", "memory"])
     read.warn(Logger(label: "test") { _ in logs.handler })
     #expect(logs.lines.count == 2 && logs.lines.allSatisfy { $0.contains("this process only") })
     #expect(read.sidecarAccess.ports == [])

@@ -1,5 +1,6 @@
-# A three-member etcd cluster, for trying the hooks without Redis or as a template. Based on
-# https://etcd.io/docs/v3.5/op-guide/kubernetes/.
+# A three-member etcd cluster, for trying the hooks or as a template. Based on
+# https://etcd.io/docs/v3.5/op-guide/kubernetes/. It stores only locks: the semaphore also needs a
+# Redis server for its permits.
 #
 # Create the namespace hippocampus-etcd, and apply this folder with `kubectl apply -k`. The members
 # are hippocampus-etcd-N.hippocampus-etcd.hippocampus-etcd.svc.cluster.local:2379, with N from 0 to 2.

@@ -16,16 +16,9 @@ package import PodContract
 /// not respond, so every write is safe to apply twice, even much later: values are unique to their
 /// attempt, and an abandoned attempt is voided (undone, and blocked from being applied later).
 package final class EtcdLockStore: LockStore {
-  /// The cached state of a lock that this process holds.
-  struct HeldLock: HeldEtcdKey {
-    var lease: TimedEtcdLease
-    let requestedTTL: Duration
-    var pending: TimedEtcdLease?
-  }
-
   let etcd: EtcdBackend
   /// Held locks by token. A missing entry is rebuilt on the next extension.
-  let held = EtcdKeyCache<HeldLock>()
+  let held = EtcdLockCache()
   private let time: any TimeSource
   private let leasePool: EtcdLeasePool
   private let waitQueue: EtcdWaitQueue
@@ -61,16 +54,12 @@ package final class EtcdLockStore: LockStore {
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockAcquisition in
       var entry: EtcdLockAttempt.QueueEntry?
       if let waiter {
-        let (position, result) = try await waitQueue.join(
-          keys.waitQueue, waiter, as: holder,
-          reading: [.range(keys.ownerRange), EtcdWaitQueue.readWaiters(keys.waitQueue, limit: 1)],
-          deadline: deadline)
-        if let owner = result.keyValues(at: 0).first {
+        let (position, owner, first) = try await waitQueue.join(
+          keys, waiter, as: holder, deadline: deadline)
+        if let owner {
           return .taken(await ownership(owner, position: position, deadline: deadline))
         }
-        if position.ahead > 0 {
-          return .taken(.waiting(result.keyValues(at: 1).first?.holder, position: position))
-        }
+        if position.ahead > 0 { return .taken(.waiting(first, position: position)) }
         entry = (keys.waiter(waiter), position)
       }
       do throws(EtcdError) {
@@ -169,7 +158,7 @@ package final class EtcdLockStore: LockStore {
   }
 
   private func remember(_ token: Token, _ lease: TimedEtcdLease, ttl: Duration) {
-    held[token.text] = HeldLock(lease: lease, requestedTTL: ttl)
+    held[token.text] = HeldEtcdLock(lease: lease, requestedTTL: ttl)
   }
 
   // MARK: Wait queue
@@ -185,7 +174,7 @@ package final class EtcdLockStore: LockStore {
   package func watchWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await waitQueue.watch(keys(of: key).contenders, for: \.isDeletion, onWakeup: onWakeup)
+    await waitQueue.watch(keys(of: key), onWakeup: onWakeup)
   }
 
   // MARK: Extending
@@ -242,7 +231,7 @@ package final class EtcdLockStore: LockStore {
 
   /// Renews the cached lease and confirms that the lock still uses it.
   private func renew(
-    _ token: Token, _ cached: HeldLock, as holder: Holder, deadline: Duration
+    _ token: Token, _ cached: HeldEtcdLock, as holder: Holder, deadline: Duration
   ) async throws(EtcdError) -> Renewal {
     let start = time.now
     let renewal = try await etcd.keepAlive(cached.lease.id, reading: token.text, deadline: deadline)
@@ -349,7 +338,9 @@ package final class EtcdLockStore: LockStore {
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot {
     let keys = keys(of: key)
-    let reads = [.range(keys.ownerRange), EtcdWaitQueue.readWaiters(keys.waitQueue, limit: 1000)]
+    let reads: [EtcdTransaction.Operation] = [
+      .range(keys.ownerRange), .range(keys.waitersRange(limit: 1000)),
+    ]
     let result = try await etcd.withStoreError(for: key) { () throws(EtcdError) in
       try await etcd.transact(then: reads, deadline: deadline)
     }
@@ -364,8 +355,8 @@ package final class EtcdLockStore: LockStore {
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     var found: Set<NamespacedKey> = []
     try await etcd.withStoreError(for: nil) { () throws(EtcdError) in
-      try await etcd.scan(etcd.keyPrefix, keysOnly: true, deadline: deadline) {
-        if let key = EtcdLockKeys.lockKey(of: $0.key, prefix: etcd.keyPrefix) { found.insert(key) }
+      try await etcd.scanKeys(deadline: deadline) {
+        if let key = EtcdLockKeys.lockKey(of: $0, prefix: etcd.keyPrefix) { found.insert(key) }
       }
     }
     return found.sortedByName()
@@ -381,7 +372,7 @@ package final class EtcdLockStore: LockStore {
   ) async -> LockOwnership {
     var timeLeft: Duration?
     if let lease = owner.lease {
-      timeLeft = try? await etcd.timeToLive(of: lease, deadline: deadline).timeLeft
+      timeLeft = try? await etcd.timeToLive(of: lease, deadline: deadline)
     }
     return LockOwnership(
       record: EtcdLockEntry(owner).record, timeLeft: timeLeft, position: position)
@@ -390,21 +381,14 @@ package final class EtcdLockStore: LockStore {
   // MARK: Health
 
   package func check(deadline: Duration) async throws(StoreError) {
-    try await storeCheck.checkWrites(deadline: deadline)
+    try await EtcdStoreCheck(etcd: etcd).checkWrites(deadline: deadline)
   }
 
   package func members(deadline: Duration) async -> [StoreMember] {
-    await storeCheck.members(deadline: deadline)
+    await EtcdStoreCheck(etcd: etcd).members(deadline: deadline)
   }
 
   package func findings(deadline: Duration) async -> [StoreFinding] {
-    await storeCheck.findings(deadline: deadline)
-  }
-
-  private var storeCheck: EtcdStoreCheck {
-    let keys = keys(of: .probe)
-    let voidMarker = keys.voidMarker(nonce: Token("_check"))
-    return EtcdStoreCheck(
-      etcd: etcd, probeKeys: [keys.contenders, keys.waitQueue, voidMarker])
+    await EtcdStoreCheck(etcd: etcd).findings(deadline: deadline)
   }
 }

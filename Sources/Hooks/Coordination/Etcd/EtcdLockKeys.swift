@@ -29,6 +29,11 @@ struct EtcdLockKeys: Sendable {
   /// The prefix of all waiters' keys. No namespace starts with `_`.
   var waitQueue: String { "\(prefix)_line/\(EtcdPath.of(key))/" }
 
+  /// The read that returns the first `limit` waiters, in order.
+  func waitersRange(limit: Int) -> EtcdRange {
+    EtcdRange(.prefix(waitQueue), limit: limit, order: .createRevision)
+  }
+
   func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
   /// The key whose presence makes an abandoned attempt to acquire the lock fail, in case its

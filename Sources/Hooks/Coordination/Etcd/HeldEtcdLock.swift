@@ -1,14 +1,14 @@
 import EtcdClient
 
-/// The etcd key of a lock or permit that this process holds, by the etcd lease that keeps it alive.
-protocol HeldEtcdKey: Sendable {
-  var lease: TimedEtcdLease { get set }
-  /// A new lease that the etcd key may have been moved to, by a write whose outcome is unknown. It
-  /// is never revoked.
-  var pending: TimedEtcdLease? { get set }
-}
+/// What this process knows about a lock that it holds in etcd.
+struct HeldEtcdLock: Sendable {
+  /// The etcd lease that keeps the lock's key alive.
+  var lease: TimedEtcdLease
+  let requestedTTL: Duration
+  /// A new lease that the key may have been moved to, by a write whose outcome is unknown. It is
+  /// never revoked.
+  var pending: TimedEtcdLease?
 
-extension HeldEtcdKey {
   /// Returns the updated state if `entry` shows that the pending move succeeded, and nil otherwise.
   /// This spares a slow or full cluster a second move.
   func completingMove(shownBy entry: EtcdKeyValue) -> Self? {

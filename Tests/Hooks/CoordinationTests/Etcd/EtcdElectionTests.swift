@@ -9,14 +9,11 @@ import Testing
 /// A stalled leader may resume and revoke leases that expired by its own clock, although its
 /// successor renewed them. That is rare, so these tests revoke the leases themselves.
 @Suite(.timeLimit(.minutes(5))) struct EtcdElectionTests {
-  enum Holding: CaseIterable { case lock, permit }
-
   private let key = NamespacedKey(namespace: "team", key: "kept")
   private let holder = Holder.pod("a", uid: "u1")
 
-  @Test(arguments: Holding.allCases)
-  func keysMoveToANewLeaseAfterAnElection(holding: Holding) async throws {
-    try await hold(holding) { server, renew in
+  @Test func keysMoveToANewLeaseAfterAnElection() async throws {
+    try await holdLock { server, renew in
       let first = try await lease(at: server)
       // Every restart begins a new Raft term.
       try await server.restart()
@@ -28,9 +25,8 @@ import Testing
     }
   }
 
-  @Test(arguments: Holding.allCases)
-  func renewalsWithinATermWriteNothing(holding: Holding) async throws {
-    try await hold(holding) { server, renew in
+  @Test func renewalsWithinATermWriteNothing() async throws {
+    try await holdLock { server, renew in
       for isFirstTerm in [true, false] {
         if !isFirstTerm {
           try await server.restart()
@@ -44,9 +40,8 @@ import Testing
   }
 
   /// This happens when members are restarted with a larger quota.
-  @Test(arguments: Holding.allCases)
-  func aFullClusterKeepsItsHolders(holding: Holding) async throws {
-    try await hold(holding) { server, renew in
+  @Test func aFullClusterKeepsItsHolders() async throws {
+    try await holdLock { server, renew in
       try await server.fillUp()
       try await server.restart()
       for _ in 0..<2 { #expect(try await renew()) }
@@ -63,18 +58,6 @@ import Testing
     }
   }
 
-  @Test func aPermitAdoptsTheLeaseOfAnUnconfirmedMove() async throws {
-    try await withEtcdSemaphores(1) { servers, stores in
-      let store = stores[0]
-      let token = try await store.permit(key, of: 1, as: holder)
-      let name = store.keys(of: key).permit(token)
-      let moved = try await move(name, with: store.etcd, at: servers[0])
-      store.held[name]?.pending = moved
-      #expect(try await store.heartbeat(key, token, as: holder) == .alive)
-      #expect(try await lease(at: servers[0]) == String(moved.id.id, radix: 16))
-    }
-  }
-
   private func move(_ name: String, with etcd: EtcdBackend, at server: EtcdServer) async throws
     -> TimedEtcdLease
   {
@@ -85,25 +68,13 @@ import Testing
   }
 
   /// - Parameter body: Receives a function that renews and returns whether the holder is unchanged.
-  private func hold(
-    _ holding: Holding, _ body: @Sendable (EtcdServer, () async throws -> Bool) async throws -> Void
+  private func holdLock(
+    _ body: @Sendable (EtcdServer, () async throws -> Bool) async throws -> Void
   ) async throws {
-    switch holding {
-    case .lock:
-      try await withEtcdStore(1, settings: .smallQuota) { servers, store in
-        let lock = try await store.take(key, as: holder)
-        try await body(servers[0]) {
-          try await store.extend(key, lock.token, as: holder).grant?.fencingToken
-            == lock.fencingToken
-        }
-      }
-    case .permit:
-      try await withEtcdSemaphores(1, settings: .smallQuota) { servers, stores in
-        let token = try await stores[0].permit(key, of: 1, as: holder)
-        try #require(await stores[0].heartbeat(key, token, as: holder) == .alive)
-        try await body(servers[0]) {
-          try await stores[0].heartbeat(key, token, as: holder) == .alive
-        }
+    try await withEtcdStore(1, settings: .smallQuota) { servers, store in
+      let lock = try await store.take(key, as: holder)
+      try await body(servers[0]) {
+        try await store.extend(key, lock.token, as: holder).grant?.fencingToken == lock.fencingToken
       }
     }
   }
