@@ -135,18 +135,16 @@ import Testing
     }
   }
 
-  @Test func missingContentTypesAreDetected() async throws {
+  @Test func aValueWithoutAContentTypeIsServedAsBytes() async throws {
     try await withKeyValueServer { server, _ async throws in
       func type(_ body: String, _ type: String?) async throws -> String? {
         _ = try await server.send(.POST, "/v", body, type.map { ["content-type": $0] } ?? [:])
         return try await server.send(.HEAD, "/v").headers.first(name: "content-type")
       }
-      #expect(
-        try await type("a=b", "application/x-www-form-urlencoded") == "text/plain; charset=utf-8")
-      #expect(try await type("<!doctype html><p>", nil) == "text/html; charset=utf-8")
-      #expect(try await type("%PDF-1.7", "application/octet-stream") == "application/pdf")
+      let bytes = "application/octet-stream"
+      #expect(try await type("<!doctype html><p>", nil) == bytes)
+      #expect(try await type("a=b", "application/x-www-form-urlencoded") == bytes)
       #expect(try await type("<html>", "text/plain") == "text/plain")
-      #expect(try await type("", nil) == "text/plain; charset=utf-8")
     }
   }
 

@@ -17,7 +17,7 @@ tables:
     columns: [Request, Meaning]
     rows:
       "GET /KEY": "Reads a value. `HEAD` returns only its headers. Supports one `Range`, and conditional headers."
-      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `X-OC-Mtime` (the modification time in listings), `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A missing or generic `Content-Type` is detected from the content."
+      "POST /KEY": "Writes a value, as does `PUT`. Supports `If-Match`, `If-None-Match: *`, `x-kvs-ttl`, `X-OC-Mtime` (the modification time in listings), `Content-MD5`, and `Content-Digest`, `Repr-Digest` or `Digest` with `sha-256`, `sha-512`, `sha` or `md5`. A value without a `Content-Type`, or with curl's default `application/x-www-form-urlencoded`, is served as `application/octet-stream`."
       "DELETE /KEY": "Deletes a value. Supports `If-Match`. A missing key returns 404."
       "DELETE /DIRECTORY/": "Deletes all keys with this prefix, up to 100,000, unless one is locked. It also needs the right `list`. If a non-empty value has this name too, the request is refused, and `If-Match: *` deletes that value. `DELETE /` is refused."
       "COPY, MOVE": "Copies or moves a value, or a directory of up to 100,000 keys, to `Destination`. Supports `Overwrite`, and `If-Match` for a value. A directory also needs the right `list`. A directory is merged into an existing one, and a value does not replace a directory."

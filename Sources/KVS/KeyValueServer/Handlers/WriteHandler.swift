@@ -33,10 +33,6 @@ struct WriteHandler {
     let source = VerifiedBody(body, digests: digests) {
       try await lockHandler.locks.checkChange(of: key, id: lockID)
     }
-    if request.contentType == nil {
-      request.contentType = ContentSniffer.contentType(
-        of: try await body.peek(ContentSniffer.length))
-    }
     let info: ObjectInfo
     do {
       info = try await store.write(key, request, from: source)

@@ -175,14 +175,11 @@ struct RequestHeaders: Hashable {
     }
   }
 
-  /// Returns the content type, or nil if it is missing or a default that HTTP clients send.
+  /// Returns the content type, or nil if it is missing or the form type that curl sends by default.
   func explicitContentType() throws(ErrorResponse) -> String? {
     guard let contentType else { return nil }
     let essence = contentType.prefix { $0 != ";" && $0 != " " }.lowercased()
-    switch essence {
-    case "", "application/x-www-form-urlencoded", "application/octet-stream": return nil
-    default: break
-    }
+    if essence.isEmpty || essence == "application/x-www-form-urlencoded" { return nil }
     guard contentType.utf8.count <= Self.maximumContentTypeLength,
       contentType.utf8.allSatisfy({ (0x20...0x7e).contains($0) }),
       Self.isTypeAndSubtype(essence)

@@ -42,7 +42,7 @@ import Testing
   }
 
   @Test(arguments: [
-    nil, "application/x-www-form-urlencoded", "Application/Octet-Stream",
+    nil, "Application/X-WWW-Form-URLEncoded",
     "application/x-www-form-urlencoded; charset=utf-8", "",
   ])
   func defaultContentTypesAreIgnored(_ type: String?) throws {
