@@ -1,3 +1,4 @@
+import Core
 import Crypto
 import CryptoExtras
 import JSON
@@ -20,7 +21,7 @@ struct TokenKeys: Sendable {
   /// Whether one of the keys has signed the token.
   func hasSigned(_ token: ServiceAccountToken) -> Bool {
     guard let dot = token.text.lastIndex(of: "."),
-      let signature = [UInt8](base64URL: token.text[dot...].dropFirst())
+      let signature = Base64URL.decode(token.text[dot...].dropFirst())
     else { return false }
     let content = Array(token.text[..<dot].utf8)
     return verifiers.contains { (try? $0(signature, content)) == true }
@@ -28,7 +29,7 @@ struct TokenKeys: Sendable {
 
   /// Each key has one algorithm (RFC 7518, section 3.1), so a token's header is never read.
   private static func verifier(for key: JSONValue) throws -> Verifier? {
-    func bytes(_ name: String) -> [UInt8] { [UInt8](base64URL: key[name]?.string ?? "") ?? [] }
+    func bytes(_ name: String) -> [UInt8] { Base64URL.decode(key[name]?.string ?? "") ?? [] }
     let point = bytes("x") + bytes("y")
     switch key["alg"]?.string {
     case "RS256":

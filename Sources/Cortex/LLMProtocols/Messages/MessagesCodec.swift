@@ -1,3 +1,4 @@
+import Core
 import JSON
 
 /// Converts between Anthropic's Messages API and the common model.

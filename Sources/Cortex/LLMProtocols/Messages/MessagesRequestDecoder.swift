@@ -1,3 +1,4 @@
+import Core
 import JSON
 
 /// Decodes a client's Messages request.

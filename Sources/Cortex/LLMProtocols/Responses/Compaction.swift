@@ -1,3 +1,4 @@
+import Core
 import JSON
 
 /// Compacts a conversation on a provider that has no Responses API

@@ -1,3 +1,4 @@
+import Core
 import JSON
 
 /// The ID of a tool call, and the extension fields that the provider wants back with the call.

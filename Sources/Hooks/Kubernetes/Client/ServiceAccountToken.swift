@@ -1,3 +1,4 @@
+import Core
 import JSON
 
 /// A service account token and its claims (RFC 7519). Only a TokenReview shows that they are true.
@@ -17,7 +18,7 @@ package struct ServiceAccountToken: Sendable, Hashable {
   /// Returns nil if `text` is not a JWT with audiences and an expiry.
   package init?(_ text: String) {
     let parts = text.split(separator: ".")
-    guard parts.count == 3, let payload = [UInt8](base64URL: parts[1]),
+    guard parts.count == 3, let payload = Base64URL.decode(parts[1]),
       let claims = try? JSONValue(parsing: payload),
       let audiences = claims["aud"]?.array, let issuedAt = claims["iat"]?.integer,
       let expiresAt = claims["exp"]?.integer, 0 <= issuedAt, issuedAt <= expiresAt

@@ -1,8 +1,8 @@
+import Core
 import Crypto
 import CryptoExtras
 import FoundationEssentials
 import JSON
-import LLMProtocols
 
 /// The credentials with which the agent reads Google Drive.
 package enum GoogleCredentials: Sendable {

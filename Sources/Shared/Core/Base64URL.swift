@@ -6,7 +6,8 @@ package enum Base64URL {
     Data(bytes).base64EncodedString(options: [.base64URLAlphabet, .omitPaddingCharacter])
   }
 
-  static func decode(_ text: some StringProtocol) -> [UInt8]? {
+  /// Returns `nil` if `text` is not valid. Padding and the standard alphabet are also accepted.
+  package static func decode(_ text: some StringProtocol) -> [UInt8]? {
     let padding = String(repeating: "=", count: -text.utf8.count & 3)
     let standard = String(text).replacing("-", with: "+").replacing("_", with: "/")
     return Data(base64Encoded: standard + padding).map(Array.init)
