@@ -13,18 +13,8 @@ package struct ClusterAccess: Sendable {
   package var unavailableReason =
     "this process has neither a service account's token nor --kubeconfig"
 
-  private struct Unreadable: Error, CustomStringConvertible {
-    let description: String
-  }
-
   /// Reads the small files that a client needs.
-  package static let readFile: FileReader = { path in
-    do throws(SmallFile.Failure) {
-      return try SmallFile.read(path, limit: 4 << 20)
-    } catch {
-      throw Unreadable(description: error.reason)
-    }
-  }
+  package static let readFile: FileReader = { try SmallFile.read($0, limit: 4 << 20) }
 
   /// Distinguishes this process and its replicas from the clients of other clusters.
   package var clientID: String { configuration?.clientID(readFile: Self.readFile) ?? "" }

@@ -1,5 +1,6 @@
 import CLinux
 import Glibc
+import ServiceKit
 
 /// The fields of `/proc/<pid>/stat` that identify a process and its relatives (proc(5)).
 struct ProcessStatus: Hashable {
@@ -30,7 +31,7 @@ struct ProcessStatus: Hashable {
 
   /// Returns nil if the process does not exist or is a zombie.
   init?(_ process: Int32) {
-    guard let bytes = ProcFile.read("/proc/\(process)/stat"),
+    guard let bytes = try? SmallFile.read("/proc/\(process)/stat", limit: 64 << 10),
       // The name, in parentheses, can contain any character.
       let end = bytes.lastIndex(of: UInt8(ascii: ")"))
     else { return nil }
@@ -57,24 +58,5 @@ struct ProcessStatus: Hashable {
       if let process = Int32(name), let status = ProcessStatus(process) { statuses.append(status) }
     }
     return statuses
-  }
-}
-
-/// Reads files in `/proc`, which do not report their size.
-enum ProcFile {
-  /// Returns nil if the file is missing or unreadable.
-  static func read(_ path: String) -> [UInt8]? {
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else { return nil }
-    defer { close(descriptor) }
-    var bytes: [UInt8] = []
-    var buffer = [UInt8](repeating: 0, count: 16 << 10)
-    // A bound that covers a process's arguments and environment: a quarter of its stack limit.
-    while bytes.count < 8 << 20 {
-      let count = Glibc.read(descriptor, &buffer, buffer.count)
-      guard count > 0 else { return count == 0 ? bytes : nil }
-      bytes += buffer[..<count]
-    }
-    return bytes
   }
 }

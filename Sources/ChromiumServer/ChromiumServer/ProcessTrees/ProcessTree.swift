@@ -1,6 +1,7 @@
 import CLinux
 import Core
 import Glibc
+import ServiceKit
 
 /// Finds, measures and kills all processes of a browser: the descendants of a process that was
 /// started with a marker in its environment. They are the tree's members.
@@ -91,7 +92,7 @@ package struct ProcessTree: Sendable, Hashable {
 
   /// Arguments are separated by NUL, or by spaces if the process has overwritten them.
   private func hasArgument(_ process: Int32) -> Bool {
-    guard let argument, let line = ProcFile.read("/proc/\(process)/cmdline") else {
+    guard let argument, let line = Self.read("cmdline", of: process) else {
       return false
     }
     return line.split(whereSeparator: { $0 == 0 || $0 == UInt8(ascii: " ") })
@@ -106,7 +107,7 @@ package struct ProcessTree: Sendable, Hashable {
   }
 
   private func marker(of process: Int32) -> Marker {
-    guard let environment = ProcFile.read("/proc/\(process)/environ") else { return .unknown }
+    guard let environment = Self.read("environ", of: process) else { return .unknown }
     let name = Array("\(Self.variable)=".utf8)
     guard let entry = environment.split(separator: 0).first(where: { $0.starts(with: name) }) else {
       return .unknown
@@ -117,6 +118,12 @@ package struct ProcessTree: Sendable, Hashable {
       && (value.count == marker.utf8.count
         || value.dropFirst(marker.utf8.count).first == UInt8(ascii: "/"))
     return isOurs ? .ours : .foreign
+  }
+
+  /// Returns a process's file in `/proc`, or nil if it is missing or unreadable.
+  private static func read(_ file: String, of process: Int32) -> [UInt8]? {
+    // The limit covers a process's arguments and environment: a quarter of its stack limit.
+    try? SmallFile.read("/proc/\(process)/\(file)", limit: 8 << 20)
   }
 
   // MARK: Memory
@@ -130,7 +137,7 @@ package struct ProcessTree: Sendable, Hashable {
   }
 
   private static func memory(of process: Int32) -> Int {
-    if let bytes = ProcFile.read("/proc/\(process)/smaps_rollup") {
+    if let bytes = Self.read("smaps_rollup", of: process) {
       let lines = bytes.split(separator: UInt8(ascii: "\n"))
       if let line = lines.first(where: { $0.starts(with: "Pss:".utf8) }) {
         let digits = line.filter { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
@@ -138,7 +145,7 @@ package struct ProcessTree: Sendable, Hashable {
       }
     }
     // Total, resident and shared size, in pages.
-    let fields = (ProcFile.read("/proc/\(process)/statm") ?? [])
+    let fields = (Self.read("statm", of: process) ?? [])
       .split(separator: UInt8(ascii: " "))
       .compactMap { Int(String(decoding: $0, as: UTF8.self)) }
     guard fields.count > 2 else { return 0 }

@@ -5,6 +5,7 @@ import HTTPClient
 import JSON
 import NIOCore
 import NIOHTTP1
+import ServiceKit
 
 /// Gets passwords for Azure Container Registry with a workload identity or a managed identity.
 ///
@@ -45,8 +46,11 @@ struct AzureLogin: Sendable {
     else {
       throw CredentialError("AZURE_FEDERATED_TOKEN_FILE needs AZURE_CLIENT_ID and AZURE_TENANT_ID")
     }
-    guard let assertion = try SmallTextFile.read(tokenFile)?.trimmingWhitespace() else {
-      throw CredentialError("the federated token \(tokenFile) does not exist")
+    let assertion: String
+    do {
+      assertion = try SmallFile.text(tokenFile).trimmingWhitespace()
+    } catch {
+      throw CredentialError("cannot read the federated token \(tokenFile)", cause: error)
     }
     let (origin, path) = try server("AZURE_AUTHORITY_HOST", or: "https://login.microsoftonline.com")
     let fields = [

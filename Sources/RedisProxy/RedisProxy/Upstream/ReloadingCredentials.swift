@@ -12,10 +12,6 @@ struct CredentialFiles: Sendable {
 ///
 /// While a file is missing, empty or not UTF-8, its last valid content stays in use.
 struct ReloadingCredentials {
-  private struct InvalidContent: Error, CustomStringConvertible {
-    let description = "it is empty or not UTF-8"
-  }
-
   private let initial: RedisCredentials?
   private let username: ReloadingFile<String>?
   private let password: ReloadingFile<String>?
@@ -48,13 +44,7 @@ struct ReloadingCredentials {
     guard let path else { return nil }
     // The options were read from this file a moment ago, and reported any error.
     return try? ReloadingFile<String>(
-      name, path: path, limit: 64 << 10, logger: logger, parse: { try Self.parse($0) })
-  }
-
-  private static func parse(_ bytes: [UInt8]) throws -> String {
-    var text = String(validating: bytes, as: UTF8.self) ?? ""
-    if text.last?.isNewline == true { text.removeLast() }
-    guard !text.isEmpty else { throw InvalidContent() }
-    return text
+      name, path: path, limit: 64 << 10, logger: logger,
+      parse: { try Secret(fileContents: $0).reveal })
   }
 }

@@ -2,6 +2,7 @@ import Core
 import HTTPClient
 import NIOCore
 import NIOHTTP1
+import ServiceKit
 
 /// Credentials from the container endpoint of ECS or EKS Pod Identity.
 ///
@@ -61,8 +62,11 @@ struct ContainerCredentials: AWSCredentialSource {
   private func token() throws(CredentialError) -> String? {
     var token = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
     if let file = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] {
-      token = try SmallTextFile.read(file)?.trimmingWhitespace()
-      if token == nil { throw CredentialError("the container's token \(file) does not exist") }
+      do {
+        token = try SmallFile.text(file).trimmingWhitespace()
+      } catch {
+        throw CredentialError("cannot read the container's token \(file)", cause: error)
+      }
     }
     if let token, token.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {
       throw CredentialError(

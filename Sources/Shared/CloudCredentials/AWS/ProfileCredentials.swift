@@ -1,4 +1,5 @@
 import Core
+import ServiceKit
 
 /// Credentials from a profile in the shared AWS files: access keys, or a web identity role.
 struct ProfileCredentials: AWSCredentialSource {
@@ -104,7 +105,14 @@ package struct AWSProfile: Sendable {
       (environment["AWS_CONFIG_FILE"] ?? home.map { "\($0)/config" }, true),
       (environment["AWS_SHARED_CREDENTIALS_FILE"] ?? home.map { "\($0)/credentials" }, false),
     ] {
-      guard let path, let text = try SmallTextFile.read(path) else { continue }
+      guard let path else { continue }
+      let text: String
+      do throws(SmallFile.Failure) {
+        text = try SmallFile.text(path)
+      } catch {
+        if error.isMissing { continue }
+        throw CredentialError("cannot read \(path)", cause: error)
+      }
       let file = AWSProfileFile(text, isConfiguration: isConfiguration)
       if let settings = file.profiles[name] {
         merged = (merged ?? [:]).merging(settings) { $1 }

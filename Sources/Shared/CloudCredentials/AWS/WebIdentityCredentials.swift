@@ -2,6 +2,7 @@ import Core
 import HTTPClient
 import NIOCore
 import NIOHTTP1
+import ServiceKit
 import XML
 
 /// Credentials from IAM roles for service accounts (IRSA).
@@ -29,8 +30,11 @@ struct WebIdentityCredentials: AWSCredentialSource {
     role: String, tokenFile: String, session: String, environment: AWSEnvironment,
     httpClient: CredentialHTTPClient
   ) async throws(CredentialError) -> AWSCredentials {
-    guard let token = try SmallTextFile.read(tokenFile)?.trimmingWhitespace() else {
-      throw CredentialError("the web identity token \(tokenFile) does not exist")
+    let token: String
+    do {
+      token = try SmallFile.text(tokenFile).trimmingWhitespace()
+    } catch {
+      throw CredentialError("cannot read the web identity token \(tokenFile)", cause: error)
     }
     let (origin, path) = try endpoint(environment)
     let fields = [

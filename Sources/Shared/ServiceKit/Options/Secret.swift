@@ -28,13 +28,15 @@ extension Secret {
   ///
   /// - Throws: If the file is unreadable, empty or not UTF-8.
   package init(contentsOf path: String) throws(SmallFile.Failure) {
-    let bytes = try SmallFile.read(path, limit: 64 << 10)
-    guard var text = String(validating: bytes, as: UTF8.self) else {
-      throw SmallFile.Failure(reason: "it is not UTF-8 text")
-    }
+    try self.init(fileContents: try SmallFile.read(path, limit: 64 << 10), file: path)
+  }
+
+  /// Like ``init(contentsOf:)``, for a file that has already been read.
+  package init(fileContents: [UInt8], file: String? = nil) throws(SmallFile.Failure) {
+    var text = try SmallFile.text(of: fileContents)
     if text.last?.isNewline == true { text.removeLast() }
     guard !text.isEmpty else { throw SmallFile.Failure(reason: "it is empty") }
-    self.init(text, file: path)
+    self.init(text, file: file)
   }
 }
 

@@ -6,6 +6,8 @@ package enum SmallFile {
   package struct Failure: Error, CustomStringConvertible {
     /// A lowercase description, such as "no such file or directory".
     package let reason: String
+    /// Whether the file does not exist.
+    package var isMissing = false
 
     package var description: String { reason }
   }
@@ -31,7 +33,21 @@ package enum SmallFile {
     }
   }
 
-  private static func failure(_ code: Int32) -> Failure { Failure(reason: SystemError.text(code)) }
+  /// Returns the text of a file. Throws if it is larger than 1 MiB, or not UTF-8.
+  package static func text(_ path: String) throws(Failure) -> String {
+    try text(of: try read(path, limit: 1 << 20))
+  }
+
+  static func text(of contents: [UInt8]) throws(Failure) -> String {
+    guard let text = String(validating: contents, as: UTF8.self) else {
+      throw Failure(reason: "it is not UTF-8 text")
+    }
+    return text
+  }
+
+  private static func failure(_ code: Int32) -> Failure {
+    Failure(reason: SystemError.text(code), isMissing: code == ENOENT || code == ENOTDIR)
+  }
 }
 
 /// Describes `errno` values.
