@@ -11,12 +11,6 @@ struct CertificateFiles: Sendable {
 
   private static let maximumBytes = 1 << 20
 
-  /// Identifies the current version of the files; `nil` while one is missing.
-  var fingerprint: [FileStamp]? {
-    guard let first = FileStamp(certificate), let second = FileStamp(key) else { return nil }
-    return [first, second] + [FileStamp(authorities)].compactMap { $0 }
-  }
-
   /// Returns the text of `ca.crt`, or `nil` if that optional file is missing or empty.
   func readTrustBundle() -> String? {
     guard let bytes = try? Self.read(authorities), !bytes.isEmpty else { return nil }

@@ -18,8 +18,8 @@ import Synchronization
 /// Without a directory, the owner provides each pair with ``use(chain:key:trustBundle:)``.
 package final class ServingCertificates: Service, CustomStringConvertible {
   private struct State {
-    /// The version of the files at the last attempt, successful or not.
-    var fingerprint: [FileStamp]?
+    /// The versions of the files at the last attempt, successful or not.
+    var watched = WatchedFiles()
     var pair: NIOSSLContextConfigurationOverride?
     var lastFailure: String?
     /// Seconds since 1970.
@@ -155,8 +155,8 @@ package final class ServingCertificates: Service, CustomStringConvertible {
 
   /// Loads the files if they have changed since the last attempt, or if that failed.
   package func reloadIfChanged() {
-    let (previous, succeeded) = state.withLock { ($0.fingerprint, $0.lastFailure == nil) }
-    guard let files, !succeeded || files.fingerprint != previous else { return }
+    let (watched, succeeded) = state.withLock { ($0.watched, $0.lastFailure == nil) }
+    guard let files, !succeeded || watched.hasChanged else { return }
     do {
       try load(files)
       setFailure(nil)
@@ -207,9 +207,8 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   }
 
   private func load(_ files: CertificateFiles) throws(FatalError) {
-    // Taken before reading, so that a concurrent change is detected next time.
-    let fingerprint = files.fingerprint
-    state.withLock { $0.fingerprint = fingerprint }
+    let watched = WatchedFiles([files.certificate, files.key, files.authorities])
+    state.withLock { $0.watched = watched }
     let chain = String(decoding: try CertificateFiles.read(files.certificate), as: UTF8.self)
     let key = String(decoding: try CertificateFiles.read(files.key), as: UTF8.self)
     do {

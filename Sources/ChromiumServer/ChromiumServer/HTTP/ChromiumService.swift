@@ -83,7 +83,7 @@ struct ChromiumService: Sendable {
     guard let token else {
       throw RequestError(.unauthorized, "a token is required: Authorization: Bearer …, or ?token=…")
     }
-    guard tokens.value.contains(token) || (tokens.refresh() && tokens.value.contains(token)) else {
+    guard tokens.find({ $0.contains(token) ? token : nil }) != nil else {
       throw RequestError(.unauthorized, "the token is not valid")
     }
     return token

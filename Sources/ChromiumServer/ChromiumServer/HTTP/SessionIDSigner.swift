@@ -32,7 +32,7 @@ struct SessionIDSigner: Sendable {
     let name = String(id.prefix(24))
     return Kind.allCases.first { kind in
       let expected = name + signature(name, kind)
-      return zip(expected.utf8, id.utf8).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
+      return expected.utf8.equalsInConstantTime(id.utf8)
     }
   }
 

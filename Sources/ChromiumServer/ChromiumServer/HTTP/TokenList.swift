@@ -1,3 +1,4 @@
+import Core
 import Crypto
 
 /// The bearer tokens from a file with one per line. Empty lines and `#` comments are ignored.
@@ -36,11 +37,6 @@ struct TokenList: Sendable {
   /// Compares the token's digest with every known digest in constant time.
   func contains(_ token: String) -> Bool {
     let digest = Array(SHA256.hash(data: Array(token.utf8)))
-    var isAllowed = false
-    for allowed in digests {
-      let difference = zip(allowed, digest).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) }
-      if difference == 0 { isAllowed = true }
-    }
-    return isAllowed
+    return digests.count(where: { $0.equalsInConstantTime(digest) }) > 0
   }
 }

@@ -34,8 +34,7 @@ package final class KeyRing: Sendable {
   ///
   /// - Throws: Status 401 if the key is unknown, revoked or expired.
   package func caller(with secret: String) throws(APIError) -> Caller {
-    // Reload on a miss, so that a key works as soon as it is added to the file.
-    guard let key = current.find(secret) ?? (file.refresh() ? current.find(secret) : nil) else {
+    guard let key = file.find({ $0.find(secret) }) else {
       throw .unauthenticated("The API key is unknown.")
     }
     return Caller(try valid(key))

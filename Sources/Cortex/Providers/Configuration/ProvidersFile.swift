@@ -17,8 +17,8 @@ package struct ProvidersFile: Sendable {
   let path: String
   private let defaults: ProviderConfiguration
   private let environment: [String: String]
-  /// The versions of the files that the last `load()` depended on; `nil` for a missing one.
-  private var stamps: [(path: String, stamp: FileStamp?)] = []
+  /// The file, and the key and CA files that it names, as the last `load()` found them.
+  private(set) var files = WatchedFiles()
 
   /// - Parameters:
   ///   - path: The file to read.
@@ -30,14 +30,11 @@ package struct ProvidersFile: Sendable {
     self.environment = environment
   }
 
-  /// Whether the file, or a key or CA file that it names, has changed since the last `load()`.
-  var hasChanged: Bool { stamps.contains { FileStamp($0.path) != $0.stamp } }
-
   mutating func load() throws(ConfigurationError) -> [ProviderConfiguration] {
-    stamps = []
+    files = WatchedFiles()
     let bytes: [UInt8]
     do {
-      bytes = try contents(of: path, limit: Self.maximumBytes)
+      bytes = try files.read(path, limit: Self.maximumBytes)
     } catch {
       throw ConfigurationError(problems: [error.reason])
     }
@@ -56,12 +53,6 @@ package struct ProvidersFile: Sendable {
       }
     }
     return providers
-  }
-
-  private mutating func contents(of path: String, limit: Int) throws(SmallFile.Failure) -> [UInt8] {
-    // Taken before reading, so that a concurrent change is detected next time.
-    stamps.append((path, FileStamp(path)))
-    return try SmallFile.read(path, limit: limit)
   }
 
   private mutating func provider(_ entry: ConfigurationObject) -> ProviderConfiguration {
@@ -99,7 +90,7 @@ package struct ProvidersFile: Sendable {
     }
     if let path = entry.optional("ca_file", as: String?.self, toBe: "a string") {
       provider.caFile = path
-      if let path, (try? contents(of: path, limit: 16 << 20)) == nil {
+      if let path, (try? files.read(path, limit: 16 << 20)) == nil {
         entry.report("ca_file", "must name a file that can be read")
       }
     }
@@ -142,7 +133,7 @@ package struct ProvidersFile: Sendable {
     guard let path = object.optional("key_file", as: String.self, toBe: "a string") else {
       return nil
     }
-    guard let bytes = try? contents(of: path, limit: 64 << 10) else {
+    guard let bytes = try? files.read(path, limit: 64 << 10) else {
       object.report("key_file", "must name a file that can be read")
       return nil
     }

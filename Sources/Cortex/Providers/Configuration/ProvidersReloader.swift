@@ -1,44 +1,36 @@
 package import Logging
 import Metrics
+import ServiceKit
 import ServiceLifecycle
 
 /// Applies changes of the upstreams file, and of the key and CA files that it names, to the pool.
 /// An invalid version is logged once and changes nothing.
 package struct ProvidersReloader: Service {
-  private static let interval = Duration.milliseconds(500)
-
-  private let file: ProvidersFile
+  private let file: ReloadingFile<Void>
   private let providers: ProviderSet
-  private let failures = Counter(label: "cortex_upstreams_reload_failures_total")
-  private let logger: Logger
 
   package init(file: ProvidersFile, providers: ProviderSet, logger: Logger) {
-    self.file = file
+    let failures = Counter(label: "cortex_upstreams_reload_failures_total")
     self.providers = providers
-    self.logger = logger
+    self.file = ReloadingFile<Void>(
+      "upstreams file", path: file.path, value: (), files: file.files, logger: logger,
+      onFailure: { failures.increment() },
+      load: { (files: inout WatchedFiles) throws in
+        var latest = file
+        defer { files = latest.files }
+        let configurations = try latest.load()
+        try providers.replace(with: configurations)
+        let names = configurations.map(\.name).joined(separator: ", ")
+        logger.notice("Providers replaced", metadata: ["providers": "\(names)"])
+      })
   }
 
   package func run() async throws {
     await cancelWhenGracefulShutdown {
-      var file = file
-      while (try? await Task.sleep(for: Self.interval)) != nil {
-        if file.hasChanged { reload(&file) }
+      while (try? await Task.sleep(for: .milliseconds(500))) != nil {
+        file.refresh()
         await providers.closeRemoved()
       }
-    }
-  }
-
-  private func reload(_ file: inout ProvidersFile) {
-    var metadata: Logger.Metadata = ["file": "upstreams file", "path": "\(file.path)"]
-    do {
-      let configurations = try file.load()
-      try providers.replace(with: configurations)
-      metadata["providers"] = "\(configurations.map(\.name).joined(separator: ", "))"
-      logger.notice("File reloaded", metadata: metadata)
-    } catch {
-      failures.increment()
-      metadata["reason"] = "\(error)"
-      logger.error("File is invalid, keeping its previous contents", metadata: metadata)
     }
   }
 }

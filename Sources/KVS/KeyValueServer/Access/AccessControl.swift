@@ -1,10 +1,11 @@
 import HTTPServer
 import NIOHTTP1
+import ServiceKit
 
 /// Authorizes requests by token, by a trusted proxy's header, or as anonymous reads.
 struct AccessControl: Sendable {
   /// Nil if token authentication is off.
-  var tokens: TokenFile?
+  var tokens: ReloadingFile<TokenTable>?
   /// The name of a header that a reverse proxy sets on requests that it has authenticated.
   var trustedHeader: String?
   /// Keys with this prefix can be read without credentials; nil if none can.
@@ -43,8 +44,9 @@ struct AccessControl: Sendable {
     if credentials.isBasic, permission == .write, headers.origin != nil {
       throw ErrorResponse(.forbidden, "changes from a browser need a Bearer token")
     }
-    let grants = tokens.grants(of: credentials.token)
-    if grants.isEmpty { throw .unauthorized("the token is unknown", error: "invalid_token") }
+    guard let grants = tokens.find({ $0.grants(of: credentials.token) }) else {
+      throw .unauthorized("the token is unknown", error: "invalid_token")
+    }
     guard isPublic || grants.contains(where: { $0.allows(permission, key) }) else {
       let object = permission == .list ? "keys of this prefix" : "this key"
       throw ErrorResponse(

@@ -1,4 +1,7 @@
+import Core
 import Crypto
+import Logging
+import Metrics
 import ServiceKit
 
 /// The parsed tokens file, which maps each token to its permissions.
@@ -19,7 +22,14 @@ struct TokenTable: Sendable {
 
   private let entries: [(digest: [UInt8], grant: Grant)]
 
-  init() { entries = [] }
+  /// Loads the `--tokens-file`, and throws if it is unreadable or invalid.
+  static func file(at path: String, logger: Logger) throws(FatalError) -> ReloadingFile<TokenTable>
+  {
+    let failures = Counter(label: "kvs_tokens_file_errors_total")
+    return try ReloadingFile(
+      "tokens file", path: path, limit: maximumBytes, logger: logger,
+      onFailure: { failures.increment() }, parse: { try TokenTable(parsing: $0) })
+  }
 
   /// Parses a JSON object with a `tokens` array.
   ///
@@ -54,17 +64,13 @@ struct TokenTable: Sendable {
     return digest ?? entry.optional("sha256", toBe: "64 hexadecimal digits", parseDigest)
   }
 
-  /// Returns a token's grants, which are empty if it is unknown.
+  /// Returns a token's grants, or nil if it is unknown.
   ///
   /// The token's digest is compared with every entry in constant time, to prevent timing attacks.
-  func grants(of token: String) -> [Grant] {
+  func grants(of token: String) -> [Grant]? {
     let digest = Self.digest(token)
-    var grants: [Grant] = []
-    for entry in entries {
-      let difference = zip(entry.digest, digest).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) }
-      if difference == 0 { grants.append(entry.grant) }
-    }
-    return grants
+    let grants = entries.filter { $0.digest.equalsInConstantTime(digest) }.map { $0.grant }
+    return grants.isEmpty ? nil : grants
   }
 
   private static func digest(_ token: String) -> [UInt8] {

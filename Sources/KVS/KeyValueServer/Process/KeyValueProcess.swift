@@ -28,7 +28,7 @@ package struct KeyValueProcess: Sendable {
   ) throws(FatalError) {
     let logger = telemetry.logger
     let tokens = try options.access.tokensFile.map { path throws(FatalError) in
-      try TokenFile(path: path, logger: logger)
+      try TokenTable.file(at: path, logger: logger)
     }
     let check = StoreHealthCheck(logger: logger) { () throws(ObjectStoreError) in
       try await store.check()

@@ -24,7 +24,7 @@ final class KeyValueService: Sendable {
   private let accessLog: AccessLog
 
   init(
-    options: ServingOptions, store: any ObjectStore, tokens: TokenFile?,
+    options: ServingOptions, store: any ObjectStore, tokens: ReloadingFile<TokenTable>?,
     readiness: Readiness, clock: any TimeSource, metrics: KeyValueMetrics, logger: Logger
   ) {
     let access = AccessControl(

@@ -32,8 +32,8 @@ struct ReloadingCredentials {
 
   private func fromOptions() -> RedisCredentials? {
     guard let initial else { return nil }
-    _ = username?.refresh()
-    _ = password?.refresh()
+    username?.refresh()
+    password?.refresh()
     return RedisCredentials(
       username: username?.value ?? initial.username, password: password?.value ?? initial.password)
   }

@@ -12,16 +12,14 @@ struct UpstreamTLS {
 
 /// Caches a TLS context until one of its files changes, because loading the system's CAs is slow.
 final class TLSContextCache {
-  private var cached: (tls: RedisTLS, stamps: [FileStamp?], context: NIOSSLContext)?
+  private var cached: (tls: RedisTLS, files: WatchedFiles, context: NIOSSLContext)?
 
   /// Returns the settings for the server configured as `address`, or nil for plain TCP.
   func settings(for address: RedisAddress?, tls configured: RedisTLS?) throws -> UpstreamTLS? {
     guard let address, let tls = address.tls(fallback: configured) else { return nil }
-    let stamps = [tls.caFile, tls.certificateFile, tls.keyFile].map { path in
-      path.flatMap { FileStamp($0) }
-    }
-    if cached?.tls != tls || cached?.stamps != stamps {
-      cached = (tls, stamps, try tls.makeContext(address: address))
+    if cached?.tls != tls || cached?.files.hasChanged == true {
+      let files = WatchedFiles([tls.caFile, tls.certificateFile, tls.keyFile].compactMap { $0 })
+      cached = (tls, files, try tls.makeContext(address: address))
     }
     let name = tls.serverName ?? address.host
     let isLiteral = (try? SocketAddress(ipAddress: name, port: 0)) != nil

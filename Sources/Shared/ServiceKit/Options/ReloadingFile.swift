@@ -7,19 +7,20 @@ import Synchronization
 /// ``run()`` polls the file, and ``refresh()`` checks it on demand. If a new version is invalid,
 /// the error is logged and the previous value stays in use.
 package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvertible {
+  /// Makes a value, and records each file that it reads, also when it throws.
+  package typealias Loader = @Sendable (inout WatchedFiles) throws -> Value
+
   private struct State {
     var value: Value
-    /// `nil` if the file did not exist.
-    var stamp: FileStamp?
+    /// The files of the last attempt, successful or not.
+    var files: WatchedFiles
   }
 
   /// The file's name in messages, such as "tokens file".
   package let description: String
   private let path: String
-  private let limit: Int
-  private let interval: Duration
   private let logger: Logger
-  private let parse: @Sendable ([UInt8]) throws -> Value
+  private let load: Loader
   private let onChange: @Sendable (Value) -> Void
   private let onFailure: @Sendable () -> Void
   private let state: Mutex<State>
@@ -30,69 +31,79 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
   ///   - name: The file's name in messages, such as "tokens file".
   ///   - path: The file to read.
   ///   - limit: The maximum size in bytes.
-  ///   - interval: How often the file is checked.
   ///   - logger: Receives reloads and failures.
   ///   - onChange: Called with each value after the first.
   ///   - onFailure: Called for each new version that is invalid.
   ///   - parse: Parses the contents. Its errors are logged, so they must not contain secrets.
-  package init(
-    _ name: String, path: String, limit: Int, interval: Duration = .milliseconds(500),
-    logger: Logger, onChange: @escaping @Sendable (Value) -> Void = { _ in },
+  package convenience init(
+    _ name: String, path: String, limit: Int, logger: Logger,
+    onChange: @escaping @Sendable (Value) -> Void = { _ in },
     onFailure: @escaping @Sendable () -> Void = {},
     parse: @escaping @Sendable ([UInt8]) throws -> Value
   ) throws(FatalError) {
+    let load: Loader = { files in try parse(try files.read(path, limit: limit)) }
+    var files = WatchedFiles()
+    let value: Value
+    do {
+      value = try load(&files)
+    } catch {
+      throw FatalError("the \(name) \(path) cannot be used: \(error)")
+    }
+    self.init(
+      name, path: path, value: value, files: files, logger: logger, onChange: onChange,
+      onFailure: onFailure, load: load)
+  }
+
+  /// Starts with a `value` that was made from `files`, for a file that names other files. A change
+  /// of any of them calls `load`.
+  package init(
+    _ name: String, path: String, value: Value, files: WatchedFiles, logger: Logger,
+    onChange: @escaping @Sendable (Value) -> Void = { _ in },
+    onFailure: @escaping @Sendable () -> Void, load: @escaping Loader
+  ) {
     description = name
     self.path = path
-    self.limit = limit
-    self.interval = interval
     self.logger = logger
     self.onChange = onChange
     self.onFailure = onFailure
-    self.parse = parse
-    // Taken before reading, so that a concurrent change is detected next time.
-    let stamp = FileStamp(path)
-    do {
-      let bytes = try SmallFile.read(path, limit: limit)
-      state = Mutex(State(value: try parse(bytes), stamp: stamp))
-    } catch {
-      throw FatalError(
-        "the \(name) \(path) cannot be used: \(Self.describe(error))")
-    }
+    self.load = load
+    state = Mutex(State(value: value, files: files))
   }
 
   package func run() async throws {
     await cancelWhenGracefulShutdown { [self] in
-      while (try? await Task.sleep(for: interval)) != nil { refresh() }
+      while (try? await Task.sleep(for: .milliseconds(500))) != nil { refresh() }
     }
   }
 
   /// The latest valid contents.
   package var value: Value { state.withLock { $0.value } }
 
-  /// Reloads the file if it has changed. Returns whether there is a new value.
-  @discardableResult
-  package func refresh() -> Bool {
-    let stamp = FileStamp(path)
-    guard state.withLock({ $0.stamp != stamp }) else { return false }
+  /// Reloads the file if it has changed.
+  package func refresh() {
+    let previous = state.withLock { $0.files }
+    guard previous.hasChanged else { return }
+    var files = WatchedFiles()
     do {
-      let value = try parse(try SmallFile.read(path, limit: limit))
-      state.withLock { $0 = State(value: value, stamp: stamp) }
+      let value = try load(&files)
+      state.withLock { $0 = State(value: value, files: files) }
       onChange(value)
       logger.notice("File reloaded", metadata: ["file": "\(description)", "path": "\(path)"])
-      return true
     } catch {
-      state.withLock { $0.stamp = stamp }
+      state.withLock { $0.files = files }
       onFailure()
       logger.error(
         "File is invalid, keeping its previous contents",
-        metadata: [
-          "file": "\(description)", "path": "\(path)", "reason": "\(Self.describe(error))",
-        ])
-      return false
+        metadata: ["file": "\(description)", "path": "\(path)", "reason": "\(error)"])
     }
   }
 
-  private static func describe(_ error: any Error) -> String {
-    (error as? SmallFile.Failure)?.reason ?? "\(error)"
+  /// Looks something up in the contents. A miss reloads the file and tries again, so that an entry,
+  /// such as a token, works as soon as it is added.
+  package func find<Entry>(_ lookUp: (Value) -> Entry?) -> Entry? {
+    if let entry = lookUp(value) { return entry }
+    // Even if this call finds no change, another thread may have reloaded the file meanwhile.
+    refresh()
+    return lookUp(value)
   }
 }

@@ -24,7 +24,7 @@ import Testing
       ])
     #expect(table.grants(of: "writer") == [.init(prefix: "", permissions: [.write])])
     for unknown in ["", "reade", "readers", "READER"] {
-      #expect(table.grants(of: unknown).isEmpty)
+      #expect(table.grants(of: unknown) == nil)
     }
   }
 
@@ -33,8 +33,8 @@ import Testing
     let digest = "3d0941964aa3ebdcb00ccef58b1bb399f9f898465e9886d5aec7f31090a0fb30"
     let table = try table(
       #"{"tokens": [{"sha256": "\#(digest)", "rights": ["read"]}]}"#)
-    #expect(table.grants(of: "reader").count == 1)
-    #expect(table.grants(of: digest).isEmpty)
+    #expect(table.grants(of: "reader")?.count == 1)
+    #expect(table.grants(of: digest) == nil)
   }
 
   @Test func aGrantIsForItsPrefixOnly() {

@@ -36,7 +36,7 @@ import Testing
     fclose(file)
     defer { unlink(path) }
     let logger = logger(.info)
-    let tokens = try TokenFile(path: path, logger: logger)
+    let tokens = try TokenTable.file(at: path, logger: logger)
     for token in ["geheim", "unbekannt"] {
       _ = try await response(
         to: "PUT /the-key HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 7\r\n"

@@ -13,7 +13,7 @@ import ServiceKit
 func response(
   to request: String, from store: any ObjectStore,
   logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
-  logsEveryRequest: Bool = false, tokens: TokenFile? = nil
+  logsEveryRequest: Bool = false, tokens: ReloadingFile<TokenTable>? = nil
 ) async throws -> String {
   var options = try ServingOptions.parse(["--max-value-bytes", "1MiB"], environment: [:])
   options.logsEveryRequest = logsEveryRequest

@@ -1,36 +1,38 @@
 import Glibc
 import Logging
 import NIOPosix
+import ServiceKit
 import Testing
 
-@testable import KeyValueServer
-
-@Suite struct TokenFileTests {
+@Suite struct ReloadingFileTests {
   /// The first lookup misses and then blocks in its reload, because the file is a named pipe. A
   /// second lookup loads the token meanwhile, and the first one's own reload yields nothing new.
   @Test func aLookupSeesWhatAnotherThreadHasReloaded() async throws {
     let directory = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
     let path = "\(directory)/tokens-\(UInt64.random(in: 0...UInt64.max))"
-    try replace(path, with: #"{"tokens": []}"#)
+    try replace(path, with: "old")
     defer { unlink(path) }
     let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
-    let tokens = try TokenFile(path: path, logger: logger)
+    let tokens = try ReloadingFile<String>(
+      "tokens file", path: path, limit: 100, logger: logger,
+      parse: { try Secret(fileContents: $0).reveal })
+    let findNew: @Sendable () -> String? = { tokens.find { $0 == "new" ? $0 : nil } }
     unlink(path)
     try #require(mkfifo(path, 0o600) == 0)
     let threads = NIOThreadPool(numberOfThreads: 2)
     threads.start()
     defer { threads.shutdownGracefully { _ in } }
 
-    async let first = threads.runIfActive { tokens.grants(of: "new") }
+    async let first = threads.runIfActive { findNew() }
     // Opening a pipe for writing returns when a reader has opened it.
     let writer = try await threads.runIfActive { open(path, O_WRONLY | O_CLOEXEC) }
     do {
       defer { close(writer) }
-      try replace(path, with: #"{"tokens": [{"token": "new", "rights": ["read"]}]}"#)
-      #expect(tokens.grants(of: "new").count == 1)
+      try replace(path, with: "new")
+      #expect(findNew() == "new")
     }
-    let grants = try await first
-    #expect(grants.count == 1)
+    let token = try await first
+    #expect(token == "new")
   }
 
   private func replace(_ path: String, with text: String) throws {
