@@ -1,3 +1,4 @@
+import ClientTLS
 package import Core
 package import HTTPClient
 package import NIOSSL
@@ -47,10 +48,9 @@ package struct RegistrySettings: Sendable {
   /// Returns a TLS context that trusts the CAs in a PEM file in addition to the system's.
   package static func tls(trusting file: String) -> NIOSSLContext? {
     guard let authorities = try? NIOSSLCertificate.fromPEMFile(file) else { return nil }
-    var configuration = DefaultTrust.clientConfiguration()
-    configuration.minimumTLSVersion = .tlsv12
-    configuration.additionalTrustRoots.append(.certificates(authorities))
-    return try? NIOSSLContext(configuration: configuration)
+    var settings = ClientTLSSettings()
+    settings.additionalRoots = DefaultTrust.additionalRoots + [.certificates(authorities)]
+    return try? settings.makeContext()
   }
 
   var listedOrigins: [HTTPOrigin] { privateOrigins + mirrors.map(\.origin) }

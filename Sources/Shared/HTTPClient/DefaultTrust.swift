@@ -15,10 +15,16 @@ package enum DefaultTrust {
   /// Names the trusted CAs in error messages.
   static var name: String { file.map { "SSL_CERT_FILE (\($0))" } ?? "the system's trust store" }
 
+  /// The CAs that are trusted beside the system's.
+  package static var additionalRoots: [NIOSSLAdditionalTrustRoots] {
+    guard let file else { return [] }
+    return [.file(file)]
+  }
+
   /// Returns a client configuration that trusts these CAs.
   package static func clientConfiguration() -> TLSConfiguration {
     var configuration = TLSConfiguration.makeClientConfiguration()
-    if let file { configuration.additionalTrustRoots = [.file(file)] }
+    configuration.additionalTrustRoots = additionalRoots
     return configuration
   }
 }

@@ -1,3 +1,4 @@
+import ClientTLS
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -24,40 +25,34 @@ struct HTTPConnector: Sendable {
     }
   }
 
-  private static var defaultTLS: TLSConfiguration {
-    var tls = DefaultTrust.clientConfiguration()
-    tls.minimumTLSVersion = .tlsv12
+  private static var defaultTLS: ClientTLSSettings {
+    var tls = ClientTLSSettings()
+    tls.additionalRoots = DefaultTrust.additionalRoots
     tls.applicationProtocols = ["http/1.1"]
     return tls
   }
 
   /// Shared between clients, because loading the system's CA certificates is slow.
-  private static let defaultContext = try? NIOSSLContext(configuration: defaultTLS)
+  private static let defaultContext = try? defaultTLS.makeContext()
 
   private static func makeContext(
     _ configuration: HTTPUpstreamConfiguration
   ) throws(HTTPUpstreamError) -> NIOSSLContext {
     if let shared = configuration.tlsContext { return shared }
-    let usesDefaultTrust = configuration.caFile == nil && configuration.caCertificates == nil
-    if usesDefaultTrust, configuration.identity == nil, let defaultContext { return defaultContext }
     var tls = defaultTLS
-    if !usesDefaultTrust { tls.additionalTrustRoots = [] }
+    if let bytes = configuration.caCertificates { tls.authorities = .bytes(bytes) }
+    if let file = configuration.caFile { tls.authorities = .file(file) }
+    if let identity = configuration.identity {
+      tls.identity = (chain: .bytes(identity.certificates), key: .bytes(identity.key))
+    }
+    let usesDefaultTrust = tls.authorities == nil
+    if usesDefaultTrust, configuration.identity == nil, let defaultContext { return defaultContext }
     let origin = configuration.origin
     do {
-      if let file = configuration.caFile {
-        tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(file))
-      } else if let authorities = configuration.caCertificates {
-        tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(authorities))
-      }
-    } catch {
-      let source = configuration.caFile ?? "the given CA certificates"
+      return try tls.makeContext()
+    } catch let error as ClientTLSSettings.UnreadablePEM {
       throw HTTPUpstreamError(
-        .configuration, origin, "cannot read certificates from \(source) as PEM",
-        mayHaveBeenProcessed: false, cause: error)
-    }
-    do {
-      if let identity = configuration.identity { try applyIdentity(identity, in: &tls) }
-      return try NIOSSLContext(configuration: tls)
+        .configuration, origin, error.message, mayHaveBeenProcessed: false, cause: error.cause)
     } catch {
       var source = configuration.caFile ?? DefaultTrust.name
       if configuration.identity != nil {
@@ -68,14 +63,6 @@ struct HTTPConnector: Sendable {
         mayHaveBeenProcessed: false,
         cause: error)
     }
-  }
-
-  private static func applyIdentity(
-    _ identity: HTTPClientIdentity, in tls: inout TLSConfiguration
-  ) throws {
-    tls.certificateChain = try NIOSSLCertificate.fromPEMBytes(identity.certificates)
-      .map { .certificate($0) }
-    tls.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: identity.key, format: .pem))
   }
 
   /// Opens a connection, which reports to `pool` when it is ready or has failed.

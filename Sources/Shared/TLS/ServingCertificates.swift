@@ -134,9 +134,16 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     var configuration = try serverConfiguration(clientCAFile: clientCAFile)
     // This timer keeps a closed connection's memory. HTTP servers flush before they close.
     configuration.shutdownTimeout = .milliseconds(250)
+    let context = try Self.makeContext(configuration, server: server)
+    return { NIOSSLServerHandler(context: context) }
+  }
+
+  /// Creates the context for a server's configuration. `server` names it in the error message.
+  package static func makeContext(
+    _ configuration: TLSConfiguration, server: String
+  ) throws(FatalError) -> NIOSSLContext {
     do {
-      let context = try NIOSSLContext(configuration: configuration)
-      return { NIOSSLServerHandler(context: context) }
+      return try NIOSSLContext(configuration: configuration)
     } catch {
       throw FatalError(
         "the \(server) server cannot use its TLS configuration: \(error)", code: .certificates)

@@ -1,8 +1,8 @@
 import ArgumentParser
+import ClientTLS
 import Core
 import Kubernetes
 import NIOCore
-import NIOSSL
 import ServiceKit
 import StoreAPI
 import StoreAccess
@@ -55,7 +55,8 @@ struct RemoteStoreOptions: ParsableArguments, Sendable {
         allowed: "kubernetes only with --store-address, --store-server-name, --store-ca and "
           + "--store-token-file")
     }
-    guard let tls = try? Self.context(trusting: authorities) else {
+    let settings = ClientTLSSettings(authorities: .bytes(Array(authorities.utf8)))
+    guard let tls = try? settings.makeContext() else {
       throw UsageError("store-ca", value: nil, allowed: "certificates in PEM form")
     }
     return StoreAPIClient(
@@ -63,12 +64,5 @@ struct RemoteStoreOptions: ParsableArguments, Sendable {
         host: host, port: port, serverName: serverName, tls: tls, tokenFile: tokenFile,
         stateFile: stateFile),
       eventLoopGroup: eventLoopGroup, time: SystemTime())
-  }
-
-  private static func context(trusting pem: String) throws -> NIOSSLContext {
-    var tls = TLSConfiguration.makeClientConfiguration()
-    tls.minimumTLSVersion = .tlsv12
-    tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(Array(pem.utf8)))
-    return try NIOSSLContext(configuration: tls)
   }
 }

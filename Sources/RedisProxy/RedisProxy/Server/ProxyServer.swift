@@ -49,13 +49,9 @@ final class ProxyServer: Service, CustomStringConvertible {
     self.logger = logger
     var tls: NIOSSLContext?
     if let certificates {
-      let server = try certificates.serverConfiguration(
+      let configuration = try certificates.serverConfiguration(
         clientCAFile: options.security.clientCAFile, applicationProtocols: [])
-      do {
-        tls = try NIOSSLContext(configuration: server)
-      } catch {
-        throw FatalError("cannot configure TLS for clients: \(error)", code: .certificates)
-      }
+      tls = try ServingCertificates.makeContext(configuration, server: "proxy")
     }
     var bootstrap = Self.bootstrap(group, workers, registry, tls)
     if case .tcp = options.address {

@@ -1,3 +1,4 @@
+import ClientTLS
 import NIOCore
 package import NIOSSL
 
@@ -25,30 +26,22 @@ package struct RedisTLS: Sendable, Hashable {
 
   /// Reads the files and creates a TLS context. An error names the file that is invalid.
   package func makeContext(address: RedisAddress) throws(RedisError) -> NIOSSLContext {
-    var configuration = TLSConfiguration.makeClientConfiguration()
-    configuration.minimumTLSVersion = .tlsv12
-    if let caFile {
-      configuration.trustRoots = .certificates(
-        try load("certificate authorities", caFile, address) {
-          try NIOSSLCertificate.fromPEMFile(caFile)
-        })
-    }
+    var settings = ClientTLSSettings()
+    if let caFile { settings.authorities = .file(caFile) }
     switch (certificateFile, keyFile) {
     case (nil, nil): break
     case (let certificateFile?, let keyFile?):
-      configuration.certificateChain = try load("client certificate", certificateFile, address) {
-        try NIOSSLCertificate.fromPEMFile(certificateFile).map { .certificate($0) }
-      }
-      configuration.privateKey = try load("client key", keyFile, address) {
-        .privateKey(try NIOSSLPrivateKey(file: keyFile, format: .pem))
-      }
+      settings.identity = (chain: .file(certificateFile), key: .file(keyFile))
     default:
       throw RedisError(
         .configuration, address: address.description,
         "TLS needs a client certificate and its key together, or neither")
     }
     do {
-      return try NIOSSLContext(configuration: configuration)
+      return try settings.makeContext()
+    } catch let error as ClientTLSSettings.UnreadablePEM {
+      throw RedisError(
+        .configuration, address: address.description, error.message, cause: error.cause)
     } catch {
       throw RedisError(
         .configuration, address: address.description,
@@ -68,17 +61,5 @@ package struct RedisTLS: Sendable, Hashable {
       return serverName
     }
     return isAddress(address.host) ? nil : address.host
-  }
-
-  private func load<Material>(
-    _ what: String, _ file: String, _ address: RedisAddress, _ read: () throws -> Material
-  ) throws(RedisError) -> Material {
-    do {
-      return try read()
-    } catch {
-      throw RedisError(
-        .configuration, address: address.description,
-        "cannot read the \(what) from \(file) as PEM", cause: error)
-    }
   }
 }
