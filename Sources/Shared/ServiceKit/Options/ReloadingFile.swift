@@ -21,7 +21,6 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
   private let path: String
   private let logger: Logger
   private let load: Loader
-  private let onChange: @Sendable (Value) -> Void
   private let onFailure: @Sendable () -> Void
   private let state: Mutex<State>
 
@@ -32,12 +31,10 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
   ///   - path: The file to read.
   ///   - limit: The maximum size in bytes.
   ///   - logger: Receives reloads and failures.
-  ///   - onChange: Called with each value after the first.
   ///   - onFailure: Called for each new version that is invalid.
   ///   - parse: Parses the contents. Its errors are logged, so they must not contain secrets.
   package convenience init(
     _ name: String, path: String, limit: Int, logger: Logger,
-    onChange: @escaping @Sendable (Value) -> Void = { _ in },
     onFailure: @escaping @Sendable () -> Void = {},
     parse: @escaping @Sendable ([UInt8]) throws -> Value
   ) throws(FatalError) {
@@ -50,21 +47,19 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
       throw FatalError("the \(name) \(path) cannot be used: \(error)")
     }
     self.init(
-      name, path: path, value: value, files: files, logger: logger, onChange: onChange,
-      onFailure: onFailure, load: load)
+      name, path: path, value: value, files: files, logger: logger, onFailure: onFailure,
+      load: load)
   }
 
   /// Starts with a `value` that was made from `files`, for a file that names other files. A change
   /// of any of them calls `load`.
   package init(
     _ name: String, path: String, value: Value, files: WatchedFiles, logger: Logger,
-    onChange: @escaping @Sendable (Value) -> Void = { _ in },
     onFailure: @escaping @Sendable () -> Void, load: @escaping Loader
   ) {
     description = name
     self.path = path
     self.logger = logger
-    self.onChange = onChange
     self.onFailure = onFailure
     self.load = load
     state = Mutex(State(value: value, files: files))
@@ -87,7 +82,6 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
     do {
       let value = try load(&files)
       state.withLock { $0 = State(value: value, files: files) }
-      onChange(value)
       logger.notice("File reloaded", metadata: ["file": "\(description)", "path": "\(path)"])
     } catch {
       state.withLock { $0.files = files }
