@@ -36,7 +36,7 @@ let shared: [Target] = [
   library("Shared/CloudCredentials", ["HTTPClient", "ServiceKit", "XML", .crypto]),
   library("Shared/WebSocket", ["HTTPClient", .crypto, .nioWebSocket]),
   library("Shared/Redis", ["ClientTLS", "Core", .crypto, .lifecycle, .logging, .nioSSL]),
-  library("Shared/ChromeDevTools", ["JSON", "WebSocket"]),
+  library("Shared/ChromeDevTools", ["JSON", "WebSocket", .nioWebSocket]),
 
   tests("Shared/Core"),
   tests("Shared/JSON", ["JSONPatchSupport"]),

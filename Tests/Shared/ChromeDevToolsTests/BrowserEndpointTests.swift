@@ -70,14 +70,11 @@ import WebSocket
     #expect(error?.kind == kind)
   }
 
-  @Test func invalidEndpointsAreConfigurationErrors() async throws {
-    for endpoint in [
-      BrowserEndpoint("nowhere"), BrowserEndpoint("ws://a.test", authorityFile: "/no/such/file"),
-    ] {
-      let error = await cdpError {
-        _ = try await Browser.connect(to: endpoint, on: MultiThreadedEventLoopGroup.singleton)
-      }
-      #expect(error?.kind == .configuration)
+  @Test func anInvalidAddressIsAConfigurationError() async throws {
+    let error = await cdpError {
+      _ = try await Browser.connect(
+        to: BrowserEndpoint("nowhere"), on: MultiThreadedEventLoopGroup.singleton)
     }
+    #expect(error?.kind == .configuration)
   }
 }

@@ -16,13 +16,13 @@ import WebSocket
         at: BrowserEndpoint("http://127.0.0.1:\(browser.port)/", token: "secret"),
         configuration: testConfiguration, on: MultiThreadedEventLoopGroup.singleton
       ) { found in
-        let version = try await found.version()
-        #expect(version.contains("Chrome"))
+        let version = try await found.client.call("Browser.getVersion")
+        #expect(version["product"]?.string?.contains("Chrome") == true)
       }
       // Chromium has to respond to pings, or a quiet client would drop the connection. A busy machine
       // can delay the pong beyond a short interval.
       var configuration = testConfiguration
-      if Soak.isOn { configuration.webSocket.keepAliveInterval = .seconds(3) }
+      if Soak.isOn { configuration.keepAliveInterval = .seconds(3) }
       try await withCDPClient(
         to: url, configuration: configuration, on: MultiThreadedEventLoopGroup.singleton
       ) { client in

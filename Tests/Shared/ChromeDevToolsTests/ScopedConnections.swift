@@ -12,9 +12,7 @@ func withCDPClient<Result: Sendable>(
     group.addTask { await client.run() }
     // Cancelling the receive loop closes the connection.
     defer { group.cancelAll() }
-    let result = try await body(client)
-    await client.close()
-    return result
+    return try await body(client)
   }
 }
 
@@ -27,9 +25,7 @@ func withBrowser<Result: Sendable>(
   return try await withThrowingTaskGroup(of: Void.self) { group in
     group.addTask { await browser.run() }
     defer { group.cancelAll() }
-    let result = try await body(browser)
-    await browser.close()
-    return result
+    return try await body(browser)
   }
 }
 

@@ -2,7 +2,6 @@ import ChromeDevTools
 import Core
 import JSON
 import NIOCore
-import WebSocket
 
 /// The server's own DevTools connection to a browser, separate from those of its clients.
 struct BrowserControl: Sendable {
@@ -29,8 +28,6 @@ struct BrowserControl: Sendable {
     let url = address.url(path: address.path)
     var configuration = CDPConfiguration()
     configuration.callTimeout = .seconds(10)
-    // The largest messages are target lists, whose URLs can be long.
-    configuration.webSocket.maximumMessageBytes = 256 << 20
     let client = try await withDeadline(deadline) { [configuration] in
       try await CDPClient.connect(to: url, configuration: configuration, on: group)
     }

@@ -25,7 +25,6 @@ package final class Browser: Sendable {
     to endpoint: BrowserEndpoint, configuration: CDPConfiguration = CDPConfiguration(),
     on group: any EventLoopGroup
   ) async throws(CDPError) -> Browser {
-    let configuration = try endpoint.applied(to: configuration)
     let url = try await endpoint.webSocketURL(
       timeout: configuration.webSocket.connectTimeout, on: group)
     return Browser(
@@ -33,7 +32,8 @@ package final class Browser: Sendable {
         to: url, configuration: endpoint.authorized(configuration, for: url), on: group))
   }
 
-  /// Runs the connection until it ends. Cancellation closes it. Call this once.
+  /// Runs the connection until it ends. Cancellation closes it, and the browser then disposes of the
+  /// contexts that it created. Call this once.
   ///
   /// - Returns: Why the connection ended.
   @discardableResult
@@ -48,14 +48,6 @@ package final class Browser: Sendable {
       for await end in group { if let end { return end } }
       return CDPError(.closed(code: nil), "the browser's connection has ended")
     }
-  }
-
-  /// Closes the connection. The browser disposes of the contexts that it created.
-  package func close() async { await client.close() }
-
-  /// Returns the product name and version, such as `Chrome/156.0.8078.79`.
-  package func version() async throws(CDPError) -> String {
-    try await client.call("Browser.getVersion")["product"]?.string ?? ""
   }
 
   /// Opens an empty page in its own browser context, so that its cookies and storage end with it.

@@ -11,30 +11,15 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
   package var address: String
   /// A bearer token. It is sent only to the host of `address`.
   package var token: String?
-  /// The path of a PEM file with trusted CA certificates. Nil uses the system's.
-  package var authorityFile: String?
 
-  package init(_ address: String, token: String? = nil, authorityFile: String? = nil) {
+  package init(_ address: String, token: String? = nil) {
     self.address = address
     self.token = token
-    self.authorityFile = authorityFile
   }
 
   package var description: String { WebSocketURL(address)?.description ?? "invalid URL" }
 
   private static let maximumResponseBytes = 1 << 20
-
-  /// Returns the configuration with this endpoint's TLS settings.
-  func applied(to configuration: CDPConfiguration) throws(CDPError) -> CDPConfiguration {
-    guard let authorityFile else { return configuration }
-    var configuration = configuration
-    do throws(WebSocketError) {
-      configuration.webSocket.tls = try WebSocketConfiguration.tls(authorityFile: authorityFile)
-    } catch {
-      throw CDPError(.configuration, "cannot set up TLS for the browser", cause: error)
-    }
-    return configuration
-  }
 
   /// Returns the configuration with the token added, if `url` has this endpoint's host and port and
   /// does not downgrade from TLS.
@@ -104,8 +89,7 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
     _ base: WebSocketURL, _ timeout: Duration
   ) -> HTTPUpstreamConfiguration {
     var configuration = HTTPUpstreamConfiguration(
-      origin: HTTPOrigin(usesTLS: base.usesTLS, host: base.host, port: base.port),
-      caFile: authorityFile)
+      origin: HTTPOrigin(usesTLS: base.usesTLS, host: base.host, port: base.port))
     configuration.connectTimeout = timeout
     configuration.waitTimeout = timeout
     configuration.responseTimeout = timeout

@@ -9,16 +9,12 @@ package import WebSocket
 /// number of tasks can send commands concurrently. The client does not reconnect: when the
 /// connection ends, its sessions end and all pending commands fail.
 package final class CDPClient: Sendable {
-  package let url: WebSocketURL
-  let configuration: CDPConfiguration
-  private let socket: WebSocketConnection
+  private let configuration: CDPConfiguration
+  private let socket: CDPSocket
   private let calls: PendingCalls
   private let hub = CDPEventHub()
 
-  private init(
-    _ url: WebSocketURL, _ configuration: CDPConfiguration, _ socket: WebSocketConnection
-  ) {
-    self.url = url
+  private init(_ configuration: CDPConfiguration, _ socket: CDPSocket) {
     self.configuration = configuration
     self.socket = socket
     calls = PendingCalls(limit: configuration.maximumPendingCalls)
@@ -29,10 +25,10 @@ package final class CDPClient: Sendable {
     to url: WebSocketURL, configuration: CDPConfiguration = CDPConfiguration(),
     on group: any EventLoopGroup
   ) async throws(CDPError) -> CDPClient {
-    do throws(WebSocketError) {
-      let socket = try await WebSocketConnection.connect(
-        to: url, configuration: configuration.webSocket, on: group)
-      return CDPClient(url, configuration, socket)
+    do {
+      let upgraded = try await WebSocketChannel.open(
+        to: url, configuration: configuration.webSocket, on: group.next())
+      return CDPClient(configuration, try await CDPSocket(upgraded, configuration: configuration))
     } catch {
       throw CDPError(connecting: error)
     }
@@ -64,17 +60,12 @@ package final class CDPClient: Sendable {
     to method: String, _ params: JSONValue? = nil, session: String? = nil,
     timeout: Duration? = nil
   ) async throws(CDPError) -> JSONNode {
-    let timeout = timeout ?? configuration.callTimeout
-    let deadline = NIODeadline.now() + TimeAmount(timeout)
+    if Task.isCancelled { throw CDPError(.cancelled, "\(method): cancelled") }
+    let deadline = NIODeadline.now() + TimeAmount(timeout ?? configuration.callTimeout)
     let (id, call) = try calls.add(method, session: session)
     defer { calls.remove(id) }
-    let command = CDPMessage.command(id: id, method, params, session: session)
-    do throws(WebSocketError) {
-      try await socket.send(.text(ByteBuffer(bytes: command)), timeout: timeout)
-    } catch {
-      // If the connection has ended, the receive loop fails the call with a better reason.
-      guard error.isConnectionEnd else { throw CDPError(sending: method, error) }
-    }
+    // If the connection has ended, the receive loop fails the call with the reason.
+    socket.send(CDPMessage.command(id: id, method, params, session: session))
     return try await call.value(until: deadline, on: socket.eventLoop) { method }
   }
 
@@ -104,30 +95,14 @@ package final class CDPClient: Sendable {
   /// - Returns: Why the connection ended. Pending commands fail with the same reason.
   @discardableResult
   package func run() async -> CDPError {
-    let reason = await receive()
-    socket.abort()
+    let limits = configuration.jsonLimits
+    let reason = await socket.run { bytes in
+      self.receive(try CDPMessage(parsing: Array(bytes.readableBytesView), limits: limits))
+    }
     calls.end(reason)
     hub.end(reason)
     return reason
   }
-
-  private func receive() async -> CDPError {
-    do {
-      while let message = try await socket.receive() {
-        receive(try CDPMessage(parsing: Array(message.bytes.readableBytesView), limits: limits))
-      }
-      let status = socket.closeStatus
-      return CDPError(
-        .closed(code: status?.code),
-        status.map { "the browser closed the connection: \($0)" } ?? "the connection was closed")
-    } catch let error as CDPError {
-      return error
-    } catch {
-      return CDPError(ending: error, socket.closeStatus)
-    }
-  }
-
-  private var limits: JSONDocument.Limits { configuration.jsonLimits }
 
   private func receive(_ message: CDPMessage) {
     switch message {
@@ -151,10 +126,5 @@ package final class CDPClient: Sendable {
       calls.endSession(session, .crashed, "the page has crashed")
     default: break
     }
-  }
-
-  /// Closes the connection and waits for the closing handshake.
-  package func close() async {
-    await socket.close()
   }
 }

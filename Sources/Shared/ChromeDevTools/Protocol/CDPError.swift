@@ -46,20 +46,10 @@ package struct CDPError: Error, Sendable, CustomStringConvertible {
   }
 }
 
-extension WebSocketError {
-  /// Whether the connection has ended, so that nothing more can be sent.
-  var isConnectionEnd: Bool {
-    switch kind {
-    case .timedOut, .cancelled, .configuration: false
-    default: true
-    }
-  }
-}
-
 extension CDPError {
-  init(connecting error: WebSocketError) {
+  init(connecting error: any Error) {
     let kind: Kind =
-      switch error.kind {
+      switch (error as? WebSocketError)?.kind {
       case .configuration: .configuration
       case .timedOut: .timedOut
       case .cancelled: .cancelled
@@ -67,24 +57,5 @@ extension CDPError {
       default: .notConnected
       }
     self.init(kind, "cannot connect to a browser", cause: error)
-  }
-
-  init(sending method: String, _ error: WebSocketError) {
-    let kind: Kind = error.kind == .cancelled ? .cancelled : .timedOut
-    self.init(kind, "\(method): was not sent", cause: error)
-  }
-
-  /// Converts the error that ended the receive loop.
-  init(ending error: any Error, _ status: WebSocketCloseStatus?) {
-    let kind: Kind =
-      switch (error as? WebSocketError)?.kind {
-      case .malformed, .tooLarge: .malformed
-      default: .closed(code: status?.code)
-      }
-    if let status {
-      self.init(kind, "the browser closed the connection: \(status)")
-    } else {
-      self.init(kind, "the connection to the browser has ended", cause: error)
-    }
   }
 }

@@ -1,6 +1,6 @@
 package import NIOCore
 
-/// A client channel that has completed the handshake and has no frame codec, for use by a relay.
+/// A client channel that has completed the handshake and has no frame codec.
 package struct WebSocketChannel: Sendable {
   package let channel: any Channel
   /// The subprotocol that the server selected.
@@ -15,25 +15,19 @@ package struct WebSocketChannel: Sendable {
 
   /// Connects within the configured timeout. Cancellation ends the attempt.
   ///
-  /// Only the settings for connecting and for the handshake apply.
-  ///
   /// - Returns: A channel with `autoRead` turned off. The caller must hand it over or close it.
   package static func open(
     to url: WebSocketURL, configuration: WebSocketConfiguration = WebSocketConfiguration(),
     on eventLoop: any EventLoop
   ) async throws(WebSocketError) -> WebSocketChannel {
-    try await WebSocketConnector.connect(
-      to: url, configuration, on: eventLoop, waterMarks: .init(low: 128 << 10, high: 512 << 10)
-    ) { $0 }
+    try await WebSocketConnector.connect(to: url, configuration, on: eventLoop)
   }
 
-  /// Hands the channel over to `handler`, which receives every byte from the first frame on.
-  /// Must be called on the channel's event loop.
+  /// Hands the channel over to `handlers`, in pipeline order. They receive every byte from the
+  /// first frame on. Must be called on the channel's event loop.
   ///
   /// - Throws: `ChannelError.ioOnClosedChannel` if the connection has already ended.
-  package func handOver(to handler: any ChannelHandler) throws { try install([handler]) }
-
-  func install(_ handlers: [any ChannelHandler]) throws {
+  package func handOver(to handlers: any ChannelHandler...) throws {
     guard channel.isActive else { throw ChannelError.ioOnClosedChannel }
     let pipeline = channel.pipeline.syncOperations
     // Not at the end of the pipeline: the HTTP decoder stays there until the next event loop tick.

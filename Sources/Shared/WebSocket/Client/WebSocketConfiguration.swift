@@ -2,7 +2,7 @@ package import HTTPClient
 package import NIOHTTP1
 package import NIOSSL
 
-/// The handshake settings, limits and timeouts of a client connection.
+/// The settings, limits and timeout of a client's opening handshake.
 package struct WebSocketConfiguration: Sendable {
   /// Extra request headers, such as `Authorization`. The handshake's own headers are not allowed.
   package var headers = HTTPHeaders()
@@ -16,39 +16,12 @@ package struct WebSocketConfiguration: Sendable {
 
   /// The time limit for DNS, TCP, the proxy, TLS and the handshake together.
   package var connectTimeout = Duration.seconds(10)
-  /// The largest incoming message. It is enforced on frame headers, before payloads are buffered.
-  package var maximumMessageBytes = 16 << 20
   /// The largest head of the handshake response.
   package var maximumHeadBytes = 16 << 10
   /// How much of an error response's body is kept.
   package var maximumErrorBodyBytes = 2 << 10
-  /// Reading pauses when this many bytes of messages are waiting to be received.
-  package var receiveBufferBytes = 1 << 20
-  package var receiveBufferMessages = 256
-
-  /// After this much silence the client sends a ping, and after as much again it disconnects. The
-  /// timer is suspended while reading is paused. Nil disables it.
-  package var keepAliveInterval: Duration? = .seconds(30)
-  /// The client disconnects if the peer reads none of the pending data for this long.
-  package var stallTimeout = Duration.seconds(60)
-  /// How long to wait for the peer's close frame.
-  package var closeTimeout = Duration.seconds(5)
 
   package init() {}
-
-  /// Creates a TLS context that trusts the CA certificates in a PEM file instead of the system's.
-  package static func tls(authorityFile: String) throws(WebSocketError) -> NIOSSLContext {
-    do {
-      var tls = TLSConfiguration.makeClientConfiguration()
-      tls.minimumTLSVersion = .tlsv12
-      tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(authorityFile))
-      return try NIOSSLContext(configuration: tls)
-    } catch {
-      throw WebSocketError(
-        .configuration, address: "", "cannot read certificates from \(authorityFile) as PEM",
-        cause: error)
-    }
-  }
 
   /// Headers that only the handshake may set.
   private static let reservedHeaders: Set<String> = [

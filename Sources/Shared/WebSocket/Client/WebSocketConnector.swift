@@ -6,15 +6,9 @@ import NIOSSL
 /// Opens the TCP connection and performs the TLS and WebSocket handshakes, within one time limit.
 enum WebSocketConnector {
   /// Connects to a server. Cancellation ends the attempt.
-  ///
-  /// - Parameters:
-  ///   - waterMarks: The write buffer sizes at which the channel's writability changes.
-  ///   - onUpgrade: Called on the event loop after the handshake, before any frame is delivered.
-  static func connect<Opened: Sendable>(
-    to url: WebSocketURL, _ configuration: WebSocketConfiguration, on eventLoop: any EventLoop,
-    waterMarks: ChannelOptions.Types.WriteBufferWaterMark,
-    onUpgrade: @escaping @Sendable (WebSocketChannel) throws -> Opened
-  ) async throws(WebSocketError) -> Opened {
+  static func connect(
+    to url: WebSocketURL, _ configuration: WebSocketConfiguration, on eventLoop: any EventLoop
+  ) async throws(WebSocketError) -> WebSocketChannel {
     let address = url.description
     if let violation = configuration.violation {
       throw WebSocketError(.configuration, address: address, violation)
@@ -22,12 +16,12 @@ enum WebSocketConnector {
     let tls = url.usesTLS ? try tlsClient(for: url, configuration) : nil
     let proxy = tls == nil ? nil : configuration.proxy
     let limit = NIODeadline.now() + TimeAmount(configuration.connectTimeout)
-    let ready = eventLoop.makePromise(of: Opened.self)
+    let ready = eventLoop.makePromise(of: WebSocketChannel.self)
     let bootstrap = ClientBootstrap(group: eventLoop)
       .connectTimeout(TimeAmount(configuration.connectTimeout))
       .channelOption(.socketOption(.so_keepalive), value: 1)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
-      .channelOption(.writeBufferWaterMark, value: waterMarks)
+      .channelOption(.writeBufferWaterMark, value: .init(low: 128 << 10, high: 512 << 10))
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           let pipeline = channel.pipeline.syncOperations
@@ -38,7 +32,7 @@ enum WebSocketConnector {
           if let tls { try pipeline.addHandler(tls.makeHandler()) }
           let handshake = WebSocketHandshakeHandler(url: url, configuration: configuration) {
             result in
-            ready.completeWith(Result { try onUpgrade(result.get()) })
+            ready.completeWith(result.mapError { $0 as any Error })
           }
           try handshake.install(in: pipeline)
         }
@@ -67,7 +61,7 @@ enum WebSocketConnector {
       }
     } catch {
       connecting.whenSuccess { $0.close(promise: nil) }
-      throw WebSocketError(error, kind: .notConnected, url: url)
+      throw WebSocketError(error, url: url)
     }
   }
 

@@ -6,7 +6,7 @@ package import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
-/// Why a connection could not be opened, or why it ended.
+/// Why a connection could not be opened.
 package struct WebSocketError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     /// The settings are invalid. Retrying does not help.
@@ -15,18 +15,10 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
     case notConnected
     /// The server responded with this HTTP status instead of upgrading.
     case refused(status: Int)
-    /// A handshake, a ping or a write took too long.
+    /// Connecting or the handshake took too long.
     case timedOut
-    /// The peer violated the protocol.
+    /// The server's response is not a valid handshake.
     case malformed
-    /// A message exceeds the size limit.
-    case tooLarge
-    /// The peer closed the connection with an error code.
-    case closed(code: UInt16)
-    /// The connection ended without a close frame.
-    case lost
-    /// The connection was closed normally, or aborted by this side.
-    case ended
     case cancelled
   }
 
@@ -66,14 +58,11 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
   }
 
   package var description: String {
-    let location = address.isEmpty ? "WebSocket" : address
-    return "\(location): \(message)" + (cause.map { ": \($0)" } ?? "")
+    "\(address): \(message)" + (cause.map { ": \($0)" } ?? "")
   }
 
   /// Converts an error of the network stack into a one-line message.
-  ///
-  /// - Parameter kind: The kind to use unless the error is a timeout or a cancellation.
-  init(_ error: any Error, kind: Kind, url: WebSocketURL) {
+  init(_ error: any Error, url: WebSocketURL) {
     let address = url.description
     switch error {
     case let error as WebSocketError: self = error
@@ -82,7 +71,7 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
       self.init(error.kind == .timedOut ? .timedOut : .notConnected, address: address, "\(error)")
     case ChannelError.connectTimeout(let limit):
       self.init(.timedOut, address: address, "no TCP connection within \(Duration(limit))")
-    default: self.init(kind, address: address, Self.summary(of: error))
+    default: self.init(.notConnected, address: address, Self.summary(of: error))
     }
   }
 

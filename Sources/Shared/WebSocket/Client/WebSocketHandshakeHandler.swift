@@ -100,7 +100,7 @@ final class WebSocketHandshakeHandler: ChannelInboundHandler, RemovableChannelHa
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    finish(.failure(WebSocketError(error, kind: .notConnected, url: url)), context: context)
+    finish(.failure(WebSocketError(error, url: url)), context: context)
     context.close(promise: nil)
   }
 

@@ -13,9 +13,6 @@ package struct WebSocketProtocolError: Error, Hashable, Sendable, CustomStringCo
     WebSocketProtocolError(closeCode: 1002, description: description)
   }
 
-  package static let invalidText = WebSocketProtocolError(
-    closeCode: 1007, description: "text is not valid UTF-8")
-
   package static func tooLarge(_ limit: Int) -> WebSocketProtocolError {
     WebSocketProtocolError(closeCode: 1009, description: "a message has more than \(limit) bytes")
   }

@@ -1,48 +1,83 @@
 import LocalServers
 import NIOCore
 import NIOPosix
+import NIOSSL
 import TestSupport
-
-@testable import WebSocket
+import WebSocket
 
 extension WebSocketConfiguration {
-  /// A configuration whose timeouts fire only if a test shortens them.
-  static var longTimeouts: WebSocketConfiguration {
+  /// A configuration whose timeout fires only if a test shortens it.
+  static var longTimeout: WebSocketConfiguration {
     var configuration = WebSocketConfiguration()
     configuration.connectTimeout = .seconds(3600)
-    configuration.keepAliveInterval = .seconds(3600)
-    configuration.stallTimeout = .seconds(3600)
-    configuration.closeTimeout = .seconds(60)
+    return configuration
+  }
+
+  /// Returns a configuration that trusts only the CA of these certificates.
+  static func trusting(_ certificates: TestCertificates) throws -> WebSocketConfiguration {
+    var tls = TLSConfiguration.makeClientConfiguration()
+    tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(certificates.authorityPath))
+    var configuration = longTimeout
+    configuration.tls = try NIOSSLContext(configuration: tls)
     return configuration
   }
 }
 
-/// Runs `body` with a connection to a server that does what `script` says.
-func withConnection<Result: Sendable>(
-  _ configuration: WebSocketConfiguration = .longTimeouts,
+func openChannel(
+  to url: WebSocketURL, _ configuration: WebSocketConfiguration = .longTimeout
+) async throws -> WebSocketChannel {
+  try await WebSocketChannel.open(
+    to: url, configuration: configuration, on: MultiThreadedEventLoopGroup.singleton.next())
+}
+
+/// Runs `body` with a channel to a server that does what `script` says.
+func withChannel(
+  _ configuration: WebSocketConfiguration = .longTimeout,
   script: @escaping @Sendable (ScriptedConnection) async throws -> Void,
-  _ body: @escaping @Sendable (WebSocketConnection) async throws -> Result
-) async throws -> Result {
+  _ body: @escaping @Sendable (WebSocketChannel) async throws -> Void
+) async throws {
   try await withDeadline(.seconds(120), "the test ends") {
     try await withScriptedServer(script) { port in
-      try await withWebSocketConnection(
-        to: WebSocketURL(host: "127.0.0.1", port: port), configuration: configuration,
-        on: MultiThreadedEventLoopGroup.singleton, body)
+      let opened = try await openChannel(
+        to: WebSocketURL(host: "127.0.0.1", port: port), configuration)
+      defer { opened.close() }
+      try await body(opened)
     }
   }
 }
 
-/// Echoes frames until the client closes the connection.
-@Sendable func echo(_ peer: ScriptedConnection) async throws {
+/// Accepts the handshake, writes "hello", and closes the connection once the client has written.
+@Sendable func greet(_ peer: ScriptedConnection) async throws {
   try await peer.acceptWebSocket()
-  while let frame = try await peer.readFrame() {
-    switch frame.opcode {
-    case .close: return try await peer.send(.close, frame.payload)
-    case .ping: try await peer.send(.pong, frame.payload)
-    case .pong: break
-    default: try await peer.send(frame.opcode, frame.payload, isFinal: frame.isFinal)
-    }
+  try await peer.write("hello")
+  _ = try await peer.readMore()
+}
+
+/// Writes to the server, and returns all that it sends from the handshake until it closes.
+func readAll(from opened: WebSocketChannel) async throws -> String {
+  let all = try await opened.channel.eventLoop.submit {
+    let all = opened.channel.eventLoop.makePromise(of: ByteBuffer.self)
+    try opened.handOver(to: Collector(all))
+    return all.futureResult
+  }.get()
+  try await opened.channel.setOption(.autoRead, value: true).get()
+  try await opened.channel.writeAndFlush(ByteBuffer(string: "enough"))
+  return String(buffer: try await all.get())
+}
+
+/// Collects all bytes until the connection ends.
+private final class Collector: ChannelInboundHandler {
+  typealias InboundIn = ByteBuffer
+  private var bytes = ByteBuffer()
+  private let all: EventLoopPromise<ByteBuffer>
+
+  init(_ all: EventLoopPromise<ByteBuffer>) { self.all = all }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    bytes.writeImmutableBuffer(unwrapInboundIn(data))
   }
+
+  func channelInactive(context: ChannelHandlerContext) { all.succeed(bytes) }
 }
 
 /// Returns the `WebSocketError` that `body` throws, if any.
@@ -52,23 +87,5 @@ func webSocketError(_ body: () async throws -> Void) async -> WebSocketError? {
     return nil
   } catch {
     return error as? WebSocketError
-  }
-}
-
-/// Runs `body` with a connection, then closes it. If `body` throws, the connection is aborted.
-func withWebSocketConnection<Result: Sendable>(
-  to url: WebSocketURL, configuration: WebSocketConfiguration = WebSocketConfiguration(),
-  on group: any EventLoopGroup,
-  _ body: (WebSocketConnection) async throws -> Result
-) async throws -> Result {
-  let connection = try await WebSocketConnection.connect(
-    to: url, configuration: configuration, on: group)
-  do {
-    let result = try await body(connection)
-    await connection.close()
-    return result
-  } catch {
-    connection.abort()
-    throw error
   }
 }

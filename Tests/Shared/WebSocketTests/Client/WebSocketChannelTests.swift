@@ -1,48 +1,15 @@
-import LocalServers
 import NIOCore
 import NIOHTTP1
-import NIOPosix
 import TestSupport
 import Testing
 
 @testable import WebSocket
 
 @Suite struct WebSocketChannelTests {
-  /// Collects all bytes until the connection ends.
-  private final class Collector: ChannelInboundHandler {
-    typealias InboundIn = ByteBuffer
-    private var bytes = ByteBuffer()
-    private let all: EventLoopPromise<ByteBuffer>
-
-    init(_ all: EventLoopPromise<ByteBuffer>) { self.all = all }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-      bytes.writeImmutableBuffer(unwrapInboundIn(data))
-    }
-
-    func channelInactive(context: ChannelHandlerContext) { all.succeed(bytes) }
-  }
-
-  private func open(
-    _ configuration: WebSocketConfiguration = .longTimeouts,
-    script: @escaping @Sendable (ScriptedConnection) async throws -> Void,
-    _ body: @escaping @Sendable (WebSocketChannel) async throws -> Void
-  ) async throws {
-    try await withDeadline(.seconds(120), "the test ends") {
-      try await withScriptedServer(script) { port in
-        let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
-        let channel = try await WebSocketChannel.open(
-          to: WebSocketURL(host: "127.0.0.1", port: port), configuration: configuration,
-          on: eventLoop)
-        try await body(channel)
-      }
-    }
-  }
-
   @Test func theNextHandlerReceivesEveryByteAfterTheHandshake() async throws {
-    var configuration = WebSocketConfiguration.longTimeouts
+    var configuration = WebSocketConfiguration.longTimeout
     configuration.subprotocols = ["a", "b"]
-    try await open(configuration) { peer in
+    try await withChannel(configuration) { peer in
       let head = try await peer.readHead()
       let key = ScriptedConnection.header("Sec-WebSocket-Key", of: head) ?? ""
       // Data arrives in the same write as the response.
@@ -54,14 +21,27 @@ import Testing
       _ = try await peer.readMore()
     } _: { opened in
       #expect(opened.subprotocol == "b")
-      let all = try await opened.channel.eventLoop.submit {
-        let all = opened.channel.eventLoop.makePromise(of: ByteBuffer.self)
-        try opened.handOver(to: Collector(all))
-        return all.futureResult
-      }.get()
-      try await opened.channel.setOption(.autoRead, value: true).get()
-      try await opened.channel.writeAndFlush(ByteBuffer(string: "enough"))
-      #expect(String(buffer: try await all.get()) == "first, second")
+      let text = try await readAll(from: opened)
+      #expect(text == "first, second")
+    }
+  }
+
+  @Test func theHandshakeCarriesHeadersAndSubprotocols() async throws {
+    var configuration = WebSocketConfiguration.longTimeout
+    configuration.headers = ["Authorization": "Bearer secret", "X-Two": "2"]
+    configuration.subprotocols = ["realtime", "other"]
+    try await withChannel(configuration) { peer in
+      let head = try await peer.acceptWebSocket(["Sec-WebSocket-Protocol: other"])
+      try await peer.write(head)
+      _ = try await peer.readMore()
+    } _: { opened in
+      #expect(opened.subprotocol == "other")
+      let head = try await readAll(from: opened)
+      #expect(head.hasPrefix("GET / HTTP/1.1\r\n"))
+      #expect(ScriptedConnection.header("Authorization", of: head) == "Bearer secret")
+      #expect(ScriptedConnection.header("X-Two", of: head) == "2")
+      #expect(ScriptedConnection.header("Sec-WebSocket-Protocol", of: head) == "realtime, other")
+      #expect(ScriptedConnection.header("Sec-WebSocket-Version", of: head) == "13")
     }
   }
 
@@ -71,7 +51,7 @@ import Testing
   ])
   func aRefusalIsReadThoughTheConnectionStaysOpen(_ rest: String) async throws {
     let error = await webSocketError {
-      try await open { peer in
+      try await withChannel { peer in
         _ = try await peer.readHead()
         try await peer.write("HTTP/1.1 429 Too Many\r\nRetry-After: 3\r\n" + rest)
         try await peer.waitForEnd()
@@ -80,6 +60,7 @@ import Testing
     }
     #expect(error?.kind == .refused(status: 429))
     #expect(error?.response?.body == "busy!")
+    #expect(error?.description.contains("busy!") == true)
     #expect(error?.response?.headers.first(name: "retry-after") == "3")
   }
 }
