@@ -50,7 +50,7 @@ let shared: [Target] = [
   tests("Shared/CloudCredentials"),
   tests("Shared/WebSocket", [.nioWebSocket]),
   tests("Shared/Redis"),
-  tests("Shared/ChromeDevTools"),
+  tests("Shared/ChromeDevTools", ["DevToolsTestSupport"]),
 ]
 
 // MARK: - Components
@@ -109,7 +109,7 @@ let cortex: [Target] = [
 
   tests("Cortex/LLMProtocols", fixtures: true),
   tests("Cortex/Agent"),
-  tests("Cortex/WebTools"),
+  tests("Cortex/WebTools", ["DevToolsTestSupport"]),
   tests("Cortex/Providers"),
   tests("Cortex/Accounting"),
   tests("Cortex/Streaming"),
@@ -162,6 +162,7 @@ let chromiumServer: [Target] = [
 
 let support: [Target] = [
   supportLibrary("LocalServers", ["Core", .subprocess, .x509]),
+  supportLibrary("DevToolsTestSupport", ["ChromeDevTools", "TestSupport"]),
   supportLibrary("HookTestSupport", ["Coordination"]),
   supportLibrary("JSONPatchSupport", ["JSON"]),
   supportLibrary(
@@ -202,7 +203,6 @@ let testable: [Target] = [
     name: "FuzzTargets",
     dependencies: [
       "ExpositionFormats", "Gateway", "HookTestSupport", "HookWebhook", "JSONPatchSupport",
-      .nioEmbedded,
     ],
     path: "Tests/Fuzzing/FuzzTargets", swiftSettings: settings()),
   .systemLibrary(name: "CLibFuzzer", path: "Tests/Fuzzing/CLibFuzzer"),

@@ -1,5 +1,4 @@
 import Agent
-import ChromeDevTools
 import Core
 import HTTPClient
 package import Logging

@@ -1,5 +1,5 @@
 import Agent
-package import ChromeDevTools
+import ChromeDevTools
 package import Core
 package import NIOCore
 

@@ -1,5 +1,4 @@
 package import Agent
-import ChromeDevTools
 import Core
 package import JSON
 import NIOHTTP1

@@ -1,4 +1,5 @@
 import Core
+import DevToolsTestSupport
 import JSON
 import LocalServers
 import NIOCore

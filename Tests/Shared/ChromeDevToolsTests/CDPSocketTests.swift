@@ -1,5 +1,6 @@
 import ChromeDevTools
 import Core
+import DevToolsTestSupport
 import JSON
 import LocalServers
 import NIOCore

@@ -1,4 +1,5 @@
 import ChromeDevTools
+import DevToolsTestSupport
 import JSON
 import LocalServers
 import NIOPosix
@@ -11,14 +12,6 @@ import WebSocket
     try await withLocalProcesses { processes in
       let browser = try await ChromiumBrowser.start(in: processes)
       let url = try #require(WebSocketURL(browser.webSocketAddress))
-      // The version page names the WebSocket address.
-      try await withBrowser(
-        at: BrowserEndpoint("http://127.0.0.1:\(browser.port)/", token: "secret"),
-        configuration: testConfiguration, on: MultiThreadedEventLoopGroup.singleton
-      ) { found in
-        let version = try await found.client.call("Browser.getVersion")
-        #expect(version["product"]?.string?.contains("Chrome") == true)
-      }
       // Chromium has to respond to pings, or a quiet client would drop the connection. A busy machine
       // can delay the pong beyond a short interval.
       var configuration = testConfiguration

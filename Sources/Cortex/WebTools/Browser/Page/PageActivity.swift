@@ -1,3 +1,4 @@
+import ChromeDevTools
 import JSON
 
 /// The navigation and network state of a browser tab, derived from its DevTools events.

@@ -1,4 +1,6 @@
+import ChromeDevTools
 import Core
+import DevToolsTestSupport
 import JSON
 import LocalServers
 import NIOPosix
@@ -6,7 +8,7 @@ import TestSupport
 import Testing
 import WebSocket
 
-@testable import ChromeDevTools
+@testable import WebTools
 
 /// Browsers that fail or stop responding.
 @Suite struct BrowserFailureTests {
@@ -19,7 +21,7 @@ import WebSocket
         try await peer.acceptWebSocket()
         try await script(peer)
       } _: { port in
-        try await ChromeDevToolsTests.withBrowser(
+        try await WebToolsTests.withBrowser(
           at: BrowserEndpoint("ws://127.0.0.1:\(port)/"), configuration: testConfiguration,
           on: MultiThreadedEventLoopGroup.singleton,
           body)

@@ -1,9 +1,9 @@
 /// The result of a navigation.
-package struct Navigation: Sendable, Hashable {
+struct Navigation: Sendable, Hashable {
   /// The final URL, after HTTP and script redirects.
-  package let url: String
+  let url: String
   /// The HTTP status, or nil if there was no response, as for `about:blank`.
-  package let status: Int?
+  let status: Int?
   /// Whether the navigation started a download instead of loading a page. The file is not saved.
-  package let isDownload: Bool
+  let isDownload: Bool
 }

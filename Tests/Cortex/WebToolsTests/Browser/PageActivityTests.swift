@@ -2,6 +2,7 @@ import JSON
 import Testing
 
 @testable import ChromeDevTools
+@testable import WebTools
 
 @Suite struct PageActivityTests {
   private func activity(_ events: [(String, String)]) throws -> PageActivity {

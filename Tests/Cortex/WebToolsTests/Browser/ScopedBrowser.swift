@@ -1,20 +1,7 @@
 import ChromeDevTools
 import NIOCore
-import WebSocket
 
-/// Runs `body` with a client that is connected, and closes it after that.
-func withCDPClient<Result: Sendable>(
-  to url: WebSocketURL, configuration: CDPConfiguration = CDPConfiguration(),
-  on group: any EventLoopGroup, _ body: (CDPClient) async throws -> Result
-) async throws -> Result {
-  let client = try await CDPClient.connect(to: url, configuration: configuration, on: group)
-  return try await withThrowingTaskGroup(of: Void.self) { group in
-    group.addTask { await client.run() }
-    // Cancelling the receive loop closes the connection.
-    defer { group.cancelAll() }
-    return try await body(client)
-  }
-}
+@testable import WebTools
 
 /// Runs `body` with a connected browser, then disconnects.
 func withBrowser<Result: Sendable>(

@@ -1,3 +1,4 @@
+import ChromeDevTools
 import JSON
 
 /// Sends fire-and-forget commands, such as dismissing a dialog or closing a deallocated page.

@@ -1,8 +1,11 @@
 import ChromeDevTools
+import DevToolsTestSupport
 import JSON
 import LocalServers
 import TestSupport
 import Testing
+
+@testable import WebTools
 
 @Suite(.serialized, SharedChromium()) struct NavigationTests {
   private static let pages: [String: LocalPage] = [

@@ -1,12 +1,13 @@
+import ChromeDevTools
 import FoundationEssentials
-package import JSON
+import JSON
 import NIOCore
 
 /// A browser tab with its own DevTools session.
 ///
 /// The page ends on ``close()``, on deallocation, on a crash, and with its connection. JavaScript
 /// dialogs are dismissed automatically, because they would block it.
-package final class Page: Sendable {
+final class Page: Sendable {
   /// Also the ID of the main frame.
   private let targetID: String
   private let sessionID: String
@@ -47,13 +48,13 @@ package final class Page: Sendable {
   }
 
   /// The current URL. If loading failed, this is the requested URL.
-  package var url: String { monitor.activity.document.url }
+  var url: String { monitor.activity.document.url }
 
   /// The number of JavaScript dialogs that the page has opened.
-  package var dialogCount: Int { monitor.activity.dialogCount }
+  var dialogCount: Int { monitor.activity.dialogCount }
 
   /// Sends any DevTools command to this page and returns its result.
-  package func call(
+  func call(
     _ method: String, _ params: JSONValue? = nil, timeout: Duration? = nil
   ) async throws(CDPError) -> JSONValue {
     if let end = monitor.activity.end { throw end }
@@ -75,7 +76,7 @@ package final class Page: Sendable {
 
   /// Closes the page and its context, and waits up to five seconds for that. Cancellation only ends
   /// the wait.
-  package func close() async {
+  func close() async {
     dispose()
     let limit = NIODeadline.now() + .seconds(5)
     // The condition never matches: the wait ends when the page does.
@@ -100,7 +101,7 @@ package final class Page: Sendable {
   /// - Throws: `navigationFailed` with Chromium's error code, or `timedOut`. After a timeout,
   ///   loading is stopped and the partial page is usable.
   @discardableResult
-  package func navigate(
+  func navigate(
     to url: String, timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> Navigation {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
@@ -144,7 +145,7 @@ package final class Page: Sendable {
 
   /// Goes back in the history. Returns nil if there is no previous page.
   @discardableResult
-  package func goBack(
+  func goBack(
     timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> Navigation? {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
@@ -199,7 +200,7 @@ package final class Page: Sendable {
   ///   - limit: The time limit for the whole wait.
   /// - Returns: False if the time limit was reached.
   @discardableResult
-  package func waitForNetworkIdle(
+  func waitForNetworkIdle(
     requests: Int = 0, idleTime: Duration = .milliseconds(500), limit: Duration = .seconds(10)
   ) async throws(CDPError) -> Bool {
     let end = NIODeadline.now() + TimeAmount(limit)
@@ -234,7 +235,7 @@ package final class Page: Sendable {
   private static let maximumFrames = 20
 
   /// Renders the page as text, including its same-site frames.
-  package func accessibleText(
+  func accessibleText(
     _ options: AccessibleText.Options = .init(), timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> AccessibleText {
     let deadline = ContinuousClock.now + timeout
@@ -279,7 +280,7 @@ package final class Page: Sendable {
   /// Captures the visible part of the page as a JPEG file.
   ///
   /// - Parameter quality: From 0 to 100.
-  package func screenshot(
+  func screenshot(
     quality: Int = 80, timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> [UInt8] {
     let params: JSONValue = [
@@ -297,7 +298,7 @@ package final class Page: Sendable {
   /// Clicks the center of an element with mouse events.
   ///
   /// - Parameter elementID: The element's ID in the ``AccessibleText``.
-  package func click(_ elementID: Int, timeout: Duration = .seconds(10)) async throws(CDPError) {
+  func click(_ elementID: Int, timeout: Duration = .seconds(10)) async throws(CDPError) {
     let element: JSONValue = ["backendNodeId": .number(String(elementID))]
     // Both commands fail for an element without a layout box.
     _ = try await call("DOM.scrollIntoViewIfNeeded", element, timeout: timeout)
@@ -322,7 +323,7 @@ package final class Page: Sendable {
   /// Replaces the text of an input field, or selects the option with that label or value.
   ///
   /// - Parameter elementID: The element's ID in the ``AccessibleText``.
-  package func fill(
+  func fill(
     _ elementID: Int, with text: String, timeout: Duration = .seconds(10)
   ) async throws(CDPError) {
     let element: JSONValue = ["backendNodeId": .number(String(elementID))]

@@ -11,21 +11,19 @@
 ///     [image "A cat"]
 ///
 /// Hidden content is omitted. The text is untrusted and may contain prompt injection.
-package struct AccessibleText: Sendable, Hashable {
-  package struct Options: Sendable, Hashable {
+struct AccessibleText: Sendable, Hashable {
+  struct Options: Sendable, Hashable {
     /// The maximum size of the text in UTF-8.
-    package var maximumBytes = 100_000
+    var maximumBytes = 100_000
     /// Whether links include their URLs.
-    package var includesURLs = true
+    var includesURLs = true
     /// Whether interactive elements show an ID (`[button "Save" #12]`) for
     /// ``Page/click(_:timeout:)`` and ``Page/fill(_:with:timeout:)``. IDs are valid for the current
     /// document.
-    package var includesElementIDs = false
-
-    package init() {}
+    var includesElementIDs = false
   }
 
-  package let text: String
+  let text: String
   /// Whether the text was truncated at the size limit.
-  package let isTruncated: Bool
+  let isTruncated: Bool
 }

@@ -1,8 +1,11 @@
 import ChromeDevTools
+import DevToolsTestSupport
 import LocalServers
 import NIOPosix
 import TestSupport
 import Testing
+
+@testable import WebTools
 
 /// The response for one path.
 struct LocalPage: Sendable {

@@ -1,3 +1,4 @@
+import ChromeDevTools
 import JSON
 
 /// A web page as a screen reader sees it: the roles, names and states of its nodes, from the

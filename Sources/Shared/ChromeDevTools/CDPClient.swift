@@ -75,18 +75,18 @@ package final class CDPClient: Sendable {
 
   /// Registers an event listener and returns its ID. It runs in the receive loop, so it must be
   /// fast.
-  func listen(
+  package func listen(
     to scope: CDPScope, _ receive: @escaping @Sendable (CDPEvent) -> Void,
     onEnd: @escaping @Sendable (CDPError) -> Void
   ) -> UInt64 {
     hub.add(.init(receive: receive, end: onEnd), to: scope)
   }
 
-  func stopListening(_ id: UInt64, to scope: CDPScope) {
+  package func stopListening(_ id: UInt64, to scope: CDPScope) {
     hub.remove(id, from: scope)
   }
 
-  var eventLoop: any EventLoop { socket.eventLoop }
+  package var eventLoop: any EventLoop { socket.eventLoop }
 
   // MARK: Lifecycle
 

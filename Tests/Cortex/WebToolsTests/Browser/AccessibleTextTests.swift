@@ -1,7 +1,8 @@
-import ChromeDevTools
 import LocalServers
 import TestSupport
 import Testing
+
+@testable import WebTools
 
 @Suite(.serialized, SharedChromium()) struct AccessibleTextTests {
   private static let page = LocalPage(

@@ -1,9 +1,9 @@
-import NIOCore
+package import NIOCore
 import Synchronization
 
 /// A result that one task waits for. Completion, timeout and cancellation race, and the first wins.
-final class PendingResult<Value: Sendable>: Sendable {
-  typealias Outcome = Result<Value, CDPError>
+package final class PendingResult<Value: Sendable>: Sendable {
+  package typealias Outcome = Result<Value, CDPError>
 
   private struct State {
     var continuation: CheckedContinuation<Outcome, Never>?
@@ -12,9 +12,11 @@ final class PendingResult<Value: Sendable>: Sendable {
 
   private let state = Mutex(State())
 
+  package init() {}
+
   /// Sets the result. Returns false if it was already set.
   @discardableResult
-  func finish(_ outcome: Outcome) -> Bool {
+  package func finish(_ outcome: Outcome) -> Bool {
     let (isFirst, continuation) = state.withLock { state in
       guard state.outcome == nil else {
         return (false, CheckedContinuation<Outcome, Never>?.none)
@@ -31,7 +33,7 @@ final class PendingResult<Value: Sendable>: Sendable {
   /// Waits for the result. Only one task may call this.
   ///
   /// - Parameter operation: Describes the wait in errors.
-  func value(
+  package func value(
     until deadline: NIODeadline?, on eventLoop: any EventLoop,
     _ operation: @escaping @Sendable () -> String
   ) async throws(CDPError) -> Value {

@@ -1,27 +1,26 @@
+import ChromeDevTools
 import JSON
-package import NIOCore
+import NIOCore
 import WebSocket
 
 /// The settings of a new page.
-package struct PageOptions: Sendable {
+struct PageOptions: Sendable {
   /// In pixels.
-  package var viewport: (width: Int, height: Int) = (1280, 800)
+  var viewport: (width: Int, height: Int) = (1280, 800)
   /// The time limit for opening the page.
-  package var timeout = Duration.seconds(30)
-
-  package init() {}
+  var timeout = Duration.seconds(30)
 }
 
 /// A connection to a browser that opens pages. It does not reconnect, and its pages end with it.
-package final class Browser: Sendable {
+final class Browser: Sendable {
   /// The client for commands to the browser target.
-  package let client: CDPClient
+  let client: CDPClient
   private let backgroundCommands = BackgroundCommands()
 
   private init(_ client: CDPClient) { self.client = client }
 
   /// Connects to a browser. Commands complete only while ``run()`` is running.
-  package static func connect(
+  static func connect(
     to endpoint: BrowserEndpoint, configuration: CDPConfiguration = CDPConfiguration(),
     on group: any EventLoopGroup
   ) async throws(CDPError) -> Browser {
@@ -37,7 +36,7 @@ package final class Browser: Sendable {
   ///
   /// - Returns: Why the connection ended.
   @discardableResult
-  package func run() async -> CDPError {
+  func run() async -> CDPError {
     await withTaskGroup(of: CDPError?.self) { group in
       group.addTask { await self.client.run() }
       group.addTask {
@@ -51,7 +50,7 @@ package final class Browser: Sendable {
   }
 
   /// Opens an empty page in its own browser context, so that its cookies and storage end with it.
-  package func openPage(_ options: PageOptions = PageOptions()) async throws(CDPError) -> Page {
+  func openPage(_ options: PageOptions = PageOptions()) async throws(CDPError) -> Page {
     let deadline = NIODeadline.now() + TimeAmount(options.timeout)
     let context = try await callForField(
       "Target.createBrowserContext", ["disposeOnDetach": true], "browserContextId", deadline)

@@ -1,3 +1,4 @@
+import ChromeDevTools
 import HTTPClient
 import JSON
 import NIOCore
@@ -8,9 +9,9 @@ import WebSocket
 package struct BrowserEndpoint: Sendable, CustomStringConvertible {
   /// The browser's `ws` or `wss` URL, or the `http` or `https` base URL of a server whose
   /// `/json/version` returns that URL.
-  package var address: String
+  let address: String
   /// A bearer token. It is sent only to the host of `address`.
-  package var token: String?
+  let token: String?
 
   package init(_ address: String, token: String? = nil) {
     self.address = address

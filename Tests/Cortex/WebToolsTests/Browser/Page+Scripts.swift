@@ -1,6 +1,8 @@
 import ChromeDevTools
 import JSON
 
+@testable import WebTools
+
 extension Page {
   /// Runs a script in the page and returns its value, awaiting it if it is a promise.
   ///

@@ -1,3 +1,4 @@
+import ChromeDevTools
 import NIOCore
 import Synchronization
 

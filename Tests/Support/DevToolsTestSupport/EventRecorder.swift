@@ -1,15 +1,14 @@
+package import ChromeDevTools
 import Core
 
-@testable import ChromeDevTools
-
 /// Records the events that a client delivers to a listener.
-struct EventRecorder: Sendable {
+package struct EventRecorder: Sendable {
   fileprivate let results = Observed<[Result<CDPEvent, CDPError>]>([])
 
-  var isEmpty: Bool { results.current.isEmpty }
+  package var isEmpty: Bool { results.current.isEmpty }
 
   /// Returns the next event, or throws the error that ended the session or the connection.
-  func next() async throws -> CDPEvent {
+  package func next() async throws -> CDPEvent {
     _ = try await withDeadline(.now + .seconds(120)) { [results] in
       try await results.first { $0.first }
     }
@@ -17,7 +16,7 @@ struct EventRecorder: Sendable {
   }
 
   /// Returns the next event that matches, and drops those before it.
-  func first(where matches: (CDPEvent) -> Bool) async throws -> CDPEvent {
+  package func first(where matches: (CDPEvent) -> Bool) async throws -> CDPEvent {
     while true {
       let event = try await next()
       if matches(event) { return event }
@@ -27,7 +26,7 @@ struct EventRecorder: Sendable {
 
 extension CDPClient {
   /// Starts to record events, optionally only those with the given names.
-  func events(of scope: CDPScope, _ methods: Set<String>? = nil) -> EventRecorder {
+  package func events(of scope: CDPScope, _ methods: Set<String>? = nil) -> EventRecorder {
     let recorder = EventRecorder()
     _ = listen(to: scope) { event in
       guard methods?.contains(event.method) ?? true else { return }

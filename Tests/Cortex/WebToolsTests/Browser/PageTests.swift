@@ -1,10 +1,13 @@
 import ChromeDevTools
+import DevToolsTestSupport
 import JSON
 import LocalServers
 import NIOPosix
 import TestSupport
 import Testing
 import WebSocket
+
+@testable import WebTools
 
 @Suite(.serialized, SharedChromium()) struct PageTests {
   @Test func scriptsReturnValuesAndErrors() async throws {

@@ -1,4 +1,7 @@
+import ChromeDevTools
 import Core
+import DevToolsTestSupport
+import JSON
 import LocalServers
 import NIOHTTP1
 import NIOPosix
@@ -6,9 +9,22 @@ import TestSupport
 import Testing
 import WebSocket
 
-@testable import ChromeDevTools
+@testable import WebTools
 
 @Suite struct BrowserEndpointTests {
+  @Test func aRealBrowserIsFoundThroughItsVersionPage() async throws {
+    try await withLocalProcesses { processes in
+      let browser = try await ChromiumBrowser.start(in: processes)
+      try await withBrowser(
+        at: BrowserEndpoint("http://127.0.0.1:\(browser.port)/", token: "secret"),
+        configuration: testConfiguration, on: MultiThreadedEventLoopGroup.singleton
+      ) { found in
+        let version = try await found.client.call("Browser.getVersion")
+        #expect(version["product"]?.string?.contains("Chrome") == true)
+      }
+    }
+  }
+
   /// The token is sent with discovery and with the upgrade, but never to another origin.
   @Test func theTokenGoesToItsOwnHostOnly() async throws {
     let heads = Observed<[String]>([])

@@ -2,7 +2,7 @@ import JSON
 import TestSupport
 import Testing
 
-@testable import ChromeDevTools
+@testable import WebTools
 
 /// Malformed accessibility trees.
 @Suite struct AccessibleTextWriterTests {
