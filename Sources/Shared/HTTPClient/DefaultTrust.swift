@@ -1,3 +1,4 @@
+import ClientTLS
 import Glibc
 package import NIOSSL
 
@@ -15,16 +16,14 @@ package enum DefaultTrust {
   /// Names the trusted CAs in error messages.
   static var name: String { file.map { "SSL_CERT_FILE (\($0))" } ?? "the system's trust store" }
 
-  /// The CAs that are trusted beside the system's.
-  package static var additionalRoots: [NIOSSLAdditionalTrustRoots] {
-    guard let file else { return [] }
-    return [.file(file)]
+  /// The settings of an HTTP/1.1 client that trusts these CAs.
+  static var settings: ClientTLSSettings {
+    var settings = ClientTLSSettings()
+    if let file { settings.additionalRoots = [.file(file)] }
+    settings.applicationProtocols = ["http/1.1"]
+    return settings
   }
 
-  /// Returns a client configuration that trusts these CAs.
-  package static func clientConfiguration() -> TLSConfiguration {
-    var configuration = TLSConfiguration.makeClientConfiguration()
-    configuration.additionalTrustRoots = additionalRoots
-    return configuration
-  }
+  /// The context for ``settings``. Clients share it, because loading the system's CAs is slow.
+  package static let context = Result<NIOSSLContext, any Error> { try settings.makeContext() }
 }

@@ -25,30 +25,20 @@ struct HTTPConnector: Sendable {
     }
   }
 
-  private static var defaultTLS: ClientTLSSettings {
-    var tls = ClientTLSSettings()
-    tls.additionalRoots = DefaultTrust.additionalRoots
-    tls.applicationProtocols = ["http/1.1"]
-    return tls
-  }
-
-  /// Shared between clients, because loading the system's CA certificates is slow.
-  private static let defaultContext = try? defaultTLS.makeContext()
-
   private static func makeContext(
     _ configuration: HTTPUpstreamConfiguration
   ) throws(HTTPUpstreamError) -> NIOSSLContext {
     if let shared = configuration.tlsContext { return shared }
-    var tls = defaultTLS
+    var tls = DefaultTrust.settings
     if let bytes = configuration.caCertificates { tls.authorities = .bytes(bytes) }
     if let file = configuration.caFile { tls.authorities = .file(file) }
     if let identity = configuration.identity {
       tls.identity = (chain: .bytes(identity.certificates), key: .bytes(identity.key))
     }
     let usesDefaultTrust = tls.authorities == nil
-    if usesDefaultTrust, configuration.identity == nil, let defaultContext { return defaultContext }
     let origin = configuration.origin
     do {
+      if usesDefaultTrust, configuration.identity == nil { return try DefaultTrust.context.get() }
       return try tls.makeContext()
     } catch let error as ClientTLSSettings.UnreadablePEM {
       throw HTTPUpstreamError(

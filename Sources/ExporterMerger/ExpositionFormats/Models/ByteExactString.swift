@@ -44,6 +44,12 @@ extension StaticString {
 }
 
 extension UnsafeBufferPointer<UInt8> {
+  /// Whether the bytes are valid UTF-8. This allocates nothing.
+  var isUTF8: Bool {
+    do { _ = try UTF8Span(validating: span) } catch { return false }
+    return true
+  }
+
   /// Returns whether both buffers hold the same bytes.
   func equals(_ other: UnsafeBufferPointer<UInt8>) -> Bool {
     guard count == other.count else { return false }

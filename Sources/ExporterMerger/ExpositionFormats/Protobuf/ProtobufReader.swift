@@ -76,10 +76,9 @@ struct ProtobufReader {
   }
 
   func text(_ range: Range<Int>) throws(ProtobufError) -> String {
-    guard let base = bytes.baseAddress,
-      UTF8Validator.accepts(base + range.lowerBound, count: range.count)
+    guard let text = String(validating: UnsafeBufferPointer(rebasing: bytes[range]), as: UTF8.self)
     else { throw ProtobufError(reason: "a string is not UTF-8") }
-    return String(decoding: UnsafeBufferPointer(rebasing: bytes[range]), as: UTF8.self)
+    return text
   }
 }
 

@@ -152,7 +152,7 @@ struct LabelParser {
         UnsafeBufferPointer(start: scanner.bytes + start, count: scanner.position - start))
     }
     if high & 0x8080_8080_8080_8080 != 0,
-      !UTF8Validator.accepts(scanner.bytes + start, count: scanner.position &- start)
+      !UnsafeBufferPointer(start: scanner.bytes + start, count: scanner.position &- start).isUTF8
     {
       throw scanner.error("the value of a label is not UTF-8")
     }

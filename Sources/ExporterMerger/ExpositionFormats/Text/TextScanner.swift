@@ -37,8 +37,8 @@ struct TextScanner {
   mutating func readWord(until lineEnd: Int) -> String {
     let start = position
     while position < lineEnd, !current.isBlank { position += 1 }
-    let word =
-      UTF8Validator.accepts(bytes + start, count: position - start) ? start..<position : 0..<0
+    let isValid = UnsafeBufferPointer(start: bytes + start, count: position - start).isUTF8
+    let word = isValid ? start..<position : 0..<0
     while position < lineEnd, current.isBlank { position += 1 }
     return text(word)
   }
@@ -73,18 +73,15 @@ struct TextScanner {
     let range = start..<position
     guard !range.isEmpty else { throw error("a name is empty") }
     guard range.count <= limits.nameBytes else { throw error("a name is too long") }
-    guard UTF8Validator.accepts(bytes + start, count: range.count) else {
-      throw error("a name is not UTF-8")
-    }
+    let name = UnsafeBufferPointer(start: bytes + start, count: range.count)
+    guard name.isUTF8 else { throw error("a name is not UTF-8") }
     position += 1
-    return TextEscapes.unescape(UnsafeBufferPointer(start: bytes + start, count: range.count))
+    return TextEscapes.unescape(name)
   }
 
   mutating func readHelp(until lineEnd: Int) throws(ExpositionError) -> String {
     let contents = UnsafeBufferPointer(start: bytes + position, count: max(0, lineEnd - position))
-    guard UTF8Validator.accepts(bytes + position, count: contents.count) else {
-      throw error("the help of a metric is not UTF-8")
-    }
+    guard contents.isUTF8 else { throw error("the help of a metric is not UTF-8") }
     return TextEscapes.unescape(contents, quotes: isOpenMetrics)
   }
 

@@ -1,7 +1,6 @@
 import HTTPClient
 import NIOCore
 import NIOPosix
-import NIOSSL
 
 /// Opens the TCP connection and performs the TLS and WebSocket handshakes, within one time limit.
 enum WebSocketConnector {
@@ -70,8 +69,8 @@ enum WebSocketConnector {
   ) throws(WebSocketError) -> TLSClient {
     do {
       return try TLSClient(
-        configuration.tls ?? NIOSSLContext(configuration: DefaultTrust.clientConfiguration()),
-        host: url.host, isTunneled: configuration.proxy != nil)
+        configuration.tls ?? DefaultTrust.context.get(), host: url.host,
+        isTunneled: configuration.proxy != nil)
     } catch {
       throw WebSocketError(
         .configuration, address: url.description, "cannot set up TLS", cause: error)
