@@ -1,1 +1,1 @@
-../../../Shared/PrometheusTests/Fixtures/native.pb
+../../../ExporterMerger/ExpositionFormatsTests/Fixtures/native.pb
