@@ -1,6 +1,6 @@
 """Measures token latency over many concurrent streams whose tokens carry timestamps.
 
-Usage: token_streams.py PORT STREAMS LIMIT [HEADER...]
+Usage: token_streams.py PORT STREAMS LIMIT
 
 Opens the streams within a second, reads them to the end or for LIMIT seconds, and prints the
 latencies as JSON. One thread reads, and parsing happens afterwards. Latency includes the time spent
@@ -60,11 +60,11 @@ class Stream:
         return self.tail == END and any(b"[DONE]" in part for part in self.parts[-3:])
 
 
-def main(port, count, limit, *fields):
+def main(port, count, limit):
     head = "".join(f"{line}\r\n" for line in (
         "POST /v1/chat/completions HTTP/1.1", f"Host: 127.0.0.1:{port}",
         "Authorization: Bearer sk-benchmark", "Content-Type: application/json",
-        f"Content-Length: {len(BODY)}", *fields, "")).encode()
+        f"Content-Length: {len(BODY)}", "")).encode()
     # A collection would delay every stream.
     gc.disable()
     poll = select.epoll()
@@ -95,4 +95,4 @@ def main(port, count, limit, *fields):
 
 
 if __name__ == "__main__":
-    main(int(sys.argv[1]), int(sys.argv[2]), float(sys.argv[3]), *sys.argv[4:])
+    main(int(sys.argv[1]), int(sys.argv[2]), float(sys.argv[3]))
