@@ -45,7 +45,7 @@ class BooleanFlags(unittest.TestCase):
                     done = run(*words, *required, *(f"{flag}=maybe" for flag in flags))
                     self.assertEqual((done.returncode, done.stderr.splitlines()), (64, [
                         f"error: {flag}: invalid value 'maybe'; allowed: true or false" for flag in flags]))
-        self.assertLess({"--enable-sidecar-containers", "--force", "--access-log", "--resume-by-default"}, tested)
+        self.assertLess({"--enable-sidecar-containers", "--force", "--access-log", "--allow-anonymous"}, tested)
 
     def test_a_value_overrides_the_environment(self):
         for value, variable in (("true", "false"), ("false", "true")):

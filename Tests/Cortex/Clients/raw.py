@@ -31,10 +31,6 @@ class Event:
         return self.fields.get(b"data")
 
     @property
-    def id(self):
-        return self.fields.get(b"id", b"").decode() or None
-
-    @property
     def name(self):
         return self.fields.get(b"event", b"").decode() or None
 

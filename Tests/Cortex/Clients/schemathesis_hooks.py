@@ -5,8 +5,8 @@ from schemathesis.openapi.checks import RejectedPositiveData
 
 # Rules that the schemas cannot express, as parts of the error message.
 RULES = (
-    # These values must come from an earlier response.
-    "Last-Event-ID is not an event ID", "is not a model in the list",
+    # This value must come from an earlier response.
+    "is not a model in the list",
     # Control characters in a field's name could hide a second model from the gateway.
     "The form must follow RFC 7578",
     # A conversation whose texts are all empty has nothing to translate.

@@ -14,6 +14,9 @@ from testbed import TIMEOUT
 KEYS = [key("ada", models=["gpt-*"]), key("bob")]
 INPUT = {"model": "gpt-4.1", "input": "Hi"}
 FORM = "multipart/form-data; boundary=x"
+FREE = {"moderations", "messages/count_tokens", "responses/input_tokens"}
+UPGRADE = ("Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+           "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n")
 
 
 class Access(CostCase):
@@ -22,6 +25,41 @@ class Access(CostCase):
         return self.wire(gateway).send(
             f"{method} {path} HTTP/1.1\r\nHost: here\r\nX-Api-Key: {user}\r\n{headers}"
             f"Content-Type: {kind}\r\nContent-Length: {len(body)}\r\n\r\n".encode() + body)
+
+    def statuses(self, gateway, user, model):
+        """Requests the model on every route that runs one, and returns the status of each."""
+        prompt = {**PROMPT, "model": model, "max_tokens": 9}
+        bodies = {"chat/completions": prompt, "messages": prompt, "responses": {**INPUT, "model": model}}
+        wires = {f"agent {path}": self.send(gateway, "POST", f"/v1/{path}", body, user, headers="Cortex-Mode: true\r\n")
+                 for path, body in bodies.items()}
+        bodies |= {f"{path}?stream": {**body, "stream": True} for path, body in bodies.items()}
+        bodies |= {"messages/count_tokens": prompt} | dict.fromkeys((
+            "responses/compact", "responses/input_tokens", "completions", "embeddings", "rerank", "alpha/search",
+            "moderations", "images/generations", "audio/speech"), bodies["responses"])
+        for path, body in bodies.items():
+            wires[path] = self.send(gateway, "POST", f"/v1/{path}", body, user)
+        for path in ("images/edits", "images/variations", "audio/transcriptions", "audio/translations"):
+            wires[path] = self.send(gateway, "POST", f"/v1/{path}", form(("model", model)), user, FORM)
+        wires["realtime"] = self.send(gateway, "GET", f"/v1/realtime?model={model}", user=user, headers=UPGRADE)
+        return {route: wire.head() for route, wire in wires.items()}
+
+    def test_every_route_refuses_a_model_that_the_key_may_not_use(self):
+        gateway = self.priced("--upstream-apis", "chat,responses,messages", keys=KEYS)
+        statuses = self.statuses(gateway, "ada", "o3")
+        self.assertEqual(statuses, dict.fromkeys(statuses, 403))
+        self.assert_error(self.send(gateway, "GET", "/v1/models/o3"), 404)
+        self.assertEqual(self.provider.requests, [])
+
+    def test_every_route_that_costs_refuses_a_spent_budget(self):
+        gateway = self.priced(keys=[key("money", budget=0.1), key("tokens", token_limit=42)])
+        for user, status in (("money", 402), ("tokens", 429)):
+            with self.subTest(user):
+                self.chat(gateway, user)
+                self.provider.reset()
+                self.provider.script_model("gpt-4.1", shapes.buffered({}))
+                statuses = self.statuses(gateway, user, "gpt-4.1")
+                self.assertEqual(statuses, dict.fromkeys(statuses, status) | dict.fromkeys(FREE, 200))
+                self.assertLessEqual({request.path.removeprefix("/v1/") for request in self.provider.requests}, FREE)
 
     def test_forms_are_forwarded_only_where_they_belong_and_without_their_surroundings(self):
         gateway, parts = self.priced(keys=KEYS), form(("model", "gpt-4.1"))

@@ -381,17 +381,13 @@ class RemoteTools(AgentCase):
         self.assertLess(len(system), 6000, "the server's instructions are bounded and given once")
 
     def test_progress_is_sent_as_comments(self):
-        for resumable in ("false", "true"):
-            with self.subTest(resumable=resumable):
-                self.call(("things__steps", {}))
-                self.provider.enqueue(shapes.chat("Done."))
-                wire = self.wire()
-                wire.post("/v1/chat/completions",
-                          {"model": "gpt-4.1", "stream": True, "messages": PROMPT},
-                          cortex_mode="true", cortex_resumable=resumable)
-                text = wire.until(b"[DONE]").decode()
-                self.assertRegex(text, r"(?m)^: .*things.*step 2")
-                self.assertNotRegex(text, r"data: .*step 2")
+        self.call(("things__steps", {}))
+        self.provider.enqueue(shapes.chat("Done."))
+        wire = self.wire().post("/v1/chat/completions", {"model": "gpt-4.1", "stream": True, "messages": PROMPT},
+                                cortex_mode="true")
+        text = wire.until(b"[DONE]").decode()
+        self.assertRegex(text, r"(?m)^: .*things.*step 2")
+        self.assertNotRegex(text, r"data: .*step 2")
 
 
 class ToolServer:

@@ -89,7 +89,3 @@ class APIs(AgentCase):
                 self.assertIn("Knead it.", text.text)
                 self.assertEqual(message.usage.server_tool_use.web_search_requests, 1)
         self.assertEqual(self.provider.requests, [])
-
-
-class ResumableAPIs(APIs):
-    variables = {"RESUME_BY_DEFAULT": "true"}

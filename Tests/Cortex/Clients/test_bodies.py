@@ -85,19 +85,17 @@ class BodyBudget(Case):
         # What other tests have left in a shared gateway would hide the growth.
         self.gateway = self.start()
         before, wires = self.gateway.memory(), []
-        for resumable in ("true", "false"):
-            for path, body in ((CHAT, STREAM), ("/v1/messages", {**STREAM, "max_tokens": 5}),
-                               ("/v1/responses", {"model": "gpt-4.1", "input": "Hi",
-                                                  "stream": True})):
-                for _ in range(4):
-                    gate = self.gate()
-                    begun = [OPEN] if "messages" in body else [HEAD, shapes.http_chunk(created)]
-                    self.provider.enqueue([*begun, gate])
-                    wire = self.wire().post(path, filled_field(path, body, 4 * MIB),
-                                            Cortex_Resumable=resumable)
-                    self.assertEqual(wire.head(), 200)
-                    gate.wait()
-                    wires.append(wire)
+        for path, body in ((CHAT, STREAM), ("/v1/messages", {**STREAM, "max_tokens": 5}),
+                           ("/v1/responses", {"model": "gpt-4.1", "input": "Hi",
+                                              "stream": True})):
+            for _ in range(8):
+                gate = self.gate()
+                begun = [OPEN] if "messages" in body else [HEAD, shapes.http_chunk(created)]
+                self.provider.enqueue([*begun, gate])
+                wire = self.wire().post(path, filled_field(path, body, 4 * MIB))
+                self.assertEqual(wire.head(), 200)
+                gate.wait()
+                wires.append(wire)
         eventually(lambda: self.held() == 0, "no prompt is held")
         # The prompts are 96 MiB.
         eventually(lambda: self.gateway.memory() - before < 48 << 10, "KiB more than before")

@@ -1,14 +1,14 @@
 """A client disconnect cancels the provider request at once, in every phase."""
 
+import itertools
 import statistics
 import threading
 import time
 
-import anthropic
-import openai
-
+import hosted
 import shapes
-from servers import CLIENT_KEY, Case
+from servers import Case
+from test_cost import PRICE, CostCase
 from test_errors import CHAT, OPEN, PROMPT, STREAM
 from testbed import SOAK, TIMEOUT, eventually, size
 
@@ -109,64 +109,82 @@ class Cancellation(Case):
         self.assertFalse(self.provider.request(1).disconnected.is_set())
 
 
-class ClosingAnSDKStream(Case):
-    """A stop button cancels the provider request, and only the text so far is charged."""
-
-    options = ("--trust-user-header",)
-    variables = {"RATE_LIMIT_PER_INTERVAL": "1000000", "RATE_LIMIT_INTERVAL_SECONDS": "3600",
-                 # The gateway must notice the disconnect without a failed write.
-                 "SSE_KEEP_ALIVE_INTERVAL": "10m"}
-
-    def setUp(self):
-        super().setUp()
-        options = {"api_key": CLIENT_KEY, "max_retries": 0, "timeout": TIMEOUT}
-        self.openai = self.enterContext(openai.OpenAI(base_url=self.gateway.url, **options))
-        self.anthropic = self.enterContext(
-            anthropic.Anthropic(base_url=f"http://{self.gateway.address}", **options))
+class ClosingAnSDKStream(CostCase):
+    """A stop button cancels the provider request, and the text so far is charged exactly once."""
 
     def four_words(self, request):
         """A script that sends "It was a bright" and then stays silent."""
-        for step in shapes.default_response(request):
+        words = shapes.words(shapes.TEXT)
+        if request.path == "/v1/completions":
+            steps = shapes.stream(*(shapes.event({"choices": [{"text": word}]}) for word in words))
+        elif request.path == "/v1/messages":
+            message = {"id": "msg_1", "role": "assistant", "content": [], "usage": {"input_tokens": 19}}
+            steps = shapes.stream(*hosted.MESSAGES.encode([
+                {"type": "message_start", "message": message},
+                {"type": "content_block_start", "index": 0, "content_block": {"type": "text", "text": ""}},
+                *({"type": "content_block_delta", "index": 0, "delta": {"type": "text_delta", "text": word}}
+                  for word in words)]))
+        else:
+            steps = shapes.default_response(request)
+        for step in steps:
             yield step
             if b"bright" in step:
                 yield self.gate()
 
-    def tokens(self, user, usage):
-        name = f'processed_tokens_total{{model="gpt-4.1",usage="{usage}",user="{user}"}}'
-        return eventually(lambda: self.gateway.metrics().get(name), f"the {usage} is counted")
+    def tokens(self, gateway, usage):
+        name = f'processed_tokens_total{{model="gpt-4.1",usage="{usage}",user="ada"}}'
+        return eventually(lambda: gateway.metrics().get(name), f"the {usage} is counted")
 
-    def remaining(self, user):
-        """Reads the budget with a request that fails, which is free."""
+    def remaining(self, gateway):
+        """Reads the token budget with a request that fails, which is free."""
         self.provider.enqueue(shapes.error(400))
-        with self.wire().post(CHAT, PROMPT, X_Auth_Request_User=user) as wire:
+        with self.wire(gateway).post(CHAT, PROMPT, X_Api_Key="ada") as wire:
             wire.response()
             return int(wire.headers["x-ratelimit-remaining-tokens"])
 
-    def check(self, resource, **params):
-        for agent in ("false", "true"):
-            with self.subTest(agent=agent):
-                user = f"{type(resource).__name__}-{agent}".lower()
-                before = self.remaining(user)
+    def check(self, resource, upstreams=hosted.APIS, modes=("false", "true"), **params):
+        """Closes a stream of `resource(gateway)` for each API of the provider, also as an agent."""
+        for upstream, agent in itertools.product(upstreams, modes):
+            with self.subTest(upstream=upstream.name, agent=agent):
+                gateway = self.priced(
+                    "--upstream-apis", upstream.name, "--budget", "100",
+                    RATE_LIMIT_PER_INTERVAL="1000000", RATE_LIMIT_INTERVAL_SECONDS="3600",
+                    # The gateway must notice the disconnect without a failed write.
+                    SSE_KEEP_ALIVE_INTERVAL="10m")
+                before = self.remaining(gateway)
                 self.provider.reset()
                 self.provider.enqueue(self.four_words)
-                headers = {"X-Auth-Request-User": user, "Cortex-Mode": agent}
-                with resource.create(**params, stream=True, extra_headers=headers) as stream:
+                with resource(gateway).create(**params, stream=True, extra_headers={"Cortex-Mode": agent}) as stream:
                     while "bright" not in repr(next(stream)):
                         pass
                     request = self.provider.request()
                     self.assertFalse(request.disconnected.is_set())
                 self.assertTrue(request.disconnected.wait(TIMEOUT), "the request is cancelled")
-                self.assertEqual(self.tokens(user, "output"), 4)
+                eventually(lambda: gateway.metrics()["cortex_requests_in_flight"] == 0, "it is over")
                 self.assertEqual(len(self.provider.requests), 1)
-                used = self.tokens(user, "input") + 4
-                eventually(lambda: before - self.remaining(user) == used,
-                           "the rest of the reservation is released")
+                self.assertEqual(gateway.metrics()['cortex_broken_streams_total{cause="client_left"}'], 1)
+                self.assert_charged_once(gateway, before)
+
+    def assert_charged_once(self, gateway, before):
+        prompt = self.tokens(gateway, "input")
+        cost = (prompt * PRICE["input"] + 4 * PRICE["output"]) / 1e6
+        eventually(lambda: before - self.remaining(gateway) == prompt + 4,
+                   "the rest of the reservation is released")
+        spend = eventually(lambda: (found := self.spend(gateway))["models"] and found, "it is charged")
+        self.assertEqual(spend["models"], [
+            {"model": "gpt-4.1", "cost": cost, "requests": 1, "input_tokens": prompt, "output_tokens": 4}])
+        self.assertEqual(spend["budget"]["spent"], cost)
+        self.assertEqual(self.tokens(gateway, "output"), 4)
 
     def test_cancels_a_chat_completion(self):
-        self.check(self.openai.chat.completions, **PROMPT, max_tokens=1000)
+        self.check(lambda gateway: self.openai(gateway).chat.completions, **PROMPT, max_tokens=1000)
 
     def test_cancels_a_response(self):
-        self.check(self.openai.responses, model="gpt-4.1", input="Hi", max_output_tokens=1000)
+        self.check(lambda gateway: self.openai(gateway).responses, model="gpt-4.1", input="Hi", max_output_tokens=1000)
 
     def test_cancels_a_message(self):
-        self.check(self.anthropic.messages, **PROMPT, max_tokens=1000)
+        self.check(lambda gateway: self.anthropic(gateway).messages, **PROMPT, max_tokens=1000)
+
+    def test_cancels_a_stream_that_is_passed_through(self):
+        self.check(lambda gateway: self.openai(gateway).completions, [hosted.CHAT], ["false"],
+                   model="gpt-4.1", prompt="Hi", max_tokens=1000)

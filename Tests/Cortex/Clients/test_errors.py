@@ -1,6 +1,5 @@
 """Errors use OpenAI's format: as a status, or as an event once the stream has begun."""
 
-import itertools
 import json
 import types
 
@@ -78,8 +77,6 @@ class ProviderFailures(ErrorCase):
     def fails(self, script, body):
         self.provider.script_model("gpt-4.1", script)
         self.assert_error(self.wire().post(CHAT, body), 502)
-        if body is STREAM:
-            self.assert_error(self.wire().post(CHAT, body, Cortex_Resumable="true"), 502)
 
     def test_before_the_head(self):
         for end in (CLOSE, RESET):
@@ -157,33 +154,29 @@ class ProviderFailures(ErrorCase):
         broken = 'cortex_broken_streams_total{cause="provider_broke_off"}'
         before = self.gateway.metrics()[broken]
         for name, rest in rests.items():
-            for headers in ({}, {"Cortex_Resumable": "true"}):
-                with self.subTest(name, **headers):
-                    self.provider.enqueue([OPEN, *rest])
-                    self.error_in_stream(self.wire().post(CHAT, STREAM, **headers))
-        eventually(lambda: self.gateway.metrics()[broken] == before + 2 * len(rests),
-                   "all are counted")
+            with self.subTest(name):
+                self.provider.enqueue([OPEN, *rest])
+                self.error_in_stream(self.wire().post(CHAT, STREAM))
+        eventually(lambda: self.gateway.metrics()[broken] == before + len(rests), "all are counted")
 
     def test_in_the_middle_of_a_message(self):
         broken = 'cortex_broken_streams_total{cause="provider_broke_off"}'
         before = self.gateway.metrics()[broken]
-        for rest, resumable in itertools.product(([CLOSE], [shapes.LAST]), ("false", "true")):
+        for rest in ([CLOSE], [shapes.LAST]):
             self.provider.enqueue([OPEN, *rest])
-            wire = self.wire().post("/v1/messages", {**STREAM, "max_tokens": 9},
-                                    Cortex_Resumable=resumable)
+            wire = self.wire().post("/v1/messages", {**STREAM, "max_tokens": 9})
             wire.head()
             self.assertEqual([event.name for event in wire.events()][-1], "error")
-        eventually(lambda: self.gateway.metrics()[broken] == before + 4, "all are counted")
+        eventually(lambda: self.gateway.metrics()[broken] == before + 2, "all are counted")
 
     def test_missing_done_is_added(self):
-        for headers in ({}, {"Cortex_Resumable": "true"}):
-            self.provider.enqueue(shapes.stream(
-                *map(shapes.event, shapes.chunks(STREAM)), done=False))
-            wire = self.wire().post(CHAT, STREAM, **headers)
-            wire.head()
-            events = list(wire.events())
-            self.assertEqual(text(events), shapes.TEXT)
-            self.assertEqual(events[-1].data, b"[DONE]")
+        self.provider.enqueue(shapes.stream(
+            *map(shapes.event, shapes.chunks(STREAM)), done=False))
+        wire = self.wire().post(CHAT, STREAM)
+        wire.head()
+        events = list(wire.events())
+        self.assertEqual(text(events), shapes.TEXT)
+        self.assertEqual(events[-1].data, b"[DONE]")
 
     def test_json_response_to_a_stream_request(self):
         # A non-streamed response to a streaming request is forwarded unchanged.
@@ -230,14 +223,11 @@ class Unavailable(ErrorCase):
         self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
 
     def test_stalled_stream(self):
-        for resumable in ("false", "true"):
-            with self.subTest(resumable=resumable):
-                self.provider.reset()
-                self.provider.enqueue([OPEN, self.gate()])
-                gateway = self.start(UPSTREAM_IDLE_TIMEOUT="500ms")
-                wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
-                self.error_in_stream(wire)
-                self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
+        self.provider.enqueue([OPEN, self.gate()])
+        gateway = self.start(UPSTREAM_IDLE_TIMEOUT="500ms")
+        wire = self.wire(gateway).post(CHAT, STREAM)
+        self.error_in_stream(wire)
+        self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
 
 
 class Resending(Case):

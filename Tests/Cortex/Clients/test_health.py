@@ -120,11 +120,11 @@ class BeforeTheFirstOutput(HealthCase):
 
     def test_a_client_is_kept_alive_while_failover_is_possible(self):
         gateway = self.behind(*self.entries(), SSE_KEEP_ALIVE_INTERVAL="20ms")
-        for second, resumable in ((None, "false"), (None, "true"), (shapes.error(400, "No."), "false")):
+        for second in (None, shapes.error(400, "No.")):
             gate = self.gate()
             self.provider.enqueue(shapes.stream(ROLE, gate, shapes.event(OVERLOADED)))
             self.second.enqueue(second or shapes.chat())
-            wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
+            wire = self.wire(gateway).post(CHAT, STREAM)
             self.assertEqual(wire.head(), 200)
             self.assertIn(b": keep-alive", wire.read_chunk())
             gate.open()

@@ -1,7 +1,5 @@
 """A hostile client or provider gets at most an error, uses bounded memory, and affects no other."""
 
-import itertools
-
 import shapes
 from raw import ConnectionLost, Wire, text
 from servers import Case
@@ -142,19 +140,18 @@ class Clients(HostileCase):
 
         # Large events fill the buffers at little cost.
         event = shapes.event({"choices": [{"index": 0, "delta": {"content": "x" * 50_000}}]})
-        for resumable in ("true", "false"):
-            endless = Endless(shapes.http_chunk(event))
-            self.provider.enqueue([OPEN, endless])
-            wire = self.wire().post(CHAT, STREAM, Cortex_Resumable=resumable)
-            self.assertEqual(wire.head(), 200)
-            endless.wait_for_backpressure(check)
-            wire.reset()
+        endless = Endless(shapes.http_chunk(event))
+        self.provider.enqueue([OPEN, endless])
+        wire = self.wire().post(CHAT, STREAM)
+        self.assertEqual(wire.head(), 200)
+        endless.wait_for_backpressure(check)
+        wire.reset()
 
 
 class Providers(HostileCase):
-    def post_with_script(self, *script, stream=False, **headers):
+    def post_with_script(self, *script, stream=False):
         self.provider.script_model("gpt-4.1", [*script])
-        return self.wire().post(CHAT, STREAM if stream else PROMPT, **headers).limit(TIMEOUT)
+        return self.wire().post(CHAT, STREAM if stream else PROMPT).limit(TIMEOUT)
 
     def tearDown(self):
         self.provider.models.clear()
@@ -165,11 +162,10 @@ class Providers(HostileCase):
         status, body = self.post_with_script(Slowly(whole)).response()
         self.assertEqual((status, body), (200, whole.partition(b"\r\n\r\n")[2]))
         script = b"".join(shapes.stream(*map(shapes.event, shapes.chunks(PROMPT))))
-        for headers in ({}, {"Cortex_Resumable": "true"}):
-            self.provider.enqueue([Slowly(script)])
-            wire = self.wire().post(CHAT, STREAM, **headers)
-            wire.head()
-            self.assertEqual(text(wire.events()), shapes.TEXT)
+        self.provider.enqueue([Slowly(script)])
+        wire = self.wire().post(CHAT, STREAM)
+        wire.head()
+        self.assertEqual(text(wire.events()), shapes.TEXT)
 
     def test_endless_head(self):
         for endless in (b"X-A: b\r\n", b"x" * 1000):
@@ -180,12 +176,11 @@ class Providers(HostileCase):
     def test_endless_event(self):
         events = ((b"data: ", b"x" * 1000), (b"", b"data: " + b"x" * size(2000, 100) + b"\n"),
                   (b"event: ", b"x" * 1000))
-        for (begun, more), resumable in itertools.product(events, ("false", "true")):
-            with self.subTest(begun=begun, resumable=resumable):
+        for begun, more in events:
+            with self.subTest(begun=begun):
                 self.provider.reset()
                 wire = self.post_with_script(OPEN, shapes.http_chunk(begun or more),
-                                             Endless(shapes.http_chunk(more * 20)), stream=True,
-                                             Cortex_Resumable=resumable)
+                                             Endless(shapes.http_chunk(more * 20)), stream=True)
                 self.assertEqual(wire.head(), 200)
                 # The event can never be completed, so the stream ends with an error.
                 last = [event for event in wire.events() if event.data != b"[DONE]"][-1]
@@ -223,12 +218,11 @@ class Providers(HostileCase):
                      b'{"choices":[{"delta":"x"}]}', b'{"usage":"much"}', b"null", b"",
                      b'{"usage":{"total_tokens":-1}}', b'{"usage":{"total_tokens":1e300}}',
                      b'{"a":' * 20_000):
-            for headers in ({}, {"Cortex_Resumable": "true"}):
-                with self.subTest(data[:40], **headers):
-                    self.provider.enqueue(shapes.stream(FIRST, shapes.event(data)))
-                    wire = self.wire().post(CHAT, STREAM, **headers)
-                    self.assertEqual(wire.head(), 200)
-                    self.assertTrue(list(wire.events()))
+            with self.subTest(data[:40]):
+                self.provider.enqueue(shapes.stream(FIRST, shapes.event(data)))
+                wire = self.wire().post(CHAT, STREAM)
+                self.assertEqual(wire.head(), 200)
+                self.assertTrue(list(wire.events()))
 
     def test_malformed_responses(self):
         for body in (b"", b"nonsense", b"[]", b'{"usage":[]}', b'{"a":' * 20_000, b"\xff"):

@@ -1,8 +1,6 @@
 """Keep-alives, comments and heartbeats must not disturb the OpenAI and Anthropic SDKs."""
 
-import itertools
 import json
-import re
 
 import anthropic
 import httpx2
@@ -17,7 +15,6 @@ from test_openai import PROMPT
 from testbed import TIMEOUT
 
 AGENT = {"Cortex-Mode": "true"}
-RESUMABLE = {"Cortex-Resumable": "true"}
 HEARTBEATS = [
     b": OPENROUTER PROCESSING\n\n", b":\n\n", b"\n\n", b"id: 7\n\n", b"retry: 3000\n\n",
     b"data:\n\n", b"data: \r\n\r\n", b"data\n\n", b"data: {}\n\n", b"data: ping\n\n",
@@ -43,29 +40,12 @@ class Tap(httpx2.SyncByteStream):
         self.stream.close()
 
 
-class Reconnecting(httpx2.SyncByteStream):
-    """A response body that disconnects after the first event with an ID, and then resumes."""
-
-    def __init__(self, response):
-        self.stream, self.request = response.stream, response.request
-
-    def __iter__(self):
-        received, chunks = b"", iter(self.stream)
-        while not (first := re.search(rb"^id: (\S+)\n.*?\n\n", received, re.M | re.S)):
-            received += next(chunks)
-        self.stream.close()
-        yield received[:first.end()]
-        with httpx2.stream("POST", self.request.url, content=self.request.content, timeout=TIMEOUT,
-                           headers={**self.request.headers, "Last-Event-ID": first[1]}) as rest:
-            yield from rest.iter_raw()
-
-
 class KeepAlive(AgentCase):
     variables = {"SSE_KEEP_ALIVE_INTERVAL": "20ms", "RATE_LIMIT_PER_INTERVAL": "1000000"}
 
     def setUp(self):
         super().setUp()
-        self.pause, self.reconnects = self.gate(), False
+        self.pause = self.gate()
         self.http = http = httpx2.Client(event_hooks={"response": [self.tap]})
         self.addCleanup(http.close)
         self.client = self.connect(openai.OpenAI, http_client=http)
@@ -74,8 +54,7 @@ class KeepAlive(AgentCase):
             timeout=TIMEOUT, http_client=http)
 
     def tap(self, response):
-        stream = Reconnecting(response) if self.reconnects else response.stream
-        response.stream = self.body = Tap(stream, self.pause)
+        response.stream = self.body = Tap(response.stream, self.pause)
 
     def insert(self, steps):
         """Scripts the usual stream, with its sixth event replaced by `steps(event)`."""
@@ -125,9 +104,9 @@ class KeepAlive(AgentCase):
         return (self.chat, self.chat_helper, self.responses, self.responses_helper, self.messages,
                 self.messages_helper)
 
-    def check_all_streams(self, steps, variants=({}, RESUMABLE, AGENT, AGENT | RESUMABLE)):
+    def check_all_streams(self, steps):
         for read in self.readers:
-            for headers in variants:
+            for headers in ({}, AGENT):
                 with self.subTest(read.__name__, headers=headers):
                     self.pause = self.gate()
                     self.insert(steps)
@@ -142,22 +121,13 @@ class KeepAlive(AgentCase):
     def test_heartbeats_of_the_provider(self):
         self.check_all_streams(lambda event: [*HEARTBEATS, event])
 
-    def test_a_pause_in_a_resumed_stream(self):
-        self.reconnects = True
-        self.check_all_streams(lambda event: [self.pause, event],
-                               variants=(RESUMABLE, AGENT | RESUMABLE))
-        self.assertIn(b"\n: resumed\n", self.body.received)
-
     def test_codex_gets_events_that_reset_its_idle_timer(self):
-        for resumable in ("false", "true"):
-            with self.subTest(resumable=resumable):
-                self.pause = self.gate()
-                self.insert(lambda event: [self.pause, event])
-                response = self.http.post(
-                    f"{self.gateway.url}/responses",
-                    headers={"originator": "codex_exec", "Cortex-Resumable": resumable},
-                    json={"model": "gpt-4.1", "input": "Begin.", "stream": True})
-                self.assertIn('event: keepalive\ndata: {"type":"keepalive"}\n\n', response.text)
+        self.insert(lambda event: [self.pause, event])
+        response = self.http.post(
+            f"{self.gateway.url}/responses",
+            headers={"originator": "codex_exec"},
+            json={"model": "gpt-4.1", "input": "Begin.", "stream": True})
+        self.assertIn('event: keepalive\ndata: {"type":"keepalive"}\n\n', response.text)
 
     def test_progress_of_an_agent_after_its_first_words(self):
         def speak_and_call(request):
@@ -167,8 +137,8 @@ class KeepAlive(AgentCase):
             return shapes.stream(*map(shapes.event, chunks))
 
         self.site.pages["/"] = "text/plain", "Nine."
-        for read, headers in itertools.product(self.readers, (AGENT, AGENT | RESUMABLE)):
-            with self.subTest(read.__name__, headers=headers):
+        for read in self.readers:
+            with self.subTest(read.__name__):
                 self.provider.enqueue(speak_and_call, shapes.chat("At nine."))
-                self.assertRegex(read(headers), r"^Reading\.\s+At nine\.$")
+                self.assertRegex(read(AGENT), r"^Reading\.\s+At nine\.$")
                 self.assertIn(b"\n: reading 127.0.0.1", self.body.received)

@@ -67,16 +67,15 @@ class Budgets(LimitCase):
     def test_headers(self):
         with self.limited(1000) as gateway:
             remaining = []
-            for body, more in ((PROMPT, {}), (STREAM, {}), (STREAM, {"Cortex_Resumable": "true"}),
-                               (PROMPT, {})):
-                headers = self.call_api(gateway, body=body, **more).headers
+            for body in (PROMPT, STREAM, PROMPT):
+                headers = self.call_api(gateway, body=body).headers
                 self.assertEqual(headers["x-ratelimit-limit-tokens"], "1000")
                 self.assertRegex(headers["x-ratelimit-reset"],
                                  r"^(?=.)(\d+h)?(\d+m)?(\d+(\.\d+)?m?s)?$")
                 remaining.append(int(headers["x-ratelimit-remaining-tokens"]))
             self.assertEqual(remaining, sorted(remaining, reverse=True))
             # The usage between the first response and the last.
-            self.assertEqual(remaining[0] - remaining[3], 3 * TOKENS)
+            self.assertEqual(remaining[0] - remaining[2], 2 * TOKENS)
             for name in ("x-ratelimit-limit-requests", "x-ratelimit-remaining-requests"):
                 self.assertNotIn(name, headers, "of the server's key, not of the client's")
 
@@ -166,21 +165,6 @@ class Budgets(LimitCase):
                 session()
             self.assertEqual(raised.exception.response.status_code, 429)
 
-    def test_abandoned_resumable_stream_counts(self):
-        gate = self.gate()
-        steps = [*map(shapes.event, shapes.chunks(
-            {**STREAM, "stream_options": {"include_usage": True}}))]
-        self.provider.enqueue(shapes.stream(steps[0], gate, *steps[1:]))
-        with self.limited(TOKENS) as gateway:
-            wire = self.wire(gateway).post(CHAT, STREAM, X_Auth_Request_User="ada",
-                                           Cortex_Resumable="true")
-            wire.head()
-            next(wire.events())
-            wire.reset()
-            gate.open()
-            self.assertTrue(self.provider.request().ended.wait(TIMEOUT))
-            eventually(lambda: self.call_api(gateway).status == 429, "it has been counted")
-
     def test_disconnect_before_a_retry_costs_nothing(self):
         def remaining(gateway, user):
             """Reads the budget with a request that fails, which is free."""
@@ -217,18 +201,15 @@ class Budgets(LimitCase):
                 "return keys[1] and tonumber(redis.call('HGET', keys[1], 'used'))")
         redis = Redis()
         self.addCleanup(redis.stop)
-        params = [(CHAT, PROMPT, {}), (CHAT, STREAM, {}),
-                  (CHAT, STREAM, {"Cortex-Resumable": "true"}),
-                  ("/v1/messages", {**PROMPT, "max_tokens": 9}, {}),
-                  ("/v1/messages", {**STREAM, "max_tokens": 9}, {}),
-                  ("/v1/messages", {**STREAM, "max_tokens": 9}, {"Cortex-Resumable": "true"})]
+        params = [(CHAT, PROMPT), (CHAT, STREAM), ("/v1/messages", {**PROMPT, "max_tokens": 9}),
+                  ("/v1/messages", {**STREAM, "max_tokens": 9})]
         spent = 0
         with self.limited(1_000_000, redis=redis) as gateway:
-            def is_counted_at_its_end(path, body, headers):
+            def is_counted_at_its_end(path, body):
                 """May be false only if the gateway had reason to stop waiting for Redis."""
                 nonlocal spent
                 began = time.monotonic()
-                wire = self.call_api(gateway, path=path, body=body, **headers)
+                wire = self.call_api(gateway, path=path, body=body)
                 was_slow = time.monotonic() - began >= REDIS_TIMEOUT
                 self.assertEqual(wire.status, 200)
                 spent += TOKENS

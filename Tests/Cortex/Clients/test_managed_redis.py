@@ -1,6 +1,5 @@
 """Budgets on the Redis that people run: with TLS and users, failing over, sharded, or down."""
 
-import contextlib
 import json
 import os
 import pathlib
@@ -109,7 +108,7 @@ class ManagedRedis(Case):
         redis = self.running(Server())
         gateway = self.replica(redis.address)
         redis("CONFIG", "SET", "maxmemory", "1")
-        wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="true", X_Auth_Request_User="reader")
+        wire = self.wire(gateway).post(CHAT, STREAM, X_Auth_Request_User="reader")
         self.assertEqual(wire.head(), 200)
         self.assertEqual(list(wire.events())[-1].data, b"[DONE]")
         self.assertEqual(self.statuses([gateway] * 3, "ada"), [200, 200, 402])
@@ -117,6 +116,15 @@ class ManagedRedis(Case):
         redis("CONFIG", "SET", "maxmemory", "0")
         with Load([lambda: self.assertEqual(self.chat(gateway, "ada")[0], 402)]):
             eventually(lambda: self.costs(gateway).get("ada") == 2 * COST, "all is charged")
+
+    def test_every_key_has_the_prefix_and_expires(self):
+        redis = self.running(Server())
+        gateway = self.replica(redis.address)
+        self.chat(gateway, "ada")
+        eventually(lambda: self.costs(gateway) == {"ada": COST}, "it is charged")
+        for key in redis("KEYS", "*"):
+            self.assertRegex(key, "^cortex:")
+            self.assertNotEqual(redis("TTL", key), -1, key)
 
     def test_a_token_limit_holds_during_an_outage(self):
         redis = self.running(Server())
@@ -173,16 +181,4 @@ class ManagedRedis(Case):
         self.assertEqual(self.costs(gateways[0]), dict.fromkeys(users, 2 * COST))
         for node in cluster.primaries:
             self.assertTrue(node("KEYS", "cortex:tokens:*") and node("KEYS", "cortex:spend:tokens:*"))
-        gate, resumed = self.gate(), []
-        for number in range(6):
-            self.provider.enqueue(lambda request: [*(steps := shapes.chat()(request))[:2], gate, *steps[2:]])
-            user = {"X_Auth_Request_User": f"reader{number}"}
-            with contextlib.closing(Wire(gateways[0].address)) as wire:
-                self.assertEqual(wire.post(CHAT, STREAM, Cortex_Resumable="true", **user).head(), 200)
-                first = next(wire.events())
-            resumed.append(self.wire(gateways[1]).post(CHAT, STREAM, f"Last-Event-ID: {first.id}", **user))
-            self.assertEqual(resumed[-1].head(), 200)
-        gate.open()
-        self.assertEqual([list(wire.events())[-1].data for wire in resumed], [b"[DONE]"] * 6)
-        for node in cluster.primaries:
             self.assertNotIn("CROSSSLOT", node("INFO", "errorstats"))

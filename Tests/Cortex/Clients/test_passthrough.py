@@ -3,8 +3,10 @@
 import json
 import os
 import pathlib
+import socket
 
 import shapes
+from raw import text
 from servers import CLIENT_KEY, SERVER_KEY, Case
 
 BODIES = pathlib.Path(__file__).parent / "bodies"
@@ -101,12 +103,12 @@ class Requests(Case):
             PROMPT, Authorization=f"Bearer {CLIENT_KEY}", api_key=CLIENT_KEY, X_Api_Key=CLIENT_KEY,
             Proxy_Authorization=f"Basic {CLIENT_KEY}", Cookie=f"session={CLIENT_KEY}",
             Connection="keep-alive, X-Hop", X_Hop="1", Keep_Alive="timeout=5", TE="trailers",
-            X_Auth_Request_User="ada", X_Forwarded_For="10.0.0.1", Cortex_Resumable="false",
+            X_Auth_Request_User="ada", X_Forwarded_For="10.0.0.1", Cortex_Mode="false",
             OpenAI_Beta="assistants=v2", Idempotency_Key="k-1", X_Custom="kept")
         self.assertEqual(request.values("authorization"), [f"Bearer {SERVER_KEY}"])
         self.assertNotIn(CLIENT_KEY.encode(), request.head)
         for name in ("connection", "x-hop", "keep-alive", "te", "proxy-authorization", "cookie",
-                     "x-auth-request-user", "x-forwarded-for", "cortex-resumable"):
+                     "x-auth-request-user", "x-forwarded-for", "cortex-mode"):
             self.assertIn(request.value(name), (None, "keep-alive"), name)
         self.assertEqual(request.values("host"), [f"127.0.0.1:{self.provider.port}"])
         for name, value in (("openai-beta", "assistants=v2"), ("idempotency-key", "k-1"),
@@ -213,6 +215,34 @@ class Responses(Case):
             wire.post(CHAT, {**PROMPT, "stream": bool(number % 2)}).response()
         self.assertLessEqual(self.provider.connections - before, 2)
 
+    def test_a_background_response_is_streamed_from_where_the_client_asks(self):
+        events = [shapes.dump({"type": "response.output_text.delta", "sequence_number": number})
+                  for number in (4, 5)]
+        self.provider.enqueue(shapes.stream(*map(shapes.event, events), done=False))
+        target = "/v1/responses/resp_1?stream=true&starting_after=3"
+        wire = self.wire().request("GET", target)
+        self.assertEqual(wire.head(), 200)
+        self.assertEqual([event.data for event in wire.events()], events)
+        self.assertEqual(self.provider.request().target, target)
 
-class ResumableResponses(Responses):
-    variables = {"RESUME_BY_DEFAULT": "true"}
+
+class SlowClients(Case):
+    def stream(self, words):
+        """Starts a stream of these words for a client with a small receive buffer."""
+        self.provider.enqueue(shapes.stream(
+            *(shapes.event(shapes.chunk(PROMPT, {"content": word})) for word in words)))
+        wire = self.wire()
+        wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+        self.assertEqual(wire.post(CHAT, {**PROMPT, "stream": True}).head(), 200)
+        return wire
+
+    def test_backpressure_reaches_the_provider(self):
+        # More than the socket buffers of both connections hold.
+        words = [f"{number:06d} " + "x" * 100_000 for number in range(400)]
+        wire = self.stream(words)
+        self.assertFalse(self.provider.request().ended.wait(1), "the gateway stops reading")
+        self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
+
+    def test_events_may_exceed_the_write_buffer(self):
+        words = [f"{number} " + "x" * 1_200_000 for number in range(10)]
+        self.assertTrue(text(self.stream(words).events()) == "".join(words), "every event arrives once")

@@ -1,6 +1,5 @@
 """Shutdown, logs and metrics, and Azure's request format."""
 
-import json
 import re
 import signal
 
@@ -50,20 +49,15 @@ class Shutdown(ProcessCase):
 
     def test_slow_requests_get_gateway_stopping(self):
         gateway = self.with_grace_period()
-        self.provider.enqueue([OPEN, self.gate()], [OPEN, self.gate()], [self.gate()])
-        streams = [self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
-                   for resumable in ("false", "true")]
-        events = []
-        for stream in streams:
-            self.assertEqual(stream.head(), 200)
-            events.append(stream.events())
-            next(events[-1])
+        self.provider.enqueue([OPEN, self.gate()], [self.gate()])
+        stream = self.wire(gateway).post(CHAT, STREAM)
+        self.assertEqual(stream.head(), 200)
+        events = stream.events()
+        next(events)
         plain = self.wire(gateway).post(CHAT, PROMPT)
-        self.assertTrue(eventually(lambda: len(self.provider.requests) == 3, "it is asked"))
+        self.assertTrue(eventually(lambda: len(self.provider.requests) == 2, "it is asked"))
         self.end(gateway)
-        for stream in events:
-            last = list(stream)[-1]
-            self.assertEqual(json.loads(last.data)["error"]["code"], "gateway_stopping")
+        self.assertEqual(list(events)[-1].json["error"]["code"], "gateway_stopping")
         self.assert_error(plain, 503, code="gateway_stopping")
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
         for request in self.provider.requests:
@@ -72,22 +66,10 @@ class Shutdown(ProcessCase):
     def test_client_that_does_not_read_does_not_delay_exit(self):
         gateway = self.with_grace_period()
         words = shapes.http_chunk(shapes.event(shapes.chunk(STREAM, {"content": "x" * 100_000})))
-        for resumable in ("false", "true"):
-            self.provider.enqueue([OPEN, *[words] * 200, self.gate()])
-            self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable).head()
+        self.provider.enqueue([OPEN, *[words] * 200, self.gate()])
+        self.wire(gateway).post(CHAT, STREAM).head()
         self.end(gateway)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
-
-    def test_unattended_streams_do_not_delay_exit_without_redis(self):
-        gateway = self.start_gateway()
-        self.provider.enqueue([OPEN, self.gate()])
-        wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="true")
-        wire.head()
-        next(wire.events())
-        wire.reset()
-        self.end(gateway)
-        self.assertEqual(gateway.process.wait(TIMEOUT), 0)
-        self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
 
     def test_usage_of_aborted_streams_is_counted(self):
         redis = Redis()
@@ -96,23 +78,19 @@ class Shutdown(ProcessCase):
         gateway = self.with_grace_period(**limits)
         words = shapes.http_chunk(shapes.event(shapes.chunk(STREAM, {"content": "spent " * 4_000})))
         self.provider.script_model("gpt-4.1", [OPEN, words, self.gate()])
-        *attended, left = (self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
-                           for resumable in ("false", "true", "true"))
-        streams = []
-        for wire in (*attended, left):
+        attended, left = (self.wire(gateway).post(CHAT, STREAM) for _ in range(2))
+        for wire in (left, attended):
             wire.head()
             events = wire.events()
             next(events), next(events)
-            streams.append(events)
         left.reset()
         self.end(gateway)
-        for events in streams[:2]:
-            self.assertIn(b"gateway_stopping", list(events)[-1].data)
+        self.assertIn(b"gateway_stopping", list(events)[-1].data)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
         used = redis("EVAL", "local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
                      "return tonumber(keys[1] and redis.call('HGET', keys[1], 'used') or 0)", "0")
-        # Each stream is estimated at about 6,000 tokens, so two are not enough.
-        self.assertGreater(int(used[1:]), 3 * 5_000)
+        # Each stream is estimated at about 6,000 tokens, so one is not enough.
+        self.assertGreater(int(used[1:]), 2 * 5_000)
 
     def test_idle_gateway_exits_at_once(self):
         gateway = self.start_gateway()
@@ -125,11 +103,7 @@ class Shutdown(ProcessCase):
 
 class Observability(ProcessCase):
     def test_logs_and_metrics_contain_no_prompts_or_keys(self):
-        for resumable in ("false", "true"):
-            self.provider.reset()
-            self.check_secrets(self.start_gateway(LOG_LEVEL="trace", RESUME_BY_DEFAULT=resumable))
-
-    def check_secrets(self, gateway):
+        gateway = self.start_gateway(LOG_LEVEL="trace")
         messages = [{"role": "user", "content": SECRET}]
         self.provider.enqueue(
             shapes.chat(SECRET), shapes.chat(SECRET), shapes.error(500, SECRET),

@@ -8,7 +8,7 @@ import shapes
 from raw import Wire
 from servers import Case, Gateway, Redis
 from test_errors import CHAT, PROMPT, STREAM
-from testbed import eventually, size
+from testbed import eventually
 
 TOKENS = shapes.USAGE["total_tokens"]
 USED = ("local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
@@ -69,22 +69,9 @@ class StalledRedis(Case):
         self.assertLessEqual(len(admissions), 2)
         eventually(self.is_limited, "tokens are limited again")
 
-    def test_streams_are_served_and_stored_later(self):
+    def test_streams_are_served(self):
         self.stop()
         for _ in range(2):
-            wire = self.wire(self.limited).post(CHAT, STREAM, Cortex_Resumable="true")
+            wire = self.wire(self.limited).post(CHAT, STREAM)
             self.assertEqual(wire.head(), 200)
-            events = list(wire.events())
-            self.assertEqual(events[-1].data, b"[DONE]")
-        again = self.wire(self.limited)
-        for _ in range(size(1, 3)):
-            again.post(CHAT, STREAM, f"Last-Event-ID: {events[0].id}")
-            self.assert_error(again, 503)
-        self.unpause()
-
-        def rest():
-            wire = self.wire(self.limited).post(CHAT, STREAM, f"Last-Event-ID: {events[0].id}")
-            return wire.head() == 200 and list(wire.events())
-
-        self.assertEqual([event.data for event in eventually(rest, "it is stored")],
-                         [event.data for event in events[1:]])
+            self.assertEqual(list(wire.events())[-1].data, b"[DONE]")

@@ -68,15 +68,13 @@ class Keys(TeamCase):
             additional_headers={"X-Api-Key": one})) for one in (secret, other))
         revoked.recv(TIMEOUT)
         self.provider.script_model("gpt-4.1", [OPEN, self.gate()])
-        self.wire(gateway).post(CHAT, STREAM, X_Api_Key=secret, Cortex_Resumable="true").head()
         stream = self.wire(gateway).post(CHAT, STREAM, X_Api_Key=secret)
         stream.head()
         self.keys("revoke", "lost")
         self.assertEqual(json.loads(revoked.recv(TIMEOUT))["error"]["code"], "invalid_api_key")
         self.assertRaises(ConnectionClosed, revoked.recv, TIMEOUT)
         self.assertRaises(ConnectionLost, stream.body)
-        for index in (2, 3):
-            self.assertTrue(self.provider.request(index).disconnected.wait(TIMEOUT))
+        self.assertTrue(self.provider.request(2).disconnected.wait(TIMEOUT))
         self.assertTrue(kept.ping().wait(TIMEOUT))
 
     def test_a_revocation_counts_although_the_same_edit_is_invalid(self):

@@ -138,11 +138,10 @@ class Tracing(Case):
              {"error.type": "502", "gen_ai.response.finish_reasons": ["error"]}),
             (shapes.stream(first, *hosted.CHAT.failures(SECRET)), {"error.type": "502"}),
         ]:
-            for resumable in ("false", "true"):
-                self.provider.enqueue(script)
-                wire, trace = self.send({**CHAT, "stream": True}, Cortex_Resumable=resumable)
-                wire.response()
-                calls.append((trace, expected))
+            self.provider.enqueue(script)
+            wire, trace = self.send({**CHAT, "stream": True})
+            wire.response()
+            calls.append((trace, expected))
         for trace, expected in calls:
             span = self.span(trace, "chat gpt-4.1")
             self.assertEqual(span.status, Status.STATUS_CODE_ERROR)
@@ -150,20 +149,12 @@ class Tracing(Case):
             self.assert_attributes(span, {**expected, "gen_ai.usage.input_tokens": None})
 
     def test_stream_whose_client_disconnects(self):
-        body = {**CHAT, "stream": True, "stream_options": {"include_usage": True}}
-        first, *rest = map(shapes.event, shapes.chunks(body))
-        for resumable, expected in [
-            ("true", {"error.type": None, "gen_ai.usage.output_tokens": 23}),
-            ("false", {"error.type": "cancelled"}),
-        ]:
-            gate = self.gate()
-            self.provider.enqueue(shapes.stream(first, gate, *rest))
-            wire, trace = self.send(body, Cortex_Resumable=resumable)
-            wire.until(b"data: ")
-            wire.close()
-            self.span(trace, "POST")
-            gate.open()
-            self.assert_attributes(self.span(trace, "chat gpt-4.1"), expected)
+        self.provider.enqueue(shapes.stream(shapes.event(shapes.chunk(CHAT, {"content": "So"})), self.gate()))
+        wire, trace = self.send({**CHAT, "stream": True})
+        wire.until(b"data: ")
+        wire.close()
+        self.span(trace, "POST")
+        self.assert_attributes(self.span(trace, "chat gpt-4.1"), {"error.type": "cancelled"})
 
     def test_embeddings_and_an_unsampled_trace(self):
         wire, unsampled = self.send(CHAT, flags="00")
@@ -179,16 +170,11 @@ class Tracing(Case):
         self.addCleanup(site.stop)
         site.pages[f"/{SECRET}"] = ("text/plain", SECRET)
         gateway = self.start("--agent-networks", "127.0.0.1/32", "--upstream-apis", "chat")
-        for api, stream, resumable in [
-            (hosted.CHAT, False, "false"), (hosted.RESPONSES, True, "false"),
-            (hosted.RESPONSES, True, "true"), (hosted.MESSAGES, True, "false"),
-            (hosted.MESSAGES, True, "true"),
-        ]:
+        for api, stream in [(hosted.CHAT, False), (hosted.RESPONSES, True), (hosted.MESSAGES, True)]:
             call = ("open_url", json.dumps({"url": f"{site.url}/{SECRET}"}))
             self.provider.enqueue(shapes.chat(tools=[call]), shapes.chat(SECRET))
             body = {"model": "gpt-4.1", "stream": stream, **BODIES[api.name]}
-            wire, trace = self.send(body, api.path, gateway, Cortex_Mode="true",
-                                    Cortex_Resumable=resumable)
+            wire, trace = self.send(body, api.path, gateway, Cortex_Mode="true")
             self.assertEqual(wire.response()[0], 200)
             agent = self.span(trace, "invoke_agent")
             self.assertEqual(agent.attributes["gen_ai.usage.output_tokens"], 46)

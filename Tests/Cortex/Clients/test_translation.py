@@ -254,35 +254,6 @@ class ThroughGateway(Conversations, Routes):
         self.assertEqual((result.parts, result.reason), (ANSWER + CALLS, "tools"))
         self.assertEqual(result.usage, hosted.USAGE)
 
-    @combinations(streams=[True])
-    def test_resuming(self):
-        with self.assert_charged(1):
-            self.interrupt_and_resume()
-
-    def interrupt_and_resume(self):
-        gate = self.gate()
-        self.provider.reset()
-        self.provider.enqueue(self.upstream.script(
-            Reply([THOUGHT, *ANSWER, *CALLS]), lambda sent: [*sent[:9], gate, *sent[9:]]))
-        path, body = self.client.api.path, {
-            "model": self.model, "stream": True,
-            **self.client.params(self.client.history(QUESTION), tools=TOOLS, effort="low")}
-        wire = self.wire().post(path, body, Cortex_Resumable="true")
-        self.assertEqual(wire.head(), 200)
-        first, second, third = itertools.islice(wire.events(), 3)
-        wire.reset()
-        gate.open()
-
-        def after(event):
-            wire = self.wire().post(path, body, Last_Event_ID=event.id)
-            self.assertEqual(wire.head(), 200)
-            return [(event.name, event.data) for event in wire.events()]
-
-        rest = after(third)
-        self.assertEqual(after(first), [(one.name, one.data) for one in (second, third)] + rest)
-        self.assertRegex(rest[-1][1], rb"^\[DONE\]$|response.completed|message_stop")
-        self.assertEqual(len(self.provider.requests), 1)
-
     @combinations(translated=True, streams=[False])
     def test_requests_that_only_the_clients_api_allows(self):
         """Each is valid for some provider, and breaks a rule of another if it is copied."""

@@ -175,12 +175,6 @@ class Upstreams(UpstreamsCase):
         eventually(lambda: len(self.provider.open) <= 2, "the connections are released")
         self.assertLess(gateway.memory() - before, 32 << 10, "KiB more than before")
 
-    def test_resumable_stream_after_failover(self):
-        self.provider.enqueue(BUSY)
-        wire = self.wire(self.both()).post(CHAT, STREAM, Cortex_Resumable="true")
-        wire.head()
-        self.assertEqual(text(wire.events()), shapes.TEXT)
-
     def test_upstream_that_may_have_generated_is_not_tried_again(self):
         first, second = self.entries()
         gateway = self.behind({**first, "keys": BOTH_KEYS}, second)
@@ -305,28 +299,24 @@ class Reloading(UpstreamsCase):
         eventually(lambda: gateway.text.count("File reloaded") == count, "the file is reloaded")
 
     def test_stream_outlives_its_upstream(self):
-        for resumable in ("false", "true"):
-            with self.subTest(resumable=resumable):
-                self.provider.reset()
-                self.second.reset()
-                first, second = self.entries()
-                gateway = self.behind(first)
-                gate = self.gate()
+        first, second = self.entries()
+        gateway = self.behind(first)
+        gate = self.gate()
 
-                def paused(request):
-                    steps = shapes.chat()(request)
-                    return [*steps[:2], gate, *steps[2:]]
+        def paused(request):
+            steps = shapes.chat()(request)
+            return [*steps[:2], gate, *steps[2:]]
 
-                self.provider.enqueue(paused)
-                wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
-                wire.head()
-                self.publish(second)
-                self.reloaded(gateway, 1)
-                self.assertEqual(self.call_api(gateway)[0], 200)
-                self.assertEqual(len(self.second.requests), 1)
-                gate.open()
-                self.assertEqual(text(wire.events()), shapes.TEXT)
-                self.provider.wait_until_closed(self.provider.request())
+        self.provider.enqueue(paused)
+        wire = self.wire(gateway).post(CHAT, STREAM)
+        wire.head()
+        self.publish(second)
+        self.reloaded(gateway, 1)
+        self.assertEqual(self.call_api(gateway)[0], 200)
+        self.assertEqual(len(self.second.requests), 1)
+        gate.open()
+        self.assertEqual(text(wire.events()), shapes.TEXT)
+        self.provider.wait_until_closed(self.provider.request())
 
     def test_unchanged_upstreams_keep_connections_and_cooldowns(self):
         first, second = self.entries()
