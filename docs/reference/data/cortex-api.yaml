@@ -4,7 +4,7 @@ metrics:
   cortex_requests_in_flight: "Requests in progress."
   cortex_open_streams: "Responses that are being streamed."
   cortex_connections: "Open client connections."
-  cortex_broken_streams_total{cause}: "Incomplete streams. `cause` is `client_left` (without resuming), `provider_broke_off` (connection lost), `provider_timed_out`, `provider_failed` (error event), `provider_malformed`, `gateway_stopping` or `other`."
+  cortex_broken_streams_total{cause}: "Incomplete streams. `cause` is `client_left`, `provider_broke_off` (connection lost), `provider_timed_out`, `provider_failed` (error event), `provider_malformed`, `gateway_stopping` or `other`."
   cortex_request_body_bytes: "Bytes of buffered request bodies."
   gen_ai_server_request_duration_seconds{gen_ai_operation_name,gen_ai_request_model,error_type}: "Time from the request's headers to the end of the response. `error_type` is empty or `failed`."
   gen_ai_server_time_to_first_token_seconds{gen_ai_operation_name,gen_ai_request_model}: "Time from the request's headers to the first part of the response."
@@ -25,12 +25,6 @@ metrics:
   cortex_unshared_requests_total: "Budget checks that a replica made alone, because Redis was unavailable."
   cortex_budgets_shared: "1 while Redis accepts writes. It exists only with `--redis-address`."
   cortex_tool_duration_seconds{tool,outcome}: "Duration of agents' tool calls."
-  cortex_unattended_streams: "Streams that continue after their client disconnected."
-  cortex_buffer_bytes: "Bytes of stream events in memory or waiting to be written to Redis."
-  cortex_buffer_lag_seconds: "How long the oldest event has been waiting to be stored."
-  cortex_buffer_lost_events: "Stream events evicted from the buffer before they expired."
-  cortex_buffer_readers: "Resumed clients that wait for the next event."
-  cortex_buffer_streams: "Streams that this replica is writing to the buffer."
 tables:
   Endpoints:
     columns: ["Request", "Purpose"]
@@ -54,8 +48,6 @@ tables:
     rows:
       Authorization: ["request", "`Bearer` and the API key. `x-api-key` and `api-key` also work."]
       Cortex-Mode: ["request", "`true` runs an agent."]
-      Cortex-Resumable: ["request", "`true` adds event IDs, and continues the stream after a disconnect. With `false`, a disconnect cancels it. The default is `false`, unless `--resume-by-default` is set."]
-      Last-Event-ID: ["request", "Resumes the user's stream after this event."]
       X-Session-Id: ["request", "Keeps requests on one upstream. Without a session or `prompt_cache_key`, the first user message selects the upstream."]
       Cortex-Ignored-Fields: ["response", "The top-level fields and cache markers that the gateway dropped. Dropped citations are not listed."]
       X-RateLimit-Remaining-Tokens: ["response", "The rest of the user's token budget."]
@@ -66,10 +58,9 @@ tables:
       context_length_exceeded: ["400", "The prompt exceeds the model's context."]
       invalid_api_key: ["401", "The key is missing, unknown, revoked or expired."]
       insufficient_quota: ["402", "The spending limit is reached."]
-      permission_denied: ["403", "The user may not use this model, path or stream."]
+      permission_denied: ["403", "The user may not use this model or path."]
       model_not_priced: ["403", "The user has a spending limit, and the model has no price."]
       model_not_found: ["404", "No upstream serves the model."]
-      stream_expired: ["410", "The stream can no longer be resumed."]
       rate_limit_exceeded: ["429", "The token budget or the requests per minute are exhausted, or requests in flight have reserved the rest of the spending limit."]
       upstream_error: ["502", "The provider failed or is unreachable."]
       upstream_unavailable: ["503", "Too many requests wait for the provider, or Redis is unavailable."]

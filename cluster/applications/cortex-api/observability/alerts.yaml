@@ -70,18 +70,5 @@ groups:
         annotations:
           summary: cortex-api in {{ $labels.namespace }} is not sharing budgets
           description: >-
-            Redis is unavailable, so each replica counts budgets alone. Streams may not be
-            resumable. Restore Redis.
+            Redis is unavailable, so each replica counts budgets alone. Restore Redis.
           runbook: docs/troubleshooting.md#the-budget-store-is-unavailable-each-replica-counts-alone
-
-      - alert: CortexStreamsNotStored
-        expr: max by (namespace) (cortex_buffer_lag_seconds) > 10
-        for: 3m
-        labels:
-          severity: warning
-        annotations:
-          summary: cortex-api in {{ $labels.namespace }} cannot store streams in Redis
-          description: >-
-            Redis is unavailable or nearly full, so clients may be unable to resume. Restore Redis,
-            or raise its maxmemory.
-          runbook: docs/troubleshooting.md#cannot-write-streams-to-redis

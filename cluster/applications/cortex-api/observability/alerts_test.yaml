@@ -117,18 +117,3 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="CortexBudgetsNotShared",alertstate="firing",namespace="shop",severity="warning"}
             value: 1
-
-  - name: Redis refuses streams, first briefly and then for good
-    interval: 1m
-    input_series:
-      - series: cortex_buffer_lag_seconds{namespace="shop",pod="cortex-1"}
-        values: 0.2x4 25 25 0.2x4 25x10
-    promql_expr_test:
-      - expr: ALERTS{alertstate="firing"}
-        eval_time: 6m
-        exp_samples: []
-      - expr: ALERTS
-        eval_time: 20m
-        exp_samples:
-          - labels: ALERTS{alertname="CortexStreamsNotStored",alertstate="firing",namespace="shop",severity="warning"}
-            value: 1

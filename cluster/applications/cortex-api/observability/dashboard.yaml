@@ -62,17 +62,6 @@ rows:
         stack: true
         queries:
           "{{cause}}": sum by (cause) (rate(cortex_broken_streams_total{namespace=~"$namespace"}[$__rate_interval])) > 0
-      - title: Resumable streams
-        about: Streams that continue after their client disconnected, and reconnected clients that are waiting for the next event.
-        unit: short
-        queries:
-          disconnected: sum(cortex_unattended_streams{namespace=~"$namespace"})
-          reconnected: sum(cortex_buffer_readers{namespace=~"$namespace"})
-      - title: Stream buffer
-        about: Events held in memory or waiting to be written to Redis. --sse-buffer-max-bytes sets the limit per Pod.
-        unit: bytes
-        queries:
-          "{{pod}}": sum by (pod) (cortex_buffer_bytes{namespace=~"$namespace"})
       - title: Spend per hour
         about: In the currency of the prices file. Empty without --prices.
         unit: short
