@@ -1,7 +1,7 @@
 import Core
 package import HTTPClient
 import JSON
-package import LLMProtocols
+import LLMProtocols
 import Metrics
 package import NIOCore
 package import NIOHTTP1
@@ -78,7 +78,7 @@ package final class ProviderPool: Sendable {
   /// - Parameter body: Returns the body, given a provider's name for the model.
   package func send(
     _ call: ProviderCall, headers: HTTPHeaders,
-    body: (_ model: String?) async throws(APIError) -> ByteBuffer?
+    body: (_ model: String?) async throws -> ByteBuffer?
   ) async throws -> ProviderReply {
     try await send(call) { sender in
       let content = try await body(sender.model)

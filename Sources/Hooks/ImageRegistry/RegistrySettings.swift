@@ -49,7 +49,7 @@ package struct RegistrySettings: Sendable {
   package static func tls(trusting file: String) -> NIOSSLContext? {
     guard let authorities = try? NIOSSLCertificate.fromPEMFile(file) else { return nil }
     var settings = ClientTLSSettings()
-    settings.additionalRoots = DefaultTrust.additionalRoots + [.certificates(authorities)]
+    settings.additionalRoots = DefaultTrust.settings.additionalRoots + [.certificates(authorities)]
     return try? settings.makeContext()
   }
 

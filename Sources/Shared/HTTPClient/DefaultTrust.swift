@@ -1,4 +1,4 @@
-import ClientTLS
+package import ClientTLS
 import Glibc
 package import NIOSSL
 
@@ -17,7 +17,7 @@ package enum DefaultTrust {
   static var name: String { file.map { "SSL_CERT_FILE (\($0))" } ?? "the system's trust store" }
 
   /// The settings of an HTTP/1.1 client that trusts these CAs.
-  static var settings: ClientTLSSettings {
+  package static var settings: ClientTLSSettings {
     var settings = ClientTLSSettings()
     if let file { settings.additionalRoots = [.file(file)] }
     settings.applicationProtocols = ["http/1.1"]

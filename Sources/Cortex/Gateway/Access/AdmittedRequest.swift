@@ -47,7 +47,7 @@ struct AdmittedRequest {
   ///   - isJSON: Whether to label the body as JSON, whatever the client has called it.
   ///   - body: Returns the body, given a provider's name for the model.
   func forward(
-    isJSON: Bool = false, body: (_ model: String?) async throws(APIError) -> ByteBuffer?
+    isJSON: Bool = false, body: (_ model: String?) async throws -> ByteBuffer?
   ) async throws -> ProviderReply {
     var headers = forwardedHeaders
     if isJSON { headers.replaceOrAdd(name: "Content-Type", value: "application/json") }

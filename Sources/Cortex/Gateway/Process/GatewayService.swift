@@ -41,7 +41,7 @@ struct GatewayService: Sendable {
   private func sendAndSettle(_ context: RequestContext) async throws -> ByteBuffer? {
     let lastBytes: Result<ByteBuffer?, any Error>
     do {
-      let response = try await withTemporaryStack { try await response(to: context) }
+      let response = try await withTemporaryStack { try await handle(context) }
       lastBytes = .success(try await writer.send(response, context))
     } catch {
       context.outcome.recordFailure(error)
@@ -52,7 +52,7 @@ struct GatewayService: Sendable {
   }
 
   /// - Throws: Only if the client has disconnected. Other errors become responses.
-  private func response(to context: RequestContext) async throws -> Response {
+  private func handle(_ context: RequestContext) async throws -> Response {
     defer { context.body.release() }
     do {
       if let response = try await publicRoutes.response(to: context) { return response }

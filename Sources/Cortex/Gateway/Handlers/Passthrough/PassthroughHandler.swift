@@ -26,7 +26,7 @@ struct PassthroughHandler: Sendable {
 
   private func send(_ context: RequestContext) async throws -> ProviderReply {
     guard context.call.method == .POST else {
-      return try await admission.admit(context).forward { _ throws(APIError) in nil }
+      return try await admission.admit(context).forward { _ in nil }
     }
     let type = context.headers.first(name: "content-type")?.lowercased() ?? ""
     if context.operation?.takesForm == true,
@@ -41,7 +41,7 @@ struct PassthroughHandler: Sendable {
     let admitted = try await admission.admit(
       context, model: request?.model, body: request?.root,
       promptTokens: request?.estimatedTokens ?? 0)
-    return try await admitted.forward(isJSON: request != nil) { model throws(APIError) in
+    return try await admitted.forward(isJSON: request != nil) { model in
       try await CPUOffload.run(byteCount: context.body.count) { () throws(APIError) in
         ByteBuffer(bytes: try request?.upstreamBody(model: model) ?? [])
       }
@@ -58,7 +58,7 @@ struct PassthroughHandler: Sendable {
       try body.checkDeclaredLength()
     } else if providers.hasSeveralRoutes, body.declaredLength ?? .max <= body.limits.maximumBytes {
       let bytes = try await body.collect(for: context.caller)
-      return try await admission.admit(context).forward { _ throws(APIError) in
+      return try await admission.admit(context).forward { _ in
         ByteBuffer(bytes: bytes)
       }
     } else {
@@ -76,7 +76,7 @@ struct PassthroughHandler: Sendable {
     }
     let admitted = try await admission.admit(
       context, model: form.model, promptTokens: tokens(inUploadOf: context.body.count, context))
-    return try await admitted.forward { model throws(APIError) in form.encoded(model: model) }
+    return try await admitted.forward { model in form.encoded(model: model) }
   }
 
   /// Audio is estimated from its size. The cost of other uploads comes with the response.

@@ -95,7 +95,6 @@ struct MCPExchange: Sendable {
       }
       for element in elements {
         switch element {
-        case .comment: continue
         case .retry(let milliseconds): cursor.wait(milliseconds: milliseconds)
         case .event(let event):
           cursor.advance(past: event)
