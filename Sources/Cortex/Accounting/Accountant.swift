@@ -8,7 +8,9 @@ package import ServiceKit
 /// ```swift
 /// let admission = try await accountant.admit(call, of: caller, cost: cost, start: now)
 /// let tracker = try admission.tracker.get()
-/// await tracker.settle(RequestOutcome(usage: reading))
+/// let outcome = RequestOutcome(usage: reading)
+/// await tracker.settle(outcome)
+/// tracker.report(outcome)
 /// ```
 package final class Accountant: Sendable {
   /// The decision about one request.

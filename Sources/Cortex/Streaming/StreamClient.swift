@@ -59,14 +59,15 @@ package final class StreamClient {
     try await exchange.write(ByteBuffer(bytes: Self.encode(comment: comment)))
   }
 
-  /// Returns the bytes that end the stream, for the caller to send.
-  package func lastBytes(of end: StreamEnd) -> ByteBuffer {
+  /// Encodes the last events for the caller to send. They can also be the first, for
+  /// ``firstEventTime``.
+  package func conclude(with end: StreamEnd) -> ByteBuffer {
     if end.failure == nil, !end.events.isEmpty { recordFirstEvent() }
     return ByteBuffer(bytes: Self.encode(end.events))
   }
 
   /// Returns the error event that ends a stream which has had only keep-alives.
-  package func lastBytes(reporting error: APIError) -> ByteBuffer {
+  package func errorEvent(for error: APIError) -> ByteBuffer {
     let event = ServerSentEvent(
       name: endpoint == .chat ? "" : "error",
       data: endpoint == .messages ? MessagesError(error).encoded() : error.error.encoded)

@@ -13,7 +13,10 @@ package struct StoreOptions: ParsableArguments, Sendable {
 
   @Option(
     "lock-mode", .choice,
-    help: "The lock store: redlock (Redis), etcd, kubernetes (Leases) or memory (tests only).")
+    help: """
+      The lock store: redlock (Redis), etcd, kubernetes (Leases) or memory (tests only). With \
+      redlock and etcd, a semaphore's permits are in Redis.
+      """)
   var mode = Mode.redlock
 
   @Option("key-prefix", .string, help: "A prefix for every key in the store (default: none).")

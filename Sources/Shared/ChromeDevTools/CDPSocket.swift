@@ -8,8 +8,8 @@ import WebSocket
 final class CDPSocket: Sendable {
   private typealias Frames = NIOAsyncChannel<WebSocketFrame, WebSocketFrame>
 
-  /// Chromium does not fragment messages, but a proxy may.
-  private static let maximumFragments = 16_384
+  /// Chromium does not fragment messages, but a proxy may. This allows 256 MiB in pieces of 1 KiB.
+  private static let maximumFragments = 1 << 18
 
   private let upgraded: WebSocketChannel
   private let configuration: CDPConfiguration
@@ -113,7 +113,7 @@ final class CDPSocket: Sendable {
   /// error.
   private func violation(in error: any Error) -> WebSocketProtocolError? {
     switch error {
-    case NIOWebSocketError.invalidFrameLength,
+    case NIOWebSocketError.invalidFrameLength, NIOWebSocketFrameAggregator.Error.tooManyFragments,
       NIOWebSocketFrameAggregator.Error.accumulatedFrameSizeIsTooLarge:
       return .tooLarge(configuration.maximumMessageBytes)
     case is NIOWebSocketError, is NIOWebSocketFrameAggregator.Error:

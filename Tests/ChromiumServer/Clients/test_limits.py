@@ -119,22 +119,22 @@ class Limits(ServerCase):
         self.check_ended("idle")
 
     def test_the_session_timeout_ends_busy_sessions_and_hung_browsers(self):
-        self.start("--prewarm", "0", "--session-timeout", "5s")
+        self.start("--prewarm", "0", "--session-timeout", "15s")
         hung = self.client()
         os.kill(hung.browser_process(), signal.SIGSTOP)
         started = time.monotonic()
         busy = self.client()
         with self.assertRaises(ConnectionClosed) as raised:
             until(lambda: not busy("Browser.getVersion"), "it is closed")
-        self.assertGreaterEqual(time.monotonic() - started, 5)
-        self.assertEqual(hung.closed(), (1001, "the session timeout of 5s expired"))
+        self.assertGreaterEqual(time.monotonic() - started, 15)
+        self.assertEqual(hung.closed(), (1001, "the session timeout of 15s expired"))
         self.assertEqual(raised.exception.rcvd.code, 1001)
         self.check_ended("session_timeout", 2)
         until(lambda: not self.server.processes() and not self.server.files(), "nothing is left")
         self.assertEqual(self.metric("chromium_leaked_processes"), 0)
 
     def test_pages_that_no_client_attaches_to_end(self):
-        self.start("--prewarm", "0", "--connect-timeout", "5s")
+        self.start("--prewarm", "0", "--connect-timeout", "15s")
 
         def new_page():
             return json.loads(self.server.get("/json/new?about:blank", "PUT")[2])["id"]

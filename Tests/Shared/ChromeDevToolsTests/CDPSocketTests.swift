@@ -1,13 +1,15 @@
-import ChromeDevTools
 import Core
 import DevToolsTestSupport
 import JSON
 import LocalServers
 import NIOCore
+import NIOEmbedded
 import NIOPosix
 import TestSupport
 import Testing
 import WebSocket
+
+@testable import ChromeDevTools
 
 /// How the client handles WebSocket frames.
 @Suite struct CDPSocketTests {
@@ -97,18 +99,20 @@ import WebSocket
   @Test func aMissingPongEndsTheConnection() async throws {
     var configuration = testConfiguration
     configuration.keepAliveInterval = .milliseconds(100)
-    let pings = Observed(0)
     try await withScriptedBrowser(configuration) { peer in
-      while let frame = try await peer.readFrame() {
-        guard frame.opcode == .ping else { continue }
-        pings.update { $0 += 1 }
-        if pings.current < 4 { try await peer.send(.pong, frame.payload) }
-      }
+      while try await peer.readFrame() != nil {}
     } _: { client in
       let error = await cdpError { _ = try await client.call("A.b") }
       #expect(error?.description.contains("did not respond to a ping") == true)
-      // The ping has been sent, but the peer may be slow to read it.
-      try await pings.first { $0 >= 1 ? () : nil }
+    }
+  }
+
+  @Test func anyResponseToAPingKeepsTheConnection() throws {
+    let channel = EmbeddedChannel(handler: KeepAliveHandler())
+    for _ in 0..<2 {
+      channel.pipeline.fireUserInboundEventTriggered(IdleStateHandler.IdleStateEvent.read)
+      #expect(try channel.readOutbound(as: ByteBuffer.self)?.readableBytesView.first == 0x89)
+      try channel.writeInbound(ByteBuffer(bytes: [0x8A]))
     }
   }
 

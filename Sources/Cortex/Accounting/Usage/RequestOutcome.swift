@@ -1,6 +1,6 @@
 package import LLMProtocols
 
-/// How a request has ended: what ``UsageTracker/settle(_:)`` charges and reports.
+/// How a request has ended: what a ``UsageTracker`` charges and reports.
 package struct RequestOutcome: Sendable {
   /// The tokens of the whole request, including all rounds; `nil` if nothing was generated.
   package var usage: UsageMeter.Reading?

@@ -56,19 +56,26 @@ package final class UsageTracker: Sendable {
 
   // MARK: Charging
 
-  /// Ends the request: records its metrics, ends its span, and charges what is still due. Call it
-  /// once. If the task is cancelled or the store fails, charging continues in the background.
+  /// Charges what is still due, and releases the reservations. If the task is cancelled or the store
+  /// fails, that continues in the background.
   package func settle(_ outcome: RequestOutcome) async {
-    let record = record.withLock { record in
+    await charge(completedRecord(with: outcome).usage)
+  }
+
+  /// Records the metrics and ends the span. Call it once, when the response has ended.
+  package func report(_ outcome: RequestOutcome) {
+    let record = completedRecord(with: outcome)
+    accountant.metrics.record(record)
+    guard let span = span.withLock({ $0 }) else { return }
+    if let failure = outcome.failure { span.recordFailure(failure) }
+    span.end(usage: record.usage.flatMap { $0.isEstimate ? nil : $0.usage })
+  }
+
+  private func completedRecord(with outcome: RequestOutcome) -> UsageRecord {
+    record.withLock { record in
       record.complete(with: outcome)
       return record
     }
-    accountant.metrics.record(record)
-    if let span = span.withLock({ $0 }) {
-      if let failure = outcome.failure { span.recordFailure(failure) }
-      span.end(usage: record.usage.flatMap { $0.isEstimate ? nil : $0.usage })
-    }
-    await charge(record.usage)
   }
 
   /// Charges the part of `total` that earlier rounds have not, and releases the reservations.

@@ -1,26 +1,37 @@
 import Accounting
+import AgentService
 import JSON
 import LLMProtocols
 import NIOHTTP1
 import OTLP
 import Providers
+import WebSocket
 
 /// Decides whether an authenticated request may reach a provider: its key must allow the path and
 /// the model, and its user's budgets must have room.
 ///
-/// Handlers have no `ProviderPool`. They get at it only through the `AdmittedRequest` that
-/// `admit` returns, so none can skip the checks.
+/// Handlers have no `ProviderPool`. They pass what they have parsed to `admit`, and get it back as
+/// an `AdmittedRequest`, which sends it. Unless the request is free, that has reserved tokens and
+/// money, which `GatewayService` settles.
+///
+/// Each `admit` throws `APIError` with status 403 if the policy refuses, 429 for an exhausted token
+/// budget, or what `Accountant.admit` throws.
 final class AdmissionControl: Sendable {
   let policy: AccessPolicy
   private let accountant: Accountant
   private let providers: ProviderPool
+  private let defaultModel: String?
   private let tracer: OTLPTracer?
 
   /// - Parameter tracer: `nil` unless spans are exported.
-  init(policy: AccessPolicy, accountant: Accountant, providers: ProviderPool, tracer: OTLPTracer?) {
+  init(
+    policy: AccessPolicy, accountant: Accountant, providers: ProviderPool, defaultModel: String?,
+    tracer: OTLPTracer?
+  ) {
     self.policy = policy
     self.accountant = accountant
     self.providers = providers
+    self.defaultModel = defaultModel
     self.tracer = tracer
   }
 
@@ -32,20 +43,74 @@ final class AdmissionControl: Sendable {
     try await accountant.countRequest(of: context.caller)
   }
 
-  /// Checks the model and the body. Unless the request is free, this also reserves tokens and
-  /// money, which `GatewayService` settles.
+  func admit(_ request: GenerationRequest, _ context: RequestContext) async throws
+    -> AdmittedRequest<GenerationRequest>
+  {
+    // A background response is fetched later, so its usage is not seen here.
+    if request.isBackground { try policy.checkUncounted(context.caller, param: "background") }
+    // A stored prompt can name its own model.
+    let hasStoredPrompt = request.api == .responses && request.root.member("prompt") != nil
+    try await check(
+      context, model: request.model ?? (hasStoredPrompt ? nil : defaultModel), body: request.root,
+      promptTokens: request.estimatedPromptTokens, serviceTier: request.serviceTier)
+    return AdmittedRequest(request, context, providers: providers)
+  }
+
+  func admit(_ request: AgentRequest, _ context: RequestContext) async throws
+    -> AdmittedRequest<AgentRequest>
+  {
+    let chat = request.chat
+    try await check(
+      context, model: chat.model ?? defaultModel, body: chat.root,
+      promptTokens: chat.estimatedPromptTokens, serviceTier: chat.serviceTier)
+    return AdmittedRequest(request, context, providers: providers)
+  }
+
+  func admit(_ body: PassthroughBody, _ context: RequestContext) async throws
+    -> AdmittedRequest<PassthroughBody>
+  {
+    // Audio is estimated from its size. The cost of other uploads comes with the response.
+    func tokens(inUploadOf bytes: Int) -> Int {
+      context.endpoint == .audio ? max(1, MediaEstimate.inputAudioTokens(bytes: bytes)) : 1
+    }
+    switch body {
+    case .json(let request):
+      try await check(
+        context, model: request.model, body: request.root, promptTokens: request.estimatedTokens)
+    case .form(let form):
+      try await check(
+        context, model: form.model, promptTokens: tokens(inUploadOf: context.body.count))
+    case .opaque: try await check(context, model: nil, promptTokens: 0)
+    case .upload:
+      try await check(
+        context, model: nil, promptTokens: tokens(inUploadOf: context.body.declaredLength ?? 0))
+    }
+    return AdmittedRequest(body, context, providers: providers)
+  }
+
+  /// Admits a realtime session for the model in its query.
+  func admit(_ handshake: WebSocketUpgradeRequest, _ context: RequestContext) async throws
+    -> AdmittedRequest<WebSocketUpgradeRequest>
+  {
+    try await check(context, model: RealtimeHandler.model(in: context.path), promptTokens: 1)
+    return AdmittedRequest(handshake, context, providers: providers)
+  }
+
+  /// Admits a request for the providers' models, which runs none of them.
+  func admitListing(_ context: RequestContext) -> ModelClient {
+    ModelClient(context.call, clientHeaders: context.providerHeaders, providers: providers)
+  }
+
+  /// Checks the model and the body, and reserves what a metered request may cost.
   ///
   /// - Parameters:
-  ///   - model: The client's name for the model, if the request has one.
   ///   - body: The request as the client sent it, if it is JSON.
   ///   - promptTokens: The estimated size of the prompt.
   ///   - serviceTier: The tier whose prices apply if no provider responds.
-  /// - Throws: `APIError` with status 403 if the policy refuses, 429 for an exhausted token budget,
-  ///   or what `Accountant.admit` throws.
-  func admit(
-    _ context: RequestContext, model: String? = nil, body: JSONNode? = nil, promptTokens: Int = 0,
+  private func check(
+    _ context: RequestContext, model: String?, body: JSONNode? = nil, promptTokens: Int,
     serviceTier: String? = nil
-  ) async throws -> AdmittedRequest {
+  ) async throws {
     let isMetered = context.operation?.isMetered == true
     context.call.model = model
     if model != nil || isMetered { try policy.check(model: model, of: context.caller) }
@@ -54,7 +119,7 @@ final class AdmissionControl: Sendable {
         try policy.check(body: body, of: context.caller)
       }
     }
-    guard isMetered else { return AdmittedRequest(context, providers: providers) }
+    guard isMetered else { return }
     context.caller.endUser =
       (body?.member("user") ?? body?.member("safety_identifier")
       ?? body?.member("metadata")?.member("user_id"))?.string
@@ -67,6 +132,5 @@ final class AdmissionControl: Sendable {
     context.call.span = GenAISpan.start(
       for: context.call, isAgent: context.wantsAgent, tracer: tracer)
     if let span = context.call.span { tracker.attach(span) }
-    return AdmittedRequest(context, providers: providers)
   }
 }

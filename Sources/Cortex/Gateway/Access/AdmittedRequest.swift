@@ -12,59 +12,60 @@ import WebSocket
 /// A request that `AdmissionControl` has admitted, and a handler's only way to reach a provider.
 /// Confined to the request's task.
 ///
-/// Each method sends the request for the model that was admitted, and notes which provider has
+/// Each method sends exactly what was admitted, and notes which provider has
 /// responded, because that decides the price. Unless stated otherwise, it throws `APIError` if no
 /// provider can serve the request, and `HTTPUpstreamError` if none responds.
-struct AdmittedRequest {
+struct AdmittedRequest<Request> {
+  let request: Request
   private let context: RequestContext
   private let providers: ProviderPool
 
-  init(_ context: RequestContext, providers: ProviderPool) {
+  init(_ request: Request, _ context: RequestContext, providers: ProviderPool) {
+    self.request = request
     self.context = context
     self.providers = providers
   }
 
-  /// Reads the providers' models. Unlike the request itself, it can be shared between tasks.
-  var modelClient: ModelClient {
-    ModelClient(context.call, clientHeaders: context.providerHeaders, providers: providers)
-  }
-
   /// Sends a generation request, in whichever API the provider speaks.
-  func generate(_ request: GenerationRequest) async throws -> ProviderReply {
+  func generate() async throws -> ProviderReply where Request == GenerationRequest {
     received(try await exchange(for: request.root).send(request))
   }
 
   /// Returns an agent's response, which calls the model once it is run.
-  func agentRun(_ request: AgentRequest, agents: AgentFactory) async -> AgentRun {
+  func agentRun(of agents: AgentFactory) async -> AgentRun where Request == AgentRequest {
     await AgentRun(
       request, agents: agents, exchange: exchange(for: request.chat.root), tracker: context.usage,
       owner: context.caller.budgetKey, bodyReservation: context.body.reservation)
   }
 
-  /// Forwards the request, with failover.
-  ///
-  /// - Parameters:
-  ///   - isJSON: Whether to label the body as JSON, whatever the client has called it.
-  ///   - body: Returns the body, given a provider's name for the model.
-  func forward(
-    isJSON: Bool = false, body: (_ model: String?) async throws -> ByteBuffer?
-  ) async throws -> ProviderReply {
+  /// Forwards the request, with the provider's name for the model. An upload has no failover.
+  func forward() async throws -> ProviderReply where Request == PassthroughBody {
+    let call = context.call
+    let source = context.body
     var headers = forwardedHeaders
-    if isJSON { headers.replaceOrAdd(name: "Content-Type", value: "application/json") }
-    return received(try await providers.send(context.call, headers: headers, body: body))
-  }
-
-  /// Forwards the client's body as it arrives, which allows no failover.
-  func upload() async throws -> ProviderReply {
-    let body = context.body
-    let reply = try await providers.send(
-      context.call, headers: forwardedHeaders, length: body.declaredLength, from: body)
-    if context.endpoint == .audio { context.usage?.recordAudioUpload(bytes: body.count) }
+    let reply: ProviderReply
+    switch request {
+    case .json(let json):
+      headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+      reply = try await providers.send(call, headers: headers) { model in
+        try await CPUOffload.run(byteCount: source.count) {
+          ByteBuffer(bytes: try json.upstreamBody(model: model))
+        }
+      }
+    case .form(let form):
+      reply = try await providers.send(call, headers: headers) { form.encoded(model: $0) }
+    case .opaque(let bytes):
+      reply = try await providers.send(call, headers: headers) { _ in bytes }
+    case .upload:
+      reply = try await providers.send(
+        call, headers: headers, length: source.declaredLength, from: source)
+      if context.endpoint == .audio { context.usage?.recordAudioUpload(bytes: source.count) }
+    }
     return received(reply)
   }
 
   /// Asks a provider that speaks the Messages API for the size of a prompt, without retries.
-  func countTokens(of request: GenerationRequest) async throws -> ProviderReply {
+  func countTokens() async throws -> ProviderReply where Request == GenerationRequest {
     var call = context.call
     call.allowsRetries = false
     var headers = forwardedHeaders
@@ -83,9 +84,10 @@ struct AdmittedRequest {
   /// Opens a realtime session on the client's event loop.
   ///
   /// - Throws: `APIError` if no provider serves the model, or the last one's `WebSocketError`.
-  func openRealtime(subprotocols: [String]) async throws -> WebSocketChannel {
+  func openRealtime() async throws -> WebSocketChannel where Request == WebSocketUpgradeRequest {
     let (provider, channel) = try await providers.openRealtime(
-      context.call, subprotocols: subprotocols, clientHeaders: context.providerHeaders,
+      context.call, subprotocols: RealtimeSubprotocols.forwarded(request.subprotocols),
+      clientHeaders: context.providerHeaders,
       on: context.exchange.channel.eventLoop)
     context.log.provider = provider.name
     context.usage?.recordProvider(provider.name)

@@ -71,13 +71,6 @@ struct Response {
   }
 }
 
-/// A response, or the way to get one for a client that must be kept waiting.
-enum EventualResponse {
-  case ready(Response)
-  /// The client expects a stream, and needs keep-alives until the function has returned.
-  case pendingStream(() async throws -> Response)
-}
-
 extension APIError {
   static let crossOrigin = forbidden(
     "Cross-origin requests are not allowed: start the server with --api-keys-file.")

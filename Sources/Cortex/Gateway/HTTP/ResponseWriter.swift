@@ -8,11 +8,20 @@ import NIOHTTP1
 import Providers
 import Streaming
 
-/// Sends a response in two steps: all but its last bytes, and then those.
+/// Sends a response in two steps: until its usage is known, and then the remainder.
 ///
 /// In between, `GatewayService` charges the usage, so that a client which has the whole response
-/// finds it counted on its next request.
+/// finds it counted on its next request. All methods throw `HTTPServerError` if the client has
+/// disconnected or stopped reading.
 struct ResponseWriter: Sendable {
+  /// The part of a response that is still to be sent.
+  enum Remainder {
+    case bytes(ByteBuffer)
+    case relayed(ProviderReply)
+    /// The connection was upgraded, and its new protocol has ended.
+    case nothing
+  }
+
   let keys: KeyRing?
   /// How long a stream may be idle before the client gets a keep-alive.
   let keepAliveInterval: Duration
@@ -26,11 +35,10 @@ struct ResponseWriter: Sendable {
     client(context).startKeepAlive(every: keepAliveInterval)
   }
 
-  /// Sends a response up to its last bytes, and records its usage in `context.outcome`.
+  /// Sends as much of a response as it takes to know its usage, which goes to `context.outcome`.
   ///
-  /// - Returns: The last bytes, or `nil` once the protocol that it has upgraded to has ended.
-  /// - Throws: If the provider fails, or the client disconnects or stops reading.
-  func send(_ response: Response, _ context: RequestContext) async throws -> ByteBuffer? {
+  /// - Throws: `APIError` if a stream fails before its first event, or `CancellationError`.
+  func begin(_ response: Response, _ context: RequestContext) async throws -> Remainder {
     let exchange = context.exchange
     context.log.status = response.status
     if let usage = response.usage {
@@ -38,65 +46,60 @@ struct ResponseWriter: Sendable {
       context.outcome.firstToken = SystemTime().now
     }
     if exchange.isResponding, !exchange.discardUnsentResponse() {
-      return try await sendAfterKeepAlive(response, context)
+      return .bytes(try await continueAfterKeepAlive(response, context))
     }
     let head = head(of: response, context)
     switch response.body {
     case .bytes(let bytes):
       try exchange.begin(head, length: bytes.readableBytes)
-      return bytes
+      return .bytes(bytes)
     case .error(let error):
       let bytes =
         context.usesAnthropicFormat
         ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded
       try exchange.begin(head, length: bytes.count)
-      return ByteBuffer(bytes: bytes)
+      return .bytes(ByteBuffer(bytes: bytes))
     case .relayed(let reply):
       try exchange.begin(head, length: reply.contentLength)
-      return try await relay(reply, to: exchange)
+      return .relayed(reply)
     case .events(let source):
       try exchange.begin(head, length: nil)
-      return try await stream(source, context)
+      return .bytes(try await stream(source, context))
     case .upgrade(let upgrade):
       metrics.streamOpened()
       defer { metrics.streamClosed() }
       context.outcome.usage = try await upgrade(head)
-      return nil
+      return .nothing
     }
   }
 
-  /// Ends a response with what `send(_:_:)` has returned.
-  func finish(with lastBytes: ByteBuffer?, _ context: RequestContext) async throws {
-    guard let lastBytes else { return }
-    try await context.exchange.write(lastBytes)
+  /// Sends the remainder of a response.
+  ///
+  /// - Throws: `HTTPUpstreamError` if a relayed body breaks off.
+  func finish(_ remainder: Remainder, _ context: RequestContext) async throws {
+    switch remainder {
+    case .bytes(let bytes): try await context.exchange.write(bytes)
+    case .relayed(let reply):
+      while let bytes = try await reply.response.next() { try await context.exchange.write(bytes) }
+    case .nothing: return
+    }
     try await context.exchange.finish()
   }
 
   /// The client already has the head of a stream, so whatever follows must be events.
-  private func sendAfterKeepAlive(_ response: Response, _ context: RequestContext) async throws
+  private func continueAfterKeepAlive(_ response: Response, _ context: RequestContext) async throws
     -> ByteBuffer
   {
     switch response.body {
     case .events(let source): try await stream(source, context)
     case .bytes(let events) where response.isEventStream: events
-    case .error(let error): client(context).lastBytes(reporting: error)
+    case .error(let error): client(context).errorEvent(for: error)
     default:
-      client(context).lastBytes(reporting: .badGateway("The provider did not send a stream."))
+      client(context).errorEvent(for: .badGateway("The provider did not send a stream."))
     }
   }
 
-  /// A client that knows the length takes the last chunk for the end, so that chunk is returned.
-  private func relay(_ reply: ProviderReply, to exchange: HTTPExchange) async throws -> ByteBuffer {
-    let length = reply.contentLength
-    var count = 0
-    var lastChunk = ByteBuffer()
-    while let chunk = try await reply.response.next() {
-      count += chunk.readableBytes
-      if count == length { lastChunk = chunk } else { try await exchange.write(chunk) }
-    }
-    return lastChunk
-  }
-
+  /// Sends the events of a stream, except the last ones, which it returns.
   private func stream(_ source: any EventSource, _ context: RequestContext) async throws
     -> ByteBuffer
   {
@@ -117,7 +120,7 @@ struct ResponseWriter: Sendable {
         context.outcome.recordFailure(failure)
         context.log.failure = failure.logLabel
       }
-      return client.lastBytes(of: end)
+      return client.conclude(with: end)
     } catch {
       metrics.recordFailure(error)
       throw error

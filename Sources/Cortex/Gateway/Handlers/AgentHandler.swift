@@ -12,14 +12,13 @@ struct AgentHandler: Sendable {
     let request = try await context.parseBody { bytes, limits throws(APIError) in
       try AgentRequest(parsing: bytes, as: api, defaultModel: defaultModel, limits: limits)
     }
-    let chat = request.chat
-    let admitted = try await admission.admit(
-      context, model: chat.model ?? defaultModel, body: chat.root,
-      promptTokens: chat.estimatedPromptTokens, serviceTier: chat.serviceTier)
+    let admitted = try await admission.admit(request, context)
     ProviderResponder.report(
       ignoredFields: request.translation?.ignoredFields ?? [], context: context)
-    let run = await admitted.agentRun(request, agents: agents)
-    if chat.isStreaming { return Response(headers: Response.eventHeaders, body: .events(run)) }
+    let run = await admitted.agentRun(of: agents)
+    if request.chat.isStreaming {
+      return Response(headers: Response.eventHeaders, body: .events(run))
+    }
     // The rounds before a failure have used tokens too.
     defer { context.outcome.usage = run.usage }
     return .json(try await run.collect(), usage: run.usage)

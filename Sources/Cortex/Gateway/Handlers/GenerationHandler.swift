@@ -1,5 +1,5 @@
+import Accounting
 import AgentService
-import JSON
 import LLMProtocols
 import NIOCore
 import Providers
@@ -17,21 +17,17 @@ struct GenerationHandler: Sendable {
   let providers: ProviderSet
   let responder: ProviderResponder
   let agents: AgentFactory
-  let defaultModel: String?
 
   func respond(to context: RequestContext, api: ModelAPI) async throws -> EventualResponse {
     let answer: Answer
     // The parsed request ends with this scope, because reading the response can take minutes.
     do {
-      let request = try await parse(context, api: api)
-      let admitted = try await admit(request, context)
+      let admitted = try await admission.admit(parse(context, api: api), context)
       // With failover, the response waits for the first output, which can take minutes too.
-      if request.isStreaming, providers.hasSeveralRoutes {
-        return .pendingStream {
-          try await response(for: send(request, admitted, context), context)
-        }
+      if admitted.request.isStreaming, providers.hasSeveralRoutes {
+        return .pendingStream { try await response(for: send(admitted, context), context) }
       }
-      answer = try await send(request, admitted, context)
+      answer = try await send(admitted, context)
     }
     return .ready(try await response(for: answer, context))
   }
@@ -44,28 +40,22 @@ struct GenerationHandler: Sendable {
     return request
   }
 
-  private func admit(_ request: GenerationRequest, _ context: RequestContext) async throws
-    -> AdmittedRequest
+  private func send(_ admitted: AdmittedRequest<GenerationRequest>, _ context: RequestContext)
+    async throws -> Answer
   {
-    // A background response is fetched later, so its usage is not seen here.
-    if request.isBackground {
-      try admission.policy.checkUncounted(context.caller, param: "background")
-    }
-    // A stored prompt can name its own model.
-    let hasStoredPrompt = request.api == .responses && request.root.member("prompt") != nil
-    return try await admission.admit(
-      context, model: request.model ?? (hasStoredPrompt ? nil : defaultModel), body: request.root,
-      promptTokens: request.estimatedPromptTokens, serviceTier: request.serviceTier)
-  }
-
-  private func send(
-    _ request: GenerationRequest, _ admitted: AdmittedRequest, _ context: RequestContext
-  ) async throws -> Answer {
+    let request = admitted.request
     do {
-      return .reply(try await admitted.generate(request), includesUsage: request.includesUsage)
-    } catch let error as APIError {
-      guard let search = ServerSearch(request, refusedWith: error) else { throw error }
-      let body = try await search.run(with: agents, logger: context.logger)
+      return .reply(try await admitted.generate(), includesUsage: request.includesUsage)
+    } catch let refusal as APIError {
+      guard let search = ServerSearch(request, refusedWith: refusal) else { throw refusal }
+      let body: [UInt8]
+      do {
+        body = try await search.run(with: agents, logger: context.logger)
+      } catch {
+        // No provider has failed, so the metrics must not count the search's error.
+        context.outcome.recordFailure(refusal)
+        throw error
+      }
       let type = request.isStreaming ? ServerSentEventEncoder.contentType : "application/json"
       // Recording a usage would give any made-up model name a label in the metrics.
       return .searched(

@@ -22,12 +22,10 @@ struct RealtimeHandler: Sendable {
         status: error.status,
         ErrorObject("Invalid WebSocket handshake: \(error).", type: "invalid_request_error"))
     }
-    let admitted = try await admission.admit(
-      context, model: Self.model(in: context.path), promptTokens: 1)
+    let admitted = try await admission.admit(handshake, context)
     let channel: WebSocketChannel
     do {
-      channel = try await admitted.openRealtime(
-        subprotocols: RealtimeSubprotocols.forwarded(handshake.subprotocols))
+      channel = try await admitted.openRealtime()
     } catch let error as WebSocketError {
       return try response(for: error, context)
     }

@@ -13,8 +13,8 @@ struct TokenCountHandler: Sendable {
     let request = try await context.parseBody { bytes, limits throws(APIError) in
       try GenerationRequest(parsing: bytes, as: .messages, limits: limits)
     }
-    let admitted = try await admission.admit(context, model: request.model, body: request.root)
-    if let count = try? await count(in: admitted.countTokens(of: request)) { return .json(count) }
+    let admitted = try await admission.admit(request, context)
+    if let count = try? await count(in: admitted.countTokens()) { return .json(count) }
     try Task.checkCancellation()
     let estimate: JSONValue = ["input_tokens": .number("\(request.estimatedPromptTokens)")]
     return .json(estimate.encoded)

@@ -7,6 +7,8 @@ import Providers
 
 /// Turns a thrown error into an error response.
 struct ErrorMiddleware: Sendable {
+  /// Returns the response for an error of the middleware or a handler.
+  ///
   /// - Throws: `HTTPServerError.closed` if the client has disconnected.
   func response(to error: any Error, _ context: RequestContext) throws -> Response {
     response(for: try failure(for: error, context), context)
@@ -14,8 +16,8 @@ struct ErrorMiddleware: Sendable {
 
   /// Returns the response that replaces one which failed while it was being sent.
   ///
-  /// - Throws: Also if part of it has been sent. That closes the connection, so the client cannot
-  ///   mistake a truncated response for a complete one.
+  /// - Throws: If the client has disconnected, or already has a part of it. That closes the
+  ///   connection, so the client cannot mistake a truncated response for a complete one.
   func replacement(afterFailingWith error: any Error, _ context: RequestContext) throws -> Response
   {
     let failure = try failure(for: error, context)

@@ -64,6 +64,7 @@ package struct GatewayProcess: Sendable {
     let descriptor = try socket.takeDescriptor()
     let admission = AdmissionControl(
       policy: AccessPolicy(options.users), accountant: accountant, providers: pool,
+      defaultModel: options.provider.model,
       tracer: telemetry.exporter == nil ? nil : telemetry.tracer)
     let service = GatewayService(
       tracing: tracing,

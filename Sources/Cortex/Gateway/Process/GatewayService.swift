@@ -1,7 +1,6 @@
 import Accounting
 import HTTPServer
 import Logging
-import NIOCore
 import NIOHTTP1
 import OTLP
 
@@ -24,34 +23,40 @@ struct GatewayService: Sendable {
     let context = RequestContext(exchange, bodyLimits: bodyLimits, logger: logger)
     try await tracing.run(exchange.request.method, exchange.request.headers) {
       accessLog.requestBegan()
-      defer { accessLog.requestEnded(context) }
+      defer {
+        context.usage?.report(context.outcome)
+        accessLog.requestEnded(context)
+      }
       do {
-        try await writer.finish(with: sendAndSettle(context), context)
+        try await writer.finish(beginAndSettle(context), context)
       } catch {
+        context.outcome.recordFailure(error)
         let response = try errors.replacement(afterFailingWith: error, context)
-        try await writer.finish(with: writer.send(response, context), context)
+        try await writer.finish(writer.begin(response, context), context)
       }
       return context.log.status
     }
   }
 
-  /// Sends the response up to its last bytes, which it returns, and settles the usage.
+  /// Handles the request, begins its response, and settles its usage.
   ///
   /// Nothing else settles a request, and no way out of one skips this.
-  private func sendAndSettle(_ context: RequestContext) async throws -> ByteBuffer? {
-    let lastBytes: Result<ByteBuffer?, any Error>
+  private func beginAndSettle(_ context: RequestContext) async throws -> ResponseWriter.Remainder {
+    let remainder: Result<ResponseWriter.Remainder, any Error>
     do {
       let response = try await withTemporaryStack { try await handle(context) }
-      lastBytes = .success(try await writer.send(response, context))
+      remainder = .success(try await writer.begin(response, context))
     } catch {
       context.outcome.recordFailure(error)
-      lastBytes = .failure(error)
+      remainder = .failure(error)
     }
     await context.usage?.settle(context.outcome)
-    return try lastBytes.get()
+    return try remainder.get()
   }
 
-  /// - Throws: Only if the client has disconnected. Other errors become responses.
+  /// Returns the response of the middleware or a handler, or one for their error.
+  ///
+  /// - Throws: `HTTPServerError` if the client has disconnected.
   private func handle(_ context: RequestContext) async throws -> Response {
     defer { context.body.release() }
     do {

@@ -14,21 +14,18 @@ final class Router: Sendable {
   private let admission: AdmissionControl
   private let spend: SpendReport
 
-  /// - Parameter providers: Tells handlers how requests are routed. It cannot send any.
   init(
     _ options: GatewayOptions, admission: AdmissionControl, accountant: Accountant,
     providers: ProviderSet, agents: AgentFactory
   ) {
-    let model = options.provider.model
     let responder = ProviderResponder(
       reader: BufferedResponseReader(totalBytes: options.maximumBodyBytesInFlight))
     self.admission = admission
     spend = accountant.spendReport
     generation = GenerationHandler(
-      admission: admission, providers: providers, responder: responder, agents: agents,
-      defaultModel: model)
+      admission: admission, providers: providers, responder: responder, agents: agents)
     tokenCount = TokenCountHandler(admission: admission)
-    agent = AgentHandler(admission: admission, agents: agents, defaultModel: model)
+    agent = AgentHandler(admission: admission, agents: agents, defaultModel: options.provider.model)
     realtime = RealtimeHandler(admission: admission, keys: accountant.keys)
     passthrough = PassthroughHandler(
       admission: admission, providers: providers, responder: responder)

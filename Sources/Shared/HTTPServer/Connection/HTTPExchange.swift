@@ -97,7 +97,7 @@ package struct HTTPExchange {
   /// Whether no byte of the response has been sent.
   package var isResponseUnsent: Bool { connection.state.isResponseUnsent }
 
-  /// Whether a response has begun, and has neither ended nor been discarded.
+  /// Whether a response is under way on a connection that is still open.
   package var isResponding: Bool { connection.state.isStreaming }
 
   /// Discards the response so that another can replace it.

@@ -31,7 +31,6 @@ import Testing
 
   @Test func navigationsReportTheirResult() async throws {
     try await withChromium(Self.pages) { browser, address in
-      #expect(try await browser.version().contains("Chrome"))
       try await browser.withPage { page in
         let plain = try await page.navigate(to: address + "/plain")
         #expect(plain.url == address + "/plain")

@@ -12,7 +12,7 @@ struct ModelsHandler: Sendable {
   let providers: ProviderSet
 
   func respond(to context: RequestContext) async throws -> Response {
-    let client = try await admission.admit(context).modelClient
+    let client = admission.admitListing(context)
     let path = context.call.path
     // The gateway paginates, so Anthropic's parameters are not forwarded.
     let forwardedQuery = context.usesAnthropicFormat ? nil : context.call.query

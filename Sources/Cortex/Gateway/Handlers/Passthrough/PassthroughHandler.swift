@@ -24,63 +24,44 @@ struct PassthroughHandler: Sendable {
     return try await responder.buffered(reply, context: context)
   }
 
+  /// The body ends with this function, because reading the response can take minutes.
   private func send(_ context: RequestContext) async throws -> ProviderReply {
-    guard context.call.method == .POST else {
-      return try await admission.admit(context).forward { _ in nil }
-    }
+    try await admission.admit(body(of: context), context).forward()
+  }
+
+  private func body(of context: RequestContext) async throws -> PassthroughBody {
+    guard context.call.method == .POST else { return .opaque(nil) }
     let type = context.headers.first(name: "content-type")?.lowercased() ?? ""
     if context.operation?.takesForm == true,
       ["multipart/form-data", "application/sdp"].contains(where: type.hasPrefix)
     {
-      return try await upload(context)
+      return try await form(of: context)
     }
     // Some providers parse JSON whatever its media type. A request to cancel a job has no body.
-    let request = try await context.parseBody { bytes, limits throws(APIError) in
-      bytes.isEmpty ? nil : try PassthroughRequest(parsing: bytes, limits: limits)
-    }
-    let admitted = try await admission.admit(
-      context, model: request?.model, body: request?.root,
-      promptTokens: request?.estimatedTokens ?? 0)
-    return try await admitted.forward(isJSON: request != nil) { model in
-      try await CPUOffload.run(byteCount: context.body.count) { () throws(APIError) in
-        ByteBuffer(bytes: try request?.upstreamBody(model: model) ?? [])
-      }
+    return try await context.parseBody { bytes, limits throws(APIError) in
+      if bytes.isEmpty { return .opaque(ByteBuffer()) }
+      return .json(try PassthroughRequest(parsing: bytes, limits: limits))
     }
   }
 
-  /// Forwards a form as it arrives, unless its model or a failover needs all of it.
-  private func upload(_ context: RequestContext) async throws -> ProviderReply {
+  /// A form is forwarded as it arrives, unless its model or a failover needs all of it.
+  private func form(of context: RequestContext) async throws -> PassthroughBody {
     let body = context.body
-    if context.operation?.isMetered == true {
-      if admission.policy.readsBodies(of: context.caller) || providers.routesByModel {
-        return try await sendForm(context)
+    guard context.operation?.isMetered == true else {
+      if providers.hasSeveralRoutes, body.declaredLength ?? .max <= body.limits.maximumBytes {
+        return .opaque(ByteBuffer(bytes: try await body.collect(for: context.caller)))
       }
-      try body.checkDeclaredLength()
-    } else if providers.hasSeveralRoutes, body.declaredLength ?? .max <= body.limits.maximumBytes {
-      let bytes = try await body.collect(for: context.caller)
-      return try await admission.admit(context).forward { _ in
-        ByteBuffer(bytes: bytes)
-      }
-    } else {
       try body.beginUpload()
+      return .upload
     }
-    let promptTokens = tokens(inUploadOf: body.declaredLength ?? 0, context)
-    return try await admission.admit(context, promptTokens: promptTokens).upload()
-  }
-
-  private func sendForm(_ context: RequestContext) async throws -> ProviderReply {
+    guard admission.policy.readsBodies(of: context.caller) || providers.routesByModel else {
+      try body.checkDeclaredLength()
+      return .upload
+    }
     // Every Content-Type header counts, because a second one could name another boundary.
     let contentType = context.headers["content-type"].joined(separator: ";")
-    let form = try await context.parseBody { bytes, _ throws(APIError) in
-      try MultipartForm(bytes, contentType: contentType)
+    return try await context.parseBody { bytes, _ throws(APIError) in
+      .form(try MultipartForm(bytes, contentType: contentType))
     }
-    let admitted = try await admission.admit(
-      context, model: form.model, promptTokens: tokens(inUploadOf: context.body.count, context))
-    return try await admitted.forward { model in form.encoded(model: model) }
-  }
-
-  /// Audio is estimated from its size. The cost of other uploads comes with the response.
-  private func tokens(inUploadOf bytes: Int, _ context: RequestContext) -> Int {
-    context.endpoint == .audio ? max(1, MediaEstimate.inputAudioTokens(bytes: bytes)) : 1
   }
 }
