@@ -54,7 +54,8 @@ class Access(CostCase):
         gateway = self.priced(keys=[key("money", budget=0.1), key("tokens", token_limit=42)])
         for user, status in (("money", 402), ("tokens", 429)):
             with self.subTest(user):
-                self.chat(gateway, user)
+                self.provider.reset()
+                self.assertEqual(self.chat(gateway, user).usage.total_tokens, 42)
                 self.provider.reset()
                 self.provider.script_model("gpt-4.1", shapes.buffered({}))
                 statuses = self.statuses(gateway, user, "gpt-4.1")

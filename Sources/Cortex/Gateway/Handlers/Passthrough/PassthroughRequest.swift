@@ -13,6 +13,8 @@ struct PassthroughRequest {
     root = body.root
     self.bytes = bytes
     model = try body.model()
+    // The response shows whether it is a stream, so only the type is checked.
+    _ = try body.bool("stream")
   }
 
   /// The estimated size of the prompt.
