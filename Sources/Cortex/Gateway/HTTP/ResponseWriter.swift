@@ -17,6 +17,7 @@ struct ResponseWriter: Sendable {
   /// The part of a response that is still to be sent.
   enum Remainder {
     case bytes(ByteBuffer)
+    case lastEvents(ByteBuffer)
     case relayed(ProviderReply)
     /// The connection was upgraded, and its new protocol has ended.
     case nothing
@@ -46,7 +47,7 @@ struct ResponseWriter: Sendable {
       context.outcome.firstToken = SystemTime().now
     }
     if exchange.isResponding, !exchange.discardUnsentResponse() {
-      return .bytes(try await continueAfterKeepAlive(response, context))
+      return try await continueAfterKeepAlive(response, context)
     }
     let head = head(of: response, context)
     switch response.body {
@@ -64,7 +65,7 @@ struct ResponseWriter: Sendable {
       return .relayed(reply)
     case .events(let source):
       try exchange.begin(head, length: nil)
-      return .bytes(try await stream(source, context))
+      return try await stream(source, context)
     case .upgrade(let upgrade):
       metrics.streamOpened()
       defer { metrics.streamClosed() }
@@ -79,6 +80,14 @@ struct ResponseWriter: Sendable {
   func finish(_ remainder: Remainder, _ context: RequestContext) async throws {
     switch remainder {
     case .bytes(let bytes): try await context.exchange.write(bytes)
+    case .lastEvents(let bytes):
+      do {
+        try await context.exchange.write(bytes)
+      } catch {
+        // A stream that had already failed is not counted again.
+        if context.outcome.failure == nil { metrics.recordFailure(error) }
+        throw error
+      }
     case .relayed(let reply):
       while let bytes = try await reply.response.next() { try await context.exchange.write(bytes) }
     case .nothing: return
@@ -88,20 +97,20 @@ struct ResponseWriter: Sendable {
 
   /// The client already has the head of a stream, so whatever follows must be events.
   private func continueAfterKeepAlive(_ response: Response, _ context: RequestContext) async throws
-    -> ByteBuffer
+    -> Remainder
   {
     switch response.body {
     case .events(let source): try await stream(source, context)
-    case .bytes(let events) where response.isEventStream: events
-    case .error(let error): client(context).errorEvent(for: error)
+    case .bytes(let events) where response.isEventStream: .bytes(events)
+    case .error(let error): .bytes(client(context).errorEvent(for: error))
     default:
-      client(context).errorEvent(for: .badGateway("The provider did not send a stream."))
+      .bytes(client(context).errorEvent(for: .badGateway("The provider did not send a stream.")))
     }
   }
 
   /// Sends the events of a stream, except the last ones, which it returns.
   private func stream(_ source: any EventSource, _ context: RequestContext) async throws
-    -> ByteBuffer
+    -> Remainder
   {
     let client = client(context)
     client.startKeepAlive(every: keepAliveInterval)
@@ -120,7 +129,7 @@ struct ResponseWriter: Sendable {
         context.outcome.recordFailure(failure)
         context.log.failure = failure.logLabel
       }
-      return client.conclude(with: end)
+      return .lastEvents(client.conclude(with: end))
     } catch {
       metrics.recordFailure(error)
       throw error

@@ -25,7 +25,11 @@ struct GenerationHandler: Sendable {
       let admitted = try await admission.admit(parse(context, api: api), context)
       // With failover, the response waits for the first output, which can take minutes too.
       if admitted.request.isStreaming, providers.hasSeveralRoutes {
-        return .pendingStream { try await response(for: send(admitted, context), context) }
+        // The closure keeps the request, so it must also keep its share of the byte budget.
+        return .pendingStream { [reservation = context.body.reservation] in
+          defer { withExtendedLifetime(reservation) {} }
+          return try await response(for: send(admitted, context), context)
+        }
       }
       answer = try await send(admitted, context)
     }
