@@ -54,7 +54,7 @@ package final class StreamClient {
     return true
   }
 
-  /// Sends a comment, which SDKs ignore. It suspends and throws as ``send(_:)`` does.
+  /// Sends a comment, which SDKs ignore. It suspends and throws as `send(_:)` does.
   package func send(comment: String) async throws {
     try await exchange.write(ByteBuffer(bytes: Self.encode(comment: comment)))
   }

@@ -15,7 +15,7 @@ package struct ClientTLSSettings: Sendable {
     package let cause: any Error
   }
 
-  /// The only CAs to trust; `nil` trusts the system's and ``additionalRoots``.
+  /// The only CAs to trust; `nil` trusts the system's and `additionalRoots`.
   package var authorities: PEM?
   package var additionalRoots: [NIOSSLAdditionalTrustRoots] = []
   /// The certificate chain, leaf first, and its key, for mutual TLS.
@@ -28,7 +28,7 @@ package struct ClientTLSSettings: Sendable {
   /// Reads the files and creates a context. Loading the system's CAs is slow, so keep the result.
   ///
   /// - Throws: ``UnreadablePEM``, or NIOSSL's error if the key does not match the certificate or
-  ///   one of ``additionalRoots`` is unusable.
+  ///   one of `additionalRoots` is unusable.
   package func makeContext() throws -> NIOSSLContext {
     var configuration = TLSConfiguration.makeClientConfiguration()
     configuration.minimumTLSVersion = .tlsv12
