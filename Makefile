@@ -167,7 +167,7 @@ man: ## Write manual pages into .build/man
 e2e: $(if $(PROGRAMS),,$(E2E_BUILDS)) ## Test on two real kubelets; STORE=leases|redis|etcd, ONLY=… names scenarios
 	@scripts/install kubectl openssl gcc busybox redis-server redis-8-server etcd-3.5 etcdctl crane curl docker-registry helm \
 	  $$(docker info >/dev/null 2>&1 && echo kind || echo $(NAMESPACE_CLUSTER))
-	@"$$(scripts/python-environment)" -B Tests/Hooks/RealKubelet/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
+	@"$$(scripts/python-environment)" -B Tests/Hooks/EndToEnd/run.py --programs '$(or $(PROGRAMS),$(DIST))' \
 	  --manifests '$(or $(MANIFESTS),.)' --store '$(or $(STORE),leases)' $(if $(SEED),--seed '$(SEED)') $(ONLY)
 
 # `make uninstall ONLY=…` must not remove both hooks.

@@ -14,7 +14,7 @@ def problems(group: list, root, hooks: list) -> list:
     found = []
     for item in group:
         # These depend on the user who sends the request. A real API server evaluates them in
-        # Tests/Hooks/EndToEnd and Tests/Install.
+        # Tests/Hooks/Admission and Tests/Install.
         if any("request.userInfo" in c["expression"] for c in item.get("spec", {}).get("matchConditions") or []):
             continue
         if item["kind"] == "ValidatingAdmissionPolicy":

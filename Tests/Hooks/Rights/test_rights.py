@@ -18,7 +18,7 @@ from control_plane import MERGE_PATCH, ControlPlane, ca_bundle, self_signed_cert
 from local_process import Process
 from testbed import PROGRAMS, ROOT, TIMEOUT, eventually, free_port
 
-sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "EndToEnd"))
+sys.path.insert(0, str(pathlib.Path(__file__).parents[1] / "Admission"))
 
 from manifests import LOCK, hook_annotations, pod
 from servers import Hook

@@ -1,6 +1,8 @@
-"""A child process for tests, with its output in a file."""
+"""The launcher of every program that keeps running beside a test."""
 
+import contextlib
 import ctypes
+import os
 import pathlib
 import shutil
 import signal
@@ -14,20 +16,32 @@ _PR_SET_PDEATHSIG = 1
 
 
 class Process:
-    """A child process that is killed when the thread that started it ends.
+    """A child process that is killed when the thread that started it ends, or at the end of a `with` block.
 
     It runs in its own session, so Ctrl-C reaches only the parent, which can still use it to clean up.
     `directory` is its temporary working directory. `environment` replaces the inherited variables.
+    `options` are those of `subprocess.Popen`, and replace the defaults: no input, and output in a file.
     """
 
-    def __init__(self, *command, environment=None):
+    def __init__(self, *command, environment=None, **options):
         if not shutil.which(command[0]):
             raise RuntimeError(f"{command[0]} is missing: `make test` installs and builds what tests need")
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="process-"))
+        self._command, self._options = [str(word) for word in command], {"env": environment, **options}
+        self.start()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+
+    def start(self):
+        """Starts the command. After it has exited, this starts it again, with its directory and a new log."""
         with open(self.directory / "log", "wb") as log:
+            defaults = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, "cwd": self.directory}
             self.process = subprocess.Popen(
-                [str(word) for word in command], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                cwd=self.directory, env=environment, start_new_session=True,
+                self._command, start_new_session=True, **defaults | self._options,
                 preexec_fn=lambda: _LIBC.prctl(_PR_SET_PDEATHSIG, signal.SIGKILL))
 
     @property
@@ -47,13 +61,35 @@ class Process:
         except AssertionError as error:
             raise AssertionError(f"{error}\n{self.output[-4000:]}") from None
 
+    def wait_for_log(self, text):
+        self.wait_until(lambda: text in self.output, f"the log has {text!r}")
+
+    def memory(self, field="VmRSS"):
+        """Returns a field of /proc/PID/status, in KiB."""
+        return int(pathlib.Path(f"/proc/{self.process.pid}/status").read_text().partition(f"\n{field}:")[2].split()[0])
+
+    def freeze(self):
+        """Sends SIGSTOP, and returns once all threads have stopped."""
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
+
     def terminate(self):
         """Sends SIGTERM and returns the exit status."""
         self.process.terminate()
         return self.process.wait(TIMEOUT)
 
-    def stop(self):
-        """Kills the process and removes its directory."""
+    def kill(self):
+        """Kills the process but not its children, as a crash would."""
         self.process.kill()
         self.process.wait()
+
+    def stop(self):
+        """Kills the process with its process group, and removes its directory."""
+        if self.process.returncode is None:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(self.process.pid, signal.SIGKILL)
+        self.kill()
         shutil.rmtree(self.directory, ignore_errors=True)
