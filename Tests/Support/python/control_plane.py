@@ -5,7 +5,7 @@
 
 The command writes an administrator's kubeconfig to FILE and prints a line once the cluster is ready.
 SIGHUP kills and restarts kube-apiserver. SIGTERM or SIGINT stops the cluster and deletes its data.
-There are no nodes, so Pods never start.
+There are no nodes, so Pods never start; `local_cluster` adds them.
 
 It needs the openssl command and `scripts/install kube-apiserver kube-controller-manager etcd-3.5`.
 """
@@ -98,8 +98,8 @@ class ControlPlane:
 
     def restart_api_server(self):
         """Kills kube-apiserver and starts it again. etcd keeps the data."""
-        self.api_server.stop()
-        self.api_server = self._start("kube-apiserver", *self.api_server.process.args[1:])
+        self.api_server.kill()
+        self.api_server.start()
         self._wait_for(self.api_server, "/readyz")
 
     def write_kubeconfig(self, path):
@@ -123,10 +123,11 @@ class ControlPlane:
         assert status == 201, created
         return created
 
-    def watch(self, path):
-        """Yields the events of a watch, starting with ADDED for each existing object."""
+    def watch(self, path, since=""):
+        """Yields the events after a resource version. Without one, it starts with ADDED for each existing object."""
         with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", self.port, context=self._tls)) as connection:
-            connection.request("GET", f"{path}?watch=true", headers={"Authorization": f"Bearer {self.token}"})
+            connection.request("GET", f"{path}?watch=true&resourceVersion={since}",
+                               headers={"Authorization": f"Bearer {self.token}"})
             yield from map(json.loads, connection.getresponse())
 
     def _start(self, program, *arguments):
@@ -165,7 +166,8 @@ class ControlPlane:
     def _start_controllers(self, controllers):
         manager = self._start(
             "kube-controller-manager", "--kubeconfig", self.kubeconfig, "--secure-port=0", "--leader-elect=false",
-            "--kube-api-qps=500", "--kube-api-burst=500", f"--controllers=serviceaccount,{','.join(controllers)}")
+            "--kube-api-qps=500", "--kube-api-burst=500", "--root-ca-file", self.folder / "tls.crt",
+            f"--controllers=serviceaccount,{','.join(controllers)}")
         self._wait_for(manager, "/api/v1/namespaces/default/serviceaccounts/default")
 
 

@@ -7,6 +7,8 @@ import threading
 
 from testbed import free_port
 
+EVERY_HOST = "*"
+
 
 class FaultProxy:
     """Forwards connections until it is stopped, or until the end of a `with` block.
@@ -22,8 +24,7 @@ class FaultProxy:
 
     def __init__(self, target, listen=None, tls=None):
         self.target, self.edit, self._tls = target, None, tls
-        self._sockets, self._connected = set(), threading.Event()
-        self._connected.set()
+        self._sockets, self._cut_off, self._healed = set(), set(), threading.Condition()
         listen = listen or ("127.0.0.1", free_port())
         if isinstance(listen, tuple):
             self._listener = socket.create_server(listen, backlog=socket.SOMAXCONN)
@@ -38,13 +39,15 @@ class FaultProxy:
     def __exit__(self, *_):
         self.stop()
 
-    def partition(self):
-        """Lets nothing pass, and tells neither side, as when a network drops packets."""
-        self._connected.clear()
+    def partition(self, host=EVERY_HOST):
+        """Lets nothing pass for the clients at an address, and tells neither side, as when packets are dropped."""
+        self._cut_off.add(host)
 
-    def heal(self):
+    def heal(self, host=EVERY_HOST):
         """Ends a partition. What was sent meanwhile arrives now, as TCP would retransmit it."""
-        self._connected.set()
+        with self._healed:
+            self._cut_off -= self._cut_off if host == EVERY_HOST else {host}
+            self._healed.notify_all()
 
     def disconnect(self):
         """Closes all open connections."""
@@ -65,15 +68,16 @@ class FaultProxy:
     def _serve(self, client):
         with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
             self._track(client, stack)
-            self._connected.wait()
+            host = None if client.family == socket.AF_UNIX else client.getpeername()[0]
+            self._wait_for_route(host)
             target = self.target(client) if callable(self.target) else self.target
             if self._tls:
                 client = self._track(self._tls.wrap_socket(client, server_side=True), stack)
             server = self._track(socket.create_connection(
                 target if isinstance(target, tuple) else ("127.0.0.1", target)), stack)
-            download = threading.Thread(target=self._copy, args=["download", server, client], daemon=True)
+            download = threading.Thread(target=self._copy, args=["download", server, client, host], daemon=True)
             download.start()
-            self._copy("upload", client, server)
+            self._copy("upload", client, server, host)
             download.join()
 
     def _track(self, end, stack):
@@ -83,17 +87,21 @@ class FaultProxy:
             end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return end
 
-    def _copy(self, direction, source, destination):
+    def _wait_for_route(self, host):
+        with self._healed:
+            self._healed.wait_for(lambda: not self._cut_off & {host, EVERY_HOST})
+
+    def _copy(self, direction, source, destination, host):
         try:
             while data := source.recv(1 << 16):
-                self._connected.wait()
+                self._wait_for_route(host)
                 edit = self.edit
                 destination.sendall(edit(direction, data) if edit else data)
-            self._connected.wait()
+            self._wait_for_route(host)
             # TLS cannot close one direction alone.
             _shut_down(destination, socket.SHUT_RDWR if isinstance(destination, ssl.SSLSocket) else socket.SHUT_WR)
         except OSError:
-            self._connected.wait()
+            self._wait_for_route(host)
             _shut_down(source)
             _shut_down(destination)
 
