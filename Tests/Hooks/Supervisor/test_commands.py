@@ -5,8 +5,8 @@ import signal
 import subprocess
 import termios
 
-import containers
-from containers import PROGRAM, shell
+from grant_volume import PROGRAM, now
+from supervisor_case import STUBBORN, USER_NAMESPACE, SupervisorTest, shell
 from testbed import TIMEOUT
 
 WAITING = "pod-supervisor: waiting until the Pod holds its lock or permit"
@@ -16,7 +16,7 @@ def run(*command, **options):
     return subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, **options)
 
 
-class Install(containers.SupervisorTest):
+class Install(SupervisorTest):
     def test_every_user_can_use_the_files(self):
         directory = self.volume.path / "new"
         directory.mkdir()
@@ -26,7 +26,7 @@ class Install(containers.SupervisorTest):
         self.assertEqual((directory / "pod-supervisor").read_bytes(), PROGRAM.read_bytes())
 
     def test_a_second_installation_keeps_the_program_and_the_reports(self):
-        self.start_holding(shell(containers.STUBBORN))
+        self.start_holding(shell(STUBBORN))
         inode = self.volume.program.stat().st_ino
         self.assertEqual(run(PROGRAM, "install", self.volume.path).returncode, 0)
         self.assertEqual(self.volume.program.stat().st_ino, inode)
@@ -34,12 +34,12 @@ class Install(containers.SupervisorTest):
 
     def test_a_full_volume_gets_no_partial_copy(self):
         script = 'mount -t tmpfs -o size=1m none "$1"; "$0" install "$1"; echo $?; ls "$1"'
-        result = run("unshare", *containers.USER_NAMESPACE, "--mount", *shell(script), PROGRAM, self.volume.path)
+        result = run("unshare", *USER_NAMESPACE, "--mount", *shell(script), PROGRAM, self.volume.path)
         self.assertEqual(result.stdout, "1\nstate\n")
         self.assertIn("No space left on device", result.stderr)
 
 
-class Waiting(containers.SupervisorTest):
+class Waiting(SupervisorTest):
     def test_starts_only_with_a_valid_grant(self):
         self.volume.grant(token=1, stop=-1)
         container = self.start(shell("echo $HIPPOCAMPUS_FENCING_TOKEN"))
@@ -74,10 +74,10 @@ class Waiting(containers.SupervisorTest):
         self.assertEqual(container.finish(), (128 + signal.SIGRTMAX, ""))
 
     def test_restarts_after_a_long_wait_and_then_starts(self):
-        started = containers.now()
+        started = now()
         container = self.start(["echo", "started"], "--after-wait", "restart")
         self.volume.await_waiting()
-        self.assertGreaterEqual(containers.now() - started, 2)
+        self.assertGreaterEqual(now() - started, 2)
         self.volume.grant()
         self.assertEqual(container.finish(), (75, ""))
         self.assertRegex(self.termination_log.read_text(), "^restarting: ")
@@ -106,10 +106,10 @@ class Waiting(containers.SupervisorTest):
         self.assertIn((container.line(), hook.communicate(timeout=TIMEOUT)[0]), [("started", b"hook\n"), ("", b"")])
 
 
-class Exec(containers.SupervisorTest):
+class Exec(SupervisorTest):
     def test_runs_the_command_only_while_the_application_runs(self):
         probe = self.volume.wrap("exec", shell("echo probe; exit 3"))
-        container = self.start(shell(containers.STUBBORN))
+        container = self.start(shell(STUBBORN))
         result = run(*probe)
         self.assertEqual((result.returncode, result.stdout), (0, ""))
         self.volume.grant()
@@ -118,13 +118,13 @@ class Exec(containers.SupervisorTest):
         self.assertEqual((result.returncode, result.stdout), (3, "probe\n"))
 
     def test_fails_for_a_container_without_a_supervisor(self):
-        self.start_holding(shell(containers.STUBBORN))
+        self.start_holding(shell(STUBBORN))
         result = run(*self.volume.wrap("exec", ["echo", "probe"], container="other"))
         self.assertEqual((result.returncode, result.stdout), (1, ""))
         self.assertIn("container other has no running supervisor", result.stderr)
 
 
-class Usage(containers.SupervisorTest):
+class Usage(SupervisorTest):
     def test_errors_name_the_problem(self):
         required = "--directory d --container c"
         for arguments, message in [

@@ -7,15 +7,15 @@ import signal
 import subprocess
 import time
 
-import containers
-from containers import FENCED, HOUR, IS_ROOT, STUBBORN, USER_NAMESPACE, now, python, shell, status
+from grant_volume import HOUR, now
+from supervisor_case import FENCED, IS_ROOT, STUBBORN, USER_NAMESPACE, SupervisorTest, children, python, shell, status
 from testbed import TIMEOUT, eventually
 
 # Leaves processes that are in other sessions and whose parents have exited.
 DAEMONS = "(setsid sh -c '(setsid sleep 1000 &); sleep 1000' &); "
 
 
-class AsPID1(containers.SupervisorTest):
+class AsPID1(SupervisorTest):
     def with_capabilities(self, *kept):
         """A prefix that leaves root only the given capabilities."""
         user = ["unshare", *USER_NAMESPACE] if USER_NAMESPACE and not self.is_pid_1 else []
@@ -27,7 +27,7 @@ class AsPID1(containers.SupervisorTest):
 
     def open_processes(self, container):
         """Descriptors of the application and its orphans. Each becomes readable when its process exits."""
-        processes = [os.pidfd_open(pid) for pid in containers.children(container.watchdog)]
+        processes = [os.pidfd_open(pid) for pid in children(container.watchdog)]
         for process in processes:
             self.addCleanup(os.close, process)
         return processes

@@ -7,8 +7,7 @@ import socket
 
 import grpc
 
-import containers
-from containers import python
+from supervisor_case import SupervisorTest, python
 from testbed import TIMEOUT, eventually, free_port, size
 
 KUBELET = {"User-Agent": "kube-probe/1.34"}
@@ -28,7 +27,7 @@ COMPRESSED_CHECK = (
     + frame(0, 1, 1, bytes(5)))
 
 
-class Probes(containers.SupervisorTest):
+class Probes(SupervisorTest):
     def setUp(self):
         super().setUp()
         self.port = free_port()

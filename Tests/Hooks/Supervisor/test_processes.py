@@ -7,8 +7,7 @@ import re
 import signal
 import subprocess
 
-import containers
-from containers import children, python, shell, status
+from supervisor_case import IS_ROOT, Container, SupervisorTest, children, python, shell, status
 from testbed import ROOT, eventually
 
 # Prints the number of each signal that it receives, and exits on SIGTERM.
@@ -22,7 +21,7 @@ while (number := signal.sigwait(all)) != signal.SIGTERM:
 """
 
 
-class AsPID1(containers.SupervisorTest):
+class AsPID1(SupervisorTest):
     def run_to_end(self, command, **settings):
         self.volume.grant(token=7)
         self.container = self.start(command, **settings)
@@ -61,7 +60,7 @@ class AsPID1(containers.SupervisorTest):
 
     def test_a_command_that_cannot_run(self):
         for program, code, reason in [("absent", 127, "No such file or directory"), ("/", 126, "Permission denied")]:
-            self.assertEqual(self.run_to_end([program], env={"PATH": os.defpath}), (code, ""))
+            self.assertEqual(self.run_to_end([program], environment={"PATH": os.defpath}), (code, ""))
             self.assertEqual(self.container.errors, f"pod-supervisor: cannot run '{program}': {reason}\n")
             self.assertEqual(self.termination_log.read_text(), f"cannot run '{program}': {reason}")
 
@@ -125,7 +124,7 @@ class InASharedPIDNamespace(AsPID1):
     is_pid_1 = False
 
 
-class Namespace(containers.SupervisorTest):
+class Namespace(SupervisorTest):
     def test_the_application_can_signal_all_processes(self):
         self.volume.grant()
         container = self.start(shell("sleep 1000 & kill -TERM -1; wait $!; echo $?"))
@@ -146,7 +145,7 @@ class Namespace(containers.SupervisorTest):
                 last = container.supervisor
                 for _ in range(count - 1):
                     last = eventually(lambda: children(last), "the next supervisor or watchdog exists")[0]
-                user = [] if containers.IS_ROOT else ["--user", "--preserve-credentials"]
+                user = [] if IS_ROOT else ["--user", "--preserve-credentials"]
                 subprocess.run(["nsenter", "--target", str(container.supervisor), *user, "--pid",
                                 *shell("(:); " * during + ":")], check=True)
                 self.volume.grant()
@@ -193,13 +192,12 @@ class Namespace(containers.SupervisorTest):
     def test_runs_in_an_empty_read_only_image_as_another_user(self):
         self.volume.grant()
         root = self.volume.path
-        user = ["--userspec", "1234:1234"] if containers.IS_ROOT else []
+        user = ["--userspec", "1234:1234"] if IS_ROOT else []
         (root / "proc").mkdir()
         read_only = shell(f'mount --bind -o ro {root} {root} && mount --rbind /proc {root}/proc && exec "$0" "$@"')
         supervisor = ["/pod-supervisor", "run", "--directory", "/", "--container", "app", "--"]
-        container = containers.Container(
-            [*read_only, "/usr/sbin/chroot", *user, root, *supervisor, "/pod-supervisor", "--help"], is_pid_1=True)
-        self.addCleanup(container.stop)
+        container = self.enterContext(Container(
+            [*read_only, "/usr/sbin/chroot", *user, root, *supervisor, "/pod-supervisor", "--help"], is_pid_1=True))
         self.assertEqual(container.finish(), (2, ""))
         self.assertIn("pod-supervisor install DIR", container.errors)
 

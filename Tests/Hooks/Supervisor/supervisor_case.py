@@ -1,32 +1,24 @@
-"""Runs the supervisor as a container runtime does, with the test in the role of the sidecar."""
+"""The base of the supervisor's tests: a grant volume, and the supervisor in a PID namespace or without one."""
 
-import contextlib
-import fcntl
 import os
 import pathlib
 import select
 import shutil
-import signal
-import struct
 import subprocess
 import sys
-import tempfile
-import time
 import unittest
 
-from testbed import PROGRAMS, TIMEOUT, eventually
+from grant_volume import GrantVolume
+from local_process import Process
+from testbed import TIMEOUT
 
-PROGRAM = PROGRAMS / "pod-supervisor"
 IS_ROOT = os.geteuid() == 0
 USER_NAMESPACE = [] if IS_ROOT else ["--user", "--map-root-user"]
+# The command after this prefix is PID 1 of a new PID namespace.
+PID_NAMESPACE = ["unshare", *USER_NAMESPACE, "--pid", "--fork", "--mount-proc", "--kill-child"]
 FENCED = 42
-HOUR = 3600
 # Reports its stop signal and keeps running.
 STUBBORN = "trap 'echo stop' TERM; echo started; while :; do sleep 1000 & wait; done"
-
-
-def now():
-    return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
 def shell(script):
@@ -46,56 +38,17 @@ def status(pid, field):
     return pathlib.Path(f"/proc/{pid}/status").read_text().partition(f"\n{field}:")[2].split()[0]
 
 
-class Volume:
-    """The directory that a sidecar shares, in memory as in a Pod."""
-
-    def __init__(self):
-        self.path = pathlib.Path(tempfile.mkdtemp(prefix="grant-", dir="/dev/shm"))
-        self.path.chmod(0o755)
-        self.program = self.path / "pod-supervisor"
-        subprocess.run([PROGRAM, "install", self.path], check=True)
-
-    def write(self, text):
-        (self.path / "grant.new").write_text(text)
-        (self.path / "grant.new").chmod(0o644)
-        (self.path / "grant.new").rename(self.path / "grant")
-
-    def grant(self, term=1, token="-", stop=HOUR, kill=HOUR):
-        """Writes a grant with deadlines in seconds from now, and returns them as instants."""
-        instants = [int((now() + seconds) * 1000) for seconds in (stop, kill)]
-        self.write(f"v1 {term} {token} {instants[0]} {instants[1]}\n")
-        return [instant / 1000 for instant in instants]
-
-    def revoke(self):
-        (self.path / "grant").unlink()
-
-    def reports(self, state):
-        """Whether any supervisor reports that it is `running` or `waiting`."""
-        length = 1 << 60
-        start = ["running", "waiting"].index(state) * length
-        with open(self.path / "state", "rb") as file:
-            request = struct.pack("hhqqi4x", fcntl.F_WRLCK, os.SEEK_SET, start, length, 0)
-            return struct.unpack_from("h", fcntl.fcntl(file, fcntl.F_OFD_GETLK, request))[0] != fcntl.F_UNLCK
-
-    def await_waiting(self):
-        eventually(lambda: self.reports("waiting"), "the supervisor waits")
-
-    def wrap(self, mode, command, *options, container="app"):
-        return [self.program, mode, "--directory", self.path, "--container", container, *options, "--", *command]
-
-
-class Container:
-    """A command in a session of its own. All of its processes inherit the pipe that `line` reads."""
+class Container(Process):
+    """A supervisor that leads a session, as in a container. All of its processes inherit the pipe that `line` reads."""
 
     def __init__(self, command, is_pid_1, terminal=None, **options):
         self.is_pid_1 = is_pid_1
-        namespace = ["unshare", *USER_NAMESPACE, "--pid", "--fork", "--mount-proc", "--kill-child"]
-        streams = dict(stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        if terminal:
-            streams["stdin"] = terminal
-        self.process = subprocess.Popen(
-            [*(namespace if is_pid_1 else []), "setsid", *(["--ctty"] if terminal else []), *command],
-            bufsize=0, **streams | options)
+        prefix = [*PID_NAMESPACE, "setsid", *(["--ctty"] if terminal else [])] if is_pid_1 else []
+        if terminal and not is_pid_1:
+            # A session leader acquires the first terminal that it opens.
+            prefix = shell(f'exec "$0" "$@" <>{os.ttyname(terminal)}')
+        streams = {"stdin": terminal or subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+        super().__init__(*prefix, *command, bufsize=0, **streams | options)
 
     @property
     def supervisor(self):
@@ -126,8 +79,7 @@ class Container:
         return self.process.returncode, output.decode(errors="surrogateescape")
 
     def stop(self):
-        with contextlib.suppress(ProcessLookupError):
-            self.process.send_signal(signal.SIGKILL)
+        super().stop()
         self.process.__exit__(None, None, None)
 
 
@@ -141,15 +93,13 @@ class SupervisorTest(unittest.TestCase):
         self.termination_log = self.volume.path / "termination-log"
 
     def new_volume(self):
-        volume = Volume()
+        volume = GrantVolume()
         self.addCleanup(shutil.rmtree, volume.path)
         return volume
 
     def start(self, command, *options, prefix=(), **settings):
         command = self.volume.wrap("run", command, "--termination-log", self.termination_log, *options)
-        container = Container([*prefix, *command], self.is_pid_1, **settings)
-        self.addCleanup(container.stop)
-        return container
+        return self.enterContext(Container([*prefix, *command], self.is_pid_1, **settings))
 
     def start_holding(self, command, *options, **settings):
         """Starts an application under a valid grant, and waits until it prints `started`."""
