@@ -156,7 +156,7 @@ reference: ## Regenerate docs/reference/ from the built executables and the mani
 
 .PHONY: screenshots
 screenshots: ## Retake the screenshots in docs/images/ from the built executables (5 minutes)
-	@PYTHONPATH=Tests/Support/python "$$(scripts/python-environment)" Tests/Hooks/OperatorView/screenshots.py
+	@PYTHONPATH=Tests/Support/python "$$(scripts/python-environment)" Tests/Hooks/Programs/screenshots.py
 	@PYTHONPATH=Tests/Support/python "$$(scripts/python-environment)" Tests/Cortex/Clients/screenshot.py
 
 .PHONY: man

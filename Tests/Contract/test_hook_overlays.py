@@ -172,15 +172,15 @@ class Cluster(unittest.TestCase):
         replicas = []
         with contextlib.ExitStack() as stack:
             for _ in range(2):
-                replicas.append(Hook(hook.removesuffix("-hook"), "--kubeconfig", self.cluster.folder / hook, ready=False,
-                                     ENABLE_SECRET_PATH="true", LOCK_MODE="memory"))
-                stack.callback(replicas[-1].stop)
+                replicas.append(stack.enter_context(Hook(
+                    hook.removesuffix("-hook"), "--kubeconfig", self.cluster.folder / hook, ready=False,
+                    ENABLE_SECRET_PATH="true", LOCK_MODE="memory")))
             for replica in replicas:
                 replica.wait_until_ready()
             written = paths()
             for replica in replicas:
-                self.assertTrue(replica.review("a", "a", path=written[0], length="1")["allowed"])
-                self.assertRaisesRegex(OSError, "403", replica.review, "b", "b", length="1")
+                self.assertTrue(replica.post(replica.guarded("a", "a"), written[0]).json()["response"]["allowed"])
+                self.assertEqual(replica.post(replica.guarded("b", "b")).status, 403)
         self.shell("kubectl apply -k overlays/dev", MANIFESTS / hook)
         self.assertEqual(paths(), written)
 
@@ -195,8 +195,7 @@ class Cluster(unittest.TestCase):
             folder = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()))
             certificate, guard = self_signed_certificate(folder, "127.0.0.1"), hook.removesuffix("-hook")
             variables = {entry["name"]: entry["value"] for entry in webhook["env"] if "SIDECAR" in entry["name"]}
-            process = Hook(guard, "--certDir", folder, LOCK_MODE="memory", **variables)
-            stack.callback(process.stop)
+            process = stack.enter_context(Hook(guard, "--certDir", folder, LOCK_MODE="memory", **variables))
             path = f"{ADMISSION}/mutatingwebhookconfigurations/{hook}"
             configuration = self.cluster.request("GET", path)[1]
             configuration["webhooks"][0]["clientConfig"] = {

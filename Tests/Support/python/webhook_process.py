@@ -1,118 +1,109 @@
 """Runs either hook's webhook as a local process and sends it admission requests."""
 
-import datetime
+import functools
 import json
 import os
 import pathlib
-import signal
 import ssl
-import subprocess
 import tempfile
-import urllib.error
-import urllib.request
 
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+import http_client
+from control_plane import self_signed_certificate
+from local_process import Process
+from testbed import PROGRAMS, free_port
 
-from testbed import PROGRAMS, TIMEOUT, eventually, free_port
-
-
-def write_certificate(directory):
-    """Writes tls.crt and tls.key for the hook. The tests do not verify the certificate."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "hook")])
-    now = datetime.datetime.now(datetime.timezone.utc)
-    certificate = (
-        x509.CertificateBuilder().subject_name(name).issuer_name(name)
-        .public_key(key.public_key()).serial_number(x509.random_serial_number())
-        .not_valid_before(now - datetime.timedelta(hours=1))
-        .not_valid_after(now + datetime.timedelta(days=2))
-        .sign(key, hashes.SHA256()))
-    (directory / "tls.crt").write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
-    (directory / "tls.key").write_bytes(key.private_bytes(
-        serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8,
-        serialization.NoEncryption()))
+LOCKS, PERMITS = "exactly-one-pod", "at-least-semaphore-pod"
+JSON = {"Content-Type": "application/json"}
 
 
-class Hook:
-    """`name` is exactly-one-pod or at-least-semaphore-pod. `ready` waits for readiness."""
+def client_tls():
+    """Returns a client's SSLContext that accepts any certificate."""
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    context.check_hostname = False
+    context.verify_mode = ssl.CERT_NONE
+    return context
+
+
+def admission_review(pod, namespace="team-a", annotations=None):
+    """Returns the AdmissionReview for the creation of a Pod."""
+    return {
+        "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
+        "request": {
+            "uid": f"uid-of-{pod[-60:]}", "operation": "CREATE", "namespace": namespace, "name": pod,
+            "kind": {"group": "", "version": "v1", "kind": "Pod"},
+            "object": {
+                "apiVersion": "v1", "kind": "Pod",
+                "metadata": {"name": pod, "namespace": namespace, "annotations": annotations or {}},
+                "spec": {"containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}]}}}}
+
+
+def request_head(length, *headers, timeout="30s"):
+    """Returns the head of an admission request, for a `RawConnection`."""
+    return "\r\n".join([f"POST /mutate?timeout={timeout} HTTP/1.1", "Host: localhost", "Content-Type: application/json",
+                        f"Content-Length: {length}", *headers, "", ""])
+
+
+@functools.cache
+def _shared_certificate():
+    folder = tempfile.TemporaryDirectory(prefix="certificate-")
+    self_signed_certificate(pathlib.Path(folder.name), "127.0.0.1")
+    return folder
+
+
+class Hook(Process):
+    """A webhook that admits Pods on `port`, and serves probes and the operator's view at `url`.
+
+    `name` is LOCKS or PERMITS. `options` override the defaults, and `variables` are added to the environment.
+    `ready` waits for readiness.
+    """
 
     def __init__(self, name, *options, ready=True, **variables):
         self.name = name
-        self.folder = tempfile.TemporaryDirectory(prefix="webhook-")
-        folder = pathlib.Path(self.folder.name)
-        write_certificate(folder)
-        self.port, metrics, probes = free_port(), free_port(), free_port()
+        self.port, self.metrics_port, probes = free_port(), free_port(), free_port()
         self.url = f"http://127.0.0.1:{probes}"
-        self.log = folder / "log"
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(
-                [PROGRAMS / f"{name}-hook", "webhook", "--host", "127.0.0.1",
-                 "--port", str(self.port), "--certDir", folder,
-                 "--monitor-address", f"127.0.0.1:{metrics}",
-                 "--probe-address", f"127.0.0.1:{probes}", "--lameduck", "0s",
-                 *options], stdout=log, stderr=log, env=os.environ | variables)
-        try:
-            if ready:
-                self.wait_until_ready()
-        except BaseException:
-            self.stop()
-            raise
+        super().__init__(
+            PROGRAMS / f"{name}-hook", "webhook", "--host", "127.0.0.1", "--port", self.port,
+            "--certDir", _shared_certificate().name, "--monitor-address", f"127.0.0.1:{self.metrics_port}",
+            "--probe-address", f"127.0.0.1:{probes}", "--lameduck", "0s", *options, environment=os.environ | variables)
+        if ready:
+            self.wait_until_ready()
 
     def wait_until_ready(self):
-        eventually(lambda: self.process.poll() is not None or self.get("/readyz")[0] == 200,
-                   "the hook is ready")
-        if self.process.poll() is not None:
-            raise AssertionError(f"the hook has exited: {self.log.read_text()}")
+        self.wait_until(lambda: self.get("/readyz").status == 200, "the webhook is ready")
 
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        try:
-            self.process.wait(TIMEOUT)
-        finally:
-            self.process.kill()
-            self.process.wait()
-            self.folder.cleanup()
+    def wait_until_unready(self, *phrases):
+        """Waits until /readyz fails with a reason that contains all phrases."""
+        def is_unready():
+            response = self.get("/readyz")
+            return response.status == 503 and all(phrase in response.text for phrase in phrases)
+
+        self.wait_until(is_unready, f"/readyz fails and says {phrases}")
+
+    def events(self):
+        """Returns the complete lines of the log, parsed."""
+        return [json.loads(line) for line in self.output.split("\n")[:-1]]
 
     def get(self, path):
-        """Returns the response's status, headers and body. The status is 0 if there is no response."""
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        try:
-            with opener.open(self.url + path, timeout=TIMEOUT) as answer:
-                return answer.status, answer.headers, answer.read().decode()
-        except urllib.error.HTTPError as error:
-            with error:
-                return error.code, error.headers, error.read().decode()
-        except OSError:
-            return 0, {}, ""
+        return http_client.get(self.url + path)
 
-    def admit(self, pod, key, **annotations):
-        """Sends an AdmissionReview, and returns whether the Pod was admitted."""
-        return self.review(pod, key, **annotations)["allowed"]
+    def post(self, body, path="/mutate", timeout="30s", headers=JSON, tls=None):
+        """Sends a body to the admission port. A dictionary is sent as JSON."""
+        return http_client.request("POST", f"https://127.0.0.1:{self.port}{path}?timeout={timeout}",
+                                   json.dumps(body) if isinstance(body, dict) else body, headers, tls or client_tls())
 
-    def review(self, pod, key, namespace="team-a", path="/mutate", **annotations):
-        """Sends an AdmissionReview, and returns its response."""
-        domain = f"{self.name}-hook.kaidotio.github.io"
-        asked = {self.name: "true", "key": key, "expiration": "3600", **annotations}
-        review = {
-            "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
-            "request": {
-                "uid": f"uid-of-{pod[-60:]}", "operation": "CREATE", "namespace": namespace, "name": pod,
-                "kind": {"group": "", "version": "v1", "kind": "Pod"},
-                "object": {
-                    "apiVersion": "v1", "kind": "Pod",
-                    "metadata": {
-                        "name": pod, "namespace": namespace,
-                        "annotations": {f"{domain}/{name}": text for name, text in asked.items()}},
-                    "spec": {"containers": [{"name": "app", "image": "example.test/app:1", "command": ["/app"]}]}}}}
-        trust = ssl.create_default_context()
-        trust.check_hostname = False
-        trust.verify_mode = ssl.CERT_NONE
-        opener = urllib.request.build_opener(
-            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trust))
-        request = urllib.request.Request(
-            f"https://127.0.0.1:{self.port}{path}?timeout=30s", json.dumps(review).encode(),
-            {"Content-Type": "application/json"})
-        with opener.open(request, timeout=TIMEOUT) as answer:
-            return json.load(answer)["response"]
+    def guarded(self, pod, key, namespace="team-a", **annotations):
+        """Returns the AdmissionReview of a Pod that needs a lock, or by default the only permit of a semaphore."""
+        length = {"length": "1"} if self.name == PERMITS else {}
+        settings = {self.name: "true", "key": key, "expiration": "3600", **length, **annotations}
+        return admission_review(
+            pod, namespace, {f"{self.name}-hook.kaidotio.github.io/{name}": text for name, text in settings.items()})
+
+    def review(self, pod, key, timeout="30s", **settings):
+        """Requests the admission of a guarded Pod, and returns the `response` of the AdmissionReview."""
+        response = self.post(self.guarded(pod, key, **settings), timeout=timeout)
+        assert response.status == 200, response
+        return response.json()["response"]
+
+    def admit(self, pod, key, **settings):
+        """Returns whether a guarded Pod is admitted."""
+        return self.review(pod, key, **settings)["allowed"]

@@ -1,16 +1,23 @@
 """The operator's view in a real browser."""
 
-import json
+import re
 import unittest
 
 from playwright.sync_api import expect, sync_playwright
 
-from stage import LOCKS, PERMITS, Stage, launch_chromium
+from browser import launch_chromium
+from hook_on_redis import HookOnRedis
 from testbed import TIMEOUT, eventually
-from webhook_process import Hook
+from webhook_process import LOCKS, PERMITS, Hook
 
 VIEWPORTS = [{"width": 1280, "height": 800}, {"width": 375, "height": 700}]
 EVIL = "</script><script>document.title='taken'</script><img src=x onerror=document.title='taken'>"
+
+
+def scans(server):
+    """Returns the number of SCAN commands that a Redis server has received."""
+    found = re.search(r"cmdstat_scan:calls=(\d+)", server("INFO", "commandstats"))
+    return int(found[1]) if found else 0
 
 
 class View(unittest.TestCase):
@@ -21,10 +28,8 @@ class View(unittest.TestCase):
         cls.browser = launch_chromium(cls.playwright)
         cls.addClassCleanup(cls.browser.close)
 
-    def start(self, name="exactly-one-pod", *options):
-        hook = Hook(name, "--lock-mode", "memory", *options)
-        self.addCleanup(hook.stop)
-        return hook
+    def start(self, name=LOCKS, *options):
+        return self.enterContext(Hook(name, "--lock-mode", "memory", *options))
 
     def open(self, hook, path="/", **options):
         context = self.browser.new_context(**options)
@@ -92,23 +97,23 @@ class View(unittest.TestCase):
         self.assertEqual(page.title(), "exactly-one-pod-hook")
         self.assertEqual(page.locator("img").count(), 0)
         self.assertEqual(page.console_errors, [])
-        self.assertEqual(json.loads(hook.get("/api/v1/locks")[2])[0]["key"], f"team-a/{EVIL}")
+        self.assertEqual(hook.get("/api/v1/locks").json()[0]["key"], f"team-a/{EVIL}")
 
-    def test_permits(self):
-        hook = self.start("at-least-semaphore-pod")
+    def test_it_shows_the_permits_in_use(self):
+        hook = self.start(PERMITS)
         for number in range(2):
             self.assertTrue(hook.admit(f"worker-{number}", "gpu", length="3"))
         expect(self.open(hook).get_by_role("table", name="Semaphores")).to_contain_text("2 of 3 permits in use")
-        self.assertEqual(json.loads(hook.get("/api/v1/semaphores")[2])[0]["inFlight"], 2)
+        self.assertEqual(hook.get("/api/v1/semaphores").json()[0]["inFlight"], 2)
 
     def test_long_names_fit_on_desktop_and_phone(self):
         for name in LOCKS, PERMITS:
-            stage = self.enterContext(Stage(name))
+            installation = self.enterContext(HookOnRedis(name))
             for number in range(2):
-                stage.run_pod("p" * 250 + str(number), "n" * 63 + "/" + "k" * 150, "node" * 15, policy="wait")
+                installation.run_pod("p" * 250 + str(number), "k" * 150, "node" * 15, namespace="n" * 63, policy="wait")
             for viewport in VIEWPORTS:
                 with self.subTest(hook=name, **viewport):
-                    page = self.open(stage.hook, viewport=viewport)
+                    page = self.open(installation.hook, viewport=viewport)
                     expect(page.get_by_text("Waiting #1")).to_be_visible()
                     expect(page.locator(".axis")).to_be_visible()
                     line = page.locator("summary").first
@@ -118,38 +123,34 @@ class View(unittest.TestCase):
                     self.assertEqual(page.console_errors, [])
 
     def test_a_failover_before_the_page_is_opened_is_shown(self):
-        stage = self.enterContext(Stage(LOCKS))
-        first = stage.run_pod("first", "team-a/writer", "node-1")
-        stage.run_pod("second", "team-a/writer", "node-2", policy="wait")
+        installation = self.enterContext(HookOnRedis(LOCKS))
+        first = installation.run_pod("first", "writer", "node-1")
+        installation.run_pod("second", "writer", "node-2", policy="wait")
         # Only the status page's reads scan the keys. The second background read proves that the first has ended.
-        eventually(lambda: stage.scans() >= 3, "the webhook reads the store in the background")
+        eventually(lambda: scans(installation.servers[0]) >= 3, "the webhook reads the store in the background")
         first.terminate()
         for viewport in VIEWPORTS:
-            page = self.open(stage.hook, viewport=viewport)
+            page = self.open(installation.hook, viewport=viewport)
             expect(page.get_by_role("row").filter(has_text="Holding")).to_contain_text("second")
             expect(page.locator(".previous")).to_contain_text("first")
             expect(page.locator(".previous .bar.pale")).to_be_visible()
 
     def test_banner_follows_the_health_of_the_store(self):
         for name in LOCKS, PERMITS:
-            stage = self.enterContext(Stage(name))
-            banners = [self.open(stage.hook, viewport=viewport).get_by_role("status") for viewport in VIEWPORTS]
+            installation = self.enterContext(HookOnRedis(name))
+            banners = [self.open(installation.hook, viewport=viewport).get_by_role("status") for viewport in VIEWPORTS]
             for banner in banners:
                 expect(banner).to_be_empty()
-            stage.servers[2].stop()
+            installation.servers[2].stop()
             for banner in banners:
                 expect(banner).to_contain_text("The store is degraded")
-                expect(banner).to_contain_text(stage.addresses[2])
+                expect(banner).to_contain_text(installation.servers[2].address)
                 expect(banner).to_be_in_viewport()
-            stage.servers[1].stop()
+            installation.servers[1].stop()
             for banner in banners:
                 expect(banner).to_contain_text("The store is unavailable")
 
     def test_it_can_be_switched_off(self):
-        hook = self.start("exactly-one-pod", "--operator-view", "off")
-        self.assertEqual([hook.get(path)[0] for path in ("/", "/api/v1/locks", "/healthz")],
+        hook = self.start(LOCKS, "--operator-view", "off")
+        self.assertEqual([hook.get(path).status for path in ("/", "/api/v1/locks", "/healthz")],
                          [404, 404, 200])
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,7 @@
 """The store checks on Valkey."""
 
-import test_redis
+import test_redis_checks
 
 
-class Valkey(test_redis.Redis8):
+class Valkey(test_redis_checks.Redis8):
     program = "valkey-server"

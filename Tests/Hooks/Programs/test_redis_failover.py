@@ -4,10 +4,11 @@ import itertools
 import time
 
 from background_load import Load
-from findings import LOCKS, PERMITS, Case
 from local_process import Process
 from redis_topologies import Failover
+from store_checks import Case
 from testbed import PROGRAMS, SOAK, eventually, free_port
+from webhook_process import LOCKS, PERMITS
 
 
 class MovingPrimary(Case):
@@ -18,16 +19,16 @@ class MovingPrimary(Case):
                 hook = self.start(PERMITS, "--redis-addresses", service.address, "--redis-timeout", "2s",
                                   "--queue-redis-address", f"redis://{service.address}/1")
                 hook.wait_until_ready()
-                self.assertTrue(hook.admit("holder", "held", length="1"))
+                self.assertTrue(hook.admit("holder", "held"))
                 service.primary.wait_for_replica()
-                with Load([lambda: hook.admit("pod", next(keys), length="1")] * 2) as load:
+                with Load([lambda: hook.admit("pod", next(keys))] * 2) as load:
                     load.wait_for_progress()
                     service.fail_over(kind)
                     start = time.monotonic()
                     load.wait_for_progress()
                     if SOAK:
                         self.assertLess(time.monotonic() - start, 5)
-                self.assertFalse(hook.admit("second", "held", length="1"))
+                self.assertFalse(hook.admit("second", "held"))
 
     def lose_a_lock(self, service, address=None):
         """Returns a hook that has granted a lock which the replica does not have."""
@@ -42,7 +43,7 @@ class MovingPrimary(Case):
         [is_admitted] = eventually(lambda: [hook.admit("second", "held")], "the hook listens")
         self.assertFalse(is_admitted)
         with Load([lambda: self.assertFalse(hook.admit("second", "held")) or True]) as load:
-            eventually(lambda: "use independent servers" in hook.get("/readyz")[2], "the hook says what to change")
+            eventually(lambda: "use independent servers" in hook.get("/readyz").text, "the hook says what to change")
             load.wait_for_progress()
 
     def test_neither_a_running_nor_a_new_hook_grants_a_lost_lock_again(self):

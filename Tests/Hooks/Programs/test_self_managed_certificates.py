@@ -12,7 +12,7 @@ import unittest
 
 from control_plane import ADMISSION, ControlPlane, ca_bundle, write_kubeconfig
 from testbed import ROOT, TIMEOUT, eventually
-from webhook_process import Hook
+from webhook_process import LOCKS, Hook
 
 NAME = "exactly-one-pod-hook"
 DOMAIN = f"{NAME}.kaidotio.github.io"
@@ -51,10 +51,8 @@ class SelfManaged(unittest.TestCase):
         write_kubeconfig(kubeconfig, replica, token, {
             "server": f"https://127.0.0.1:{self.cluster.port}",
             "certificate-authority-data": ca_bundle(self.cluster.certificate)})
-        hook = Hook("exactly-one-pod", "--lock-mode", "memory", "--certificate-mode", "self-managed",
-                    "--kubeconfig", kubeconfig, ready=False)
-        self.addCleanup(hook.stop)
-        return hook
+        return self.enterContext(Hook(
+            LOCKS, "--lock-mode", "memory", "--certificate-mode", "self-managed", "--kubeconfig", kubeconfig, ready=False))
 
     def grant(self, role, replicas="ab"):
         self.cluster.request("DELETE", f"{RBAC}/clusterrolebindings/{role}")
@@ -98,8 +96,8 @@ class SelfManaged(unittest.TestCase):
 
     def expect_waiting(self, message):
         for replica, hook in self.hooks.items():
-            eventually(lambda: re.search(message, hook.get("/readyz")[2]), message)
-            self.assertEqual((hook.get("/healthz")[0], hook.get("/readyz")[0]), (200, 503))
+            eventually(lambda: re.search(message, hook.get("/readyz").text), message)
+            self.assertEqual((hook.get("/healthz").status, hook.get("/readyz").status), (200, 503))
             self.assertRaises(OSError, self.served, replica)
 
     def has_converged(self, replicas="ab"):
@@ -123,7 +121,7 @@ class SelfManaged(unittest.TestCase):
         message = eventually(lambda: self.create_pod(label).get("message"), "the entries are called")
         self.assertRegex(message, '"unrelated.example.test".*unknown authority')
 
-    def test_life_cycle(self):
+    def test_replicas_share_a_ca_that_is_rotated_and_restored_without_a_failed_admission(self):
         forbidden = f"cannot get MutatingWebhookConfiguration {NAME}: .* 403"
         self.expect_waiting(forbidden)
         self.grant("get")
@@ -136,8 +134,8 @@ class SelfManaged(unittest.TestCase):
         self.grant("patch")
         for hook in self.hooks.values():
             hook.wait_until_ready()
-            self.assertEqual(len(re.findall(forbidden, hook.log.read_text())), 1)
-        self.assertEqual(sum(hook.log.read_text().count("CA created") for hook in self.hooks.values()), 1)
+            self.assertEqual(len(re.findall(forbidden, hook.output)), 1)
+        self.assertEqual(sum(hook.output.count("CA created") for hook in self.hooks.values()), 1)
         self.expect_new_ca()
 
         stop = threading.Event()
@@ -170,8 +168,8 @@ class SelfManaged(unittest.TestCase):
 
         damaged = self.cluster.request("PATCH", SECRET, {"data": {"ca.key": None}})[1]
         for hook in self.hooks.values():
-            eventually(lambda: "(ca.key is missing): delete it" in hook.log.read_text(), "the damage is reported")
-            self.assertEqual(hook.get("/readyz")[0], 200)
+            eventually(lambda: "(ca.key is missing): delete it" in hook.output, "the damage is reported")
+            self.assertEqual(hook.get("/readyz").status, 200)
         self.assertTrue(self.has_converged())
         self.assertEqual(self.read(SECRET), damaged)
 
@@ -179,12 +177,12 @@ class SelfManaged(unittest.TestCase):
         # Replica b misses two rotations, and stays ready with its first certificate.
         first, lagging = self.served("b"), self.hooks["b"]
         self.grant("secret", "a")
-        eventually(lambda: "the last good one stays in use" in lagging.log.read_text(), "b cannot read the Secret")
+        eventually(lambda: "the last good one stays in use" in lagging.output, "b cannot read the Secret")
         self.run_command(ROTATE)
         self.expect_new_ca("a")
         self.cluster.request("DELETE", SECRET)
         self.expect_new_ca("a")
-        self.assertEqual((self.served("b"), lagging.get("/readyz")[0]), (first, 200))
+        self.assertEqual((self.served("b"), lagging.get("/readyz").status), (first, 200))
         self.grant("secret")
         self.run_command(REVOKE)
         self.expect_new_ca()

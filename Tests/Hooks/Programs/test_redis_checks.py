@@ -3,13 +3,12 @@
 import re
 import tempfile
 
-import redis
-from redis.backoff import NoBackoff
-from redis.retry import Retry
-
-from findings import DURABLE, LOCKS, PERMITS, UNCHECKED, UNSAFE, UNUSABLE, Case, findings, start_etcd
+from etcd_server import EtcdServer
 from local_process import Process
-from testbed import ROOT, TIMEOUT, eventually, free_port
+from redis_topologies import Server
+from store_checks import DURABLE, UNCHECKED, UNSAFE, UNUSABLE, Case, findings
+from testbed import ROOT, eventually, free_port
+from webhook_process import LOCKS, PERMITS
 
 NO_CONFIG = ("--rename-command", "CONFIG", "")
 NO_INFO = ("--rename-command", "INFO", "")
@@ -22,19 +21,10 @@ class Redis8(Case):
     @classmethod
     def setUpClass(cls):
         # Stores the semaphore's locks, so that its findings about Redis come from the permits alone.
-        cls.etcd = start_etcd()
-        cls.addClassCleanup(cls.etcd.stop)
+        cls.etcd = cls.enterClassContext(EtcdServer())
 
-    def server(self, *options, port=None):
-        port = port or free_port()
-        server = Process(self.program, "--port", port, "--bind", "127.0.0.1", "--save", "", *options)
-        self.addCleanup(server.stop)
-        server.address = f"127.0.0.1:{port}"
-        server.client = redis.Redis("127.0.0.1", port, socket_timeout=TIMEOUT,
-                                    retry=Retry(NoBackoff(), 0), decode_responses=True)
-        self.addCleanup(server.client.close)
-        server.wait_until(lambda: "Ready to accept" in server.output, "the server starts")
-        return server
+    def server(self, *options):
+        return self.enterContext(Server(*options, program=self.program))
 
     def hooks(self, address, *options, **variables):
         """Starts a hook with its locks at `address`, and one with only its permits there."""
@@ -44,17 +34,17 @@ class Redis8(Case):
                            "--etcd-timeout", "30s", "--queue-redis-address", address, *options, **variables)]
 
     def user(self, server, rules):
-        server.client.execute_command("ACL", "SETUSER", "hook", "on", ">the-password", *rules.split())
+        server("ACL", "SETUSER", "hook", "on", ">the-password", *rules.split())
 
     def test_the_check_writes_nothing(self):
         server = self.server(*DURABLE)
         hooks = self.hooks(server.address)
         self.expect_no_findings(hooks)
-        persistence = server.client.info("persistence")
-        self.assertEqual(persistence["rdb_changes_since_last_save"], 0)
+        persistence = dict(re.findall(r"(\w+):(\S+)", server("INFO", "persistence")))
+        self.assertEqual(persistence["rdb_changes_since_last_save"], "0")
         self.assertEqual(persistence["aof_current_size"], persistence["aof_base_size"])
         self.expect_working(hooks)
-        self.assertEqual(server.client.get(f"_fence/team-a/{LOCKS}"), "1")
+        self.assertEqual(server("GET", f"_fence/team-a/{LOCKS}"), "1")
 
     def test_eviction_is_found_through_info_or_config(self):
         for policy, hidden in (("volatile-lru", NO_CONFIG), ("allkeys-random", NO_INFO)):
@@ -79,7 +69,7 @@ class Redis8(Case):
     def cluster_node(self, slots):
         server = self.server("--cluster-enabled", "yes", "--cluster-port", free_port())
         if slots:
-            server.client.execute_command("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+            server("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         return server
 
     def test_cluster_mode(self):
@@ -100,26 +90,26 @@ class Redis8(Case):
             server = self.server(*options)
             hooks = self.hooks(server.address)
             self.expect_unusable(hooks, server.address, phrase)
-            server.client.execute_command(*fix.split())
+            server(*fix.split())
             self.expect_working(hooks)
 
     def test_a_promoted_replica_keeps_permits_at_once_and_locks_after_a_restart(self):
-        port = free_port()
-        server = self.server("--replicaof", "127.0.0.1", free_port(), port=port)
+        server = self.server()
+        server("REPLICAOF", "127.0.0.1", free_port())
         locks, permits = self.hooks(server.address)
         self.expect_unusable([locks, permits], server.address, "is a replica")
-        server.client.replicaof("NO", "ONE")
+        server("REPLICAOF", "NO", "ONE")
         self.expect_working([permits])
         self.expect_unusable([locks], server.address, "promoted", "restart it")
-        server.stop()
-        self.server(port=port)
+        server.kill()
+        server.start()
         self.expect_working([locks])
 
     def test_a_failed_save(self):
         server = self.server("--save", "3600 1")
         (server.directory / "dump.rdb").mkdir()
-        server.client.bgsave()
-        eventually(lambda: server.client.info()["rdb_last_bgsave_status"] == "err", "the save fails")
+        server("BGSAVE")
+        eventually(lambda: "rdb_last_bgsave_status:err" in server("INFO"), "the save fails")
         self.expect_unusable(self.hooks(server.address), server.address, "MISCONF", "free disk space")
 
     def test_a_writable_replica(self):
@@ -159,14 +149,15 @@ class Redis8(Case):
             hooks = self.hooks(server.address, **login)
             self.expect_unusable(hooks, server.address, "REDIS_PASSWORD")
             for hook in hooks:
-                self.assertNotIn("the-password", hook.log.read_text() + hook.get("/readyz")[2])
+                self.assertNotIn("the-password", hook.output + hook.get("/readyz").text)
 
     def test_a_server_that_is_down_at_start_is_checked_later(self):
-        port = free_port()
-        hooks = self.hooks(f"127.0.0.1:{port}")
+        server = self.server("--maxmemory", "64mb", "--maxmemory-policy", "volatile-ttl")
+        server.kill()
+        hooks = self.hooks(server.address)
         for hook in hooks:
-            self.expect(hook, UNCHECKED, f"127.0.0.1:{port}")
-        server = self.server("--maxmemory", "64mb", "--maxmemory-policy", "volatile-ttl", port=port)
+            self.expect(hook, UNCHECKED, server.address)
+        server.start()
         for hook in hooks:
             self.expect(hook, UNSAFE, server.address, "volatile-ttl")
 
@@ -176,13 +167,12 @@ class Redis8(Case):
                           ",".join(server.address for server in servers))
         self.expect(hook, UNUSABLE, servers[1].address, "out of memory")
         self.expect_working([hook])
-        servers[2].client.config_set("maxmemory", 1)
+        servers[2]("CONFIG", "SET", "maxmemory", 1)
         self.expect_unusable([hook], servers[2].address, "out of memory")
         self.assertEqual(len(findings(hook, UNUSABLE)), 2, "each finding is logged once")
 
     def test_a_sentinel(self):
         port = free_port()
         with tempfile.NamedTemporaryFile() as configuration:
-            sentinel = Process(self.program, configuration.name, "--sentinel", "--port", port)
-            self.addCleanup(sentinel.stop)
+            self.enterContext(Process(self.program, configuration.name, "--sentinel", "--port", port))
             self.expect_unusable(self.hooks(f"127.0.0.1:{port}"), f"127.0.0.1:{port}", "Sentinel")
