@@ -11,18 +11,16 @@ import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 import unittest
-import urllib.error
-import urllib.request
 
 import yaml
 
 from control_plane import ControlPlane
 from custom_resources import define_kinds
+from http_client import get, request
 from local_process import Process
 from s3_server import MinIO, SeaweedFS
 from testbed import PROGRAMS, ROOT, TIMEOUT, eventually, free_port
@@ -64,17 +62,6 @@ def environment(path, kind, name):
         return base64.b64decode(render(path)["Secret", source["name"]]["data"][source["key"]]).decode()
 
     return {entry["name"]: value(entry) for entry in pod(path, kind, name)["containers"][0]["env"]}
-
-
-def request(method, url, body=None):
-    """Returns the status and the body of the response."""
-    try:
-        response = urllib.request.urlopen(
-            urllib.request.Request(url, body, {"Content-Type": "application/json"}, method=method), timeout=TIMEOUT)
-    except urllib.error.HTTPError as error:
-        response = error
-    with response:
-        return response.status, response.read()
 
 
 class Manifests(unittest.TestCase):
@@ -143,14 +130,10 @@ class Manifests(unittest.TestCase):
 
 
 class Programs(unittest.TestCase):
-    def start(self, process):
-        self.addCleanup(process.stop)
-        return process
-
     def test_http_kvs_stores_values_in_the_bucket_that_the_job_creates(self):
         for path, kind in (("http-kvs/overlays/dev", MinIO), ("http-kvs/overlays/dev-seaweedfs", SeaweedFS)):
             with self.subTest(path):
-                endpoint = {"S3_ENDPOINT_URL": self.start(kind(None, "minio", "miniominio")).endpoint}
+                endpoint = {"S3_ENDPOINT_URL": self.enterContext(kind(None, "minio", "miniominio")).endpoint}
 
                 def job(**changes):
                     variables = environment(path, "Job", "http-kvs-bucket") | endpoint | changes
@@ -160,13 +143,14 @@ class Programs(unittest.TestCase):
 
                 self.assertEqual([job(AWS_SECRET_ACCESS_KEY="wrong"), job(), job()], [22, 0, 0])
                 address = f"127.0.0.1:{free_port()}"
-                server = self.start(Process(PROGRAMS / "http-kvs", environment=environment(
+                server = self.enterContext(Process(PROGRAMS / "http-kvs", environment=environment(
                     path, "Deployment", "http-kvs") | endpoint | {"ADDRESS": address, "MONITOR_ADDRESS": "127.0.0.1:0"}))
-                server.wait_until(lambda: request("GET", f"http://{address}/healthz")[0] == 200, "http-kvs responds")
+                server.wait_until(lambda: get(f"http://{address}/healthz").status == 200, "http-kvs responds")
                 url = f"http://{address}/key"
-                self.assertEqual(request("POST", url, b"value")[0], 200)
-                self.assertEqual(request("GET", url), (200, b"value"))
-                self.assertEqual([request(method, url)[0] for method in ("DELETE", "GET")], [200, 404])
+                self.assertEqual(request("POST", url, b"value").status, 200)
+                response = get(url)
+                self.assertEqual((response.status, response.body), (200, b"value"))
+                self.assertEqual([request(method, url).status for method in ("DELETE", "GET")], [200, 404])
 
     def test_make_install_builds_cortex_api_and_make_dev_reloads_it(self):
         """Runs in a copy of the repository, in which scripts/build links the program instead of compiling it."""
@@ -186,17 +170,17 @@ class Programs(unittest.TestCase):
         self.assertTrue((root / ".build/unoptimised/cortex-api").exists())
 
         port, provider = free_port(), free_port()
-        self.start(Process(PROGRAMS / "provider-constant", provider))
-        make = self.start(Process("make", "-C", root / application, "dev", environment=os.environ | {
+        self.enterContext(Process(PROGRAMS / "provider-constant", provider))
+        make = self.enterContext(Process("make", "-C", root / application, "dev", environment=os.environ | {
             "ADDRESS": f"127.0.0.1:{port}", "MONITOR_ADDRESS": "127.0.0.1:0", "LAMEDUCK": "0s",
             "OPENAI_BASE_URL": f"http://127.0.0.1:{provider}/v1"}))
-        self.addCleanup(os.killpg, make.process.pid, signal.SIGKILL)
         question = json.dumps({"model": "gpt-4.1", "messages": [{"role": "user", "content": "Hello."}]}).encode()
 
         def servers():
             """Returns the process IDs of all servers so far, after one has completed a chat."""
             make.wait_until(lambda: b'"chat.completion"' in request(
-                "POST", f"http://127.0.0.1:{port}/v1/chat/completions", question)[1], "a chat is completed")
+                "POST", f"http://127.0.0.1:{port}/v1/chat/completions", question,
+                {"Content-Type": "application/json"}).body, "a chat is completed")
             return re.findall(r"^server (\d+)$", make.output, re.MULTILINE)
 
         (first,) = servers()

@@ -13,8 +13,8 @@ import socket
 import subprocess
 import sys
 import tempfile
-import urllib.request
 
+import http_client
 from local_process import Process
 from testbed import ROOT, TIMEOUT, free_port
 
@@ -132,10 +132,8 @@ class SeaweedFS(S3Server):
         # By default, the first write to each bucket creates seven volumes. After this first write, the
         # master accepts no other for about 20 s.
         settings = {"locations": [{"locationPrefix": "/buckets/", "collection": "shared"}]}
-        request = urllib.request.Request(f"http://127.0.0.1:{self.ports['filer.port']}/etc/seaweedfs/filer.conf",
-                                         json.dumps(settings).encode(), {"Content-Type": "text/plain"}, method="PUT")
-        with urllib.request.urlopen(request, timeout=TIMEOUT):
-            return True
+        url = f"http://127.0.0.1:{self.ports['filer.port']}/etc/seaweedfs/filer.conf"
+        return http_client.request("PUT", url, json.dumps(settings), {"Content-Type": "text/plain"}).status == 201
 
 
 class Garage(S3Server):
