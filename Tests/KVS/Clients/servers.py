@@ -1,14 +1,13 @@
 """Starts http-kvs for the tests of this folder, and sends requests to it."""
 
 import base64
-import dataclasses
-import http.client
 import json
 import pathlib
 import subprocess
 import tempfile
 import unittest
 
+import http_client
 from local_process import Process
 from testbed import PROGRAMS, TIMEOUT, free_port
 
@@ -24,35 +23,23 @@ def basic(token, user="ci"):
     return {"Authorization": "Basic " + base64.b64encode(f"{user}:{token}".encode()).decode()}
 
 
-@dataclasses.dataclass
-class Response:
-    status: int
-    headers: http.client.HTTPMessage
-    body: bytes
-
-    def json(self):
-        return json.loads(self.body)
+def bearer(token):
+    return {"Authorization": f"Bearer {token}"}
 
 
 class Server(Process):
-    """An http-kvs that is ready."""
+    """An http-kvs whose `probe` has succeeded. Without `--store`, it keeps its values in a new directory."""
 
-    def __init__(self, *options, environment=None, wrapper=()):
-        self.port, self.monitor_port = free_port(), free_port()
-        self.url = f"http://127.0.0.1:{self.port}"
+    def __init__(self, *options, environment=None, wrapper=(), probe="/readyz"):
+        self.port, monitor_address = free_port(), f"127.0.0.1:{free_port()}"
+        self.url, self.metrics_url = f"http://127.0.0.1:{self.port}", f"http://{monitor_address}/metrics"
         super().__init__(
             *wrapper, PROGRAMS / "http-kvs", "--address", f"127.0.0.1:{self.port}", "--lameduck", "0s",
-            "--monitor-address", f"127.0.0.1:{self.monitor_port}", *options, environment=environment or {})
-        self.wait_until(lambda: self.request("GET", "/readyz").status == 200, "http-kvs is ready")
+            "--monitor-address", monitor_address, *options, environment=environment or {})
+        self.wait_until(lambda: self.status("GET", probe) == 200, f"{probe} of http-kvs succeeds")
 
-    def request(self, method, path, body=None, headers=None, port=None):
-        connection = http.client.HTTPConnection("127.0.0.1", port or self.port, timeout=TIMEOUT)
-        try:
-            connection.request(method, path, body, headers or {})
-            response = connection.getresponse()
-            return Response(response.status, response.headers, response.read())
-        finally:
-            connection.close()
+    def request(self, method, path, body=None, headers=None):
+        return http_client.request(method, self.url + path, body, headers)
 
     def status(self, method, path, body=None, headers=None):
         return self.request(method, path, body, headers).status
@@ -62,8 +49,10 @@ class Server(Process):
         return [entry["key"] for entry in page["keys"]]
 
     def metric(self, name):
-        lines = self.request("GET", "/metrics", port=self.monitor_port).body.decode().splitlines()
-        return sum(float(line.split()[-1]) for line in lines if line.startswith(name))
+        return sum(value for sample, value in http_client.metrics(self.metrics_url).items() if sample.startswith(name))
+
+    def wait_for_requests_in_flight(self, count):
+        self.wait_until(lambda: self.metric("kvs_requests_in_flight") == count, f"{count} requests are in flight")
 
 
 class ServerTest(unittest.TestCase):
@@ -73,14 +62,12 @@ class ServerTest(unittest.TestCase):
         return pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def start(self, *options, **settings):
-        server = Server(*options, **settings)
-        self.addCleanup(server.stop)
-        return server
+        return self.enterContext(Server(*options, **settings))
 
-    def start_with_tokens(self, *options, **settings):
-        path = self.folder() / "tokens.json"
-        path.write_text(json.dumps({"tokens": TOKENS}))
-        return self.start("--tokens-file", path, *options, **settings)
+    def start_with_tokens(self, *options, tokens=TOKENS, **settings):
+        self.tokens_file = self.folder() / "tokens.json"
+        self.tokens_file.write_text(json.dumps({"tokens": tokens}))
+        return self.start("--tokens-file", self.tokens_file, *options, **settings)
 
     def run_client(self, *command, status=0, **options):
         """Runs a command, checks its exit status, and returns its output."""

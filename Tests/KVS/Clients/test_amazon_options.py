@@ -1,9 +1,10 @@
 """What users of Amazon S3 need, tested on MinIO with TLS and a KMS key. Amazon S3 itself cannot run here."""
 
 import base64
+import ssl
 import subprocess
 
-from forwarder import Forwarder
+from fault_proxy import FaultProxy, read_connect
 from s3_server import MinIO
 from servers import ServerTest
 
@@ -17,8 +18,7 @@ class EncryptingMinIO(MinIO):
 class Buckets(ServerTest):
     @classmethod
     def setUpClass(cls):
-        cls.store = EncryptingMinIO()
-        cls.addClassCleanup(cls.store.stop)
+        cls.store = cls.enterClassContext(EncryptingMinIO())
 
     def test_every_object_is_sent_with_the_encryption_header_that_a_policy_requires(self):
         for options, encryption in (["--s3-encryption", "AES256"], "AES256"), (["--s3-kms-key-id", "values"], "aws:kms"):
@@ -54,11 +54,18 @@ class Buckets(ServerTest):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                         "-subj", "/CN=s3.test", "-addext", "subjectAltName=DNS:s3.test", "-keyout", certificate,
                         "-out", certificate], capture_output=True, check=True)
-        proxy = self.enterContext(Forwarder(self.store.port, certificate))
+        tls, tunnels = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), set()
+        tls.load_cert_chain(certificate)
+
+        def tunnel(client):
+            tunnels.add(read_connect(client))
+            return self.store.port
+
+        proxy = self.enterContext(FaultProxy(tunnel, tls=tls))
         environment = self.store.environment | {
             "S3_ENDPOINT_URL": "", "AWS_ENDPOINT_URL": "https://other.test", "AWS_ENDPOINT_URL_S3": "https://s3.test",
             "AWS_CA_BUNDLE": str(certificate), "HTTPS_PROXY": f"http://127.0.0.1:{proxy.port}"}
         server = self.start("--store", f"s3://{self.store.bucket}", environment=environment)
         self.assertEqual(server.status("PUT", "/key", b"value"), 200)
         self.assertEqual(self.store.client.get_object(Bucket=self.store.bucket, Key="key")["Body"].read(), b"value")
-        self.assertEqual(set(proxy.tunnels), {"CONNECT s3.test:443 HTTP/1.1"})
+        self.assertEqual(tunnels, {("s3.test", 443)})

@@ -1,13 +1,10 @@
-"""http-kvs as a build cache: Basic authentication, anonymous reads and the size limit."""
+"""http-kvs as a build cache: ccache and the size limit."""
 
-import base64
-import hashlib
 import os
-import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 from servers import ServerTest, basic
-from testbed import TIMEOUT, eventually, size
+from testbed import eventually, size
 
 
 class Ccache(ServerTest):
@@ -34,66 +31,6 @@ class Ccache(ServerTest):
         self.assertEqual((second["cache_miss"], second["direct_cache_hit"] + second["preprocessed_cache_hit"]), (0, 1))
         self.assertEqual(self.compile(anonymous, 2)["cache_miss"], 1)
         self.assertEqual(server.keys(headers=basic("owner")), stored)
-
-
-class Access(ServerTest):
-    def test_stored_pages_are_sandboxed(self):
-        server = self.start_with_tokens()
-        self.assertEqual(server.status("PUT", "/team/page", b"<html>", basic("team")), 200)
-        response = server.request("GET", "/team/page", headers=basic("owner"))
-        self.assertEqual(response.headers["content-security-policy"], "sandbox")
-
-    def test_the_password_is_the_token(self):
-        server = self.start_with_tokens()
-        for headers, key, status in (
-            (basic("team"), "/team/a", 200), (basic("team", user=""), "/team/a", 200),
-            (basic("", user="team"), "/team/a", 200), (basic("team"), "/other", 403),
-            (basic("wrong", user="owner"), "/team/a", 401), (basic("", user=""), "/team/a", 401),
-            (basic("team") | {"Origin": "https://example.com"}, "/team/a", 403),
-        ):
-            self.assertEqual(server.status("PUT", key, b"x", headers), status, headers)
-
-    def test_a_client_that_waits_for_a_challenge_gets_one(self):
-        server = self.start_with_tokens()
-        server.request("PUT", "/a", b"value", basic("owner"))
-        passwords = urllib.request.HTTPPasswordMgrWithDefaultRealm()
-        passwords.add_password(None, server.url, "ci", "reader")
-        opener = urllib.request.build_opener(urllib.request.HTTPBasicAuthHandler(passwords))
-        with opener.open(f"{server.url}/a", timeout=TIMEOUT) as response:
-            self.assertEqual(response.read(), b"value")
-
-    def test_anonymous_clients_only_read_below_the_prefix(self):
-        server = self.start_with_tokens("--allow-anonymous-reads", "--anonymous-read-prefix", "public/")
-        for key in ("/public/a", "/state"):
-            server.request("PUT", key, b"x", basic("owner"))
-        for method, path, headers, status in (
-            ("GET", "/public/a", {}, 200), ("HEAD", "/public/a", {}, 200), ("GET", "/public/b", {}, 404),
-            ("GET", "/public/a", basic("team"), 200), ("GET", "/public/a", basic("wrong"), 401),
-            ("GET", "/state", {}, 401), ("GET", "/?prefix=public/", {}, 401), ("PROPFIND", "/public/", {}, 401),
-            *((method, "/public/a", {}, 401) for method in ("PUT", "POST", "DELETE", "LOCK", "UNLOCK", "MKCOL")),
-        ):
-            self.assertEqual(server.status(method, path, headers=headers), status, (method, path))
-
-
-class Requests(ServerTest):
-    def test_a_query_is_not_part_of_the_key(self):
-        server = self.start()
-        self.assertEqual(server.status("PUT", "/a?v=1", b"x"), 200)
-        self.assertEqual(server.request("GET", "/a?v=2&%").body, b"x")
-        self.assertEqual(server.keys(), ["a"])
-        self.assertEqual(server.status("DELETE", "/a?"), 200)
-        self.assertEqual(server.keys(), [])
-
-    def test_a_body_must_match_its_content_md5(self):
-        server = self.start()
-        for value in (b"", b"short", os.urandom(1 << 20)):
-            digest = {"Content-MD5": base64.b64encode(hashlib.md5(value).digest())}
-            self.assertEqual(server.status("PUT", "/a", value, digest), 200)
-            response = server.request("PUT", "/a", value + b"!", digest)
-            self.assertEqual(response.status, 400)
-            self.assertIn(b"Content-MD5", response.body)
-            self.assertEqual(server.request("GET", "/a").body, value)
-        self.assertEqual(server.status("PUT", "/a", b"x", {"Content-MD5": "abc"}), 400)
 
 
 class Eviction(ServerTest):

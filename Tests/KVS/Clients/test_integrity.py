@@ -39,6 +39,17 @@ class Digests(ServerTest):
             self.assertEqual(server.status("PUT", "/key", b"wrong", headers), 400, headers)
         self.assertEqual(server.request("GET", "/key").body, b"right")
 
+    def test_a_body_of_any_size_must_match_its_content_md5(self):
+        server = self.start()
+        for value in (b"", b"short", os.urandom(1 << 20)):
+            headers = {"Content-MD5": digest("md5", value)}
+            self.assertEqual(server.status("PUT", "/a", value, headers), 200)
+            response = server.request("PUT", "/a", value + b"!", headers)
+            self.assertEqual(response.status, 400)
+            self.assertIn(b"Content-MD5", response.body)
+            self.assertEqual(server.request("GET", "/a").body, value)
+        self.assertEqual(server.status("PUT", "/a", b"x", {"Content-MD5": "abc"}), 400)
+
 
 class FullDisk(ServerTest):
     def start_on_small_disk(self, *options, environment=None):
@@ -100,8 +111,7 @@ class FullDisk(ServerTest):
             self.assertEqual(server.status("LOCK", f"/{key}", b'{"ID": "next"}'), 200, key)
 
     def test_a_full_or_removed_cache_costs_only_speed(self):
-        store = MinIO()
-        self.addCleanup(store.stop)
+        store = self.enterContext(MinIO())
         server = self.start_on_small_disk("--store", f"s3://{store.bucket}", "--cache-dir", self.disk / "cache",
                                           "--immutable-prefix", "cas/", environment=store.environment)
         value = os.urandom(1 << 20)
@@ -119,9 +129,8 @@ class OnRclone(ServerTest):
     def setUp(self):
         port, data = free_port(), self.folder()
         (data / "bucket").mkdir()
-        store = Process("rclone", "serve", "s3", "--addr", f"127.0.0.1:{port}", "--auth-key",
-                        f"{ACCESS_KEY},{SECRET_KEY}", data)
-        self.addCleanup(store.stop)
+        self.enterContext(Process("rclone", "serve", "s3", "--addr", f"127.0.0.1:{port}", "--auth-key",
+                                  f"{ACCESS_KEY},{SECRET_KEY}", data))
         self.server = self.start("--store", "s3://bucket", environment={
             "S3_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": ACCESS_KEY,
             "AWS_SECRET_ACCESS_KEY": SECRET_KEY})

@@ -1,14 +1,17 @@
-"""The lock protocol of OpenTofu's HTTP backend, on every store and across replicas."""
+"""The lock protocol of OpenTofu's HTTP backend, across replicas.
+
+test_s3_stores.py runs `LocksOnEveryStore` on the S3 servers that it starts.
+"""
 
 import base64
 import hashlib
 import json
+import tempfile
 import threading
 import urllib.parse
 from concurrent.futures import ThreadPoolExecutor
 
-from s3_server import Garage, MinIO, SeaweedFS
-from servers import ServerTest, basic
+from servers import Server, ServerTest, basic
 from testbed import size
 
 
@@ -22,8 +25,15 @@ def as_opentofu(body):
     return body, {"Content-Type": "application/json", "Content-MD5": base64.b64encode(hashlib.md5(body).digest())}
 
 
-class OnEveryStore:
-    """Tests with two replicas, `a` and `b`, of an empty store."""
+class LocksOnEveryStore:
+    """`start_replicas(enter)` returns two replicas of an empty store, and passes to `enter` what must be cleaned up.
+
+    The tests share one such pair, `a` and `b`, so each uses keys and lock IDs of its own.
+    """
+
+    @classmethod
+    def setUpClass(cls):
+        cls.a, cls.b = cls.start_replicas(cls.enterClassContext)
 
     def test_only_the_holder_changes_a_locked_key(self):
         a, b = self.a, self.b
@@ -45,15 +55,15 @@ class OnEveryStore:
 
     def test_unlocking_one_key_keeps_another_lock_with_the_same_id(self):
         for method, path in ("LOCK", "/a/lock"), ("LOCK", "/b"), ("UNLOCK", "/b"):
-            self.assertEqual(self.a.status(method, path, info("1")), 200)
-        self.assertEqual(self.b.status("POST", "/a/state?ID=1", b"saved"), 200)
+            self.assertEqual(self.a.status(method, path, info("same")), 200)
+        self.assertEqual(self.b.status("POST", "/a/state?ID=same", b"saved"), 200)
 
     def test_one_of_many_contenders_gets_the_lock(self):
         barrier = threading.Barrier(6)
 
         def contend(number, round_):
             barrier.wait()
-            return (self.a, self.b)[number % 2].request("LOCK", "/state", info(f"{round_}-{number}"))
+            return (self.a, self.b)[number % 2].request("LOCK", "/contended", info(f"{round_}-{number}"))
 
         with ThreadPoolExecutor(6) as pool:
             for round_ in range(size(4, 60)):
@@ -62,88 +72,51 @@ class OnEveryStore:
                 self.assertEqual(sorted(statuses), [200] + [423] * 5, [response.body for response in responses])
                 winner = info(f"{round_}-{statuses.index(200)}")
                 self.assertEqual({response.body for response in responses if response.status == 423}, {winner})
-                self.assertEqual(self.b.status("UNLOCK", "/state", winner), 200)
+                self.assertEqual(self.b.status("UNLOCK", "/contended", winner), 200)
 
     def test_a_repeated_unlock_does_not_release_the_next_holder(self):
         with ThreadPoolExecutor(3) as pool:
             for round_ in range(size(4, 60)):
                 old, new = info(f"old-{round_}"), info(f"new-{round_}")
-                self.assertEqual(self.a.status("LOCK", "/state", old), 200)
-                unlocks = [pool.submit(replica.status, "UNLOCK", "/state", old) for replica in (self.a, self.b)]
-                while (status := self.a.status("LOCK", "/state", new)) == 423 and not unlocks[0].done():
+                self.assertEqual(self.a.status("LOCK", "/handed", old), 200)
+                unlocks = [pool.submit(replica.status, "UNLOCK", "/handed", old) for replica in (self.a, self.b)]
+                while (status := self.a.status("LOCK", "/handed", new)) == 423 and not unlocks[0].done():
                     pass
                 self.assertLessEqual({unlock.result() for unlock in unlocks}, {200, 423})
                 if status != 200:
-                    self.assertEqual(self.a.status("LOCK", "/state", new), 200)
-                self.assertEqual(self.b.request("LOCK", "/state", info("third")).body, new)
-                self.assertEqual(self.b.status("UNLOCK", "/state", new), 200)
+                    self.assertEqual(self.a.status("LOCK", "/handed", new), 200)
+                self.assertEqual(self.b.request("LOCK", "/handed", info("third")).body, new)
+                self.assertEqual(self.b.status("UNLOCK", "/handed", new), 200)
 
     def test_listings_show_no_locks(self):
+        a, b = self.start_replicas(self.enterContext)
         keys = ["-first", ".last", "state"]
         for key in keys:
-            self.a.request("PUT", f"/{key}", b"x")
-            self.assertEqual(self.a.status("LOCK", f"/{key}", info(key)), 200)
+            a.request("PUT", f"/{key}", b"x")
+            self.assertEqual(a.status("LOCK", f"/{key}", info(key)), 200)
         for query, expected in (("", keys), ("delimiter=/", keys), ("delimiter=k", keys), ("prefix=.k", []),
                                 ("prefix=.kvslocks/", []), ("delimiter=.", ["-first", ".", "state"])):
             for limit in (1, 2, 100):
                 found, after = [], ""
                 while after is not None:
-                    page = self.b.request("GET", f"/?{query}&limit={limit}&after={urllib.parse.quote(after)}").json()
+                    page = b.request("GET", f"/?{query}&limit={limit}&after={urllib.parse.quote(after)}").json()
                     found += [entry["key"] for entry in page["keys"]] + page["prefixes"]
                     after = page["next"]
                     self.assertIn(after, [*expected, None])
                 self.assertEqual(sorted(found), expected, (query, limit))
 
 
-class InMemory(OnEveryStore, ServerTest):
-    def setUp(self):
-        self.a = self.b = self.start("--store", "memory:")
-
-
-class InFiles(OnEveryStore, ServerTest):
-    def setUp(self):
-        store = self.folder()
-        self.a, self.b = self.start("--store", store), self.start("--store", store)
-
-
-class InBucket(OnEveryStore):
-    """Each test has its own prefix within one bucket."""
-
+class InMemory(LocksOnEveryStore, ServerTest):
     @classmethod
-    def setUpClass(cls):
-        cls.store = cls.store_type()
-        cls.addClassCleanup(cls.store.stop)
-
-    def start_at(self, prefix):
-        return self.start("--store", f"s3://{self.store.bucket}/{prefix}", environment=self.store.environment)
-
-    def setUp(self):
-        self.prefix = self.id().rpartition(".")[2]
-        self.a, self.b = self.start_at(self.prefix), self.start_at(self.prefix)
-
-    def test_a_prefix_separates_keys_and_locks(self):
-        other, whole = self.start_at(f"{self.prefix}-2/"), self.start_at("")
-        for server, value in ((self.a, b"mine"), (other, b"theirs")):
-            self.assertEqual(server.status("PUT", "/dir/key", value), 200)
-            self.assertEqual(server.status("LOCK", "/dir/key", info(value.decode())), 200)
-        self.assertEqual(self.b.keys(), ["dir/key"])
-        self.assertEqual(self.b.request("GET", "/?delimiter=/").json()["prefixes"], ["dir/"])
-        self.assertEqual(whole.request("GET", f"/{self.prefix}/dir/key").body, b"mine")
-        response = self.a.request("PUT", "/" + "a/" * 511 + "a", b"x")
-        self.assertEqual(response.status, 400)
-        self.assertIn(b"bytes", response.body)
+    def start_replicas(cls, enter):
+        return [enter(Server("--store", "memory:"))] * 2
 
 
-class InMinIO(InBucket, ServerTest):
-    store_type = MinIO
-
-
-class InSeaweedFS(InBucket, ServerTest):
-    store_type = SeaweedFS
-
-
-class InGarage(InBucket, ServerTest):
-    store_type = Garage
+class InFiles(LocksOnEveryStore, ServerTest):
+    @classmethod
+    def start_replicas(cls, enter):
+        store = enter(tempfile.TemporaryDirectory())
+        return [enter(Server("--store", store)) for _ in range(2)]
 
 
 class Protocol(ServerTest):

@@ -2,10 +2,10 @@
 
 import json
 import os
-import subprocess
 
+from local_process import Process
 from servers import ServerTest, basic
-from testbed import TIMEOUT, eventually
+from testbed import TIMEOUT
 
 # The provisioner waits, with the lock held, until the test closes the named pipe `gate`.
 CONFIGURATION = """
@@ -36,19 +36,13 @@ class OpenTofu(ServerTest):
         return self.run_client("tofu", *arguments, status=status, **self.options)
 
     def start_apply(self):
-        apply = self.enterContext(subprocess.Popen(
-            ["tofu", "apply", "-auto-approve"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, text=True, **self.options))
-        self.addCleanup(apply.kill)
-        eventually(lambda: (self.project / "started").exists() or apply.poll() is not None, "the provisioner runs")
-        if apply.poll() is not None:
-            self.fail(apply.stdout.read())
+        apply = self.enterContext(Process("tofu", "apply", "-auto-approve", **self.options))
+        apply.wait_until((self.project / "started").exists, "the provisioner runs")
         return apply
 
     def finish(self, apply, status):
         (self.project / "gate").write_text("")
-        output, _ = apply.communicate(timeout=TIMEOUT)
-        self.assertEqual(apply.returncode, status, output)
+        self.assertEqual(apply.process.wait(TIMEOUT), status, apply.output)
 
     def state(self):
         return self.server.request("GET", "/team/state", headers=basic("owner"))

@@ -4,23 +4,20 @@ The behavior of a single store is in ObjectStoreTests/Conformance.
 """
 
 import concurrent.futures
+import functools
 import gzip
-import json
 import threading
 import urllib.parse
 
-from forwarder import Forwarder
+from fault_proxy import FaultProxy
 from s3_server import Garage, MinIO, SeaweedFS
-from servers import TOKENS, Server, ServerTest
+from servers import TOKENS, Server, ServerTest, bearer
+from test_locks import LocksOnEveryStore, info
 from testbed import TIMEOUT, eventually, free_port, size
 
 
 def path(key):
     return "/" + urllib.parse.quote(key)
-
-
-def bearer(token):
-    return {"Authorization": f"Bearer {token}"}
 
 
 def race(*calls):
@@ -46,31 +43,31 @@ def pages(server, **query):
         query["after"] = page["next"]
 
 
-class EarlyServer(Server):
-    """An http-kvs that starts before its store, and so is alive but not ready."""
+class OnEveryServer(LocksOnEveryStore):
+    """A test that needs no empty bucket uses the shared replicas `a` and `b`. The others start their own."""
 
-    def wait_until(self, condition, description):
-        return super().wait_until(lambda: self.status("GET", "/healthz") == 200, "http-kvs is alive")
-
-
-class OnEveryServer:
     @classmethod
     def setUpClass(cls):
         port = free_port()
-        cls.early = [EarlyServer("--store", "s3://late", environment={
+        cls.early = [cls.enterClassContext(Server("--store", "s3://late", probe="/healthz", environment={
             "S3_ENDPOINT_URL": f"http://127.0.0.1:{port}", "AWS_ACCESS_KEY_ID": cls.store_type.access_key,
-            "AWS_SECRET_ACCESS_KEY": cls.store_type.secret_key}) for _ in range(3)]
-        for server in cls.early:
-            cls.addClassCleanup(server.stop)
+            "AWS_SECRET_ACCESS_KEY": cls.store_type.secret_key})) for _ in range(3)]
         cls.status_without_store = cls.early[0].status("PUT", "/key", b"value")
-        cls.store = cls.store_type(port)
-        cls.addClassCleanup(cls.store.stop)
+        cls.store = cls.enterClassContext(cls.store_type(port))
+        super().setUpClass()
 
-    def setUp(self):
-        self.bucket = self.store.new_bucket()
+    @classmethod
+    def start_replicas(cls, enter):
+        """The replicas use a prefix within a bucket."""
+        store = f"s3://{cls.store.new_bucket()}/prefix"
+        return [enter(Server("--store", store, environment=cls.store.environment)) for _ in range(2)]
 
-    def replica(self, *options, environment=None):
-        return self.start("--store", f"s3://{self.bucket}", *options,
+    @functools.cached_property
+    def bucket(self):
+        return self.store.new_bucket()
+
+    def replica(self, *options, prefix="", environment=None):
+        return self.start("--store", f"s3://{self.bucket}{prefix}", *options,
                           environment=environment or self.store.environment)
 
     def put_object(self, key, body):
@@ -95,7 +92,7 @@ class OnEveryServer:
         self.assertNotIn("Contents", self.store.client.list_objects_v2(Bucket="late", Prefix=".http-kvs/locks/"))
 
     def test_of_a_conditional_delete_and_a_conditional_write_one_succeeds(self):
-        a, b = self.replica(), self.replica()
+        a, b = self.a, self.b
         for number in range(size(self.race_rounds, 200)):
             condition = {"If-Match": a.request("PUT", "/key", b"old %d" % number).headers["etag"]}
             delete, write = race(lambda: a.status("DELETE", "/key", headers=condition),
@@ -104,7 +101,7 @@ class OnEveryServer:
             self.assertEqual(a.request("GET", "/key").body, b"new" if write == 200 else b"Not Found")
 
     def test_of_conditional_writes_in_two_replicas_one_succeeds(self):
-        replicas = [self.replica(), self.replica()]
+        replicas = [self.a, self.b]
         # The large values are uploaded in parts.
         for number, length in enumerate([1] * size(2, 50) + [9 << 20] * size(1, 10)):
             condition = {"If-None-Match": "*"}
@@ -118,14 +115,24 @@ class OnEveryServer:
                 self.assertEqual(stored.body, letters[winner])
                 condition = {"If-Match": responses[winner].headers["etag"]}
 
+    def test_a_prefix_separates_keys_and_locks(self):
+        mine, other, whole = (self.replica(prefix=prefix) for prefix in ("/team", "/team-2/", "/"))
+        for server, value in ((mine, b"mine"), (other, b"theirs")):
+            self.assertEqual(server.status("PUT", "/dir/key", value), 200)
+            self.assertEqual(server.status("LOCK", "/dir/key", info(value.decode())), 200)
+        self.assertEqual(mine.keys(), ["dir/key"])
+        self.assertEqual(mine.request("GET", "/?delimiter=/").json()["prefixes"], ["dir/"])
+        self.assertEqual(whole.request("GET", "/team/dir/key").body, b"mine")
+        response = mine.request("PUT", "/" + "a/" * 511 + "a", b"x")
+        self.assertEqual(response.status, 400)
+        self.assertIn(b"bytes", response.body)
+
     def test_a_token_does_not_reach_keys_that_differ_only_in_their_separators(self):
-        tokens = self.folder() / "tokens.json"
         prefixes = ["team//", "/team/", "team\\", "team/key/"]
-        tokens.write_text(json.dumps({"tokens": TOKENS + [
-            {"token": "other", "prefix": prefix, "rights": ["read", "write", "list"]} for prefix in prefixes]}))
-        server = self.replica("--tokens-file", tokens)
+        server = self.start_with_tokens("--store", f"s3://{self.bucket}", environment=self.store.environment, tokens=(
+            TOKENS + [{"token": "other", "prefix": prefix, "rights": ["read", "write", "list"]} for prefix in prefixes]))
         self.assertEqual(server.status("PUT", "/team/key", b"private", bearer("team")), 200)
-        reader = self.replica("--tokens-file", tokens, environment=self.store.read_only_environment())
+        reader = self.replica("--tokens-file", self.tokens_file, environment=self.store.read_only_environment())
         for prefix, key in zip(prefixes, ["team//key", "/team/key", "team\\key", "team/key/"], strict=True):
             with self.subTest(key):
                 for replica in (server, reader):
@@ -156,7 +163,7 @@ class OnEveryServer:
             self.assertEqual(server.status("GET", "/p//app/1"), 404 if is_valid else 400)
 
     def test_read_only_credentials_cannot_write(self):
-        server = self.replica(environment=self.store.read_only_environment())
+        server = self.start("--store", f"s3://{self.store.bucket}", environment=self.store.read_only_environment())
         self.assertEqual(server.status("PUT", "/key", b"value"), 502)
         self.assertIn("may not write probe objects", server.output)
 
@@ -174,19 +181,22 @@ class OnEveryServer:
         self.assertEqual(server.keys(), ["users/1/avatar"])
 
     def test_bytes_that_change_on_the_way_are_neither_stored_nor_served(self):
-        forwarder = self.enterContext(Forwarder(self.store.port))
+        def corrupt(corrupted_direction):
+            proxy.edit = lambda direction, data: data.replace(b"\xfe", b"?") if direction == corrupted_direction else data
+
+        proxy = self.enterContext(FaultProxy(self.store.port))
         server = self.replica("--cache-dir", self.folder(), "--immutable-prefix", "cas/", environment=(
-            self.store.environment | {"S3_ENDPOINT_URL": f"http://127.0.0.1:{forwarder.port}"}))
-        small, large = b"value" + Forwarder.MARK, bytes(8 << 20) + Forwarder.MARK
-        forwarder.corrupts = "upload"
+            self.store.environment | {"S3_ENDPOINT_URL": f"http://{proxy.address}"}))
+        small, large = b"value\xfe", bytes(8 << 20) + b"\xfe"
+        corrupt("upload")
         self.assertEqual(race(lambda: server.status("PUT", "/small", small),
                               lambda: server.status("PUT", "/large", large)), [503, 503])
         self.assertEqual(server.keys(), [])
         self.assertIn("corrupted on its way", server.output)
-        forwarder.corrupts = "download"
+        corrupt("download")
         self.assertEqual(server.status("PUT", "/cas/a", small), 200)
         self.assertEqual(server.status("GET", "/cas/a"), 500)
-        forwarder.corrupts = None
+        proxy.edit = None
         self.assertEqual(server.request("GET", "/cas/a").body, small)
 
     def test_replicas_with_caches_serve_what_the_bucket_has(self):
@@ -236,9 +246,37 @@ class OnMinIO(OnServersWithDirectories, ServerTest):
     # No listing of MinIO contains the lower key.
     nested_listing = ["users/1"]
 
+    def test_values_are_ordinary_objects(self):
+        server = self.replica()
+        self.assertEqual(server.status("PUT", "/a%20b/+", b"hello", {"Content-Type": "text/css"}), 200)
+        stored = self.store.client.get_object(Bucket=self.bucket, Key="a b/+")
+        self.assertEqual((stored["Body"].read(), stored["ContentType"]), (b"hello", "text/css"))
+        self.put_object("theirs", b"from boto3")
+        self.assertEqual(server.request("GET", "/theirs", headers={"Range": "bytes=5-"}).body, b"boto3")
+        self.assertEqual(server.keys(), ["a b/+", "theirs"])
+        self.assertEqual([server.status(method, "/theirs") for method in ("DELETE", "GET")], [200, 404])
+
+    def test_an_outdated_etag_matches_neither_a_new_value_nor_a_missing_one(self):
+        tag = self.a.request("PUT", "/changed", b"old").headers["ETag"]
+        self.a.request("PUT", "/changed", b"new")
+        for key in "/changed", "/missing":
+            self.assertEqual(self.a.status("PUT", key, b"x", {"If-Match": tag}), 412, key)
+        self.assertEqual(self.a.request("GET", "/changed", headers={"If-None-Match": tag}).body, b"new")
+
+    def test_a_body_of_unknown_length_that_exceeds_a_part_round_trips(self):
+        chunks = [bytes([number]) * (1 << 20) for number in range(10)]
+        self.assertEqual(self.a.status("PUT", "/long", iter(chunks)), 200)
+        self.assertTrue(self.a.request("GET", "/long").body == b"".join(chunks))
+
+    def test_refused_credentials_are_not_the_clients_error(self):
+        server = self.start("--store", f"s3://{self.bucket}", probe="/healthz",
+                            environment=self.store.environment | {"AWS_SECRET_ACCESS_KEY": "wrong"})
+        self.assertEqual([server.status("GET", path) for path in ("/key", "/readyz", "/healthz")], [502, 503, 200])
+        self.assertNotIn("wrong", server.output)
+
     def test_credentials_for_a_prefix_suffice_for_the_probe(self):
         environment = self.store.restricted_environment(["s3:*"], f"{self.bucket}/team/*")
-        server = self.start("--store", f"s3://{self.bucket}/team", environment=environment)
+        server = self.replica(prefix="/team", environment=environment)
         self.assertEqual(server.status("PUT", path("back\\slash"), b"value"), 200)
         self.assertEqual(server.keys(), ["back\\slash"])
 

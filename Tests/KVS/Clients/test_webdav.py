@@ -163,8 +163,7 @@ class InFiles(OnEveryStore, ServerTest):
 class InMinIO(OnEveryStore, ServerTest):
     @classmethod
     def setUpClass(cls):
-        cls.store = MinIO()
-        cls.addClassCleanup(cls.store.stop)
+        cls.store = cls.enterClassContext(MinIO())
         cls.environment = cls.store.environment
 
     def store_options(self):
