@@ -63,11 +63,11 @@ def stored_samples(prometheus, job):
     return samples
 
 
-def assert_same_series(test, program, options=(), settings=None):
-    """Compares the stored series and returns them. `settings` are added to both scrape configurations."""
-    # Prometheus 2.42 stores a classic gauge histogram from protobuf without suffixes, which loses its
-    # sum. The merger does not reproduce that.
-    sources = start_colliding_sources(test, gauge_histograms=program != "prometheus") + [start_client_library(test)]
+def scrape_both_ways(test, sources, program, options=(), settings=None):
+    """Returns a Prometheus and a merger, once the jobs `direct` and `merged` have both scraped every source.
+
+    `settings` are added to both scrape configurations.
+    """
     merger = Merger(test, sources)
     targets = [{"targets": [url.netloc], "labels": {"__metrics_path__": url.path, "merger_url": url.geturl()}}
                for url in map(urllib.parse.urlsplit, sources)]
@@ -82,11 +82,24 @@ def assert_same_series(test, program, options=(), settings=None):
     except AssertionError as error:
         errors = [target["lastError"] for target in prometheus.get("targets")["activeTargets"]]
         test.fail(f"{error}\n{errors}\n{merger.output[-2000:]}")
+    return prometheus, merger
 
+
+def assert_same_samples(test, prometheus, more_than):
+    """Compares what the two jobs have stored, and returns it."""
     direct, merged = stored_samples(prometheus, "direct"), stored_samples(prometheus, "merged")
     lost, added = sorted(direct - merged), sorted(merged - direct)
     test.assertFalse(bool(lost or added), "\n".join(
         [f"of {len(direct)} samples, {len(lost)} are lost and {len(added)} added"]
         + [f"- {sample}" for sample in lost[:20]] + [f"+ {sample}" for sample in added[:20]]))
-    test.assertGreater(len(direct), 4000)
+    test.assertGreater(len(direct), more_than)
     return "\n".join(direct)
+
+
+def assert_same_series(test, program, options=(), settings=None):
+    """Compares the stored series of colliding sources and of a client library, and returns them."""
+    # Prometheus 2.42 stores a classic gauge histogram from protobuf without suffixes, which loses its
+    # sum. The merger does not reproduce that.
+    sources = start_colliding_sources(test, gauge_histograms=program != "prometheus") + [start_client_library(test)]
+    prometheus, _ = scrape_both_ways(test, sources, program, options, settings)
+    return assert_same_samples(test, prometheus, more_than=4000)

@@ -1,54 +1,67 @@
-"""The merger, HTTP sources and Prometheus, each stopped when the test ends."""
+"""The merger, its sources and Prometheus, each stopped when the test ends."""
 
-import contextlib
-import http.server
 import json
 import pathlib
 import tempfile
-import threading
 import urllib.parse
-import urllib.request
 
 import testbed
+from http_client import get
 from local_process import Process
+from scripted_server import ScriptedServer
 
-
-def get(url, headers=None):
-    request = urllib.request.Request(url, headers=headers or {})
-    with urllib.request.urlopen(request, timeout=testbed.TIMEOUT) as response:
-        return response.read().decode()
+# The header with which a scraper limits the time of its scrape, in seconds.
+SCRAPE_TIMEOUT = "X-Prometheus-Scrape-Timeout-Seconds"
 
 
 def start_source(test, respond):
-    """Serves `respond(request)`, which returns a status, headers and a body. Returns the base URL."""
-    class Handler(http.server.BaseHTTPRequestHandler):
-        def do_GET(self):
-            status, headers, body = respond(self)
-            self.send_response(status)
-            for name, value in {**headers, "Content-Length": len(body)}.items():
-                self.send_header(name, value)
-            with contextlib.suppress(ConnectionError):  # The client may have timed out.
-                self.end_headers()
-                self.wfile.write(body)
+    """Starts a `ScriptedServer`, and returns its URL."""
+    return test.enterContext(ScriptedServer(respond)).url
 
-        def log_message(self, *_):
-            pass
 
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", testbed.free_port()), Handler)
-    threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
-    test.addCleanup(server.server_close)
-    test.addCleanup(server.shutdown)
-    return f"http://127.0.0.1:{server.server_port}"
+def start_sources(test, responses):
+    """Serves each response under a path of its own, and returns the URLs.
+
+    A response is a status, headers and a body, or a function of the request.
+    """
+    def respond(request):
+        response = responses[int(request.path[1:])]
+        return response(request) if callable(response) else response
+
+    base = start_source(test, respond)
+    return [f"{base}/{number}" for number in range(len(responses))]
+
+
+def file_source(test, text):
+    """Writes a file, and returns its URL."""
+    path = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory())) / "source"
+    path.write_text(text, encoding="utf-8")
+    return f"file:{path}"
+
+
+def hang(request):
+    """Never responds, and returns when the merger disconnects."""
+    request.rfile.read()
 
 
 class Merger(Process):
+    """An exporter-merger whose sources time out only if the scraper sends `SCRAPE_TIMEOUT`."""
+
     def __init__(self, test, sources, *options, environment=None, wrapper=()):
         self.port = testbed.free_port()
-        self.url = f"http://127.0.0.1:{self.port}/metrics"
+        self.origin = f"http://127.0.0.1:{self.port}"
+        self.url = f"{self.origin}/metrics"
         super().__init__(*wrapper, testbed.PROGRAMS / "exporter-merger", "--address", f":{self.port}",
                          "--timeout", "1h", "--url", " ".join(sources), *options, environment=environment)
         test.addCleanup(self.stop)
-        self.wait_until(lambda: '"Listening"' in self.output, "the merger listens")
+        self.wait_for_log('"Listening"')
+
+    def scrape(self, headers=None):
+        """Returns the metrics as text."""
+        response = get(self.url, headers)
+        if response.status != 200:
+            raise AssertionError(f"the scrape got status {response.status}\n{self.output[-4000:]}")
+        return response.text
 
 
 class Prometheus(Process):
@@ -60,9 +73,10 @@ class Prometheus(Process):
         super().__init__(program, f"--config.file={folder}/config.yml", "--storage.tsdb.path=data",
                          f"--web.listen-address={self.address}", *options)
         test.addCleanup(self.stop)
+        self.wait_until(lambda: get(f"http://{self.address}/-/ready").status == 200, "Prometheus is ready")
 
     def get(self, path, **parameters):
-        return json.loads(get(f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"))["data"]
+        return get(f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(parameters)}").json()["data"]
 
-    def query(self, expression):
-        return self.get("query", query=expression)["result"]
+    def query(self, expression, **parameters):
+        return self.get("query", query=expression, **parameters)["result"]

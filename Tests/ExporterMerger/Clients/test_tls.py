@@ -9,7 +9,7 @@ import unittest
 
 import testbed
 from local_process import Process
-from merger_processes import Merger, get
+from merger_processes import Merger
 
 
 class TLSTest(unittest.TestCase):
@@ -23,13 +23,12 @@ class TLSTest(unittest.TestCase):
                       "-addext", "basicConstraints=CA:FALSE")
         base = f"https://127.0.0.1:{testbed.free_port()}"
         cls.url = f"{base}/metrics"
-        etcd = Process(
+        etcd = cls.enterClassContext(Process(
             "etcd", "--listen-client-urls", base, "--advertise-client-urls", base,
             "--listen-peer-urls", f"http://127.0.0.1:{testbed.free_port()}",
             "--cert-file", cls.folder / "server.crt", "--key-file", cls.folder / "server.key",
-            "--client-cert-auth", "--trusted-ca-file", cls.folder / "ca.crt")
-        cls.addClassCleanup(etcd.stop)
-        etcd.wait_until(lambda: "serving client" in etcd.output, "etcd serves")
+            "--client-cert-auth", "--trusted-ca-file", cls.folder / "ca.crt"))
+        etcd.wait_for_log("serving client")
 
     @classmethod
     def issue(cls, name, *options):
@@ -44,7 +43,7 @@ class TLSTest(unittest.TestCase):
 
     def up(self, merger):
         """Returns, for each source in order, whether a scrape reaches it."""
-        return [line.endswith(" 1") for line in get(merger.url).splitlines()
+        return [line.endswith(" 1") for line in merger.scrape().splitlines()
                 if line.startswith("exporter_merger_source_up{")]
 
     def test_each_source_uses_its_own_files(self):
@@ -53,7 +52,7 @@ class TLSTest(unittest.TestCase):
             self, urls, *self.files(urls[0], ca="ca.crt", certificate="client.crt", key="client.key"),
             *self.files(urls[1], ca="ca.crt"), *self.files(urls[2], certificate="client.crt", key="client.key"))
         self.assertEqual(self.up(merger), [True, False, False])
-        self.assertIn("etcd_server_has_leader", get(merger.url))
+        self.assertIn("etcd_server_has_leader", merger.scrape())
 
     def test_rotated_files_are_used_without_a_restart(self):
         def install(**sources):
@@ -65,7 +64,7 @@ class TLSTest(unittest.TestCase):
             self.url, ca="current-ca", certificate="current-certificate", key="current-key"))
         self.assertEqual(self.up(merger), [False])
         install(ca="ca.crt", certificate="client.crt")
-        self.assertRegex(get(merger.url), r'errors_total\{.*reason="file".*\} 1\n')
+        self.assertRegex(merger.scrape(), r'errors_total\{.*reason="file".*\} 1\n')
         install(key="client.key")
         self.assertEqual(self.up(merger), [True])
 
