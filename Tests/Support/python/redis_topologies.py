@@ -1,14 +1,12 @@
-"""Real Redis servers as people run them: a cluster, and a primary that fails over behind one address."""
+"""Real Redis servers as people run them: alone, with replicas, as a cluster, and failing over behind one address."""
 
 import contextlib
-import signal
-import socket
-import threading
 
 import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from fault_proxy import FaultProxy
 from local_process import Process
 from testbed import TIMEOUT, eventually, free_port
 
@@ -16,26 +14,25 @@ from testbed import TIMEOUT, eventually, free_port
 class Server(Process):
     """Calling it runs a command and returns the reply, without redis-py's conversions."""
 
-    def __init__(self, *options, program="redis-8-server", password=None):
-        self.port = free_port()
-        self.address = f"127.0.0.1:{self.port}"
-        login = ("--requirepass", password, "--masterauth", password) if password else ()
-        super().__init__(program, "--port", self.port, "--bind", "127.0.0.1", "--save", "", "--hz", "50",
-                         "--repl-diskless-sync-delay", "0", *login, *options)
-        self.client = redis.Redis("127.0.0.1", self.port, password=password, socket_timeout=TIMEOUT,
+    def __init__(self, *options, program="redis-8-server", password=None, host="127.0.0.1", port=None):
+        self.port = port or free_port()
+        self.address = f"{host}:{self.port}"
+        self.client = redis.Redis(host, self.port, password=password, socket_timeout=TIMEOUT,
                                   retry=Retry(NoBackoff(), 0), decode_responses=True, protocol=2)
         self.client.response_callbacks.clear()
-        self.wait_until(lambda: "Ready to accept" in self.output, "the server starts")
+        login = ("--requirepass", password, "--masterauth", password) if password else ()
+        # Redis checks the timeouts of blocked clients `hz` times a second.
+        super().__init__(program, "--port", self.port, "--bind", host, "--save", "", "--hz", "50",
+                         "--repl-diskless-sync-delay", "0", *login, *options)
 
     def __call__(self, *words):
         return self.client.execute_command(*words)
 
-    def freeze(self):
-        self.process.send_signal(signal.SIGSTOP)
-
-    def kill(self):
-        self.process.kill()
-        self.process.wait()
+    def start(self):
+        """Returns once the server is ready. After `kill`, it has the same port and loads what it had saved."""
+        self.client.connection_pool.disconnect()
+        super().start()
+        self.wait_for_log("Ready to accept")
 
     def stop(self):
         self.client.close()
@@ -45,6 +42,31 @@ class Server(Process):
         """Returns once a replica has applied all earlier writes."""
         offset = self("ROLE")[1]
         eventually(lambda: any(int(replica[2]) >= offset for replica in self("ROLE")[2]), "the replica catches up")
+
+    def wait_for_replicas(self, count):
+        """Returns once `count` replicas have applied all earlier writes. It blocks while writes are paused."""
+        # WAIT covers only what precedes this connection's last replicated command.
+        self.client.pipeline(transaction=False).publish("replication-barrier", "").wait(count, 0).execute()
+
+    def wait_for_blocked_clients(self, count):
+        eventually(lambda: f"blocked_clients:{count}\r" in self("INFO", "clients"), f"{count} clients are blocked")
+
+    def calls(self, command):
+        """Returns how often the server has run a command, which is named in lower case."""
+        return int(self("INFO", "commandstats").partition(f"cmdstat_{command}:calls=")[2].partition(",")[0] or 0)
+
+
+@contextlib.contextmanager
+def replicated(count, *options, **settings):
+    """Runs a primary and `count` replicas. The block gets the primary and the list of replicas, synchronized."""
+    with contextlib.ExitStack() as stack:
+        primary = stack.enter_context(Server(*options, **settings))
+        replicas = [stack.enter_context(Server(*options, "--replicaof", "127.0.0.1", primary.port, **settings))
+                    for _ in range(count)]
+        for replica in replicas:
+            eventually(lambda: replica("ROLE")[3] == "connected", "the replica has synchronized")
+        primary.wait_for_replicas(count)
+        yield primary, replicas
 
 
 class Cluster(contextlib.ExitStack):
@@ -65,9 +87,9 @@ class Cluster(contextlib.ExitStack):
 
     def add_node(self, *slots):
         bus = free_port()
-        node = Server("--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-ping-interval", 100,
-                      "--repl-ping-replica-period", 1, *self.options, **self.settings)
-        self.callback(node.stop)
+        node = self.enter_context(Server(
+            "--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-ping-interval", 100,
+            "--repl-ping-replica-period", 1, *self.options, **self.settings))
         node.id = node("CLUSTER", "MYID")
         node("CLUSTER", "SET-CONFIG-EPOCH", len(self.nodes) + 1)
         if slots:
@@ -107,7 +129,7 @@ class Cluster(contextlib.ExitStack):
 class Failover(contextlib.ExitStack):
     """A primary and its replica behind one address.
 
-    A TCP forwarder stands in for a Kubernetes Service or a managed endpoint: new connections reach the
+    A TCP proxy stands in for a Kubernetes Service or a managed endpoint: new connections reach the
     current primary, and open ones stay where they are.
     """
 
@@ -115,16 +137,9 @@ class Failover(contextlib.ExitStack):
 
     def __init__(self, *options):
         super().__init__()
-        self.primary = Server(*options)
-        self.callback(self.primary.stop)
-        self.replica = Server(*options, "--replicaof", "127.0.0.1", self.primary.port)
-        self.callback(self.replica.stop)
-        eventually(lambda: self.replica("ROLE")[3] == "connected", "the replica has synchronized")
-        self.port = free_port()
-        self.address = f"127.0.0.1:{self.port}"
-        listener = self.enter_context(socket.create_server(("127.0.0.1", self.port)))
-        self.callback(listener.shutdown, socket.SHUT_RDWR)
-        threading.Thread(target=self._accept, args=(listener,), daemon=True).start()
+        self.primary, (self.replica,) = self.enter_context(replicated(1, *options))
+        service = self.enter_context(FaultProxy(lambda _: self.primary.port))
+        self.port, self.address = service.port, service.address
 
     def fail_over(self, kind):
         """Promotes the replica and moves the address. `kind` says what becomes of the old primary."""
@@ -132,24 +147,3 @@ class Failover(contextlib.ExitStack):
          "frozen": self.primary.freeze, "killed": self.primary.kill}[kind]()
         self.replica("REPLICAOF", "NO", "ONE")
         self.primary, self.replica = self.replica, self.primary
-
-    def _accept(self, listener):
-        with contextlib.suppress(OSError):
-            while True:
-                threading.Thread(target=self._serve, args=(listener.accept()[0],), daemon=True).start()
-
-    def _serve(self, client):
-        with contextlib.suppress(OSError), client, socket.create_connection(("127.0.0.1", self.primary.port)) as server:
-            replies = threading.Thread(target=self._copy, args=(server, client), daemon=True)
-            replies.start()
-            self._copy(client, server)
-            replies.join()
-
-    @staticmethod
-    def _copy(source, target):
-        with contextlib.suppress(OSError):
-            target.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            while data := source.recv(1 << 16):
-                target.sendall(data)
-        with contextlib.suppress(OSError):
-            target.shutdown(socket.SHUT_RDWR)
