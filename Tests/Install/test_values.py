@@ -1,17 +1,16 @@
 """The chart's values, and the errors of scripts/hooks that need no cluster."""
 
-import http.server
 import json
 import os
 import pathlib
 import subprocess
 import tempfile
-import threading
 import unittest
 
 import yaml
 
 from control_plane import write_kubeconfig
+from scripted_server import ScriptedServer
 from testbed import ROOT, free_port
 
 
@@ -24,7 +23,7 @@ class Values(unittest.TestCase):
     def render(self, **variables):
         result = run("scripts/hooks", "render", **variables)
         self.assertEqual((result.returncode, result.stderr), (0, ""))
-        return list(yaml.safe_load_all(result.stdout))
+        return list(yaml.load_all(result.stdout, yaml.CSafeLoader))
 
     def webhooks(self, **variables):
         """Returns each webhook's variables, with its image as `image`."""
@@ -94,7 +93,7 @@ class Values(unittest.TestCase):
         result = subprocess.run(["helm", "template", "cluster/charts/hippocampus", "--values=-"], cwd=ROOT,
                                 input=json.dumps(values), capture_output=True, text=True)
         self.assertEqual(result.returncode, 0, result.stderr)
-        found = [item for item in yaml.safe_load_all(result.stdout) if item and kind in (None, item["kind"])]
+        found = [item for item in yaml.load_all(result.stdout, yaml.CSafeLoader) if item and kind in (None, item["kind"])]
         self.assertTrue(found)
         return found
 
@@ -223,16 +222,7 @@ class Values(unittest.TestCase):
         write_kubeconfig(kubeconfig, "old", "token", {"server": f"http://127.0.0.1:{port}"})
         for command in ("install", "uninstall"):
             self.assert_fails("cannot reach the API server of the kubectl context old", command, KUBECONFIG=kubeconfig)
-
-        class OldServer(http.server.BaseHTTPRequestHandler):
-            body = b'{"gitVersion": "v1.29.3-eks-1"}'
-
-            def do_GET(self):
-                self.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + self.body)
-
-        server = self.enterContext(http.server.HTTPServer(("127.0.0.1", port), OldServer))
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.shutdown)
+        server = self.enterContext(ScriptedServer(lambda _: (200, {}, {"gitVersion": "v1.29.3-eks-1"}), port=port))
         self.assert_fails("v1.29.3-eks-1, but the hooks need 1.30 or later", KUBECONFIG=kubeconfig)
-        OldServer.body = b"<html>Sign in</html>"
+        server.respond = lambda _: (200, {}, "<html>Sign in</html>")
         self.assert_fails("is not a Kubernetes API server", KUBECONFIG=kubeconfig)
