@@ -1,22 +1,17 @@
-"""Real servers, the proxy, and a client that shows replies byte for byte."""
+"""The proxy, a sentinel, and a client that shows replies byte for byte."""
 
-import contextlib
-import os
-import pathlib
-import signal
-import socket
-import subprocess
 import tempfile
 import time
-import urllib.error
-import urllib.request
 
-from testbed import PROGRAMS, ROOT, TIMEOUT, eventually, free_port
+import http_client
+from local_process import Process
+from testbed import PROGRAMS, free_port
 
-# Values for `executable` of `Redis` and `Stack.replicated`.
-REDIS_8 = ROOT / ".build/tools/redis-8-server"
-VALKEY = ROOT / ".build/tools/valkey-server"
-REDIS = os.environ.get("REDIS_SERVER", REDIS_8)
+# Values for `program` of a server or a sentinel.
+REDIS, VALKEY = "redis-8-server", "valkey-server"
+# The options of a server that accepts DEBUG, and of one that loses no write when it is killed.
+DEBUG = ("--enable-debug-command", "yes")
+DURABLE = ("--appendonly", "yes", "--appendfsync", "always")
 
 # Metrics of the proxy.
 CLIENTS = 'tcp_connections{peer="client"}'
@@ -25,95 +20,38 @@ REPLICA_CONNECTIONS = 'tcp_connections{peer="replica"}'
 CONNECTS = "redis_connects_total"
 
 
-class ConnectionLost(ConnectionError):
-    """The connection ended."""
-
-
-class Process:
-    def __init__(self, *command, log=None):
-        self.log = open(log, "wb") if log else subprocess.DEVNULL
-        self.process = subprocess.Popen(
-            [str(word) for word in command], stdout=self.log, stderr=self.log)
-
-    def signal(self, number):
-        self.process.send_signal(number)
-
-    def stop(self):
-        if self.process.poll() is None:
-            self.process.send_signal(signal.SIGCONT)
-            self.process.kill()
-        self.process.wait()
-        if self.log != subprocess.DEVNULL:
-            self.log.close()
-
-
-class Redis(Process):
-    def __init__(self, *arguments, port=None, directory=None, host="127.0.0.1", executable=REDIS):
-        self.host = host
-        self.port = port or free_port()
-        self.arguments = arguments
-        self.directory = directory or tempfile.mkdtemp()
-        # Redis checks the timeouts of blocked clients `hz` times a second.
-        super().__init__(
-            executable, "--port", self.port, "--bind", host, "--save", "", "--dir", self.directory,
-            "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0",
-            "--repl-diskless-load", "disabled", "--hz", "50", *arguments)
-        eventually(lambda: not self("PING").startswith(b"-LOADING"), "Redis has loaded its data")
-
-    def __call__(self, *words):
-        with RawClient(self.port, host=self.host) as client:
-            return client(*words)
-
-    def wait_for_blocked_clients(self, count):
-        eventually(lambda: b"blocked_clients:%d\r" % count in self("INFO", "clients"),
-                   f"{count} clients are blocked")
-
-    def wait_for_replicas(self, count):
-        """Returns once `count` replicas have applied all earlier writes."""
-        with RawClient(self.port, host=self.host) as client:
-            # WAIT covers only what precedes this connection's last replicated command.
-            client("PUBLISH", "replication-barrier", "")
-            assert client("WAIT", count, 0) == b":%d\r\n" % count
-
-    def pause(self):
-        self.signal(signal.SIGSTOP)
-
-    def resume(self):
-        self.signal(signal.SIGCONT)
-
-
-class Sentinel(Redis):
+class Sentinel(Process):
     """A sentinel that monitors `primary` as "main". `settings` are further lines of its file."""
 
-    def __init__(self, primary, *settings, host="127.0.0.1", port=None, executable=REDIS):
-        self.host = "127.0.0.1"
+    def __init__(self, primary, *settings, host="127.0.0.1", port=None, program=REDIS):
         self.port = port or free_port()
-        directory = tempfile.mkdtemp()
-        path = pathlib.Path(directory, "sentinel.conf")
-        path.write_text("\n".join([
-            f"port {self.port}", f"dir {directory}", "sentinel resolve-hostnames yes",
-            f"sentinel monitor main {host} {primary.port} 1",
-            "sentinel down-after-milliseconds main 60000", *settings, ""]))
-        Process.__init__(self, executable, path, "--sentinel")
-        eventually(lambda: self("PING"), "the sentinel responds")
+        self.address = f"127.0.0.1:{self.port}"
+        with tempfile.NamedTemporaryFile("w", suffix=".conf", delete=False) as file:
+            print(f"port {self.port}", "sentinel resolve-hostnames yes", f"sentinel monitor main {host} {primary.port} 1",
+                  "sentinel down-after-milliseconds main 60000", *settings, sep="\n", file=file)
+        super().__init__(program, file.name, "--sentinel")
+        self.wait_until(lambda: run_once(self, "PING"), "the sentinel responds")
 
     def fail_over(self):
         """Starts a failover as soon as the sentinel knows a suitable replica."""
-        eventually(lambda: self("SENTINEL", "FAILOVER", "main") == b"+OK\r\n", "a failover starts")
+        self.wait_until(lambda: run_once(self, "SENTINEL", "FAILOVER", "main") == b"+OK\r\n", "a failover starts")
 
 
 def address_list(*servers):
-    return ",".join(f"{server.host}:{server.port}" for server in servers)
+    return ",".join(server.address for server in servers)
 
 
-def run_once(proxy, *words):
-    """Runs one command on a new connection."""
-    with RawClient(proxy.port) as raw:
+def run_once(server, *words):
+    """Runs one command on a new connection, and returns the reply as bytes."""
+    with RawClient(server.port) as raw:
         return raw(*words)
 
 
 class Proxy(Process):
-    """The proxy, with timeouts too long to fire unless `arguments` override them."""
+    """The proxy, with timeouts too long to fire unless `arguments` override them.
+
+    `primary` and `reader` are servers, or addresses as text.
+    """
 
     def __init__(self, primary, *arguments, reader=None, local=None):
         self.port, self.monitor = free_port(), free_port()
@@ -122,19 +60,16 @@ class Proxy(Process):
             "--monitor-address", f"127.0.0.1:{self.monitor}", "--lameduck", "0s",
             "--connect-timeout", "1h", "--termination-grace-period", "5m"]
         if primary:
-            words += ["--remote-address",
-                      primary if isinstance(primary, str) else f"127.0.0.1:{primary.port}"]
+            words += ["--remote-address", getattr(primary, "address", primary)]
         if reader:
-            words += ["--reader-routing", "--reader-remote-address",
-                      reader if isinstance(reader, str) else f"127.0.0.1:{reader.port}"]
-        self.path = tempfile.mktemp(suffix=".log")
-        super().__init__(*words, *arguments, log=self.path)
+            words += ["--reader-routing", "--reader-remote-address", getattr(reader, "address", reader)]
+        super().__init__(*words, *arguments)
         # The client port is bound before the monitor responds. Probing it would count as a client.
-        eventually(self.metrics, "the proxy listens")
+        self.wait_until(self.metrics, "the proxy listens")
 
     def wait_for_metrics(self, condition, description):
         """Polls until `condition` accepts the metrics, slowly because rendering them is expensive."""
-        eventually(lambda: condition(self.metrics()) or time.sleep(0.1), description)
+        self.wait_until(lambda: condition(self.metrics()) or time.sleep(0.1), description)
 
     def wait_for_metric(self, name, value):
         self.wait_for_metrics(lambda metrics: metrics[name] == value, f"{name} is {value}")
@@ -145,53 +80,27 @@ class Proxy(Process):
             lambda metrics: metrics[CONNECTS] >= 2 and metrics[PRIMARY_CONNECTIONS] == 1,
             "the proxy has read the command table")
 
-    def wait_for_log(self, text):
-        eventually(lambda: text in pathlib.Path(self.path).read_text(), f"the log has {text!r}")
-
     def readiness(self):
         """Returns why the proxy is not ready, or an empty string."""
-        try:
-            urllib.request.urlopen(f"http://127.0.0.1:{self.monitor}/readyz").close()
-        except urllib.error.HTTPError as response:
-            with response:
-                return response.read().decode()
-        return ""
+        response = http_client.get(f"http://127.0.0.1:{self.monitor}/readyz")
+        return "" if response.status == 200 else f"{response.status} {response.text}"
 
     def is_ready(self):
         return not self.readiness()
 
     def has_abandoned_a_stalled_server(self):
         """Whether a server was stalled for so long that the proxy rightly stopped using it."""
-        return "A replica does not respond" in pathlib.Path(self.path).read_text()
-
-    def memory(self, what="VmRSS"):
-        """In KiB."""
-        with open(f"/proc/{self.process.pid}/status") as status:
-            return next(int(line.split()[1]) for line in status if line.startswith(what))
+        return "A replica does not respond" in self.output
 
     def metrics(self):
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.monitor}/metrics") as response:
-            lines = response.read().decode().splitlines()
-        return {line.rsplit(" ", 1)[0]: float(line.rsplit(" ", 1)[1])
-                for line in lines if not line.startswith("#")}
+        return http_client.metrics(f"http://127.0.0.1:{self.monitor}/metrics")
 
 
-class RawClient:
-    """A connection that sends bytes and returns each reply as raw bytes."""
-
-    def __init__(self, port, host="127.0.0.1"):
-        self.socket = socket.create_connection((host, port), TIMEOUT)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.buffer = b""
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        self.socket.close()
+class RawClient(http_client.RawConnection):
+    """A Redis connection that returns each reply as raw bytes. Calling it runs a command."""
 
     def __call__(self, *words):
-        self.send(*words)
+        self.send_command(*words)
         return self.reply()
 
     @staticmethod
@@ -200,38 +109,18 @@ class RawClient:
         return b"*%d\r\n" % len(words) + b"".join(
             b"$%d\r\n%s\r\n" % (len(word), word) for word in words)
 
-    def send(self, *words):
-        self.socket.sendall(self.encode(*words))
-
-    def receive(self):
-        data = self.socket.recv(1 << 20)
-        if not data:
-            raise ConnectionLost()
-        self.buffer += data
-
-    def line(self):
-        while (end := self.buffer.find(b"\r\n")) < 0:
-            self.receive()
-        line, self.buffer = self.buffer[:end + 2], self.buffer[end + 2:]
-        return line
-
-    def take(self, count):
-        pieces, have = [self.buffer], len(self.buffer)
-        while have < count:
-            data = self.socket.recv(1 << 20)
-            if not data:
-                raise ConnectionLost()
-            pieces.append(data)
-            have += len(data)
-        data = b"".join(pieces)
-        self.buffer = data[count:]
-        return data[:count]
+    def send_command(self, *words):
+        self.send(self.encode(*words))
 
     def reply(self):
-        line = self.line()
+        line = self.reader.readline()
+        if not line.endswith(b"\r\n"):
+            raise ConnectionError("the connection ended")
         kind, count = line[:1], line[1:-2]
-        if kind in b"$=!":
-            return line + (self.take(int(count) + 2) if int(count) >= 0 else b"")
+        if kind in b"$=!" and int(count) >= 0:
+            if len(value := self.reader.read(int(count) + 2)) < int(count) + 2:
+                raise ConnectionError("the connection ended within a reply")
+            return line + value
         if kind in b"*~>":
             return line + b"".join(self.reply() for _ in range(max(0, int(count))))
         if kind in b"%":
@@ -241,28 +130,9 @@ class RawClient:
         return line
 
     def is_closed(self):
-        """Whether the other side has closed, once all that it sent is read."""
+        """Whether the other side closes the connection. What it sends until then is discarded."""
         try:
-            while True:
-                self.receive()
-        except ConnectionError:
-            return True
+            self.read_to_end()
         except TimeoutError:
             return False
-
-
-class Stack(contextlib.ExitStack):
-    """Processes that end with the block."""
-
-    def start(self, process):
-        self.callback(process.stop)
-        return process
-
-    def replicated(self, replicas=2, executable=REDIS):
-        primary = self.start(Redis(executable=executable))
-        others = [self.start(Redis("--replicaof", "127.0.0.1", primary.port, executable=executable))
-                  for _ in range(replicas)]
-        for other in others:
-            eventually(lambda: b"connected" in other("ROLE"), "the link is up")
-        primary.wait_for_replicas(replicas)
-        return primary, others
+        return True

@@ -12,7 +12,8 @@ import redis
 import redis.backoff
 import redis.retry
 
-from servers import Proxy, Sentinel, Stack, address_list
+from redis_topologies import replicated
+from servers import Proxy, Sentinel, address_list, run_once
 from testbed import eventually
 
 NO_RETRY = redis.retry.Retry(redis.backoff.NoBackoff(), 0)
@@ -35,15 +36,14 @@ def write(key, client, reconnects, stop):
 
 class Failover(unittest.TestCase):
     def test_the_proxy_loses_a_fraction_of_what_an_open_sentinel_client_loses(self):
-        stack = self.enterContext(Stack())
-        old, replicas = stack.replicated(2)
-        sentinels = [stack.start(Sentinel(old)) for _ in range(3)]
-        eventually(lambda: all(s("SENTINEL", "SENTINELS", "main").startswith(b"*2") for s in sentinels),
+        old, replicas = self.enterContext(replicated(2))
+        sentinels = [self.enterContext(Sentinel(old)) for _ in range(3)]
+        eventually(lambda: all(run_once(s, "SENTINEL", "SENTINELS", "main").startswith(b"*2") for s in sentinels),
                    "the sentinels know each other")
-        discovery = redis.Sentinel([(s.host, s.port) for s in sentinels])
+        discovery = redis.Sentinel([("127.0.0.1", s.port) for s in sentinels])
         proxies = {
-            "proxy with addresses": stack.start(Proxy(address_list(old, *replicas))),
-            "proxy with sentinels": stack.start(
+            "proxy with addresses": self.enterContext(Proxy(address_list(old, *replicas))),
+            "proxy with sentinels": self.enterContext(
                 Proxy(None, "--sentinel-address", address_list(*sentinels), "--sentinel-master-name", "main")),
         }
         clients = {}
@@ -56,9 +56,9 @@ class Failover(unittest.TestCase):
             try:
                 writers = {key: pool.submit(write, str(key), client, key[1], stop)
                            for key, client in clients.items()}
-                eventually(lambda: old("DBSIZE") == b":%d\r\n" % len(clients), "all clients write")
+                eventually(lambda: old("DBSIZE") == len(clients), "all clients write")
                 sentinels[0].fail_over()
-                eventually(lambda: b"connected" in old("ROLE"), "the old primary is a replica")
+                eventually(lambda: b"connected" in run_once(old, "ROLE"), "the old primary is a replica")
             finally:
                 stop.set()
         lost = {}

@@ -7,7 +7,6 @@ import sys
 import tempfile
 import time
 import unittest
-from unittest import mock
 
 import bullmq
 import celery
@@ -15,7 +14,9 @@ import redis
 import rq
 import valkey
 
-from servers import VALKEY, Process, Proxy, Redis, Stack
+from local_process import Process
+from redis_topologies import Server
+from servers import DURABLE, VALKEY, Proxy
 from testbed import TIMEOUT, eventually
 
 CELERY_TASKS = """
@@ -31,24 +32,22 @@ def add(a, b):
 
 class Workers(unittest.TestCase):
     def setUp(self):
-        self.stack = self.enterContext(Stack())
-        self.server = self.stack.start(Redis("--appendonly", "yes", "--appendfsync", "always"))
-        self.proxy = self.stack.start(Proxy(self.server))
+        self.server = self.enterContext(Server(*DURABLE))
+        self.proxy = self.enterContext(Proxy(self.server))
         self.url = f"redis://127.0.0.1:{self.proxy.port}/1"
 
     def restart_under_a_blocked_worker(self):
-        old = self.server
-        eventually(lambda: b"blocked_clients:0" not in old("INFO", "clients"), "the worker blocks")
-        old.stop()
+        eventually(lambda: "blocked_clients:0" not in self.server("INFO", "clients"), "the worker blocks")
+        self.server.kill()
         time.sleep(1)  # The length of the outage.
-        self.server = self.stack.start(Redis(*old.arguments, port=old.port, directory=old.directory))
+        self.server.start()
 
     def test_a_celery_worker_survives_a_restart(self):
         directory = self.enterContext(tempfile.TemporaryDirectory())
         pathlib.Path(directory, "tasks.py").write_text(CELERY_TASKS.format(url=self.url))
-        with mock.patch.dict(os.environ, PYTHONPATH=directory):
-            worker = self.stack.start(Process(
-                sys.executable, "-m", "celery", "-A", "tasks", "worker", "--pool", "solo"))
+        worker = self.enterContext(Process(
+            sys.executable, "-m", "celery", "-A", "tasks", "worker", "--pool", "solo",
+            environment=os.environ | {"PYTHONPATH": directory}))
 
         with celery.Celery(broker=self.url, backend=self.url) as app:
             self.assertEqual(app.send_task("add", (1, 2)).get(TIMEOUT), 3)
@@ -57,7 +56,7 @@ class Workers(unittest.TestCase):
         self.assertIsNone(worker.process.poll())
 
     def test_an_rq_worker_survives_a_restart(self):
-        worker = self.stack.start(Process(
+        worker = self.enterContext(Process(
             sys.executable, "-m", "rq.cli", "worker", "--url", self.url, "--worker-class", "rq.SimpleWorker"))
         queue = rq.Queue(connection=self.enterContext(redis.Redis.from_url(self.url)))
 
@@ -93,8 +92,8 @@ class Workers(unittest.TestCase):
         asyncio.run(asyncio.wait_for(run(), TIMEOUT))
 
     def test_valkey_py_parses_client_info_and_list(self):
-        server = self.stack.start(Redis(executable=VALKEY))
-        proxy = self.stack.start(Proxy(server))
+        server = self.enterContext(Server(program=VALKEY))
+        proxy = self.enterContext(Proxy(server))
         for protocol in (2, 3):
             with (valkey.Valkey(port=proxy.port, protocol=protocol, client_name="me") as client,
                   valkey.Valkey(port=server.port, protocol=protocol) as direct):

@@ -1,6 +1,5 @@
 """Unmodified real Redis clients."""
 
-import pathlib
 import socket
 import subprocess
 import threading
@@ -9,7 +8,8 @@ import unittest
 
 import redis
 
-from servers import CONNECTS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Stack
+from redis_topologies import Server, replicated
+from servers import CONNECTS, DEBUG, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient
 from testbed import TIMEOUT, eventually, size
 
 
@@ -130,17 +130,15 @@ class RedisPyTests:
 class Valkey(RedisPyTests, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        stack = cls.enterClassContext(Stack())
-        cls.primary, cls.replicas = stack.start(Redis(executable=VALKEY)), []
-        cls.proxy = stack.start(Proxy(cls.primary))
+        cls.primary, cls.replicas = cls.enterClassContext(Server(program=VALKEY)), []
+        cls.proxy = cls.enterClassContext(Proxy(cls.primary))
 
 
 class Clients(RedisPyTests, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.stack = cls.enterClassContext(Stack())
-        cls.primary, cls.replicas = cls.stack.replicated(1)
-        cls.proxy = cls.stack.start(
+        cls.primary, cls.replicas = cls.enterClassContext(replicated(1, *DEBUG))
+        cls.proxy = cls.enterClassContext(
             Proxy(cls.primary, "--read-your-writes", "1h", reader=cls.replicas[0]))
 
     def test_command_line(self):
@@ -175,19 +173,19 @@ class Clients(RedisPyTests, unittest.TestCase):
             (b"x" * 70000, b"-ERR Protocol error: too big inline request\r\n"),
         ]:
             raw = RawClient(self.proxy.port)
-            raw.socket.sendall(RawClient.encode("SET", "a", 1) + data)
+            raw.send(RawClient.encode("SET", "a", 1) + data)
             self.assertEqual(raw.reply(), b"+OK\r\n")
             self.assertEqual(raw.reply(), error)
             self.assertTrue(raw.is_closed())
 
     def test_quit_and_half_closed_connections(self):
         raw = RawClient(self.proxy.port)
-        raw.socket.sendall(RawClient.encode("SET", "a", 1) + RawClient.encode("QUIT") + RawClient.encode("SET", "a", 2))
+        raw.send(RawClient.encode("SET", "a", 1) + RawClient.encode("QUIT") + RawClient.encode("SET", "a", 2))
         self.assertEqual((raw.reply(), raw.reply()), (b"+OK\r\n", b"+OK\r\n"))
         self.assertTrue(raw.is_closed())
-        self.assertEqual(self.primary("GET", "a"), b"$1\r\n1\r\n")
+        self.assertEqual(self.primary("GET", "a"), "1")
         raw = RawClient(self.proxy.port)
-        raw.socket.sendall(b"MULTI\r\nINCR a\r\nEXEC\r\nPING\r\n")
+        raw.send(b"MULTI\r\nINCR a\r\nEXEC\r\nPING\r\n")
         raw.socket.shutdown(socket.SHUT_WR)
         self.assertEqual([raw.reply() for _ in range(4)],
                          [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n:2\r\n", b"+PONG\r\n"])
@@ -195,7 +193,7 @@ class Clients(RedisPyTests, unittest.TestCase):
 
     def test_a_half_closed_connection_gets_all_its_replies(self):
         raw = RawClient(self.proxy.port)
-        raw.socket.sendall(
+        raw.send(
             RawClient.encode("INCR", "n") + RawClient.encode("SELECT", 0) + RawClient.encode("INCR", "n") * 4000)
         raw.socket.shutdown(socket.SHUT_WR)
         self.assertEqual([raw.reply() for _ in range(2)], [b":1\r\n", b"+OK\r\n"])
@@ -206,27 +204,26 @@ class Clients(RedisPyTests, unittest.TestCase):
     def test_a_slow_reader_gets_all_before_its_connection_ends(self):
         self.primary("SET", "large", b"x" * 6_000_000)
         self.primary.wait_for_replicas(1)
-        for end in (lambda raw: raw.send("QUIT"), lambda raw: raw.socket.shutdown(socket.SHUT_WR)):
+        for end, rest in ((lambda raw: raw.send_command("QUIT"), b"+OK\r\n"),
+                          (lambda raw: raw.socket.shutdown(socket.SHUT_WR), b"")):
             raw = RawClient(self.proxy.port)
-            raw.send("GET", "large")
+            raw.send_command("GET", "large")
             end(raw)
             time.sleep(0.5)  # Makes this client a slow reader.
             self.assertEqual(len(raw.reply()), 6_000_012)
-            if end is not None and raw.buffer:
-                self.assertEqual(raw.reply(), b"+OK\r\n")
-            self.assertTrue(raw.is_closed())
+            self.assertEqual(raw.read_to_end(), rest)
 
     def test_early_replies_do_not_block_other_clients(self):
         self.primary("SET", "seven", b"x" * 700_000)
         self.primary.wait_for_replicas(1)
-        proxy = self.stack.start(Proxy(self.primary, reader=self.replicas[0]))
+        proxy = self.enterContext(Proxy(self.primary, reader=self.replicas[0]))
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
         raw = RawClient(proxy.port)
         read, slow = RawClient.encode("GET", "seven"), RawClient.encode("DEBUG", "SLEEP", "0.3")
-        raw.socket.sendall(slow + read + slow + read * 3)
+        raw.send(slow + read + slow + read * 3)
         for length in (5, 700_011, 5, 700_011, 700_011, 700_011):
             self.assertEqual(len(raw.reply()), length)
-        raw.socket.close()
+        raw.close()
 
     def test_reads_go_to_replicas(self):
         raw = RawClient(self.proxy.port)
@@ -246,11 +243,11 @@ class Isolation(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.primary = cls.enterClassContext(Stack()).start(Redis())
+        cls.primary = cls.enterClassContext(Server())
 
     def setUp(self):
         self.primary("FLUSHALL")
-        self.proxy = self.enterContext(Stack()).start(Proxy(self.primary))
+        self.proxy = self.enterContext(Proxy(self.primary))
         self.proxy.wait_until_idle()
         self.initial_memory = self.proxy.memory("VmHWM")
 
@@ -268,7 +265,7 @@ class Isolation(unittest.TestCase):
     def test_a_long_pipeline_needs_no_memory(self):
         raw = RawClient(self.proxy.port)
         one = RawClient.encode("SET", "k", b"v" * 9000)
-        sender = threading.Thread(target=lambda: raw.socket.sendall(one * 3000))
+        sender = threading.Thread(target=lambda: raw.send(one * 3000))
         sender.start()
         for _ in range(3000):
             self.assertEqual(raw.reply(), b"+OK\r\n")
@@ -280,7 +277,7 @@ class Isolation(unittest.TestCase):
         self.primary("SET", "large", b"x" * length)
         connects = self.proxy.metrics()[CONNECTS]
         slow = RawClient(self.proxy.port)
-        slow.socket.sendall(RawClient.encode("GET", "large") * 5)
+        slow.send(RawClient.encode("GET", "large") * 5)
         self.proxy.wait_for_metrics(
             lambda metrics: metrics[CONNECTS] > connects, "the proxy replaces the stalled connection")
         self.assertEqual(RawClient(self.proxy.port)("PING"), b"+PONG\r\n")
@@ -295,12 +292,12 @@ class Isolation(unittest.TestCase):
         slow = RawClient(self.proxy.port)
         others = [RawClient(self.proxy.port) for _ in range(20)]
         pending = 'redis_pending_commands{upstream="primary"}'
-        self.primary.pause()
+        self.primary.freeze()
         self.addCleanup(self.primary.resume)
-        slow.socket.sendall(RawClient.encode("GET", "large") * 5)
+        slow.send(RawClient.encode("GET", "large") * 5)
         self.proxy.wait_for_metric(pending, 5)
         for other in others:
-            other.send("INCR", "n")
+            other.send_command("INCR", "n")
         self.proxy.wait_for_metric(pending, 25)
         self.primary.resume()
         for other in others:
@@ -317,13 +314,12 @@ class Isolation(unittest.TestCase):
             self.assertTrue(pipe.execute()[1::2] == values)
 
     def test_a_client_beyond_the_reply_buffer_limit_is_closed(self):
-        proxy = self.enterContext(Stack()).start(
+        proxy = self.enterContext(
             Proxy(self.primary, "--max-reply-buffer-bytes", 1 << 20))
         with RawClient(proxy.port) as raw, self.assertRaises(ConnectionError):
             while True:
-                raw.send("ECHO", bytes(10_000))
-        eventually(lambda: "--max-reply-buffer-bytes" in pathlib.Path(proxy.path).read_text(),
-                   "the log names the limit")
+                raw.send_command("ECHO", bytes(10_000))
+        proxy.wait_for_log("--max-reply-buffer-bytes")
         self.assertEqual(proxy.metrics()["redis_slow_clients_total"], 1)
         with RawClient(proxy.port) as raw:
             self.assertEqual(raw("PING"), b"+PONG\r\n")
@@ -333,11 +329,11 @@ class Isolation(unittest.TestCase):
         other("PING")
         before = self.proxy.metrics()[CONNECTS]
         with RawClient(self.proxy.port) as raw:
-            raw.socket.sendall(b"POST / HTTP/1.1\r\nHost: x\r\n\r\n")
+            raw.send(b"POST / HTTP/1.1\r\nHost: x\r\n\r\n")
             self.assertTrue(raw.is_closed())
         self.assertEqual(self.proxy.metrics()[CONNECTS], before)
         with RawClient(self.proxy.port) as raw:
-            raw.send("XREAD", *["COUNT", 1] * 4, "BLOCK", 0, "STREAMS", "s", "$")
+            raw.send_command("XREAD", *["COUNT", 1] * 4, "BLOCK", 0, "STREAMS", "s", "$")
             self.assertEqual(other("SET", "b", 1), b"+OK\r\n")
         with RawClient(self.proxy.port) as raw:
             raw("SCRIPT", "DEBUG", "YES")

@@ -7,7 +7,7 @@ import unittest
 import redis
 
 from redis_topologies import Cluster, Server
-from servers import Proxy, RawClient, Stack
+from servers import Proxy, RawClient
 from test_differential import SEED, Run, Script
 from testbed import TIMEOUT, eventually
 
@@ -68,10 +68,9 @@ class Redis8(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(program=cls.program))
-        cls.proxy = cls.enterClassContext(Stack()).start(Proxy(cls.cluster.primaries[1]))
+        cls.proxy = cls.enterClassContext(Proxy(cls.cluster.primaries[1]))
 
     def setUp(self):
-        self.stack = self.enterContext(Stack())
         self.client = self.connect()
         self.client.flushall()
 
@@ -83,10 +82,10 @@ class Redis8(unittest.TestCase):
         return self.enterContext(RawClient((proxy or self.proxy).port))
 
     def test_random_commands_get_the_replies_of_a_single_server(self):
-        single = self.stack.start(Server(program=self.program))
+        single = self.enterContext(Server(program=self.program))
         self.client.script_flush()
         for protocol in (2, 3):
-            direct, through = (Run(self.stack, None, None, port) for port in (single.port, self.proxy.port))
+            direct, through = (Run(self.enterContext, None, port) for port in (single.port, self.proxy.port))
             for step in ClusterScript(SEED + protocol, protocol, has_events=False).steps:
                 replies = itertools.zip_longest(direct.perform(step), through.perform(step))
                 for index, (expected, actual) in enumerate(replies):
@@ -108,7 +107,7 @@ class Redis8(unittest.TestCase):
         self.assertTrue(self.proxy.is_ready())
 
     def test_all_nodes_may_be_listed(self):
-        proxy = self.stack.start(Proxy(",".join(node.address for node in self.cluster.nodes), "--threads", 2))
+        proxy = self.enterContext(Proxy(",".join(node.address for node in self.cluster.nodes), "--threads", 2))
         self.assertEqual([self.raw(proxy)("INCR", key) for key in KEYS], [b":1\r\n"] * 3)
 
     def test_what_cannot_work_across_slots_says_so(self):
@@ -123,15 +122,12 @@ class Redis8(unittest.TestCase):
         self.assertEqual(self.client.dbsize(), 0)
 
     def test_a_blocked_client_delays_no_other_and_takes_nothing_after_it_has_left(self):
-        def wait_for_blocked(count):
-            eventually(lambda: f"blocked_clients:{count}\r" in self.cluster.primaries[2]("INFO"), "they block")
-
         leaving, staying = self.raw(), self.raw()
         for count, raw in enumerate((leaving, staying), 1):
-            raw.send("BLPOP", "a", 0)
-            wait_for_blocked(count)
-        leaving.socket.close()
-        wait_for_blocked(1)
+            raw.send_command("BLPOP", "a", 0)
+            self.cluster.primaries[2].wait_for_blocked_clients(count)
+        leaving.close()
+        self.cluster.primaries[2].wait_for_blocked_clients(1)
         self.client.rpush("a", "x", "y")
         self.assertEqual(staying.reply(), RawClient.encode("a", "x"))
         self.assertEqual(self.client.lrange("a", 0, -1), ["y"])
@@ -158,7 +154,7 @@ class Redis8(unittest.TestCase):
             move("{z}moved")
             self.assertEqual([self.client.incr(f"{{z}}{key}") for key in ("moved", "new")], [2, 1])
             self.assertEqual(self.client.transaction(lambda it: (it.multi(), it.incr("{z}moved")), "{z}moved"), [3])
-            both.socket.sendall(RawClient.encode("MGET", "{z}moved", "{z}left") + RawClient.encode("INCR", "{z}left"))
+            both.send(RawClient.encode("MGET", "{z}moved", "{z}left") + RawClient.encode("INCR", "{z}left"))
             eventually(lambda: "TRYAGAIN" in source("INFO", "errorstats"), "the keys are on two nodes")
         self.assertEqual([both.reply(), both.reply()], [RawClient.encode(3, 2), b":3\r\n"])
         self.assertEqual([watching("MULTI"), watching("DEL", "{z}left"), watching("EXEC")][2], b"*-1\r\n")
@@ -174,22 +170,21 @@ class Redis8(unittest.TestCase):
         self.assertEqual(self.client.get("a"), "2")
 
     def test_memory_for_replies_is_bounded(self):
-        proxy = self.stack.start(Proxy(self.cluster.primaries[0], "--max-reply-buffer-bytes", "2MiB"))
+        proxy = self.enterContext(Proxy(self.cluster.primaries[0], "--max-reply-buffer-bytes", "2MiB"))
         self.client.mset({"a": "x" * (3 << 20), "b": "x" * (1 << 19), "c": "x" * (1 << 19)})
         raw, slow = self.raw(proxy), self.raw(proxy)
         self.assertIn(b"--max-reply-buffer-bytes", raw("GET", "a"))
-        raw.socket.sendall(RawClient.encode("GET", "b") * 50)
+        raw.send(RawClient.encode("GET", "b") * 50)
         self.assertEqual({len(raw.reply()) for _ in range(50)}, {(1 << 19) + 11})
-        slow.send("MGET", *["b"] * 3, *["c"] * 3)
+        slow.send_command("MGET", *["b"] * 3, *["c"] * 3)
         proxy.wait_for_metric("redis_slow_clients_total", 1)
         self.assertEqual(len(raw("GET", "b")), (1 << 19) + 11)
 
     def test_a_half_closed_client_gets_its_replies(self):
         raw = self.raw()
-        raw.socket.sendall(b"INCR a\r\nINCR b\r\nDBSIZE\r\n")
+        raw.send(b"INCR a\r\nINCR b\r\nDBSIZE\r\n")
         raw.socket.shutdown(socket.SHUT_WR)
-        self.assertTrue(raw.is_closed())
-        self.assertEqual(raw.buffer, b":1\r\n:1\r\n:2\r\n")
+        self.assertEqual(raw.read_to_end(), b":1\r\n:1\r\n:2\r\n")
 
 
 class Valkey9(Redis8):
@@ -199,7 +194,7 @@ class Valkey9(Redis8):
 class Logins(unittest.TestCase):
     def test_each_client_has_its_own_rights_on_every_node(self):
         cluster = self.enterContext(Cluster("--user", "reader", "on", ">read", "~*", "+get", password="secret"))
-        proxy = self.enterContext(Stack()).start(Proxy(cluster.primaries[0]))
+        proxy = self.enterContext(Proxy(cluster.primaries[0]))
         admin, reader, stranger = (self.enterContext(RawClient(proxy.port)) for _ in range(3))
         self.assertEqual([admin("AUTH", "secret"), reader("AUTH", "reader", "read")], [b"+OK\r\n"] * 2)
         for key in KEYS:
@@ -217,7 +212,7 @@ class Logins(unittest.TestCase):
 
     def test_a_proxy_that_cannot_learn_the_slots_is_not_ready_and_says_why(self):
         cluster = self.enterContext(Cluster("--user", "app", "on", ">secret", "~*", "+@all", "-cluster"))
-        proxy = self.enterContext(Stack()).start(Proxy(f"redis://app:secret@{cluster.primaries[0].address}"))
+        proxy = self.enterContext(Proxy(f"redis://app:secret@{cluster.primaries[0].address}"))
         eventually(lambda: "to run CLUSTER SLOTS" in proxy.readiness(), "the proxy names the command")
         for node in cluster.nodes:
             node("ACL", "SETUSER", "app", "+cluster|slots", "+cluster|nodes")

@@ -1,12 +1,12 @@
-"""A cluster is resharded and loses a primary, while clients write through the proxy."""
+"""A cluster is resharded and loses primaries, while clients write through the proxy."""
 
 import itertools
 import time
 import unittest
 
 from background_load import Load
-from redis_topologies import Cluster
-from servers import Proxy, RawClient, Stack, run_once
+from redis_topologies import Cluster, Server
+from servers import Proxy, RawClient, run_once
 from testbed import TIMEOUT, eventually, size
 
 TAGS = "abcdef"
@@ -23,7 +23,7 @@ class Writer:
 
     def __call__(self):
         writes = [(key, next(self.numbers)) for key in list(self.replies) * 3]
-        self.raw.socket.sendall(b"".join(
+        self.raw.send(b"".join(
             RawClient.encode("RPUSH", key, number) + RawClient.encode("MGET", *TAGS) for key, number in writes))
         for key, number in writes:
             reply = self.raw.reply()
@@ -34,15 +34,17 @@ class Writer:
 
 class Redis8(unittest.TestCase):
     program = "redis-8-server"
+    # What happens to the primary whose address the proxy was given, and then to another one.
+    faults = (Server.kill, Server.freeze)
 
     def start(self, *options):
         self.cluster = self.enterContext(Cluster(replicated=True, node_timeout=2000, program=self.program))
-        self.proxy = self.enterContext(Stack()).start(Proxy(self.cluster.primaries[0], *options))
+        self.proxy = self.enterContext(Proxy(self.cluster.primaries[0], *options))
         run_once(self.proxy, "MSET", *(word for tag in TAGS for word in (tag, tag)))
         for primary in self.cluster.primaries:
             primary.wait_for_replica()
 
-    def reshard_and_lose_a_primary(self, fault):
+    def test_no_write_is_lost_or_repeated_by_resharding_or_by_killed_and_frozen_primaries(self):
         self.start()
         cluster = self.cluster
         writers = [Writer(name, self.enterContext(RawClient(self.proxy.port))) for name in range(3)]
@@ -57,13 +59,13 @@ class Redis8(unittest.TestCase):
                     load.wait_for_progress()
             before_the_fault = [next(writer.numbers) for writer in writers]
             load.wait_for_progress()
-            # Asynchronous replication would lose writes of any client. With writes held in the primary,
-            # the replica has all that were acknowledged, so that any loss is the proxy's.
-            lost = cluster.primaries[0]
-            lost("CLIENT", "PAUSE", 600_000, "WRITE")
-            lost.wait_for_replica()
-            fault(lost)
-            load.wait_for_progress()
+            for lost, fault in zip(cluster.primaries, self.faults, strict=False):
+                # Asynchronous replication would lose writes of any client. With writes held in the primary,
+                # the replica has all that were acknowledged, so that any loss is the proxy's.
+                lost("CLIENT", "PAUSE", 600_000, "WRITE")
+                lost.wait_for_replica()
+                fault(lost)
+                load.wait_for_progress()
         for writer, boundary in zip(writers, before_the_fault, strict=True):
             for key, replies in writer.replies.items():
                 stored = [int(word) for word in run_once(self.proxy, "LRANGE", key, 0, -1).split()[2::2]]
@@ -79,15 +81,9 @@ class Redis8(unittest.TestCase):
         self.assertIn(b"standalone", run_once(self.proxy, "HELLO", 3), "logins outlive the configured node")
         self.assertTrue(self.proxy.is_ready())
 
-    def test_a_primary_is_killed(self):
-        self.reshard_and_lose_a_primary(lambda node: node.kill())
-
-    def test_a_primary_freezes(self):
-        self.reshard_and_lose_a_primary(lambda node: node.freeze())
-
     def test_a_shard_that_stays_down_fails_only_its_own_keys(self):
         cluster = self.enterContext(Cluster(program=self.program))
-        proxy = self.enterContext(Stack()).start(Proxy(cluster.primaries[0], "--connect-timeout", "2s"))
+        proxy = self.enterContext(Proxy(cluster.primaries[0], "--connect-timeout", "2s"))
         eventually(proxy.is_ready, "the proxy is ready")
         cluster.primaries[2].kill()
         with RawClient(proxy.port) as raw:
@@ -114,3 +110,4 @@ class Redis8(unittest.TestCase):
 
 class Valkey9(Redis8):
     program = "valkey-server"
+    faults = (Server.freeze, Server.kill)

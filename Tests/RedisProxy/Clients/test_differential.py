@@ -1,14 +1,16 @@
 """The same random commands straight to Redis and through the proxy give the same replies."""
 
+import concurrent.futures
+import contextlib
 import itertools
 import os
 import pathlib
 import random
 import tempfile
-import threading
 import unittest
 
-from servers import REDIS_8, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Stack
+from redis_topologies import Server, replicated
+from servers import DEBUG, REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, address_list, run_once
 from testbed import size
 
 # Fixed in a normal run and random under soak. A failure names its seed; set SEED to repeat it.
@@ -116,7 +118,7 @@ class Script:
     def value(self):
         length = self.random.choice([0, 1, 5, 5, 5, 40, 3000, 3000, 70_000, 300_000]) \
             if self.random.random() < 0.3 else 6
-        return bytes([self.random.choice(b"abc\r\n\x00$*")] * length)
+        return bytes([self.random.choice(b"abc\r\n\x00$*")]) * length
 
     def plain(self):
         r, key, value = self.random, self.key(), self.value()
@@ -229,11 +231,13 @@ class Script:
 
 
 class Run:
-    """Performs steps against one server, directly or through a proxy, and returns the replies."""
+    """Performs steps against one server, directly or through a proxy, and returns the replies.
 
-    def __init__(self, stack, server, executable, port, settle=lambda: None):
-        self.stack, self.server, self.executable = stack, server, executable
-        self.port, self.settle = port, settle
+    `enter` is a function like `ExitStack.enter_context`, whose owner closes the connections.
+    """
+
+    def __init__(self, enter, server, port, settle=lambda: None):
+        self.enter, self.server, self.port, self.settle = enter, server, port, settle
         self.connections = {}
         self.marks = 0
 
@@ -242,8 +246,8 @@ class Run:
 
     def connect(self, client):
         if client in self.connections:
-            self.connections[client].socket.close()
-        self.connections[client] = self.stack.enter_context(RawClient(self.port))
+            self.connections[client].close()
+        self.connections[client] = self.enter(RawClient(self.port))
 
     def send_alone(self, client, command):
         return [self.connections[client](*command)]
@@ -254,7 +258,7 @@ class Run:
         self.marks += 1
         mark = b"mark%d" % self.marks
         data = b"".join(c if isinstance(c, bytes) else RawClient.encode(*c) for c in commands)
-        raw.socket.sendall(data + RawClient.encode("PING", mark))
+        raw.send(data + RawClient.encode("PING", mark))
         replies = []
         while not replies or not is_marker(replies[-1], mark):
             replies.append(raw.reply())
@@ -264,19 +268,15 @@ class Run:
         return replies
 
     def expect_close(self, client):
-        raw = self.connections[client]
-        assert raw.is_closed(), "the connection is still open"
-        return [raw.buffer]
+        return [self.connections[client].read_to_end()]
 
     def administer(self, *words):
-        return [self.server("ACL", *words), self.server("ACL", "SAVE")]
+        return [run_once(self.server, "ACL", *words), run_once(self.server, "ACL", "SAVE")]
 
     def restart(self):
-        old = self.server
-        old("SAVE")
-        old.stop()
-        self.server = self.stack.start(Redis(
-            *old.arguments, port=old.port, directory=old.directory, executable=self.executable))
+        self.server("SAVE")
+        self.server.kill()
+        self.server.start()
 
 
 def is_marker(reply, mark):
@@ -294,21 +294,20 @@ def normal(reply):
 class Differential(unittest.TestCase):
     maxDiff = None
 
-    def compare(self, seed, *arguments, executable=REDIS_8, protocol=2, split=False):
+    def compare(self, seed, *arguments, program=REDIS, protocol=2, split=False):
         script = Script(seed, protocol, has_events=not split)
-        with Stack() as stack:
+        with contextlib.ExitStack() as stack:
             def start():
                 users = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory()), "users.acl")
                 users.touch()
-                return stack.start(Redis("--aclfile", users, executable=executable))
+                return stack.enter_context(Server(*DEBUG, "--aclfile", users, program=program))
 
             plain = start()
-            primary, replicas = stack.replicated(2, executable) if split else (start(), [])
-            readers = ",".join(f"127.0.0.1:{replica.port}" for replica in replicas)
-            proxy = stack.start(Proxy(primary, *arguments, reader=readers))
+            primary, replicas = stack.enter_context(replicated(2, *DEBUG, program=program)) if split else (start(), [])
+            proxy = stack.enter_context(Proxy(primary, *arguments, reader=address_list(*replicas)))
             proxy.wait_for_metric(REPLICA_CONNECTIONS, len(replicas))
-            direct = Run(stack, plain, executable, plain.port)
-            through = Run(stack, primary, executable, proxy.port)
+            direct = Run(stack.enter_context, plain, plain.port)
+            through = Run(stack.enter_context, primary, proxy.port)
             if split:
                 through.settle = lambda: primary.wait_for_replicas(2)
             for number, step in enumerate(script.steps):
@@ -329,78 +328,56 @@ class Differential(unittest.TestCase):
 
     def test_valkey_9(self):
         for protocol in (2, 3):
-            self.compare(SEED + 10 + protocol, executable=VALKEY, protocol=protocol)
+            self.compare(SEED + 10 + protocol, program=VALKEY, protocol=protocol)
 
     def test_with_several_event_loops(self):
         self.compare(SEED + 20, "--threads", "2")
 
     def test_with_reads_from_replicas(self):
-        for executable, protocol in ((REDIS_8, 2), (VALKEY, 3)):
-            self.compare(SEED + 30 + protocol, "--read-your-writes", "1h", executable=executable,
+        for program, protocol in ((REDIS, 2), (VALKEY, 3)):
+            self.compare(SEED + 30 + protocol, "--read-your-writes", "1h", program=program,
                          protocol=protocol, split=True)
 
     def test_order_across_primary_and_replicas(self):
         """Many clients mix writes with reads of constant keys. Every reply is
         known, and both replicas and the primary have served commands."""
-        with Stack() as stack:
-            primary, replicas = stack.replicated()
-            for number in range(50):
-                primary("SET", f"fixed{number}", b"%d" % number * (1 + number * 40))
-            primary.wait_for_replicas(2)
-            readers = ",".join(f"127.0.0.1:{replica.port}" for replica in replicas)
-            proxy = stack.start(Proxy(primary, reader=readers))
-            proxy.wait_for_metric(REPLICA_CONNECTIONS, 2)
-            failures = []
-            threads = [
-                threading.Thread(target=self.mixed, args=(proxy.port, SEED + n, n, failures))
-                for n in range(8)]
-            for thread in threads:
-                thread.start()
-            for thread in threads:
-                thread.join()
-            self.assertEqual(failures, [], f"seed {SEED}")
-            if not proxy.has_abandoned_a_stalled_server():
-                for server in replicas:
-                    self.assertGreater(calls(server, "get"), size(30, 200))
-            self.assertGreater(calls(primary, "incr"), size(30, 200))
+        primary, replicas = self.enterContext(replicated(2))
+        for number in range(50):
+            primary("SET", f"fixed{number}", b"%d" % number * (1 + number * 40))
+        primary.wait_for_replicas(2)
+        proxy = self.enterContext(Proxy(primary, reader=address_list(*replicas)))
+        proxy.wait_for_metric(REPLICA_CONNECTIONS, 2)
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            list(pool.map(self.mix_reads_and_writes, [proxy] * 8, range(8)))
+        if not proxy.has_abandoned_a_stalled_server():
+            for server in replicas:
+                self.assertGreater(server.calls("get"), size(30, 200))
+        self.assertGreater(primary.calls("incr"), size(30, 200))
 
-    def mixed(self, port, seed, number, failures):
-        r = random.Random(seed)
-        try:
-            count = 0
-            with RawClient(port) as raw:
-                for _ in range(size(15, 60)):
-                    data, expected = [], []
-                    for _ in range(r.choice([1, 2, 10, 40])):
-                        kind = r.random()
-                        if kind < 0.6:
-                            key = r.randrange(50)
-                            value = b"%d" % key * (1 + key * 40)
-                            data.append(RawClient.encode("GET", f"fixed{key}"))
-                            expected.append(b"$%d\r\n%s\r\n" % (len(value), value))
-                        elif kind < 0.9:
-                            count += 1
-                            data.append(RawClient.encode("INCR", f"own{number}"))
-                            expected.append(b":%d\r\n" % count)
-                        elif kind < 0.95:
-                            data.append(RawClient.encode("BLPOP", "empty", "0.001"))
-                            expected.append(b"*-1\r\n")
-                        else:
-                            count += 1
-                            data += [RawClient.encode("MULTI"), RawClient.encode("INCR", f"own{number}"),
-                                     RawClient.encode("EXEC")]
-                            expected += [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n:%d\r\n" % count]
-                    raw.socket.sendall(b"".join(data))
-                    for reply in expected:
-                        got = raw.reply()
-                        if got != reply:
-                            failures.append((number, reply[:60], got[:60]))
-                            return
-        except Exception as error:  # An exception in a thread would not fail the test.
-            failures.append((number, repr(error)))
-
-
-def calls(server, command):
-    stats = server("INFO", "commandstats").decode()
-    return sum(int(line.split("calls=")[1].split(",")[0]) for line in stats.splitlines()
-               if line.startswith(f"cmdstat_{command}:"))
+    def mix_reads_and_writes(self, proxy, number):
+        r, count = random.Random(SEED + number), 0
+        with RawClient(proxy.port) as raw:
+            for _ in range(size(15, 60)):
+                data, expected = [], []
+                for _ in range(r.choice([1, 2, 10, 40])):
+                    kind = r.random()
+                    if kind < 0.6:
+                        key = r.randrange(50)
+                        value = b"%d" % key * (1 + key * 40)
+                        data.append(RawClient.encode("GET", f"fixed{key}"))
+                        expected.append(b"$%d\r\n%s\r\n" % (len(value), value))
+                    elif kind < 0.9:
+                        count += 1
+                        data.append(RawClient.encode("INCR", f"own{number}"))
+                        expected.append(b":%d\r\n" % count)
+                    elif kind < 0.95:
+                        data.append(RawClient.encode("BLPOP", "empty", "0.001"))
+                        expected.append(b"*-1\r\n")
+                    else:
+                        count += 1
+                        data += [RawClient.encode("MULTI"), RawClient.encode("INCR", f"own{number}"),
+                                 RawClient.encode("EXEC")]
+                        expected += [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n:%d\r\n" % count]
+                raw.send(b"".join(data))
+                for reply in expected:
+                    self.assertEqual(raw.reply(), reply, f"seed {SEED}, client {number}")

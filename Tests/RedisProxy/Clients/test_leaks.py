@@ -4,19 +4,18 @@ import socket
 import struct
 import unittest
 
-from servers import CLIENTS, CONNECTS, PRIMARY_CONNECTIONS, Proxy, RawClient, Redis, Stack
+from redis_topologies import Server
+from servers import CLIENTS, CONNECTS, PRIMARY_CONNECTIONS, Proxy, RawClient
 from testbed import eventually, size
 
 
 class Leaks(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        shared = cls.enterClassContext(Stack())
-        cls.redis = shared.start(Redis())
-        cls.proxy = shared.start(Proxy(cls.redis))
+        cls.redis = cls.enterClassContext(Server())
+        cls.proxy = cls.enterClassContext(Proxy(cls.redis))
 
     def setUp(self):
-        self.stack = self.enterContext(Stack())
         self.proxy.wait_for_metric(CLIENTS, 0)
         self.redis("FLUSHALL")
         self.redis("ACL", "SETUSER", "alice", "on", "resetpass", ">secret", "~a*", "+@all")
@@ -28,7 +27,7 @@ class Leaks(unittest.TestCase):
     def die(self, raw):
         """Closes the connection with a TCP reset."""
         raw.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-        raw.socket.close()
+        raw.close()
 
     def others(self, count=size(5, 20)):
         """Checks what new clients see on shared and on dedicated connections."""
@@ -39,13 +38,13 @@ class Leaks(unittest.TestCase):
             self.assertEqual(raw("CLIENT", "GETNAME"), b"$-1\r\n")
             self.assertEqual(raw("ACL", "WHOAMI"), b"$7\r\ndefault\r\n")
             self.assertEqual(raw("EXEC"), b"-ERR EXEC without MULTI\r\n")
-            raw.send("MULTI")
-            raw.send("GET", "probe")
-            raw.send("EXEC")
+            raw.send_command("MULTI")
+            raw.send_command("GET", "probe")
+            raw.send_command("EXEC")
             self.assertEqual([raw.reply() for _ in range(3)],
                              [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n$1\r\n1\r\n"])
             self.assertEqual(raw("BLPOP", "empty", "0.001"), b"*-1\r\n")
-            raw.socket.close()
+            raw.close()
 
     def test_in_the_middle_of_a_transaction(self):
         raw = self.connect()
@@ -53,7 +52,7 @@ class Leaks(unittest.TestCase):
         raw("SET", "probe", "leaked")
         self.die(raw)
         self.others()
-        self.assertEqual(self.redis("GET", "probe"), b"$1\r\n1\r\n")
+        self.assertEqual(self.redis("GET", "probe"), "1")
 
     def test_watching(self):
         raw = self.connect()
@@ -69,7 +68,7 @@ class Leaks(unittest.TestCase):
             raw("SUBSCRIBE", "c")
             raw("PSUBSCRIBE", "c*")
             self.die(raw)
-        eventually(lambda: self.redis("PUBLISH", "c", "x") == b":0\r\n", "the subscription is gone")
+        eventually(lambda: self.redis("PUBLISH", "c", "x") == 0, "the subscription is gone")
         self.others()
 
     def test_monitoring(self):
@@ -80,22 +79,22 @@ class Leaks(unittest.TestCase):
 
     def test_blocked(self):
         raw = self.connect()
-        raw.send("BLPOP", "q", 0)
+        raw.send_command("BLPOP", "q", 0)
         self.redis.wait_for_blocked_clients(1)
         self.die(raw)
         self.redis.wait_for_blocked_clients(0)
         self.redis("RPUSH", "q", "kept")
-        self.assertEqual(self.redis("LRANGE", "q", 0, -1), b"*1\r\n$4\r\nkept\r\n")
+        self.assertEqual(self.redis("LRANGE", "q", 0, -1), ["kept"])
         self.others()
 
     def test_in_another_database(self):
         raw = self.connect()
         raw("SELECT", 5)
         raw("SET", "probe", "of five")
-        raw.send("MULTI")
+        raw.send_command("MULTI")
         self.die(raw)
         self.others()
-        self.assertEqual(self.redis("GET", "probe"), b"$1\r\n1\r\n")
+        self.assertEqual(self.redis("GET", "probe"), "1")
 
     def test_selecting_within_a_transaction(self):
         raw = self.connect()
@@ -127,14 +126,14 @@ class Leaks(unittest.TestCase):
 
     def test_replies_off(self):
         raw = self.connect()
-        raw.send("CLIENT", "REPLY", "OFF")
-        raw.send("SET", "probe", 1)
+        raw.send_command("CLIENT", "REPLY", "OFF")
+        raw.send_command("SET", "probe", 1)
         self.die(raw)
         self.others()
 
     def test_in_the_middle_of_a_long_command(self):
         raw = self.connect()
-        raw.socket.sendall(b"*3\r\n$3\r\nSET\r\n$5\r\nprobe\r\n$1000000\r\n" + b"x" * 500_000)
+        raw.send(b"*3\r\n$3\r\nSET\r\n$5\r\nprobe\r\n$1000000\r\n" + b"x" * 500_000)
         self.die(raw)
         self.others()
 
@@ -143,8 +142,8 @@ class Leaks(unittest.TestCase):
         for _ in range(size(2, 5)):
             raw = self.connect()
             for _ in range(20):
-                raw.send("GET", "large")
-            raw.send("INCR", "n")
+                raw.send_command("GET", "large")
+            raw.send_command("INCR", "n")
             self.die(raw)
         self.others()
 
@@ -163,20 +162,20 @@ class Leaks(unittest.TestCase):
         for command in (("BLPOP", "q", 0), ("SUBSCRIBE", "c")):
             for _ in range(5):
                 raw = self.connect()
-                raw.socket.sendall(RawClient.encode("INCR", "n") + RawClient.encode(*command))
-                raw.socket.close()
+                raw.send(RawClient.encode("INCR", "n") + RawClient.encode(*command))
+                raw.close()
         self.others()
         self.proxy.wait_for_metric(CLIENTS, 0)
         self.redis.wait_for_blocked_clients(0)
-        self.assertEqual(self.redis("RPUSH", "q", "kept"), b":1\r\n")
-        self.assertEqual(self.redis("LLEN", "q"), b":1\r\n")
-        eventually(lambda: self.redis("PUBLISH", "c", "x") == b":0\r\n", "the subscription is gone")
+        self.assertEqual(self.redis("RPUSH", "q", "kept"), 1)
+        self.assertEqual(self.redis("LLEN", "q"), 1)
+        eventually(lambda: self.redis("PUBLISH", "c", "x") == 0, "the subscription is gone")
 
     def test_dying_within_a_command_in_a_transaction(self):
         raw = self.connect()
         raw("MULTI")
-        raw.socket.sendall(b"*2\r\n$3\r\nGE")
-        raw.socket.close()
+        raw.send(b"*2\r\n$3\r\nGE")
+        raw.close()
         self.proxy.wait_for_metric(CLIENTS, 0)
         self.assertEqual(self.proxy.metrics()["redis_pinned_clients"], 0)
         self.others()
@@ -185,7 +184,7 @@ class Leaks(unittest.TestCase):
         self.redis("SET", "secret", "of another")
         for name in ("EXEC", "DISCARD", "UNWATCH", "GET"):
             raw, other = self.connect(), self.connect()
-            raw.socket.sendall(
+            raw.send(
                 b"*2\r\n$%d\r\n%s\r\n$200000\r\n" % (len(name), name.encode()) + b"x" * 70_000)
             for _ in range(20):
                 self.assertEqual(other("GET", "secret"), b"$10\r\nof another\r\n")
@@ -199,24 +198,24 @@ class Leaks(unittest.TestCase):
         raw = self.connect()
         raw("SELECT", 3)
         raw("SUBSCRIBE", "c")
-        raw.send("PING")
-        raw.send("RESET")
-        raw.send("GET", "probe")
+        raw.send_command("PING")
+        raw.send_command("RESET")
+        raw.send_command("GET", "probe")
         self.redis("SET", "probe", 1)
         self.assertEqual(raw.reply(), b"*2\r\n$4\r\npong\r\n$0\r\n\r\n")
         self.assertEqual(raw.reply(), b"+RESET\r\n")
         raw.reply()
         self.assertEqual(raw("GET", "probe"), b"$1\r\n1\r\n")
-        eventually(lambda: self.redis("PUBLISH", "c", "x") == b":0\r\n", "the subscription is gone")
+        eventually(lambda: self.redis("PUBLISH", "c", "x") == 0, "the subscription is gone")
         self.assertEqual(self.proxy.metrics()["redis_pinned_clients"], 0)
         self.others()
 
     def test_idle_connections_are_closed(self):
-        proxy = self.stack.start(
+        proxy = self.enterContext(
             Proxy(self.redis, "--max-idle-time", "1s", "--min-idle-connections", "1"))
         clients = [RawClient(proxy.port) for _ in range(4)]
         for raw in clients:
-            raw.send("BLPOP", "q", 0)
+            raw.send_command("BLPOP", "q", 0)
         self.redis.wait_for_blocked_clients(4)
         self.redis("RPUSH", "q", *"xxxx")
         for raw in clients:
@@ -228,11 +227,11 @@ class Leaks(unittest.TestCase):
         self.assertGreater(proxy.metrics()[CONNECTS], 4)
         for raw in clients:
             self.assertEqual(raw("BLPOP", "none", "0.01"), b"*-1\r\n")
-            raw.socket.close()
+            raw.close()
         self.assertIsNone(proxy.process.poll())
 
     def test_lifetimes(self):
-        proxy = self.stack.start(Proxy(self.redis, "--max-lifetime", "1s"))
+        proxy = self.enterContext(Proxy(self.redis, "--max-lifetime", "1s"))
         raw = RawClient(proxy.port)
         raw("MULTI")
         def renewed(metrics):
@@ -241,16 +240,16 @@ class Leaks(unittest.TestCase):
         proxy.wait_for_metrics(renewed, "connections are renewed")
         self.assertIn(b":1\r\n", raw("EXEC"))
         self.assertEqual(raw("PING"), b"+PONG\r\n")
-        raw.socket.close()
+        raw.close()
 
     def test_connections_are_used_again(self):
-        self.proxy = self.stack.start(Proxy(self.redis))
+        self.proxy = self.enterContext(Proxy(self.redis))
         self.others(size(20, 50))
         self.assertLess(self.proxy.metrics()[PRIMARY_CONNECTIONS], 6)
         self.proxy.wait_for_metric(CLIENTS, 0)
 
     def test_a_server_that_requires_a_login(self):
-        proxy = self.stack.start(Proxy(self.stack.start(Redis("--requirepass", "key"))))
+        proxy = self.enterContext(Proxy(self.enterContext(Server("--requirepass", "key"))))
         with RawClient(proxy.port) as raw:
             self.assertIn(b"-NOAUTH", raw("GET", "a"))
             for words in [("HELLO", 3), ("SELECT", 0), ("CLIENT", "ID"), ("CLIENT", "LIST")]:
@@ -262,7 +261,7 @@ class Leaks(unittest.TestCase):
             self.assertIn(b"-NOAUTH", raw("GET", "a"))
 
     def test_too_many_clients(self):
-        proxy = self.stack.start(Proxy(self.redis, "--max-connections", "2", "--connect-timeout", "1s"))
+        proxy = self.enterContext(Proxy(self.redis, "--max-connections", "2", "--connect-timeout", "1s"))
         self.connect(proxy)
         self.connect(proxy)
         proxy.wait_for_metric(CLIENTS, 2)
@@ -273,12 +272,12 @@ class Leaks(unittest.TestCase):
         self.assertEqual(refused, 1)
 
     def test_a_waiting_client_is_admitted_when_another_leaves(self):
-        proxy = self.stack.start(Proxy(self.redis, "--max-connections", "1"))
+        proxy = self.enterContext(Proxy(self.redis, "--max-connections", "1"))
         first = self.connect(proxy)
         self.assertEqual(first("PING"), b"+PONG\r\n")
         second = self.connect(proxy)
-        second.send("PING")
-        first.socket.close()
+        second.send_command("PING")
+        first.close()
         self.assertEqual(second.reply(), b"+PONG\r\n")
 
     def test_replication_is_refused(self):

@@ -7,7 +7,7 @@ import unittest
 
 from background_load import Load
 from redis_topologies import Failover, Server
-from servers import Proxy, RawClient, Stack, run_once
+from servers import Proxy, RawClient, run_once
 from testbed import SOAK, eventually
 
 
@@ -22,8 +22,7 @@ class MovingPrimary(unittest.TestCase):
                 return False
 
         for kind in Failover.KINDS:
-            with self.subTest(kind), Failover() as service, Stack() as stack:
-                proxy = stack.start(Proxy(service))
+            with self.subTest(kind), Failover() as service, Proxy(service) as proxy:
                 with Load([write] * 3) as load:
                     load.wait_for_progress()
                     service.fail_over(kind)
@@ -34,18 +33,17 @@ class MovingPrimary(unittest.TestCase):
                 self.assertTrue(proxy.is_ready())
 
     def test_a_replica_is_not_ready_until_it_is_promoted(self):
-        with Failover() as service, Stack() as stack:
-            proxy = stack.start(Proxy(service.replica))
+        with Failover() as service, Proxy(service.replica) as proxy:
             eventually(lambda: "set --remote-address to the primary" in proxy.readiness(), "the proxy says why")
             service.fail_over("killed")
             eventually(proxy.is_ready, "the proxy is ready")
 
     def test_a_url_names_the_user_and_a_password_file_that_may_change(self):
-        with Stack() as stack, tempfile.TemporaryDirectory() as directory:
-            server = stack.start(Server("--user", "app", "on", ">right", "+@all", password="other"))
+        with tempfile.TemporaryDirectory() as directory:
+            server = self.enterContext(Server("--user", "app", "on", ">right", "+@all", password="other"))
             password = pathlib.Path(directory, "password")
             password.write_text("wrong\n")
-            proxy = stack.start(Proxy(f"redis://app@{server.address}?password-file={password}"))
+            proxy = self.enterContext(Proxy(f"redis://app@{server.address}?password-file={password}"))
             eventually(lambda: "refuses the proxy's credentials" in proxy.readiness(), "the proxy says why")
             password.write_text("right\n")
             eventually(proxy.is_ready, "the proxy is ready")

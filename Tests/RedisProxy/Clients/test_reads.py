@@ -6,7 +6,8 @@ import redis
 import redis.backoff
 import redis.retry
 
-from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, address_list, run_once
+from redis_topologies import Server, replicated
+from servers import REPLICA_CONNECTIONS, Proxy, RawClient, address_list, run_once
 from testbed import TIMEOUT, eventually
 
 OK = b"+OK\r\n"
@@ -18,13 +19,9 @@ def bulk(text):
 
 
 class Reads(unittest.TestCase):
-    def setUp(self):
-        self.stack = Stack()
-        self.addCleanup(self.stack.close)
-
     def start_servers(self, count):
         """Key N has the value N, for N below 20."""
-        primary, replicas = self.stack.replicated(count)
+        primary, replicas = self.enterContext(replicated(count))
         primary("MSET", *(number for number in range(20) for _ in range(2)))
         primary.wait_for_replicas(count)
         return primary, replicas
@@ -35,8 +32,8 @@ class Reads(unittest.TestCase):
             return sum(count for name, count in metrics.items()
                        if name.startswith("redis_commands_total"))
         expected = forwarded(proxy.metrics()) + len(commands)
-        client = self.stack.enter_context(RawClient(proxy.port))
-        client.socket.sendall(b"".join(RawClient.encode(*command) for command in commands))
+        client = self.enterContext(RawClient(proxy.port))
+        client.send(b"".join(RawClient.encode(*command) for command in commands))
         proxy.wait_for_metrics(lambda metrics: forwarded(metrics) == expected, "they are forwarded")
         return client
 
@@ -44,12 +41,12 @@ class Reads(unittest.TestCase):
         for count in (1, 2):
             with self.subTest(replicas=count):
                 primary, replicas = self.start_servers(count)
-                proxy = self.stack.start(Proxy(primary, reader=address_list(*replicas)))
+                proxy = self.enterContext(Proxy(primary, reader=address_list(*replicas)))
                 proxy.wait_for_metric(REPLICA_CONNECTIONS, count)
-                replicas[0].pause()
+                replicas[0].freeze()
                 pipeline = [("SET", "a", 1), *(("GET", key) for key in range(20)), ("PING",)]
                 clients = [self.send(proxy, pipeline) for _ in range(2)]
-                replicas[0].stop()
+                replicas[0].kill()
                 for client in clients:
                     self.assertEqual([client.reply() for _ in pipeline],
                                      [OK, *map(bulk, range(20)), b"+PONG\r\n"])
@@ -58,11 +55,11 @@ class Reads(unittest.TestCase):
 
     def test_reads_leave_a_frozen_replica_but_never_see_a_later_write(self):
         primary, (replica,) = self.start_servers(1)
-        proxy = self.stack.start(Proxy(primary, reader=replica))
+        proxy = self.enterContext(Proxy(primary, reader=replica))
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
-        replica.pause()
+        replica.freeze()
         with RawClient(proxy.port) as deleting, RawClient(proxy.port) as reading:
-            deleting.socket.sendall(RawClient.encode("GET", 1) + RawClient.encode("DEL", 1))
+            deleting.send(RawClient.encode("GET", 1) + RawClient.encode("DEL", 1))
             self.assertEqual(reading("GET", 2), bulk(2))
             self.assertRaises(ConnectionError, deleting.reply)
         self.assertEqual(proxy.metrics()[RETRIED], 1)
@@ -76,9 +73,8 @@ class Reads(unittest.TestCase):
                 self.assertEqual(client.get("a"), b"one")
         self.assertTrue(proxy.is_ready())
 
-    def start_with_user(self, *arguments):
-        primary = self.stack.start(Redis("--user", "app", "on", ">pw", "~*", "+@all", *arguments))
-        replica = self.stack.start(Redis(*primary.arguments, "--replicaof", "127.0.0.1", primary.port))
+    def start_with_user(self):
+        primary, (replica,) = self.enterContext(replicated(1, "--user", "app", "on", ">pw", "~*", "+@all"))
         with RawClient(primary.port) as raw:
             raw("SELECT", 1)
             raw("SET", "a", "one")
@@ -90,38 +86,38 @@ class Reads(unittest.TestCase):
             with self.subTest(splits=splits):
                 primary, replica = self.start_with_user()
                 def start():
-                    return self.stack.start(
+                    return self.enterContext(
                         Proxy(primary, reader=replica) if splits else Proxy(address_list(primary, replica)))
                 proxy = start()
-                reader, writer = (self.stack.enter_context(RawClient(proxy.port)) for _ in range(2))
+                reader, writer = (self.enterContext(RawClient(proxy.port)) for _ in range(2))
                 self.assertEqual(reader("SELECT", 1), OK)
                 self.assertEqual(reader("GET", "a"), bulk("one"))
-                primary.stop()
+                primary.kill()
                 proxy.wait_for_log("The primary is unavailable")
-                eventually(lambda: b"connected" not in replica("ROLE"), "the replica has noticed")
-                writer.send("SET", "b", 2)
+                eventually(lambda: "connected" not in replica("ROLE"), "the replica has noticed")
+                writer.send_command("SET", "b", 2)
                 self.assertEqual(reader("GET", "a"), bulk("one"))
                 self.assert_new_clients_read(proxy)
                 self.assert_new_clients_read(start())
-                restarted = self.stack.start(Redis(*primary.arguments, port=primary.port))
+                primary.start()
                 self.assertEqual(writer.reply(), OK)
-                self.assertEqual(restarted("GET", "b"), bulk(2))
+                self.assertEqual(primary("GET", "b"), "2")
 
     def test_new_clients_read_while_the_primary_is_frozen(self):
         primary, replica = self.start_with_user()
-        proxy = self.stack.start(Proxy(primary, reader=replica))
+        proxy = self.enterContext(Proxy(primary, reader=replica))
         self.assertEqual(run_once(proxy, "SET", "b", 1), OK)
-        primary.pause()
+        primary.freeze()
         proxy.wait_for_log("The primary is unavailable")
         self.assert_new_clients_read(proxy)
         primary.resume()
         proxy.wait_for_log("The primary is available again")
 
     def test_a_replica_that_never_had_the_data_serves_no_reads(self):
-        primary = self.stack.start(Redis())
-        primary.stop()
-        replica = self.stack.start(Redis("--replicaof", "127.0.0.1", primary.port))
-        proxy = self.stack.start(Proxy(primary, "--connect-timeout", "1s", reader=replica))
+        primary = self.enterContext(Server())
+        primary.kill()
+        replica = self.enterContext(Server("--replicaof", "127.0.0.1", primary.port))
+        proxy = self.enterContext(Proxy(primary, "--connect-timeout", "1s", reader=replica))
         proxy.wait_for_log("has not synchronized")
         self.assertRaises(ConnectionError, run_once, proxy, "GET", "a")
         self.assertFalse(proxy.is_ready())

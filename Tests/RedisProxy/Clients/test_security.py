@@ -8,7 +8,8 @@ import subprocess
 import tempfile
 import unittest
 
-from servers import Proxy, RawClient, Redis, Sentinel, Stack, run_once
+from redis_topologies import Server
+from servers import Proxy, RawClient, Sentinel, run_once
 from testbed import eventually, free_port
 
 
@@ -27,36 +28,25 @@ def replace(path, text):
     os.replace(f"{path}.new", path)
 
 
-class TLSClient(RawClient):
-    def __init__(self, port, authority):
-        super().__init__(port)
-        context = ssl.create_default_context(cafile=authority)
-        self.socket = context.wrap_socket(self.socket, server_hostname="localhost")
-
-
 class Security(unittest.TestCase):
-    def setUp(self):
-        self.stack = Stack()
-        self.addCleanup(self.stack.close)
-
     def test_tls_on_both_sides(self):
         directory = tempfile.mkdtemp()
         make_certificates(directory)
         certificate = f"{directory}/tls.crt"
         port = free_port()
-        redis = self.stack.start(Redis(
+        redis = self.enterContext(Server(
             "--tls-port", port, "--tls-cert-file", certificate, "--tls-key-file",
             f"{directory}/tls.key", "--tls-ca-cert-file", certificate, "--tls-auth-clients", "no"))
-        proxy = self.stack.start(Proxy(
+        proxy = self.enterContext(Proxy(
             f"localhost:{port}", "--remote-tls", "--remote-ca-file", certificate,
             "--cert-dir", directory))
-        client = TLSClient(proxy.port, certificate)
+        client = RawClient(proxy.port, tls=ssl.create_default_context(cafile=certificate))
         self.assertEqual(client("SET", "a", "x" * 1_000_000), b"+OK\r\n")
         self.assertEqual(len(client("GET", "a")), 1_000_000 + 12)
-        self.assertEqual(redis("STRLEN", "a"), b":1000000\r\n")
-        client.send("MULTI")
-        client.send("STRLEN", "a")
-        client.send("EXEC")
+        self.assertEqual(redis("STRLEN", "a"), 1_000_000)
+        client.send_command("MULTI")
+        client.send_command("STRLEN", "a")
+        client.send_command("EXEC")
         self.assertEqual([client.reply() for _ in range(3)][2], b"*1\r\n:1000000\r\n")
 
     def test_an_untrusted_certificate_is_refused(self):
@@ -64,11 +54,11 @@ class Security(unittest.TestCase):
         make_certificates(directory)
         make_certificates(other)
         port = free_port()
-        self.stack.start(Redis(
+        self.enterContext(Server(
             "--tls-port", port, "--tls-cert-file", f"{directory}/tls.crt", "--tls-key-file",
             f"{directory}/tls.key", "--tls-ca-cert-file", f"{directory}/tls.crt",
             "--tls-auth-clients", "no"))
-        proxy = self.stack.start(Proxy(
+        proxy = self.enterContext(Proxy(
             f"127.0.0.1:{port}", "--remote-tls", "--remote-ca-file", f"{other}/tls.crt",
             "--connect-timeout", "1s"))
         with RawClient(proxy.port) as raw:
@@ -76,12 +66,12 @@ class Security(unittest.TestCase):
         proxy.wait_for_log("TLS")
 
     def test_the_proxy_logs_in(self):
-        redis = self.stack.start(Redis())
+        redis = self.enterContext(Server())
         redis("ACL", "SETUSER", "app", "on", ">top-secret", "~*", "+@all")
         redis("ACL", "SETUSER", "default", "off")
         path = tempfile.mktemp()
         pathlib.Path(path).write_text("top-secret\n")
-        proxy = self.stack.start(
+        proxy = self.enterContext(
             Proxy(redis, "--remote-username", "app", "--remote-password-file", path))
         with RawClient(proxy.port) as raw:
             self.assertEqual(raw("ACL", "WHOAMI"), b"$3\r\napp\r\n")
@@ -89,22 +79,21 @@ class Security(unittest.TestCase):
             self.assertEqual(raw("RESET"), b"+RESET\r\n")
             self.assertEqual(raw("ACL", "WHOAMI"), b"$3\r\napp\r\n")
         pathlib.Path(path).write_text("wrong-secret\n")
-        proxy = self.stack.start(
+        proxy = self.enterContext(
             Proxy(redis, "--remote-username", "app", "--remote-password-file", path))
         with RawClient(proxy.port) as raw:
             self.assertIn(b"WRONGPASS", raw("GET", "a"))
-        log = pathlib.Path(proxy.path).read_text()
-        self.assertIn("WRONGPASS", log)
-        self.assertNotIn("secret", log)
+        proxy.wait_for_log("WRONGPASS")
+        self.assertNotIn("secret", proxy.output)
 
     def start_with_account(self):
         """Returns a server, a proxy that logs in as "app", and the files with its credentials."""
-        redis = self.stack.start(Redis())
+        redis = self.enterContext(Server())
         redis("ACL", "SETUSER", "app", "on", ">first-secret", "~*", "+@all")
         username, password = tempfile.mktemp(), tempfile.mktemp()
         replace(username, "app\n")
         replace(password, "first-secret\n")
-        proxy = self.stack.start(
+        proxy = self.enterContext(
             Proxy(redis, "--remote-username-file", username, "--remote-password-file", password))
         proxy.wait_until_idle()
         return redis, proxy, username, password
@@ -119,7 +108,7 @@ class Security(unittest.TestCase):
         replace(password, "")
         proxy.wait_for_log("it is empty")
         self.assertEqual(run_once(proxy, "SELECT", 1), b"+OK\r\n")
-        self.assertNotIn("secret", pathlib.Path(proxy.path).read_text())
+        self.assertNotIn("secret", proxy.output)
 
     def test_the_proxy_is_not_ready_while_its_password_is_refused(self):
         redis, proxy, _, password = self.start_with_account()
@@ -149,13 +138,13 @@ class Security(unittest.TestCase):
         directory = tempfile.mkdtemp()
         make_certificates(directory)
         certificate, password, port = f"{directory}/tls.crt", f"{directory}/password", free_port()
-        redis = self.stack.start(Redis())
-        self.stack.start(Sentinel(
+        redis = self.enterContext(Server())
+        self.enterContext(Sentinel(
             redis, f"tls-port {port}", f"tls-cert-file {certificate}", "tls-auth-clients no",
             f"tls-key-file {directory}/tls.key", f"tls-ca-cert-file {certificate}",
             "user default off", "user watcher on >right-secret &* +@all"))
         replace(password, "wrong-secret")
-        proxy = self.stack.start(Proxy(
+        proxy = self.enterContext(Proxy(
             None, "--sentinel-address", f"localhost:{port}", "--sentinel-master-name", "main",
             "--sentinel-tls", "--remote-ca-file", certificate,
             "--sentinel-username", "watcher", "--sentinel-password-file", password))
@@ -163,13 +152,13 @@ class Security(unittest.TestCase):
         self.assertFalse(proxy.is_ready())
         replace(password, "right-secret")
         self.assertEqual(run_once(proxy, "SET", "a", 1), b"+OK\r\n")
-        self.assertEqual(redis("GET", "a"), b"$1\r\n1\r\n")
-        self.assertNotIn("secret", pathlib.Path(proxy.path).read_text())
+        self.assertEqual(redis("GET", "a"), "1")
+        self.assertNotIn("secret", proxy.output)
 
     def test_a_unix_socket(self):
-        redis = self.stack.start(Redis())
+        redis = self.enterContext(Server())
         path = tempfile.mktemp()
-        self.stack.start(Proxy(redis, local=f"unix:{path}"))
+        self.enterContext(Proxy(redis, local=f"unix:{path}"))
         client = socket.socket(socket.AF_UNIX)
         client.connect(path)
         client.sendall(b"PING\r\n")

@@ -2,7 +2,8 @@
 
 import unittest
 
-from servers import REDIS_8, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Stack
+from redis_topologies import Server, replicated
+from servers import DEBUG, REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, run_once
 from testbed import eventually, size
 
 OK = b"+OK\r\n"
@@ -16,26 +17,27 @@ def records(reply):
 
 
 def statistic(server, name):
-    return int(server("INFO", "everything").split(name.encode() + b":")[1].split(b"\r")[0])
+    return int(server("INFO", "everything").split(f"{name}:")[1].split()[0])
 
 
 class SessionTests:
-    """A subclass provides `executable`."""
+    """A subclass provides `program`.
 
-    def setUp(self):
-        self.stack = self.enterContext(Stack())
+    A test uses the class's server and proxy, with user names of its own, unless it starts another pair.
+    """
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(Server(program=cls.program))
+        cls.proxy = cls.enterClassContext(Proxy(cls.server))
 
     def start(self, *arguments, proxy=()):
-        self.server = self.stack.start(Redis(*arguments, executable=self.executable))
-        self.proxy = self.stack.start(Proxy(self.server, *proxy))
+        self.server = self.enterContext(Server(*arguments, program=self.program))
+        self.proxy = self.enterContext(Proxy(self.server, *proxy))
 
     def start_with_replica(self):
-        self.server, (self.replica,) = self.stack.replicated(1, self.executable)
-        self.proxy = self.stack.start(Proxy(self.server))
-
-    def restart(self):
-        old = self.server
-        self.server = self.stack.start(Redis(*old.arguments, port=old.port, executable=self.executable))
+        self.server, (self.replica,) = self.enterContext(replicated(1, program=self.program))
+        self.proxy = self.enterContext(Proxy(self.server))
 
     def connect(self, *commands):
         raw = self.enterContext(RawClient(self.proxy.port))
@@ -44,8 +46,7 @@ class SessionTests:
         return raw
 
     def assert_closed_without_reply(self, raw):
-        self.assertTrue(raw.is_closed())
-        self.assertEqual(raw.buffer, b"")
+        self.assertEqual(raw.read_to_end(), b"")
 
     # A lost server
 
@@ -62,10 +63,10 @@ class SessionTests:
             self.server("SET", "cached", 1)
             self.assertTrue(listener.reply().endswith(RawClient.encode("cached")))
         unknown = ("CLIENT", "TRACKING", "ON", "REDIRECT", 1 << 50)
-        self.assertEqual(self.connect()(*unknown), self.server(*unknown))
+        self.assertEqual(self.connect()(*unknown), run_once(self.server, *unknown))
 
     def test_a_login_keeps_a_database_that_its_user_may_not_select(self):
-        self.start("--user", "limited", "on", ">secret", "~*", "+get")
+        self.server("ACL", "SETUSER", "limited", "on", ">secret", "~*", "+get")
         commands = ("SELECT 9", "SET k nine", "AUTH limited wrong", "AUTH limited secret", "GET k", "SELECT 8",
                     "SELECT 9", "GET k")
         with RawClient(self.server.port) as direct:
@@ -80,20 +81,19 @@ class SessionTests:
                 ["PING"], ["SELECT 1", "GET a"], ["BLPOP none 0.001"], ["WATCH a"], ["MULTI", "INCR a"],
                 ["SUBSCRIBE c"], ["HELLO 3", "SUBSCRIBE c"])]
         blocked, waiting, pipelined = self.connect(), self.connect("SET a 1"), self.connect()
-        blocked.send("BLPOP", "q", 0)
-        waiting.send("WAIT", 1, 0)
+        blocked.send_command("BLPOP", "q", 0)
+        waiting.send_command("WAIT", 1, 0)
         self.server.wait_for_blocked_clients(2)
-        self.server.pause()
-        pipelined.socket.sendall(RawClient.encode("INCR", "n") * 10)
+        self.server.freeze()
+        pipelined.send(RawClient.encode("INCR", "n") * 10)
         self.proxy.wait_for_metric('redis_pending_commands{upstream="primary"}', 10)
-        # Killed while paused, so that it cannot reply.
-        self.server.process.kill()
-        self.server.stop()
+        # Killed while frozen, so that it cannot reply.
+        self.server.kill()
         for raw in (*clients, blocked, waiting, pipelined):
             self.assert_closed_without_reply(raw)
         early = self.connect()
-        early.send("PING")
-        self.restart()
+        early.send_command("PING")
+        self.server.start()
         self.assertEqual(early.reply(), PONG)
 
     def test_one_closed_connection_does_not_close_the_clients_of_others(self):
@@ -102,33 +102,33 @@ class SessionTests:
         # Each takes a connection, and one of them takes the one that `first` has used.
         holders = [self.connect("MULTI") for _ in range(2)]
         self.assertEqual(holders[1]("DISCARD"), OK)
-        (idle,) = [record for record in records(self.server("CLIENT", "LIST")) if record["cmd"] == "discard"]
-        self.assertEqual(self.server("CLIENT", "KILL", "ID", idle["id"]), b":1\r\n")
+        (idle,) = [record for record in records(run_once(self.server, "CLIENT", "LIST")) if record["cmd"] == "discard"]
+        self.assertEqual(self.server("CLIENT", "KILL", "ID", idle["id"]), 1)
         self.assert_closed_without_reply(holders[1])
         self.assertEqual(first("PING"), PONG)
 
     def test_a_client_without_a_server_is_closed_after_the_connect_timeout(self):
         self.start(proxy=("--connect-timeout", "100ms"))
-        self.server.stop()
+        self.server.kill()
         commands = ["GET a", "BLPOP q 0", "MULTI", "SUBSCRIBE c", "HELLO 3", "AUTH u p", "CLIENT LIST"]
         clients = [self.connect() for _ in commands]
         for raw, command in zip(clients, commands, strict=True):
-            raw.send(*command.split())
+            raw.send_command(*command.split())
         for raw in clients:
             self.assert_closed_without_reply(raw)
 
     def test_the_loading_error_is_passed_on(self):
-        self.start("--key-load-delay", 1000, "--loading-process-events-interval-bytes", 1024,
+        self.start(*DEBUG, "--key-load-delay", 1000, "--loading-process-events-interval-bytes", 1024,
                    "--rdbcompression", "no")
         self.server("CONFIG", "SET", "key-load-delay", 0)
         self.server("DEBUG", "POPULATE", 2000, "key", 1024)
         self.server("SAVE")
         self.server("CONFIG", "SET", "key-load-delay", 100_000)
-        self.enterContext(RawClient(self.server.port)).send("DEBUG", "RELOAD", "NOSAVE")
-        eventually(lambda: self.server("GET", "a").startswith(b"-LOADING"), "the server is loading")
+        self.enterContext(RawClient(self.server.port)).send_command("DEBUG", "RELOAD", "NOSAVE")
+        eventually(lambda: run_once(self.server, "GET", "a").startswith(b"-LOADING"), "the server is loading")
         raw = self.connect("HELLO 3", "SELECT 1")
         for words in [("GET", "a"), ("BLPOP", "q", 0), ("GET", "a")]:
-            self.assertEqual(raw(*words), self.server(*words))
+            self.assertEqual(raw(*words), run_once(self.server, *words))
 
     # WAIT and WAITAOF
 
@@ -139,7 +139,7 @@ class SessionTests:
             [], [], [], [], [], ["HELLO 3"], ["AUTH app p"], ["AUTH app p"])]
         plain, script, transaction, long, watching, tracking, limited, limited_script = clients
         listener = self.connect("PSUBSCRIBE *")
-        self.replica.pause()
+        self.replica.freeze()
         plain("SET", "a", 1)
         for raw in script, limited_script:
             raw("EVAL", "redis.call('incr', KEYS[1])", 1, "app:n")
@@ -161,7 +161,7 @@ class SessionTests:
         for raw in clients:
             self.assertEqual(raw("WAIT", 1, 0), b":1\r\n", clients.index(raw))
         self.assertEqual(listener("PING"), b"*2\r\n$4\r\npong\r\n$0\r\n\r\n")
-        self.assertEqual(self.server("KEYS", "*barrier*"), b"*0\r\n")
+        self.assertEqual(self.server("KEYS", "*barrier*"), [])
 
     def test_waitaof_confirms_only_synced_writes(self):
         self.start("--appendonly", "yes", "--appendfsync", "no")
@@ -172,34 +172,31 @@ class SessionTests:
         self.assertEqual(raw("WAITAOF", 1, 0, 0), b"*2\r\n:1\r\n:0\r\n")
 
     def test_wait_in_a_transaction_needs_no_scripts(self):
-        self.start()
-        self.server("ACL", "SETUSER", "app", "on", ">p", "~app:*", "+@all", "-@scripting")
-        raw = self.connect("AUTH app p", "SET app:a 1", "MULTI", "SET app:b 1", "WAIT 0 0")
+        self.server("ACL", "SETUSER", "scriptless", "on", ">p", "~app:*", "+@all", "-@scripting")
+        raw = self.connect("AUTH scriptless p", "SET app:a 1", "MULTI", "SET app:b 1", "WAIT 0 0")
         self.assertEqual(raw("EXEC"), b"*2\r\n+OK\r\n:0\r\n")
 
     def test_wait_fails_if_no_barrier_is_allowed(self):
-        self.start()
-        self.server("ACL", "SETUSER", "app", "on", ">p", "~*", "+incr", "+wait")
-        raw = self.connect("AUTH app p", "INCR n")
+        self.server("ACL", "SETUSER", "counter", "on", ">p", "~*", "+incr", "+wait")
+        raw = self.connect("AUTH counter p", "INCR n")
         self.assertRegex(raw("WAIT", 0, 0), b"^-ERR redis-proxy: cannot confirm.*NOPERM")
         self.assertEqual(raw("INCR", "n"), b":2\r\n")
 
     def test_wait_does_not_confirm_writes_that_a_restart_has_lost(self):
-        self.server, (replica,) = self.stack.replicated(1, self.executable)
+        self.server, (replica,) = self.enterContext(replicated(1, program=self.program))
         # With split reads an idle client outlives the primary.
-        self.proxy = self.stack.start(Proxy(self.server, reader=replica))
+        self.proxy = self.enterContext(Proxy(self.server, reader=replica))
         raw = self.connect("SET a 1")
-        self.server.stop()
-        self.restart()
+        self.server.kill()
+        self.server.start()
         self.connect("SET b 1")
         self.assertEqual(raw("SET", "c", 1), OK)
-        raw.send("WAIT", 1, 0)
+        raw.send_command("WAIT", 1, 0)
         self.assert_closed_without_reply(raw)
 
     # Logins
 
     def test_user_names_are_compared_as_bytes(self):
-        self.start()
         for name in "\u00e9", "e\u0301":
             self.server("ACL", "SETUSER", name, "on", ">p", "+acl|whoami")
             self.assertEqual(self.connect(f"AUTH {name} p")("ACL", "WHOAMI").split(b"\r\n")[1], name.encode())
@@ -210,15 +207,14 @@ class SessionTests:
         self.proxy.wait_until_idle()
         before = statistic(self.server, "total_connections_received")
         for _ in range(size(40, 200)):
-            self.connect("AUTH app p", "GET a").socket.close()
+            self.connect("AUTH app p", "GET a").close()
         together = [self.connect() for _ in range(40)]
         for raw in together:
-            raw.send("AUTH", "app", "p")
+            raw.send_command("AUTH", "app", "p")
         self.assertEqual({raw.reply() for raw in together}, {OK})
-        self.assertLessEqual(statistic(self.server, "total_connections_received") - before, 4)
+        self.assertLessEqual(statistic(self.server, "total_connections_received") - before, 3)
 
     def test_a_revoked_login_is_refused_at_once(self):
-        self.start()
         for revocation in (["resetpass", ">new"], ["<p"], ["off"]):
             self.server("ACL", "SETUSER", "app", "reset", "on", ">p", ">other", "~*", "+@all")
             sessions = [self.connect("AUTH app p") for _ in range(3)]
@@ -231,12 +227,12 @@ class SessionTests:
                 self.assertEqual(raw("ACL", "WHOAMI"), b"$3\r\napp\r\n")
                 self.assertEqual(raw("BLPOP", "none", "0.001"), b"*-1\r\n")
         # It needs a new connection, for which its password is no longer valid.
-        sessions[0].send("SELECT", 1)
+        sessions[0].send_command("SELECT", 1)
         self.assert_closed_without_reply(sessions[0])
 
     def test_a_deleted_user_is_disconnected_with_split_reads(self):
-        self.server, (replica,) = self.stack.replicated(1, self.executable)
-        self.proxy = self.stack.start(Proxy(self.server, reader=replica))
+        self.server, (replica,) = self.enterContext(replicated(1, program=self.program))
+        self.proxy = self.enterContext(Proxy(self.server, reader=replica))
         for server in self.server, replica:
             server("ACL", "SETUSER", "app", "on", ">p", "~*", "+@all")
         raw, other = self.connect("AUTH app p", "GET a"), self.connect("SET a 1")
@@ -253,7 +249,7 @@ class SessionTests:
         runner, other = self.connect("SELECT 1"), self.connect("SELECT 1", "GET a")
 
         def run(*words):
-            runner.send(*words)
+            runner.send_command(*words)
             # Each attempt gets a reply, also one that arrives right behind the script.
             eventually(lambda: other("GET", "a").startswith(b"-BUSY"), "the server is busy")
 
@@ -265,7 +261,7 @@ class SessionTests:
             self.assertEqual(other("GET", "a"), b"$-1\r\n")
         run("EVAL", "redis.call('set', 'a', 1) " + loop, 0)
         self.assertIn(b"-UNKILLABLE", other("SCRIPT", "KILL"))
-        other.send("SHUTDOWN", "NOSAVE")
+        other.send_command("SHUTDOWN", "NOSAVE")
         for raw in other, runner:
             self.assert_closed_without_reply(raw)
 
@@ -278,7 +274,7 @@ class SessionTests:
         (expected,) = records(direct("CLIENT", "INFO"))
         idle = self.connect("CLIENT SETNAME idle", "SELECT 2", "GET a")
         blocked = self.connect("CLIENT SETNAME blocked")
-        blocked.send("BLPOP", "q", 0)
+        blocked.send_command("BLPOP", "q", 0)
         self.server.wait_for_blocked_clients(1)
         self.connect("CLIENT SETNAME subscriber", "SUBSCRIBE c")
         caller = self.connect("HELLO 3 SETNAME caller")
@@ -310,7 +306,7 @@ class SessionTests:
         number = int(blocked("CLIENT", "ID")[1:])
         self.assertEqual(caller("CLIENT", "UNBLOCK", number), b":0\r\n")
         for reason, reply in ("TIMEOUT", b"*-1"), ("ERROR", b"-UNBLOCKED"):
-            blocked.send("BLPOP", "q", 0)
+            blocked.send_command("BLPOP", "q", 0)
             self.server.wait_for_blocked_clients(1)
             self.assertEqual(caller("CLIENT", "UNBLOCK", number, reason), b":1\r\n")
             self.assertIn(reply, blocked.reply())
@@ -332,8 +328,8 @@ class SessionTests:
             self.assertEqual(bystander("PING"), PONG)
 
     def test_monitor_shows_reads_although_they_are_split(self):
-        self.server, (replica,) = self.stack.replicated(1, self.executable)
-        self.proxy = self.stack.start(Proxy(self.server, "--threads", 2, reader=replica))
+        self.server, (replica,) = self.enterContext(replicated(1, program=self.program))
+        self.proxy = self.enterContext(Proxy(self.server, "--threads", 2, reader=replica))
         self.proxy.wait_for_metric(REPLICA_CONNECTIONS, 2)
         monitor = self.connect("MONITOR")
         clients = [self.connect("GET watched") for _ in range(2)]
@@ -342,14 +338,13 @@ class SessionTests:
         while b'"last"' not in (line := monitor.reply()):
             lines.append(line)
         self.assertEqual(sum(b'"watched"' in line for line in lines), 2)
-        monitor.socket.close()
-        eventually(lambda: clients[0]("STRLEN", "a") and b"cmdstat_strlen" in replica("INFO", "commandstats"),
-                   "reads go to the replica again")
+        monitor.close()
+        eventually(lambda: clients[0]("STRLEN", "a") and replica.calls("strlen"), "reads go to the replica again")
 
 
 class Redis8(SessionTests, unittest.TestCase):
-    executable = REDIS_8
+    program = REDIS
 
 
 class Valkey(SessionTests, unittest.TestCase):
-    executable = VALKEY
+    program = VALKEY
